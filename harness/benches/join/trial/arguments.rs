@@ -35,6 +35,9 @@ pub(crate) struct Arguments {
     /// Where a temporary directory for the data is created; should not be in memory.
     #[arg(long, value_name = "DIRECTORY", default_value_os_t = std::env::temp_dir())]
     pub(crate) dir: PathBuf,
+    /// Keeps the filled data here, and starts from it if it is there; needs the same sizes, and the disk of --dir.
+    #[arg(long, value_name = "DIRECTORY")]
+    pub(crate) filled: Option<PathBuf>,
     /// An option that `cargo bench` adds.
     #[arg(long, hide = true)]
     bench: bool,

@@ -12,6 +12,7 @@
 mod alone;
 mod arguments;
 mod clients;
+mod filled;
 mod joining;
 mod nodes;
 mod report;
@@ -56,10 +57,23 @@ pub(crate) fn perform(arguments: &Arguments) -> Result<Report> {
     runtime.block_on(measure(arguments))
 }
 
+/// Returns a cluster that holds every key.
+async fn filled_nodes(ledger: &Arc<Ledger>, arguments: &Arguments) -> Result<Nodes> {
+    let nodes = Nodes::start(arguments).await?;
+    if arguments.filled.as_ref().is_some_and(|it| it.exists()) {
+        (0..arguments.keys()).for_each(|key| drop(ledger.begin(key, answer::FILLER)));
+        return Ok(nodes);
+    }
+    clients::fill(&nodes, ledger, arguments.keys()).await?;
+    let Some(directory) = &arguments.filled else { return Ok(nodes) };
+    nodes.until_idle().await?;
+    nodes.keep(directory)?;
+    Nodes::start(arguments).await
+}
+
 async fn measure(arguments: &Arguments) -> Result<Report> {
     let ledger = Arc::new(Ledger::new(clients::CLIENTS, arguments.value_bytes));
-    let mut nodes = Nodes::start(arguments).await?;
-    clients::fill(&nodes, &ledger, arguments.keys()).await?;
+    let mut nodes = filled_nodes(&ledger, arguments).await?;
     nodes.until_idle().await?;
     let clients = Clients::start(&nodes, &ledger, arguments).await?;
     tokio::time::sleep(Duration::from_secs(arguments.before_seconds)).await;

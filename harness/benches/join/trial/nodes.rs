@@ -11,6 +11,7 @@ use store::{Config, Keyspace, Limits, Member, Policy};
 use tokio::time::{Instant, sleep};
 
 use super::arguments::Arguments;
+use super::filled;
 use super::ground::Ground;
 use super::resp::RespClient;
 use super::server::{Server, ready};
@@ -41,6 +42,9 @@ impl Nodes {
     /// Starts the three members, and waits until they have settled.
     pub(crate) async fn start(arguments: &Arguments) -> Result<Nodes> {
         let ground = Ground::new(&arguments.dir)?;
+        if let Some(kept) = arguments.filled.as_ref().filter(|it| it.exists()) {
+            filled::copy(kept, ground.path()).context("failed to copy the filled data")?;
+        }
         let (members, joining) = (Vec::new(), None);
         let (program, sync) = (arguments.program.clone(), arguments.sync);
         let mut nodes = Nodes { members, joining, program, sync, ground };
@@ -52,6 +56,12 @@ impl Nodes {
         let settled = async || ensure_complete(&MEMBERS.map(|node| address(ground, node))).await;
         ready(&mut nodes.members, settled).await?;
         Ok(nodes)
+    }
+
+    /// Kills the members, and keeps their data in `directory`.
+    pub(crate) fn keep(mut self, directory: &Path) -> Result<()> {
+        self.members.clear();
+        filled::copy(self.path(), directory).context("failed to keep the filled data")
     }
 
     /// Starts the node that joins, with the directory it has, if any.
