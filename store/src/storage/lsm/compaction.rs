@@ -18,7 +18,7 @@ use super::merge::Merge;
 use super::pace::Need;
 use super::picker::{Kind, Task, pick, rewrite};
 use super::run::RunCursor;
-use super::table::{Access, Table, TableWriter};
+use super::table::{Access, Pieces, Table, TableWriter};
 use super::tree::Tree;
 use crate::storage::engine::EngineError;
 
@@ -159,7 +159,8 @@ impl Outputs<'_> {
     fn add(&mut self, key: &[u8], value: Option<&[u8]>) -> Result<(), EngineError> {
         if self.writer.is_none() {
             let compression = self.tree.compression_of(self.task.output_level, self.task.is_bottom);
-            let (number, writer) = self.tree.create_table(compression, self.expected_bytes)?;
+            let (number, writer) =
+                self.tree.create_table(compression, self.expected_bytes, Pieces::LARGE)?;
             self.begun.push(number);
             self.writer = Some(writer);
         }

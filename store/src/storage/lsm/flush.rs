@@ -12,6 +12,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::levels::{Edit, Place};
 use super::state::Frozen;
+use super::table::Pieces;
 use super::tree::Tree;
 use crate::storage::engine::EngineError;
 
@@ -39,7 +40,7 @@ impl Tree {
             return Ok(edit);
         }
         let bytes = frozen.memtable.bytes() as u64;
-        let (_, mut writer) = self.create_table(self.options.compression, bytes)?;
+        let (_, mut writer) = self.create_table(self.options.compression, bytes, Pieces::LARGE)?;
         frozen.memtable.visit(|(key, value)| writer.add(key, value))?;
         let table = self.finish_table(writer)?;
         self.counters.flushes.fetch_add(1, Relaxed);

@@ -19,7 +19,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, MutexGuard, PoisonError, TryLockError};
 
 use super::levels::{LAST, Levels, Place};
-use super::table::{Table, TableFacts, TableWriter};
+use super::table::{Pieces, Table, TableFacts, TableWriter};
 use super::tree::Tree;
 use crate::storage::engine::{EngineError, Load};
 
@@ -36,7 +36,7 @@ pub(super) struct Loading<'a> {
 impl Tree {
     /// Begins to load keys that the tree does not have, about this many bytes.
     pub fn begin_load(&self, bytes: u64) -> Result<Box<dyn Load + '_>, EngineError> {
-        let (number, writer) = self.create_table(self.options.compression, bytes)?;
+        let (number, writer) = self.create_table(self.options.compression, bytes, Pieces::SMALL)?;
         self.loads().insert(number);
         Ok(Box::new(Loading { tree: self, number, user_bytes: 0, writer: Some(writer) }))
     }

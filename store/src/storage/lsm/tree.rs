@@ -29,7 +29,7 @@ use super::restore::{Restored, restore};
 use super::snapshot::Snapshot;
 use super::state::{Frozen, State};
 use super::statistics::{Counters, Statistics};
-use super::table::{Shared, Table, TableShape, TableWriter};
+use super::table::{Pieces, Shared, Table, TableShape, TableWriter};
 use super::vfs::Vfs;
 use super::view::View;
 use crate::background::give_way;
@@ -227,6 +227,7 @@ impl Tree {
         &self,
         compression: Compression,
         expected_bytes: u64,
+        pieces: Pieces,
     ) -> Result<(u64, TableWriter), EngineError> {
         let number = {
             let mut manifest = self.manifest();
@@ -239,7 +240,7 @@ impl Tree {
         // Nobody waits for a table, but writes of clients wait for their fsync, and without this for all that
         // was written to other files before.
         if self.options.sync == Sync::Always {
-            writer.sync_often(expected_bytes);
+            writer.sync_often(pieces, expected_bytes);
         }
         Ok((number, writer))
     }

@@ -34,6 +34,7 @@ mod format;
 mod guide;
 mod index;
 mod open;
+mod pieces;
 #[cfg(test)]
 mod tests;
 mod warm;
@@ -41,6 +42,7 @@ mod writer;
 
 pub(crate) use cursor::{Access, TableCursor};
 pub(crate) use facts::TableFacts;
+pub(crate) use pieces::Pieces;
 pub use writer::TableShape;
 pub(crate) use writer::TableWriter;
 

@@ -5,10 +5,9 @@
 //! Until [`finish`](TableWriter::finish) returns, the file is not a valid table; after an error the caller
 //! removes it.
 
-use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use bytes::Bytes;
 
@@ -19,17 +18,13 @@ use super::facts::TableFacts;
 use super::format::{FOOTER_BYTES, Footer, MAGIC, Place, Properties, length_u32, seal};
 use super::guide;
 use super::index::{IndexBuilder, separator};
+use super::pieces::Pieces;
 use crate::background::give_way;
 use crate::storage::engine::EngineError;
 use crate::storage::lsm::vfs::{Vfs, VfsFile};
 
 /// Amount of data that is buffered before it is written.
 const BUFFER_BYTES: usize = 512 << 10;
-/// Amount of data that is written between two syncs, for a table that is synced often: at first, and at most. An
-/// SSD needs about a millisecond for the first amount. Less would slow down writing many records.
-const SYNCED_BYTES: RangeInclusive<u64> = 1 << 20..=8 << 20;
-/// If a sync takes longer than this, the disk needs most of it for any amount, and gets twice as much from then on.
-const SLOW_SYNC: Duration = Duration::from_millis(5);
 
 /// Block sizes and compression of a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,7 +64,7 @@ pub(crate) struct TableWriter {
     top: IndexBuilder,
     properties: Properties,
     /// When data is synced before the table is complete; `None` if only then.
-    syncs: Option<Syncs>,
+    syncs: Option<Pieces>,
     /// The disk space that is reserved for the file, in bytes.
     reserved: u64,
 }
@@ -84,14 +79,6 @@ struct Partition {
     bytes: usize,
     /// Buffer for its guide, reused between partitions.
     guide: Vec<u8>,
-}
-
-#[derive(Debug)]
-struct Syncs {
-    /// The length of the file at which it is synced next.
-    next: u64,
-    /// The amount of data between two syncs.
-    bytes: u64,
 }
 
 impl TableWriter {
@@ -125,8 +112,8 @@ impl TableWriter {
     /// Syncs the data in small pieces from now on, so that the syncs of other files do not wait for all of it.
     /// That is fast only if the length of the file need not be synced too, so space for the expected length
     /// is reserved.
-    pub(crate) fn sync_often(&mut self, expected_bytes: u64) {
-        self.syncs = Some(Syncs { next: *SYNCED_BYTES.start(), bytes: *SYNCED_BYTES.start() });
+    pub(crate) fn sync_often(&mut self, pieces: Pieces, expected_bytes: u64) {
+        self.syncs = Some(pieces);
         // If there is no room for that much, the table may still fit.
         if self.file.allocate(expected_bytes).is_ok() {
             self.reserved = expected_bytes;
@@ -207,7 +194,7 @@ impl TableWriter {
             self.end_partition(&separator);
         }
         match &self.syncs {
-            Some(syncs) if self.offset() >= syncs.next => {
+            Some(syncs) if syncs.is_due(self.offset()) => {
                 self.write_out()?;
                 self.sync_piece()
             }
@@ -274,10 +261,7 @@ impl TableWriter {
         let Some(syncs) = &mut self.syncs else { return Ok(()) };
         let begun = Instant::now();
         self.file.sync().map_err(EngineError::io("sync", &self.path))?;
-        if begun.elapsed() > SLOW_SYNC {
-            syncs.bytes = (syncs.bytes * 2).min(*SYNCED_BYTES.end());
-        }
-        syncs.next = self.written + syncs.bytes;
+        syncs.synced(self.written, begun.elapsed());
         Ok(())
     }
 }
