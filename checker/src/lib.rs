@@ -79,9 +79,10 @@ pub use finding::{Anomaly, Checker, Finding, Verdict};
 pub use format::{Format, Independent, Keys, Options, Order, write_edn, write_subhistory};
 pub use history::{History, HistoryError};
 pub use judge::{
-    Activity, Availability, Causal, Commands, Convergence, Crashes, Eventual, FalseSiblings,
-    Faults, Linearizability, Liveness, LostWrites, Quiescence, Reaping, Resurrection, Scaling,
-    Sequential, Service, Sessions, SetFull, StaleReads, Staleness, Starvation, Uninterrupted,
+    Activity, Availability, Causal, Commands, Convergence, Crashes, Distribution, Eventual,
+    FalseSiblings, Faults, Linearizability, Liveness, LostWrites, Quiescence, Reaping,
+    Resurrection, Scaling, Sequential, Service, Sessions, SetFull, StaleReads, Staleness,
+    Starvation, Uninterrupted,
 };
 pub use keyspace::Keyspace;
 pub use mixed_types::mixed_types;

@@ -126,9 +126,14 @@ impl Staleness {
 
     /// Returns the staleness of the reads of `history`, over all keys that can be measured.
     pub fn distribution(&self, history: &History) -> Distribution {
+        self.distribution_at(history, |_| true)
+    }
+
+    /// Returns the staleness of the reads that began at a time that `counts`, in nanoseconds.
+    pub fn distribution_at(&self, history: &History, counts: impl Fn(u64) -> bool) -> Distribution {
         let mut distribution = Distribution::default();
         let keys = history.ledger().by_key(&self.keyspace);
-        for lags in keys.iter().filter_map(|of| lags(history.ledger(), &of.entries).ok()) {
+        for lags in keys.iter().filter_map(|of| lags(history.ledger(), &of.entries, &counts).ok()) {
             distribution.take(&lags);
         }
         distribution
@@ -160,7 +165,8 @@ impl Checker for Staleness {
             .filter(|of| of.entries.iter().any(|at| ledger.entry(*at).is_ok()))
             .collect();
         // The parallel iterator is indexed, so results keep the order of the keys.
-        let measured = keys.par_iter().map(|of| (lags(ledger, &of.entries), is_atomic(ledger, of)));
+        let measured =
+            keys.par_iter().map(|of| (lags(ledger, &of.entries, |_| true), is_atomic(ledger, of)));
         let measured: Vec<_> = measured.collect();
         let (mut distribution, mut judged, mut atomic) = (Distribution::default(), Vec::new(), 0);
         for (of, (lags, is_atomic)) in keys.iter().zip(measured) {

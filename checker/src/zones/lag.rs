@@ -65,8 +65,13 @@ struct Newer {
     act: u32,
 }
 
-/// Measures the reads among `entries`, which are the operations of one key, ascending.
-pub(crate) fn lags(ledger: &Ledger, entries: &[u32]) -> Result<Lags, Unfit> {
+/// Measures the reads among `entries`, which are the operations of one key, ascending. `counts` selects
+/// reads by the time at which they began.
+pub(crate) fn lags(
+    ledger: &Ledger,
+    entries: &[u32],
+    counts: impl Fn(u64) -> bool,
+) -> Result<Lags, Unfit> {
     let acts = Acts::of(ledger, entries, FailedCas::DidNotHappen)?;
     let clock = Clock::of(&acts);
     let newer = clock.newer(&acts);
@@ -76,6 +81,9 @@ pub(crate) fn lags(ledger: &Ledger, entries: &[u32]) -> Result<Lags, Unfit> {
         let Act { start, value, .. } = acts.all[at as usize];
         writes.advance(start);
         if clock.ends[at as usize] == 0 || !acts.all[at as usize].is_read() {
+            continue;
+        }
+        if !counts(ledger.entry(number).began_at) {
             continue;
         }
         let source = acts.writer(value);
