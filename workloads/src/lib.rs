@@ -16,10 +16,12 @@
 //! | [`mv_register`] | siblings that are overwritten and deleted with the context of an earlier read |
 //! | [`set`] | a set for each key, which grows by read, merge and write-back |
 //! | [`test_template`] | programs of the user that judge the store themselves |
+//! | [`mod@bench`] | operations and pipelined connections of benchmarks, which record no history |
 //! | [`trouble`] | the table of definite errors, which decides between `fail` and `info` |
 //! | [`foreign`] | clients for other servers: Redis, etcd, and programs of the user |
 //! | [`connection`] | a connection with one request at a time, unusable after a missing reply |
 
+pub mod bench;
 pub mod client;
 pub mod connection;
 pub mod elements;

@@ -13,7 +13,8 @@ use super::messages::{
 /// The operator "greater than" of a condition.
 const GREATER: i32 = 1;
 
-/// A connection to one member.
+/// A connection to one member. Clones share it.
+#[derive(Clone)]
 pub struct EtcdClient(Grpc);
 
 /// From where a member answers reads.

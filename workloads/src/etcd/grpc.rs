@@ -61,6 +61,7 @@ fn garbled(error: impl ToString) -> CallError {
 }
 
 /// A connection.
+#[derive(Clone)]
 pub(super) struct Grpc {
     requests: SendRequest<Bytes>,
     address: SocketAddr,

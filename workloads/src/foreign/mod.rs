@@ -10,7 +10,7 @@
 pub mod command;
 mod etcd;
 mod nats;
-mod postgres;
+pub(crate) mod postgres;
 mod redis;
 mod redis_cluster;
 
@@ -100,6 +100,14 @@ impl Speaks {
             }))
         };
         tokio::time::timeout(timeout, asked).await?
+    }
+
+    /// Whether only the primary serves these clients.
+    pub fn needs_primary(&self) -> bool {
+        matches!(
+            self,
+            Speaks::Redis | Speaks::RedisWait | Speaks::Postgres | Speaks::PostgresImpatient
+        )
     }
 
     /// Returns an error unless a server accepts clients.

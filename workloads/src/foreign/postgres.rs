@@ -224,13 +224,15 @@ fn is_undone(severity: &str) -> bool {
 }
 
 /// Returns the message of the server, or what went wrong before there was one.
-fn told(error: &tokio_postgres::Error) -> String {
+pub(crate) fn told(error: &tokio_postgres::Error) -> String {
     error.as_db_error().map_or_else(|| error.to_string(), |refused| refused.message().to_owned())
 }
 
 /// Connects to a server. Returns the client, and whether the server has warned that a commit was not
 /// replicated.
-async fn open(server: SocketAddr) -> io::Result<(tokio_postgres::Client, Arc<AtomicBool>)> {
+pub(crate) async fn open(
+    server: SocketAddr,
+) -> io::Result<(tokio_postgres::Client, Arc<AtomicBool>)> {
     let mut config = Config::new();
     config.host(server.ip().to_string()).port(server.port()).user(USER).dbname(DATABASE);
     let (client, connection) = config.connect(NoTls).await.map_err(io::Error::other)?;

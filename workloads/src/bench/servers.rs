@@ -1,0 +1,146 @@
+//! How the requests of a benchmark reach each kind of server.
+//!
+//! | server | get, put | scan |
+//! |---|---|---|
+//! | bundled store, Redis | `GET`, `SET` | `MGET` |
+//! | etcd | range of one key, put | range |
+//! | PostgreSQL | prepared statements on the table `schism_bench` | range of the primary key |
+//! | any other with registers | its client for runs: one request at a time, numbers as values | none |
+
+use std::io;
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use checker::{Function, Value};
+use tokio::sync::Mutex;
+use tokio_postgres::Statement;
+
+use super::calls::{Call, calls};
+use super::resp::RespPipeline;
+use super::{Pipeline, Response};
+use crate::etcd::{CallError, EtcdClient, Reads};
+use crate::foreign::postgres;
+use crate::promise::Datatype;
+use crate::{Client, Completion, Connector, Invocation, Speaks};
+
+const CREATE: &str = "CREATE TABLE IF NOT EXISTS schism_bench (key bytea PRIMARY KEY, value bytea)";
+const GET: &str = "SELECT value FROM schism_bench WHERE key = $1";
+const PUT: &str =
+    "INSERT INTO schism_bench VALUES ($1, $2) ON CONFLICT (key) DO UPDATE SET value = $2";
+const SCAN: &str = "SELECT value FROM schism_bench WHERE key >= $1 AND key < $2 ORDER BY key";
+
+/// The protocol of a benchmark.
+#[derive(Clone)]
+pub enum Protocol {
+    /// RESP, for Redis and the bundled store.
+    Resp,
+    /// etcd, with this kind of reads.
+    Etcd(Reads),
+    /// PostgreSQL.
+    Postgres,
+    /// The clients that runs use for registers.
+    Registers(Arc<dyn Connector>),
+}
+
+impl Protocol {
+    /// Returns the protocol for a kind of client, or `None` if its server has no keys with values.
+    pub fn of(speaks: &Speaks) -> Option<Protocol> {
+        Some(match speaks {
+            Speaks::Schism | Speaks::Redis => Protocol::Resp,
+            Speaks::Etcd => Protocol::Etcd(Reads::Linearizable),
+            Speaks::EtcdSerializable => Protocol::Etcd(Reads::Serializable),
+            Speaks::Postgres => Protocol::Postgres,
+            other => Protocol::Registers(other.connector(Datatype::Register)?),
+        })
+    }
+
+    /// Creates what the server needs before it can store records.
+    pub async fn prepare(&self, server: SocketAddr) -> io::Result<()> {
+        let Protocol::Postgres = self else { return Ok(()) };
+        postgres::open(server).await?.0.batch_execute(CREATE).await.map_err(io::Error::other)
+    }
+
+    /// Opens a connection. `timeout` is that of each request, for clients that must know it.
+    pub async fn connect(
+        self,
+        server: SocketAddr,
+        timeout: Duration,
+    ) -> io::Result<Box<dyn Pipeline>> {
+        Ok(match self {
+            Protocol::Resp => Box::new(RespPipeline::open(server).await?),
+            Protocol::Etcd(reads) => {
+                let client = EtcdClient::connect(server).await.map_err(io::Error::other)?;
+                calls(move |call| call_etcd(client.clone(), reads, call))
+            }
+            Protocol::Postgres => {
+                let (client, _) = postgres::open(server).await?;
+                let prepared = tokio::try_join!(
+                    client.prepare(GET),
+                    client.prepare(PUT),
+                    client.prepare(SCAN)
+                );
+                let session = Rc::new((client, prepared.map_err(io::Error::other)?.into()));
+                calls(move |call| call_postgres(Rc::clone(&session), call))
+            }
+            Protocol::Registers(connector) => {
+                let client = Rc::new(Mutex::new(connector.connect(server, timeout).await?));
+                calls(move |call| call_register(Rc::clone(&client), call))
+            }
+        })
+    }
+}
+
+async fn call_etcd(mut client: EtcdClient, reads: Reads, call: Call) -> io::Result<Response> {
+    let is_complete = match call {
+        Call::Get { key } => client.get(&key, reads).await.map(|found| found.is_some()),
+        Call::Put { key, value } => client.set(&key, &value).await.map(|()| true),
+        Call::Scan { first, end, count } => {
+            client.range(&first, &end, reads).await.map(|found| found.len() >= count)
+        }
+    };
+    match is_complete {
+        Ok(is_complete) => Ok(Response::found(is_complete)),
+        Err(error @ CallError::Refused { .. }) => Ok(Response::Failed(error.to_string())),
+        Err(error) => Err(io::Error::other(error)),
+    }
+}
+
+async fn call_postgres(
+    session: Rc<(tokio_postgres::Client, [Statement; 3])>,
+    call: Call,
+) -> io::Result<Response> {
+    let (client, [get, put, scan]) = &*session;
+    let (rows, count) = match call {
+        Call::Get { key } => (client.query(get, &[&&key[..]]).await, 1),
+        Call::Put { key, value } => (client.query(put, &[&&key[..], &&value[..]]).await, 0),
+        Call::Scan { first, end, count } => {
+            (client.query(scan, &[&&first[..], &&end[..]]).await, count)
+        }
+    };
+    match rows {
+        Ok(rows) => Ok(Response::found(rows.len() >= count)),
+        Err(error) if error.as_db_error().is_some() => Ok(Response::Failed(postgres::told(&error))),
+        Err(error) => Err(io::Error::other(error)),
+    }
+}
+
+async fn call_register(client: Rc<Mutex<Box<dyn Client>>>, call: Call) -> io::Result<Response> {
+    let (f, key, value) = match call {
+        Call::Get { key } => (Function::Read, key, Value::Nil),
+        Call::Put { key, value } => (Function::Write, key, Value::Int(value[0].into())),
+        Call::Scan { .. } => return Err(io::Error::other("these clients cannot scan")),
+    };
+    let invocation = Invocation { f, key: String::from_utf8_lossy(&key).into_owned(), value };
+    let mut client = client.lock().await;
+    match client.invoke(&invocation).await {
+        Completion::Ok(value, _) => {
+            Ok(Response::found(invocation.f == Function::Write || value != Value::Nil))
+        }
+        Completion::Fail(why) | Completion::Info(why) if client.is_usable() => {
+            Ok(Response::Failed(why))
+        }
+        Completion::Fail(why) | Completion::Info(why) => Err(io::Error::other(why)),
+    }
+}
