@@ -170,6 +170,12 @@ fn claim(of_suite: &Path, name: &str) -> Result<String, DirectoryError> {
     Err(DirectoryError::Exists { path: of_suite.join(name) })
 }
 
+/// Points the link `latest` beside `directory` to it.
+pub fn mark_as_latest(directory: &Path) -> Result<(), DirectoryError> {
+    let name = directory.file_name().unwrap_or_default().to_string_lossy();
+    point_latest_at(directory.parent().unwrap_or(directory), &name)
+}
+
 /// Points the link `<of_suite>/latest` to the run `name`. The link is replaced atomically, so that it always exists.
 fn point_latest_at(of_suite: &Path, name: &str) -> Result<(), DirectoryError> {
     let latest = of_suite.join("latest");

@@ -35,13 +35,19 @@ struct Page {
     faults: Vec<FaultView>,
     toothless: bool,
     fault_timeline: String,
-    bucket: String,
-    throughput: String,
-    latency: String,
+    charts: Vec<WorkloadCharts>,
     functions: Vec<OperationRow>,
     under_faults: Vec<OperationRow>,
     phases: Vec<PhaseView>,
     load_notes: Vec<String>,
+}
+
+/// The charts of one workload. Pooled charts would hide how keyspaces differ.
+struct WorkloadCharts {
+    name: String,
+    bucket: String,
+    throughput: String,
+    latency: String,
 }
 
 /// A verdict, with the CSS class for its colour.
@@ -96,7 +102,6 @@ pub(crate) fn html(
 ) -> askama::Result<String> {
     let phases = windows::phases(history);
     let run = Run { last: windows::last_moment(history), faults: &summary.faults, phases: &phases };
-    let series = Series::of(history);
     let Selection { shown, more } = Selection::of(findings, &summary.faults, ON_A_PAGE);
     let page = Page {
         suite: summary.run.suite.clone(),
@@ -113,15 +118,23 @@ pub(crate) fn html(
         kinds: kinds(&summary.faults),
         faults: summary.faults.iter().map(fault_view).collect(),
         fault_timeline: chart::fault_timeline(&summary.run.nodes, run),
-        bucket: series.width_in_words(),
-        throughput: chart::throughput_over_time(&series, run),
-        latency: chart::latency_over_time(&series, run),
+        charts: summary.workloads.keys().map(|name| charts(history, name, run)).collect(),
         functions: operation_rows(summary),
         under_faults: fault_rows(summary),
         phases: phase_views(summary, &phases),
         load_notes: load::notes(summary),
     };
     page.render()
+}
+
+fn charts(history: &History, workload: &str, run: Run<'_>) -> WorkloadCharts {
+    let series = Series::of(history, workload);
+    WorkloadCharts {
+        name: workload.to_owned(),
+        bucket: series.width_in_words(),
+        throughput: chart::throughput_over_time(&series, run),
+        latency: chart::latency_over_time(&series, run),
+    }
 }
 
 fn word(verdict: Verdict) -> Word {

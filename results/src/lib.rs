@@ -14,9 +14,10 @@
 //! ```
 //!
 //! [`render_all`] writes all reports to a [`RunDirectory`]; [`render_again`] does so from the files in
-//! that directory alone, and writes the same bytes.
+//! that directory alone, and writes the same bytes. Sweeps and benchmarks have reports of their own: [`sweep`], [`mod@bench`].
 
 mod anomalies;
+pub mod bench;
 mod chart;
 mod directory;
 mod evidence;
@@ -28,6 +29,7 @@ mod markdown;
 mod measured;
 mod operation_row;
 mod percentile_distribution;
+mod percentiles;
 mod picture;
 mod plain;
 mod quantiles;
@@ -36,17 +38,20 @@ mod render;
 mod run_info;
 mod series;
 mod summary;
+pub mod sweep;
+mod table;
 mod under_faults;
 mod verdict_text;
 mod windows;
 mod witness;
 mod wording;
 
-pub use directory::{DirectoryError, RunDirectory, write_atomically};
+pub use directory::{DirectoryError, RunDirectory, mark_as_latest, write_atomically};
 pub use junit::{JunitError, junit};
 pub use latency_log::{LatencyLog, LatencyLogError};
 pub use load::LoadSummary;
 pub use markdown::markdown;
+pub use percentiles::{Latencies, Percentile, Percentiles};
 pub use picture::witness_svg;
 pub use plain::Style;
 pub use quantiles::Quantiles;

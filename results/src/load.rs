@@ -38,8 +38,11 @@ pub struct LoadSummary {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 pub(crate) struct Arrivals {
     pub(crate) keyspace: String,
-    due: u64,
-    late: u64,
+    /// The nodes that the clients use.
+    #[serde(default)]
+    pub(crate) nodes: Vec<String>,
+    pub(crate) due: u64,
+    pub(crate) late: u64,
     /// Operations that still waited for a free client when the run ended.
     waiting: u64,
     /// How long the clients worked.
@@ -163,9 +166,14 @@ pub(crate) fn shortfalls(summary: &Summary) -> Vec<String> {
     said.collect()
 }
 
+/// Whether so many of all operations can change the 99th percentile.
+pub(crate) fn is_notable(some: u64, all: u64) -> bool {
+    some * NOTABLE > all
+}
+
 /// Says how many operations were sent late because of the machine, if they could change the 99th percentile.
 fn late(name: &str, load: &LoadSummary) -> Option<String> {
-    (load.late * NOTABLE > load.due).then(|| {
+    is_notable(load.late, load.due).then(|| {
         let late = quantity::counted(load.late, "operation");
         format!(
             "{name}: {late} sent more than 5 ms late although a client was free. This machine is too busy for the load, \

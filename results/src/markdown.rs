@@ -134,14 +134,14 @@ fn folded(title: &str, body: &str) -> String {
 }
 
 /// Formats `code` as a code block, whose fence is longer than any sequence of backticks in `code`.
-fn fenced(code: &str) -> String {
+pub(crate) fn fenced(code: &str) -> String {
     let longest = code.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
     let fence = "`".repeat(longest.max(2) + 1);
     format!("{fence}sh\n{code}\n{fence}")
 }
 
 /// Escapes `text` for Markdown and HTML, on one line.
-fn escape(text: &str) -> String {
+pub(crate) fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for letter in text.chars() {
         match letter {

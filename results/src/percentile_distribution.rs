@@ -14,21 +14,14 @@
 
 use std::fmt::Write as _;
 
-use checker::History;
-use hdrhistogram::Histogram;
-
-use crate::measured::latency;
+use crate::percentiles::Latencies;
 
 const LINES_A_HALVING: u32 = 5;
 const NANOSECONDS_A_MILLISECOND: f64 = 1e6;
 const IN_MEMORY: &str = "writing to a string cannot fail";
 
-/// Returns the distribution of the latencies of all operations in `history` that ended `ok`.
-pub(crate) fn percentile_distribution(history: &History) -> String {
-    let mut histogram = Histogram::<u64>::new(3).expect("3 digits are supported");
-    for latency in history.operations().iter().filter_map(latency) {
-        histogram.record(latency).expect("the histogram resizes itself");
-    }
+/// Formats the distribution of some latencies.
+pub(crate) fn percentile_distribution(Latencies(histogram): &Latencies) -> String {
     let mut text = "       Value     Percentile TotalCount 1/(1-Percentile)\n\n".to_owned();
     let mut count = 0;
     for step in histogram.iter_quantiles(LINES_A_HALVING) {

@@ -56,6 +56,20 @@ pub(crate) fn microseconds(number: u64) -> String {
     format!("{amount:.decimals$}{NARROW}{unit}")
 }
 
+/// Formats a latency in microseconds, or a dash if it is unknown.
+pub(crate) fn latency(number: Option<u64>) -> String {
+    number.map_or_else(|| "–".to_owned(), microseconds)
+}
+
+/// Formats a share as percent, or a dash if it is unknown. Only none is `0%`, and only all is `100%`.
+pub(crate) fn percent(share: Option<f64>) -> String {
+    match share.map(|share| share * 100.0) {
+        None => "–".to_owned(),
+        Some(percent @ (0.0 | 0.95..=99.05 | 100.0)) => format!("{percent:.0}%"),
+        Some(percent) => format!("{:.1}%", percent.clamp(0.1, 99.9)),
+    }
+}
+
 /// Formats nanoseconds as seconds: `12.345`.
 pub(crate) fn seconds(nanoseconds: u64) -> String {
     format!("{:.3}", nanoseconds as f64 / 1e9)
@@ -95,6 +109,12 @@ mod tests {
         assert_eq!(plain(30_512_007), "30 512 007");
         assert_eq!(counted(1, "fault"), "1 fault");
         assert_eq!(counted(0, "fault"), "0 faults");
+    }
+
+    #[test]
+    fn rounding_hides_no_single_failure() {
+        let shares = [0.0, 0.000_01, 0.004, 0.667, 0.999_99, 1.0].map(Some);
+        assert_eq!(shares.map(percent), ["0%", "0.1%", "0.4%", "67%", "99.9%", "100%"]);
     }
 
     #[test]

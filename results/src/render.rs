@@ -17,6 +17,7 @@ use crate::html::html;
 use crate::junit::{JunitError, junit};
 use crate::latency_log::{LatencyLog, LatencyLogError};
 use crate::markdown::markdown;
+use crate::measured::latency;
 use crate::percentile_distribution::percentile_distribution;
 use crate::run_info::RunInfo;
 use crate::summary::Summary;
@@ -68,7 +69,8 @@ pub fn render_all(
     write_atomically(&dir.junit(), junit(&summary, findings)?.as_bytes())?;
     let log = LatencyLog::of(history).encode(info.started)?;
     write_atomically(&dir.latency_log(), &log)?;
-    write_atomically(&dir.latency_distribution(), percentile_distribution(history).as_bytes())?;
+    let latencies = history.operations().iter().filter_map(latency).collect();
+    write_atomically(&dir.latency_distribution(), percentile_distribution(&latencies).as_bytes())?;
     write_atomically(&dir.report_html(), html(&summary, history, findings)?.as_bytes())?;
     Ok(summary)
 }
@@ -98,7 +100,7 @@ fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, RenderError> {
         .map_err(|source| RenderError::Json { path: path.display().to_string(), source })
 }
 
-fn json<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
+pub(crate) fn json<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     let mut bytes = serde_json::to_vec_pretty(value).expect("maps have text as keys");
     bytes.push(b'\n');
     bytes

@@ -9,7 +9,7 @@ use checker::{Function, History, Operation, Outcome};
 use crate::measured::{due, latency};
 use crate::quantiles::nearest_rank;
 use crate::summary::Counts;
-use crate::windows;
+use crate::{windows, wording};
 
 const MILLISECOND: u64 = 1_000_000;
 const WIDTHS_MS: [u64; 12] =
@@ -46,8 +46,8 @@ pub(crate) struct BucketLatency {
 }
 
 impl Series {
-    /// Collects the operations of `history` in buckets.
-    pub(crate) fn of(history: &History) -> Series {
+    /// Collects the operations of one workload in buckets.
+    pub(crate) fn of(history: &History, workload: &str) -> Series {
         let last = windows::last_moment(history);
         let width = bucket_width(last);
         let mut buckets = vec![(Counts::default(), Vec::<u64>::new()); (last / width) as usize + 1];
@@ -56,7 +56,8 @@ impl Series {
         let is_refusal = |operation: &&Operation| {
             operation.f == Function::ReadReplica && operation.outcome == Outcome::Fail
         };
-        for operation in history.operations().iter().filter(|it| !is_refusal(it)) {
+        let operations = history.operations().iter().filter(|it| wording::workload(it) == workload);
+        for operation in operations.filter(|it| !is_refusal(it)) {
             let at = (operation.ended.unwrap_or(operation.began) / width) as usize;
             buckets[at].0.add(&operation.outcome);
             buckets[(due(operation) / width) as usize].1.extend(latency(operation));
@@ -130,7 +131,9 @@ mod tests {
             event(29, 3, Kind::Fail),
         ])
         .unwrap();
-        let series = Series::of(&history);
+        let series = Series::of(&history, "register");
+        let other = Series::of(&history, "set");
+        assert!(other.buckets.iter().all(|it| *it == Bucket::default()), "keyspaces are pooled");
         assert_eq!(series.width, 10 * MILLISECOND);
         let counts: Vec<_> = series.buckets.iter().map(|bucket| bucket.counts).collect();
         let count = |ok, fail, info| Counts { ok, fail, info };

@@ -47,7 +47,7 @@ pub(crate) fn under_faults(
 }
 
 /// Returns the kinds of faults in force at `moment`, or [`NONE`].
-fn in_force(faults: &[FaultWindow], moment: u64, last: u64) -> BTreeSet<&str> {
+pub(crate) fn in_force(faults: &[FaultWindow], moment: u64, last: u64) -> BTreeSet<&str> {
     let is_in_force = |fault: &&FaultWindow| {
         windows::in_force(fault, last).is_some_and(|(begin, end)| begin <= moment && moment < end)
     };

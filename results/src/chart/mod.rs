@@ -3,18 +3,20 @@
 //! ```text
 //! scale     converts values to coordinates, and chooses round numbers for ticks
 //! svg       writes elements and attributes, and escapes all text
-//! shelf     places labels in a row without overlap
+//! label_row places labels in a row without overlap
 //! frame     what all charts over time share: axis, fault bands, phases
 //! throughput, latency, faults     charts over the whole run
 //! interval  the operations of one witness
+//! curves    small charts of sweeps and benchmarks
 //! ```
 //!
 //! Colours are CSS classes that the page's style sheet defines, so that a chart fits light mode, dark mode and print.
-//! All charts are [`WIDTH`] units wide, and the browser scales them.
+//! Charts of a run are [`WIDTH`] units wide, and the browser scales them.
 //!
 //! Source: Heckbert, "Nice Numbers for Graph Labels", Graphics Gems, 1990; Tufte, "The Visual
 //! Display of Quantitative Information", 1983 (label the line, erase the box).
 
+mod curves;
 mod faults;
 mod frame;
 mod interval;
@@ -26,13 +28,14 @@ mod snapshot_tests;
 mod svg;
 mod throughput;
 
+pub(crate) use curves::{Axis, Curve, curves};
 pub(crate) use faults::{fault_timeline, kind_class};
 pub(crate) use frame::Run;
 pub(crate) use interval::interval_diagram;
 pub(crate) use latency::latency_over_time;
 pub(crate) use throughput::throughput_over_time;
 
-/// Width of every chart, in SVG units.
+/// Width of every chart of a run, in SVG units.
 const WIDTH: f64 = 1000.0;
 
 /// Space left of every plot, for the names of lanes and the numbers of the axis.

@@ -25,7 +25,7 @@ fn charts_over_time_show_counts_latencies_faults_and_phases() {
     let history = recorded();
     let (faults, phases) = (history.faults(), windows::phases(&history));
     let run = Run { last: windows::last_moment(&history), faults: &faults, phases: &phases };
-    let series = Series::of(&history);
+    let series = Series::of(&history, "register");
     let nodes = ["n1".to_owned(), "n2".to_owned(), "n3".to_owned()];
     insta::assert_snapshot!("fault-timeline", by_line(&fault_timeline(&nodes, run)));
     let throughput = throughput_over_time(&series, run);
@@ -67,7 +67,7 @@ fn two_ticks_never_say_the_same() {
 #[test]
 fn an_empty_history_still_draws() {
     let history = History::from_events(Vec::new()).unwrap();
-    let series = Series::of(&history);
+    let series = Series::of(&history, "register");
     let run = Run { last: 0, faults: &[], phases: &[] };
     for drawn in [throughput_over_time(&series, run), latency_over_time(&series, run)] {
         assert!(drawn.ends_with("</svg>") && !drawn.contains("NaN"), "{drawn}");

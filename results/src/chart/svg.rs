@@ -37,12 +37,17 @@ pub(super) struct Rect {
 impl Svg {
     /// Creates an image that is [`WIDTH`] wide. `described` is its description for screen readers.
     pub(super) fn new(height: f64, described: &str) -> Svg {
+        Svg::sized(WIDTH, height, described)
+    }
+
+    /// Creates an image of any width.
+    pub(super) fn sized(width: f64, height: f64, described: &str) -> Svg {
         let mut text = String::new();
         let label = escape(described);
         write!(
             text,
             r#"<svg viewBox="0 0 {} {}" role="img" aria-label="{label}">"#,
-            n(WIDTH),
+            n(width),
             n(height)
         )
         .expect(IN_MEMORY);
@@ -79,6 +84,16 @@ impl Svg {
             Some(title) => write!(self.text, "><title>{}</title></rect>", escape(title)),
             None => write!(self.text, "/>"),
         }
+        .expect(IN_MEMORY);
+    }
+
+    /// Draws a point of a curve. `title` is its tooltip.
+    pub(super) fn dot(&mut self, class: &str, at: (f64, f64), title: &str) {
+        let (x, y, title) = (n(at.0), n(at.1), escape(title));
+        write!(
+            self.text,
+            r#"<circle class="{class}" cx="{x}" cy="{y}" r="3"><title>{title}</title></circle>"#
+        )
         .expect(IN_MEMORY);
     }
 

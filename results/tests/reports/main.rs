@@ -3,6 +3,8 @@
 #[cfg(test)]
 mod sample;
 #[cfg(test)]
+mod sweeps;
+#[cfg(test)]
 mod texts;
 #[cfg(test)]
 mod whole_runs;

@@ -161,15 +161,26 @@ fn a_latency_log_read_back_counts_every_ok_operation_once() {
     for operation in run.history.operations() {
         if let Outcome::Ok(_) = operation.outcome {
             let keyspace = operation.key.as_deref().unwrap().split(':').next().unwrap();
-            for tag in [String::new(), format!("{keyspace}.{}", operation.f)] {
+            for tag in [String::new(), keyspace.to_owned(), format!("{keyspace}.{}", operation.f)] {
                 let slot = expected.entry(tag).or_default();
                 slot.0 += 1;
                 slot.1 = slot.1.max(operation.ended.unwrap() - operation.began);
             }
         }
     }
-    let found = read_back(&log);
-    assert_eq!(expected.len(), 6, "all, two functions a keyspace, and final reads: {expected:?}");
+    let mut found = read_back(&log);
+    for (name, workload) in results::Summary::new(&run.info, &run.history, &[]).workloads {
+        assert!(workload.under_faults.len() > 1, "the run must have faults");
+        for (kind, under) in workload.under_faults {
+            let logged = found.remove(&format!("{name}.fault.{kind}")).map_or(0, |it| it.0);
+            assert_eq!(logged, under.operations.ok, "{name} under {kind}");
+        }
+    }
+    assert_eq!(
+        expected.len(),
+        8,
+        "all, two keyspaces, two functions of each, and final reads: {expected:?}"
+    );
     assert_eq!(found.keys().collect::<Vec<_>>(), expected.keys().collect::<Vec<_>>());
     for (tag, (count, max_ms)) in found {
         assert_eq!(count, expected[&tag].0, "{tag}");

@@ -1,0 +1,164 @@
+//! The result of a benchmark, and its reports.
+//!
+//! ```text
+//! Recording of each step ─┬─► Step ─► Bench ─► text, report.md, report.html, bench.json
+//!                         └─► latency.hlog, latency.hgrm, step-1.hgrm, …
+//! ```
+//!
+//! The harness decides whether thresholds were met; this module sums up and renders.
+
+mod html;
+mod recording;
+mod text;
+
+use std::collections::BTreeMap;
+
+use checker::Verdict;
+use serde::{Deserialize, Serialize};
+
+pub use self::recording::{Interval, Recording};
+use crate::directory::{RunDirectory, write_atomically};
+use crate::percentile_distribution::percentile_distribution;
+use crate::percentiles::{Latencies, Percentiles};
+use crate::render::{RenderError, json};
+use crate::run_info::RunInfo;
+use crate::{latency_log, load};
+
+/// A step is saturated if less than this share of what was due was answered meanwhile, less a few operations that are
+/// always under way.
+const KEEPS_UP: f64 = 0.95;
+const UNDER_WAY: u64 = 2;
+/// A generator that is busy for this share of the time limits the rate itself.
+const BUSY: f64 = 0.9;
+
+/// The content of `bench.json`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Bench {
+    /// Version of the format: [`Bench::FORMAT`].
+    pub format: u32,
+    /// Suite, seed and settings.
+    pub run: RunInfo,
+    /// The worst verdict of the checks.
+    pub verdict: Verdict,
+    /// Each threshold at each step to which it applies.
+    pub checks: Vec<Check>,
+    /// The steps in the order in which they were measured.
+    pub steps: Vec<Step>,
+}
+
+/// Whether a threshold was met.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Check {
+    /// Unknown if there were too few samples.
+    pub verdict: Verdict,
+    /// The threshold and the measurement, in a sentence.
+    pub summary: String,
+}
+
+/// The figures of one step, without its warm-up.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Step {
+    /// Operations a second that were asked for. `None`: a closed loop.
+    pub asked_per_second: Option<u32>,
+    /// Operations a second that were answered.
+    pub ok_per_second: f64,
+    /// Operations that were due: answered, failed or shed.
+    pub due: u64,
+    /// Operations without an answer, and others that reports point out.
+    #[serde(flatten)]
+    pub troubles: Troubles,
+    /// Whether the asked rate was not reached.
+    pub saturated: bool,
+    /// Whether a limit on latencies or errors was missed.
+    pub missed_threshold: bool,
+    /// Share of the time in which the generator's thread used a processor.
+    pub generator_busy: f64,
+    /// Latencies of answered operations, from when they were due.
+    pub latency_us: Percentiles,
+    /// Their service times, from when they were sent.
+    pub service_us: Percentiles,
+    /// The latencies of each kind of operation.
+    pub operations: BTreeMap<String, Percentiles>,
+}
+
+/// Numbers of operations that did not go as they should.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Troubles {
+    /// Operations that got an error, or no reply within the timeout.
+    pub failed: u64,
+    /// Operations that were never sent, because no connection had room within the timeout.
+    pub shed: u64,
+    /// Operations that were sent over 5 ms late although a connection had room.
+    pub late: u64,
+    /// Reads that were answered, and lacked a record.
+    pub missing: u64,
+    /// The first error.
+    pub first_error: Option<String>,
+}
+
+impl Bench {
+    /// The version of `bench.json` that this release writes.
+    pub const FORMAT: u32 = 1;
+    /// Name of the file with this structure.
+    pub const FILE: &str = "bench.json";
+
+    /// Writes all reports. `recordings` are those of the steps.
+    pub fn write(
+        &self,
+        directory: &RunDirectory,
+        recordings: &[Recording],
+    ) -> Result<(), RenderError> {
+        write_atomically(&directory.path().join(Bench::FILE), &json(self))?;
+        write_atomically(&directory.report_md(), self.markdown().as_bytes())?;
+        write_atomically(&directory.report_html(), html::html(self)?.as_bytes())?;
+        let lines = recordings.iter().zip(1..).flat_map(|(it, number)| it.log_lines(number));
+        write_atomically(&directory.latency_log(), &latency_log::encode(self.run.started, lines)?)?;
+        let steps: Vec<Latencies> = recordings.iter().map(Recording::latencies).collect();
+        for (step, number) in steps.iter().zip(1..) {
+            let file = directory.path().join(format!("step-{number}.hgrm"));
+            write_atomically(&file, percentile_distribution(step).as_bytes())?;
+        }
+        let all = percentile_distribution(&steps.iter().sum());
+        Ok(write_atomically(&directory.latency_distribution(), all.as_bytes())?)
+    }
+}
+
+impl Step {
+    /// Sums up a recording.
+    pub fn of(recording: &Recording) -> Step {
+        let Recording { asked_per_second, completed, duration, generator_busy, .. } = *recording;
+        let (due, troubles) = (recording.due(), recording.troubles.clone());
+        let lags = ((completed + UNDER_WAY) as f64) < due as f64 * KEEPS_UP;
+        let fails = load::is_notable(troubles.failed + troubles.shed, due);
+        Step {
+            asked_per_second,
+            ok_per_second: (completed as f64 / duration.as_secs_f64() * 10.0).round() / 10.0,
+            due,
+            troubles,
+            saturated: asked_per_second.is_some() && (lags || fails),
+            missed_threshold: recording.missed_threshold,
+            generator_busy,
+            latency_us: recording.latencies().percentiles(),
+            service_us: recording.service_times.percentiles(),
+            operations: recording
+                .by_kind()
+                .map(|(kind, it)| (kind.to_owned(), it.percentiles()))
+                .collect(),
+        }
+    }
+
+    /// Returns the asked rate as a name: `2000/s`, `closed loop`.
+    pub fn name(&self) -> String {
+        self.asked_per_second.map_or("closed loop".to_owned(), |rate| format!("{rate}/s"))
+    }
+
+    /// Whether the server kept up with the step, within the thresholds.
+    pub fn is_sustained(&self) -> bool {
+        !self.saturated && !self.missed_threshold && self.latency_us.count > 0
+    }
+
+    /// Whether the figures may show a limit of the generator instead of one of the server.
+    fn generator_fell_behind(&self) -> bool {
+        self.generator_busy > BUSY || load::is_notable(self.troubles.late, self.due)
+    }
+}

@@ -1,0 +1,134 @@
+//! A benchmark in words and tables: for the terminal, as Markdown, and for its page.
+
+use checker::Verdict;
+use itertools::Itertools as _;
+
+use super::{Bench, Step};
+use crate::markdown::{escape, fenced};
+use crate::percentiles::{Percentile, Percentiles};
+use crate::plain::Style;
+use crate::quantity::{count, counted, latency, rate};
+use crate::table::Table;
+
+const PERCENTILES: [&str; 5] = ["p50", "p90", "p99", "p99.9", "max"];
+
+impl Bench {
+    /// Formats the result for a terminal.
+    pub fn text(&self, style: Style) -> String {
+        let word = style.verdict(self.verdict, &format!("{}.", self.word()));
+        let lines =
+            |texts: Vec<String>| texts.iter().map(|it| style.wrap("", it)).collect::<String>();
+        let head = format!("{word} {}\n{}", self.headline(), lines(self.deciding_checks()));
+        [head, lines(self.settings()), self.steps_table().text(), lines(self.notes())].join("\n")
+    }
+
+    pub(super) fn markdown(&self) -> String {
+        let lines = |texts: Vec<String>| texts.iter().map(|it| escape(it)).join("\n\n");
+        let parts = [
+            format!("# {}: {}", self.word(), escape(&self.run.suite)),
+            lines([vec![self.headline()], self.deciding_checks(), self.settings()].concat()),
+            self.steps_table().markdown() + "\n" + &lines(self.notes()),
+            self.operations_table().markdown() + "\n" + &fenced(&self.run.repeat),
+        ];
+        parts.join("\n\n") + "\n"
+    }
+
+    pub(super) fn word(&self) -> &'static str {
+        match self.verdict {
+            Verdict::Invalid => "Failed",
+            _ if self.run.interrupted => "Incomplete",
+            Verdict::Unknown => "Unknown",
+            Verdict::Valid if self.checks.is_empty() => "Measured",
+            Verdict::Valid => "Passed",
+        }
+    }
+
+    pub(super) fn headline(&self) -> String {
+        let sustained = self.steps.iter().filter(|step| step.is_sustained());
+        match sustained.max_by(|one, other| one.ok_per_second.total_cmp(&other.ok_per_second)) {
+            None => "Every step was saturated, missed a threshold or had no answer.".to_owned(),
+            Some(step) => {
+                let p99 =
+                    step.latency_us.p99.map(|it| format!(", with a p99 of {}", latency(Some(it))));
+                let (rate, p99) = (rate(step.ok_per_second), p99.unwrap_or_default());
+                let how = if step.asked_per_second.is_none() { " in a closed loop" } else { "" };
+                format!("The highest sustained rate was {rate} operations/s{how}{p99}.")
+            }
+        }
+    }
+
+    /// Returns the checks that decide the verdict.
+    pub(super) fn deciding_checks(&self) -> Vec<String> {
+        let deciding = self.checks.iter().filter(|check| check.verdict == self.verdict);
+        deciding.map(|check| check.summary.clone()).collect()
+    }
+
+    fn settings(&self) -> Vec<String> {
+        self.run.configuration.iter().map(|(name, text)| format!("{name}: {text}")).collect()
+    }
+
+    /// Returns the steps with their numbers, from the lowest rate to the closed loop.
+    pub(super) fn by_rate(&self) -> Vec<(u32, &Step)> {
+        let mut steps: Vec<_> = (1..).zip(&self.steps).collect();
+        steps.sort_by_key(|(_, step)| step.asked_per_second.unwrap_or(u32::MAX));
+        steps
+    }
+
+    pub(super) fn steps_table(&self) -> Table {
+        let rows = self.by_rate().into_iter().map(|(number, step)| {
+            let rates = [number.to_string(), step.name(), rate(step.ok_per_second)];
+            let rest = [
+                latency(step.service_us.p99),
+                count(step.troubles.failed),
+                count(step.troubles.shed),
+            ];
+            [&rates[..], &cells(&step.latency_us), &rest].concat()
+        });
+        let numbers = [&["asked", "ok/s"][..], &PERCENTILES, &["service p99", "failed", "shed"]];
+        Table::new(&["step"], &numbers.concat(), rows.collect())
+    }
+
+    pub(super) fn operations_table(&self) -> Table {
+        let rows = self.by_rate().into_iter().flat_map(|(_, step)| {
+            let kinds = step.operations.iter().map(|(kind, it)| (kind.as_str(), it));
+            let rows = kinds.chain([("service time of all", &step.service_us)]);
+            rows.map(|(kind, it)| {
+                [&[step.name(), kind.to_owned(), count(it.count)][..], &cells(it)].concat()
+            })
+        });
+        Table::new(&["asked", "operation"], &[&["ok"][..], &PERCENTILES].concat(), rows.collect())
+    }
+
+    /// Says what a reader must know to interpret the figures.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let at = |applies: fn(&Step) -> bool| {
+            let steps = self.by_rate().into_iter().filter(|(_, step)| applies(step));
+            Some(steps.map(|(_, step)| step.name()).join(", ")).filter(|it| !it.is_empty())
+        };
+        let missing: u64 = self.steps.iter().map(|step| step.troubles.missing).sum();
+        let error = self.steps.iter().find_map(|step| step.troubles.first_error.as_ref());
+        let notes = [
+            at(|step| step.saturated).map(|at| format!("Saturated at {at}: the rate was not reached.")),
+            at(|step| step.missed_threshold).map(|at| format!("A threshold was missed at {at}.")),
+            at(Step::generator_fell_behind).map(|at| {
+                format!("The generator was short of processor time at {at}: the server may be faster than that.")
+            }),
+            at(|step| step.asked_per_second.is_some()).map(|_| {
+                "Latencies count from when an operation was due, service times from when it was sent.".into()
+            }),
+            at(|step| step.asked_per_second.is_none())
+                .map(|_| "A closed loop waits for replies, so its percentiles hide stalls.".into()),
+            at(|step| step.troubles.failed + step.troubles.shed > 0)
+                .map(|_| "Failed and shed (never sent) operations are in no percentile of the table.".into()),
+            at(|step| step.latency_us.p999.is_none())
+                .map(|_| "A dash: fewer than ten operations lie beyond the percentile.".into()),
+            (missing > 0).then(|| format!("{} lacked an acknowledged record.", counted(missing, "read"))),
+            error.map(|error| format!("The first error: {error}")),
+        ];
+        notes.into_iter().flatten().collect()
+    }
+}
+
+fn cells(percentiles: &Percentiles) -> [String; 5] {
+    Percentile::ALL.map(|it| latency(percentiles.at(it)))
+}

@@ -1,0 +1,84 @@
+//! The details of one cell on the page: verdicts beside theory, figures of each side, and curves of staleness.
+
+use checker::Verdict;
+
+use super::{Cell, Expected, Promise, Staleness};
+use crate::chart::{Axis, Curve, curves};
+use crate::quantity::{self, percent};
+use crate::table::Table;
+
+pub(super) struct Detail<'s> {
+    pub(super) index: usize,
+    pub(super) cell: &'s Cell,
+    pub(super) promises: Table,
+    pub(super) clients: Table,
+    /// Staleness in versions and in time, as SVG. Empty if both would be flat at zero.
+    pub(super) charts: Vec<String>,
+    pub(super) has_closed_form: bool,
+    pub(super) staleness: String,
+}
+
+impl Detail<'_> {
+    pub(super) fn of(index: usize, cell: &Cell) -> Detail<'_> {
+        let promises = cell.promises.iter().map(|it| promise(it, cell.runs.len())).collect();
+        let sides = cell.clients.iter().map(|it| {
+            [&[it.side.name().to_owned()][..], &it.reads.cells(), &it.writes.cells()].concat()
+        });
+        let numbers = ["Reads", "p50", "p99", "Writes", "p50", "p99"];
+        let measured = cell.staleness.as_ref();
+        Detail {
+            index,
+            cell,
+            promises: Table::new(&["Promise", "Runs", "Theory"], &[], promises),
+            clients: Table::new(&["Clients"], &numbers, sides.collect()),
+            charts: measured.map(charts).unwrap_or_default(),
+            has_closed_form: measured.is_some_and(|it| !it.closed_form.is_empty()),
+            staleness: measured.map_or(
+                "No read could be measured for staleness.".to_owned(),
+                |it| {
+                    let reads = quantity::counted(it.reads, "read");
+                    format!(
+                        "{} of {reads} missed an acknowledged write.",
+                        percent(cell.stale_share())
+                    )
+                },
+            ),
+        }
+    }
+}
+
+fn promise(promise: &Promise, runs: usize) -> Vec<String> {
+    let seen = match promise.verdict {
+        Verdict::Valid => "kept".to_owned(),
+        Verdict::Unknown => "undecided".to_owned(),
+        Verdict::Invalid => format!("broken in {} of {runs}", promise.broken_runs),
+    };
+    let theory = promise.expected.as_ref().map_or("–".to_owned(), |expected| match expected {
+        Expected::Holds => expected.name().to_owned(),
+        Expected::MayBreak(why) | Expected::Breaks(why) => format!("{}: {why}", expected.name()),
+    });
+    vec![promise.name.clone(), quantity::together(&seen), theory]
+}
+
+fn charts(staleness: &Staleness) -> Vec<String> {
+    let Staleness { behind_versions, closed_form, behind_ns, .. } = staleness;
+    let (times, late): (Vec<u64>, Vec<f64>) = behind_ns.iter().copied().unzip();
+    let shares = || behind_versions.iter().chain(closed_form).chain(&late);
+    if shares().all(|share| *share == 0.0) {
+        return Vec::new();
+    }
+    let y = Axis::linear("% of reads", shares().map(|share| share * 100.0));
+    let versions = (1..=behind_versions.len()).map(|it| it.to_string());
+    let versions = Axis::labelled("behind by at least so many versions", versions);
+    let times = times.iter().map(|ns| format!("{:.0}", *ns as f64 / 1e6));
+    let times = Axis::labelled("behind by more than so many ms", times);
+    vec![
+        curves(&versions, &y, &[curve("max dashed", closed_form), curve("p99", behind_versions)]),
+        curves(&times, &y, &[curve("p99", &late)]),
+    ]
+}
+
+fn curve(class: &str, shares: &[f64]) -> Curve {
+    let point = |(at, &share): (usize, &f64)| (at as f64, share * 100.0, percent(Some(share)));
+    Curve { class: class.to_owned(), points: shares.iter().enumerate().map(point).collect() }
+}

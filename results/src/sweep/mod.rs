@@ -1,0 +1,244 @@
+//! The result of a sweep, which runs several configurations under several faults, and its reports.
+//!
+//! ```text
+//! histories of a cell ─► Samples ─► Cell ─► Sweep ─┬─► report.html   heat map, and details of each cell
+//!                                                  ├─► report.md     a table for each fault
+//!                                                  ├─► sweep.csv     a line for each group of clients
+//!                                                  └─► sweep.json    this structure
+//! ```
+//!
+//! A cell is about one keyspace, because pooling keyspaces would hide how they differ. The harness decides verdicts and
+//! expectations; this module measures and renders.
+
+mod detail;
+mod heat_map;
+mod html;
+mod samples;
+mod spreadsheet;
+mod text;
+
+use std::path::Path;
+
+use checker::Verdict;
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+pub use self::samples::Samples;
+use crate::directory::write_atomically;
+use crate::percentiles::Percentiles;
+use crate::render::{RenderError, json};
+
+/// The content of `sweep.json`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Sweep {
+    /// Version of the format: [`Sweep::FORMAT`].
+    pub format: u32,
+    /// The command that repeats the sweep.
+    pub repeat: String,
+    /// When the sweep began.
+    pub started: Timestamp,
+    /// How long it took.
+    pub duration_ms: u64,
+    /// Runs at the same time. With more than one, runs disturb each other's latencies.
+    pub jobs: usize,
+    /// Runs that were made.
+    pub runs: usize,
+    /// Runs that were not made, because the sweep was interrupted or failed.
+    pub missing_runs: usize,
+    /// The rows.
+    pub configurations: Vec<Heading>,
+    /// The columns.
+    pub faults: Vec<Heading>,
+    /// The cells that have a run, row by row.
+    pub cells: Vec<Cell>,
+}
+
+/// The name of a row or column, and its description.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Heading {
+    /// The name.
+    pub name: String,
+    /// The description.
+    pub about: String,
+}
+
+/// The results of one keyspace of one configuration under one fault.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Cell {
+    /// Name of the row.
+    pub configuration: String,
+    /// Name of the column.
+    pub fault: String,
+    /// Name of the keyspace.
+    pub keyspace: String,
+    /// Run directories in the order of their seeds, relative to the sweep's.
+    pub runs: Vec<String>,
+    /// The run with the worst verdict, and among these the most anomalies.
+    pub worst_run: String,
+    /// The verdict on each promise.
+    pub promises: Vec<Promise>,
+    /// What each group of clients experienced, in the order of [`Side`].
+    pub clients: Vec<Clients>,
+    /// How far reads were behind during the fault. `None` if no read could be measured.
+    pub staleness: Option<Staleness>,
+    /// Whether the machine was too busy to send over 1 % of the operations in time.
+    pub fell_behind: bool,
+}
+
+/// The verdict on one promise over all runs of a cell.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Promise {
+    /// Name of its checker.
+    pub name: String,
+    /// Invalid if any run broke it; unknown if no run was conclusive.
+    pub verdict: Verdict,
+    /// Number of runs that broke it.
+    pub broken_runs: usize,
+    /// What theory says, if anything.
+    pub expected: Option<Expected>,
+}
+
+/// What theory says of a promise.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", tag = "outcome", content = "because")]
+pub enum Expected {
+    /// It is guaranteed.
+    Holds,
+    /// It is not guaranteed, for this reason. A violation needs unlucky timing.
+    MayBreak(String),
+    /// The fault provokes a violation, for this reason.
+    Breaks(String),
+}
+
+/// The situation of a client's node when an operation was due.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Side {
+    /// Before the first fault.
+    NoFault,
+    /// On the side of a partition with more than half of the nodes.
+    Majority,
+    /// On any other side of a partition.
+    Minority,
+    /// A fault was in force on other nodes.
+    Others,
+    /// A fault was in force on this node, or on one of its links.
+    Affected,
+}
+
+/// What the clients on one side experienced.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Clients {
+    /// Where they were.
+    pub side: Side,
+    /// Their reads.
+    pub reads: Service,
+    /// All their other operations.
+    pub writes: Service,
+}
+
+/// Availability and latencies of some operations.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Service {
+    /// Operations that were due, also those that were never sent.
+    pub due: u64,
+    /// Latencies of those that ended `ok`; under a fault, before it was healed.
+    pub latency_us: Percentiles,
+}
+
+/// How far reads were behind. Shares are from 0 to 1.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Staleness {
+    /// Number of reads that were measured.
+    pub reads: u64,
+    /// Share of reads that missed at least 1, 2, … acknowledged writes.
+    pub behind_versions: Vec<f64>,
+    /// These shares by the closed form for random quorums. Empty without N, R and W.
+    pub closed_form: Vec<f64>,
+    /// Nanoseconds, each with the share of reads whose value had been replaced for longer.
+    pub behind_ns: Vec<(u64, f64)>,
+}
+
+impl Sweep {
+    /// The version of `sweep.json` that this release writes.
+    pub const FORMAT: u32 = 1;
+    /// Name of the file with this structure.
+    pub const FILE: &str = "sweep.json";
+
+    /// Writes all reports to `directory`.
+    pub fn write(&self, directory: &Path) -> Result<(), RenderError> {
+        write_atomically(&directory.join(Sweep::FILE), &json(self))?;
+        write_atomically(&directory.join("sweep.csv"), &spreadsheet::csv(self))?;
+        write_atomically(&directory.join("report.md"), self.markdown().as_bytes())?;
+        Ok(write_atomically(&directory.join("report.html"), html::html(self)?.as_bytes())?)
+    }
+
+    /// Returns the name of the row of `cell`: its configuration, and its keyspace if that has several.
+    pub fn row_name(&self, cell: &Cell) -> String {
+        let mut row = self.cells.iter().filter(|it| it.configuration == cell.configuration);
+        if row.all(|it| it.keyspace == cell.keyspace) {
+            cell.configuration.clone()
+        } else {
+            format!("{}, {}", cell.configuration, cell.keyspace)
+        }
+    }
+
+    /// Returns each row with its cells and their indices.
+    fn rows(&self) -> Vec<(String, Vec<(usize, &Cell)>)> {
+        let mut rows: Vec<(String, Vec<_>)> = Vec::new();
+        for (index, cell) in self.cells.iter().enumerate() {
+            let name = self.row_name(cell);
+            match rows.iter_mut().find(|(known, _)| *known == name) {
+                Some((_, cells)) => cells.push((index, cell)),
+                None => rows.push((name, vec![(index, cell)])),
+            }
+        }
+        rows
+    }
+}
+
+impl Cell {
+    fn on(&self, side: Side) -> Option<&Clients> {
+        self.clients.iter().find(|clients| clients.side == side)
+    }
+
+    /// Returns the share of reads that missed an acknowledged write.
+    fn stale_share(&self) -> Option<f64> {
+        self.staleness.as_ref()?.behind_versions.first().copied()
+    }
+}
+
+impl Promise {
+    /// Whether the promise was broken although theory guarantees it.
+    pub fn contradicts_theory(&self) -> bool {
+        self.verdict == Verdict::Invalid && self.is_guaranteed()
+    }
+
+    /// Whether theory guarantees the promise.
+    pub fn is_guaranteed(&self) -> bool {
+        self.expected == Some(Expected::Holds)
+    }
+
+    /// Whether the fault should have provoked a violation, and no run showed one.
+    fn lacks_violation(&self) -> bool {
+        self.verdict == Verdict::Valid && matches!(self.expected, Some(Expected::Breaks(_)))
+    }
+
+    /// Whether the promise was kept, and theory does not call that luck.
+    fn is_kept(&self) -> bool {
+        self.verdict == Verdict::Valid && matches!(self.expected, None | Some(Expected::Holds))
+    }
+}
+
+impl Clients {
+    fn operations(&self) -> [(&'static str, &Service); 2] {
+        [("read", &self.reads), ("write", &self.writes)]
+    }
+}
+
+impl Service {
+    /// Returns the share of operations that were answered, or `None` if none was due.
+    pub fn availability(&self) -> Option<f64> {
+        (self.due > 0).then(|| self.latency_us.count as f64 / self.due as f64)
+    }
+}

@@ -1,0 +1,59 @@
+//! Writes `sweep.csv`: a line for the reads and one for the writes of each side of each cell.
+
+use std::collections::BTreeSet;
+
+use super::{Cell, Expected, Sweep};
+
+const IN_MEMORY: &str = "writing lines of equal length to memory cannot fail";
+const COLUMNS: &str = "configuration keyspace fault clients operation due answered p50_us p99_us \
+                       stale_share_during_fault stale_share_closed_form runs worst_run";
+
+/// Formats a sweep as CSV. A figure that was not measured is empty.
+pub(super) fn csv(sweep: &Sweep) -> Vec<u8> {
+    let promises = sweep.cells.iter().flat_map(|cell| &cell.promises);
+    let promises: BTreeSet<&str> = promises.map(|promise| promise.name.as_str()).collect();
+    let of_promises = promises.iter().flat_map(|&it| [it.to_owned(), format!("{it}_expected")]);
+    let mut writer = csv::Writer::from_writer(Vec::new());
+    writer.write_record(COLUMNS.split(' ').map(str::to_owned).chain(of_promises)).expect(IN_MEMORY);
+    for cell in &sweep.cells {
+        let common = of_cell(cell, &promises);
+        for clients in &cell.clients {
+            for (operation, service) in clients.operations() {
+                let side = clients.side.name();
+                let names = [&cell.configuration, &cell.keyspace, &cell.fault, side, operation];
+                let latency = service.latency_us;
+                let figures = [Some(service.due), Some(latency.count), latency.p50, latency.p99];
+                let line = [&names.map(text)[..], &figures.map(optional), &common].concat();
+                writer.write_record(line).expect(IN_MEMORY);
+            }
+        }
+    }
+    writer.into_inner().expect(IN_MEMORY)
+}
+
+/// Returns the fields that all lines of a cell end with.
+fn of_cell(cell: &Cell, promises: &BTreeSet<&str>) -> Vec<String> {
+    let closed_form = cell.staleness.as_ref().and_then(|it| it.closed_form.first().copied());
+    let shares = [cell.stale_share(), closed_form].map(|it| it.map(|share| format!("{share:.6}")));
+    let verdicts = promises.iter().flat_map(|&name| {
+        let promise = cell.promises.iter().find(|promise| promise.name == name);
+        let expected = promise.and_then(|it| it.expected.as_ref()).map(Expected::name);
+        [optional(promise.map(|it| it.verdict)), optional(expected)]
+    });
+    let runs = [cell.runs.len().to_string(), text(&cell.worst_run)];
+    shares.map(optional).into_iter().chain(runs).chain(verdicts).collect()
+}
+
+fn optional(value: Option<impl ToString>) -> String {
+    value.map(|value| value.to_string()).unwrap_or_default()
+}
+
+/// Puts an apostrophe where a spreadsheet would begin a formula. That is also after a semicolon or a tab, which
+/// separate fields in some locales.
+fn text(name: &str) -> String {
+    let guarded = name.split_inclusive([';', '\t', '\r', '\n']).flat_map(|part| {
+        let start = part.trim_start_matches(|it: char| it.is_whitespace() || it == '"');
+        [if start.starts_with(['=', '+', '-', '@']) { "'" } else { "" }, part]
+    });
+    guarded.collect()
+}
