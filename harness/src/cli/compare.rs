@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::{Failure, print_error, run, say};
+use super::{Failure, bench, print_error, run, say};
 use crate::cluster::tier::Tier;
+use crate::plan::bench::{Benchmark, Options};
 use crate::trials;
 use crate::trials::compare::{Change, Comparison, FigureChange, PromiseChange, Quantity, Turns};
 
@@ -18,15 +19,17 @@ confidence, and need at least three runs on each side.
 Examples:
   schism compare runs/monday/smoke runs/tuesday/smoke
   schism compare old.yaml new.yaml --rounds 20     two builds of a server, or two configurations
+  schism compare monday/sweep/latest runs/sweep/latest
 
-Exit codes: 0 no difference found, or only better; 1 the second side breaks promises more often or is
-slower; 2 it broke a promise more often, which may be chance; 254 wrong usage, 255 the harness failed.";
+Exit codes: 0 no difference found, or only better; 1 the second side breaks promises more often
+or is slower; 2 it broke a promise more often, which may be chance; 254 wrong usage,
+255 the harness failed.";
 
 /// Arguments of `schism compare`
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct CompareArguments {
-    /// Baseline: a run directory, a directory with runs of a suite, or a suite to run now
+    /// Baseline: the directory of a run, of several, of a benchmark or of a sweep; or a suite or benchmark to run now
     before: String,
     /// What to compare with it, of the same kind
     after: String,
@@ -47,12 +50,14 @@ pub(crate) struct CompareArguments {
 /// Compares two sides, and prints what differs.
 pub(crate) fn compare(arguments: &CompareArguments) -> Result<u8, Failure> {
     let names = [&arguments.before, &arguments.after];
-    for name in names.into_iter().filter(|name| !Path::new(name).is_dir()) {
-        run::load_suite(name)?;
-    }
-    let [before, after] = match names.map(|name| Path::new(name).is_dir()) {
-        [true, true] => names.map(PathBuf::from),
-        [false, false] => run_both(arguments)?,
+    let [before, after] = match [command(names[0])?, command(names[1])?] {
+        [None, None] => names.map(PathBuf::from),
+        [Some(one), Some(other)] if one == other => run_both(one, arguments)?,
+        [Some(_), Some(_)] => {
+            return Err(Failure::usage(anyhow::anyhow!(
+                "only one side is a benchmark, with the key `bench`"
+            )));
+        }
         _ => {
             let message = "one side has runs already, and the other is a suite: run the suite first, or name two suites";
             return Err(Failure::usage(anyhow::anyhow!(message)));
@@ -67,9 +72,23 @@ pub(crate) fn compare(arguments: &CompareArguments) -> Result<u8, Failure> {
     })
 }
 
+/// Validates a side. Returns the command that runs it, or `None` if it is a directory with results.
+fn command(name: &str) -> Result<Option<&'static str>, Failure> {
+    if Path::new(name).is_dir() {
+        return Ok(None);
+    }
+    let Some(text) = bench::read(name).ok().filter(|text| Benchmark::is_in(text)) else {
+        return run::load_suite(name).map(|_| Some("run"));
+    };
+    Benchmark::parse(name, &text, &Options::default())
+        .map(|_| Some("bench"))
+        .map_err(Failure::usage)
+}
+
 /// Runs both suites alternately. Returns the directory of each.
-fn run_both(arguments: &CompareArguments) -> Result<[PathBuf; 2], Failure> {
+fn run_both(command: &'static str, arguments: &CompareArguments) -> Result<[PathBuf; 2], Failure> {
     let turns = Turns {
+        command,
         suites: [&arguments.before, &arguments.after].map(Clone::clone),
         rounds: arguments.rounds,
         first_seed: arguments.first_seed,
@@ -89,25 +108,27 @@ fn run_both(arguments: &CompareArguments) -> Result<[PathBuf; 2], Failure> {
 
 /// Formats a comparison: its result in a sentence, then each promise that was broken, and each figure.
 fn text(comparison: &Comparison) -> String {
-    let runs = comparison.runs;
+    let promises = comparison.promises.iter().map(|it| it.promise.chars().count());
+    let figures = comparison.figures.iter().map(|it| it.figure.of.chars().count() + " ok/s".len());
+    let (wide, narrow) = (promises.fold(44, usize::max), figures.fold(32, usize::max));
     let mut text = format!("{}\n", headline(comparison));
     if !comparison.promises.is_empty() {
-        write!(text, "\n{:44}  {:>10}  {:>10}\n", "broken promise", "before", "after")
+        write!(text, "\n{:wide$}  {:>10}  {:>10}\n", "broken promise", "before", "after")
             .expect(IN_MEMORY);
     }
-    for PromiseChange { promise, broken, example, change } in &comparison.promises {
+    for PromiseChange { promise, broken, runs, example, change } in &comparison.promises {
         let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));
-        let line = format!("{promise:44}  {before:>10}  {after:>10}  {}", of_promise(*change));
+        let line = format!("{promise:wide$}  {before:>10}  {after:>10}  {}", of_promise(*change));
         writeln!(text, "{}", line.trim_end()).expect(IN_MEMORY);
         writeln!(text, "  such as {}", example.display()).expect(IN_MEMORY);
     }
     if !comparison.figures.is_empty() {
         let head = ["median of the runs", "before", "after", "ratio (interval)"];
-        writeln!(text, "\n{:32}  {:>10}  {:>10}  {}", head[0], head[1], head[2], head[3])
+        writeln!(text, "\n{:narrow$}  {:>10}  {:>10}  {}", head[0], head[1], head[2], head[3])
             .expect(IN_MEMORY);
     }
     for figure in &comparison.figures {
-        writeln!(text, "{}", of_figure(figure)).expect(IN_MEMORY);
+        writeln!(text, "{}", of_figure(figure, narrow)).expect(IN_MEMORY);
     }
     text
 }
@@ -129,6 +150,14 @@ fn headline(comparison: &Comparison) -> String {
         text += "\nSpeed was not compared: that needs at least three runs on each side, because runs of the same suite \
                  differ, too.";
     }
+    if comparison.unmatched_cells > 0 {
+        write!(
+            text,
+            "\nCells that only one sweep has were left out: {}.",
+            comparison.unmatched_cells
+        )
+        .expect(IN_MEMORY);
+    }
     if comparison.lacks_latencies {
         text += "\nLatencies were left out: only some runs measured them from when operations were due.";
     }
@@ -144,7 +173,7 @@ fn of_promise(change: Change) -> &'static str {
     }
 }
 
-fn of_figure(of: &FigureChange) -> String {
+fn of_figure(of: &FigureChange, width: usize) -> String {
     let name = format!("{} {}", of.figure.of, of.figure.quantity);
     let [before, after] = of.medians.map(|value| match of.figure.quantity {
         Quantity::Throughput => format!("{value:.0}"),
@@ -159,5 +188,5 @@ fn of_figure(of: &FigureChange) -> String {
         Change::Better => "  better",
         Change::None | Change::Unclear => "",
     };
-    format!("{name:32}  {before:>10}  {after:>10}  {ratio}{change}").trim_end().to_owned()
+    format!("{name:width$}  {before:>10}  {after:>10}  {ratio}{change}").trim_end().to_owned()
 }

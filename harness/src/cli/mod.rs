@@ -5,6 +5,7 @@
 
 mod adapter;
 mod allocator;
+mod bench;
 mod bisect;
 mod bugs;
 mod check;
@@ -20,8 +21,10 @@ mod replays;
 mod run;
 mod scale;
 mod selftest;
+mod settings;
 mod shrink;
 mod store;
+mod sweep;
 mod targets;
 mod text_file;
 mod time_budget;
@@ -33,6 +36,7 @@ use std::path::PathBuf;
 use anyhow::Context;
 use checker::Verdict;
 use clap::{Args, Parser, Subcommand};
+use itertools::Itertools as _;
 use results::Style;
 
 use crate::cluster::sandbox::container;
@@ -61,6 +65,8 @@ Examples:
   schism                                run the default suite
   schism run ci/suites/smoke.yaml --seed 7
   schism demo                           show a stale read within seconds
+  schism sweep --fault cut              compare all R and W of N=3 during a partition
+  schism bench                          find the highest rate of a cluster, with its latencies
   schism selftest --seeds 1             check that every planted bug is found
   schism check history.jsonl            judge a recorded history, without a cluster
   schism node                           serve a single store node on 127.0.0.1:6379, for redis-cli
@@ -78,7 +84,12 @@ enum Command {
     Shrink(shrink::ShrinkArguments),
     /// Find the first of several builds in which a suite or plan fails
     Bisect(bisect::BisectArguments),
-    /// Say what differs between two runs, two sets of runs, or two suites
+    /// Measure latencies and throughput at given rates, or up to saturation
+    Bench(bench::BenchArguments),
+    /// Run N/R/W configurations under faults, and write a page from which to choose one
+    #[command(alias = "compare-configs")]
+    Sweep(sweep::SweepArguments),
+    /// Say what differs between two runs, sets of runs, suites, benchmarks or sweeps
     Compare(compare::CompareArguments),
     /// Judge recorded histories without a cluster: files or run directories
     Check(check::CheckArguments),
@@ -173,6 +184,8 @@ fn run_command_line() -> u8 {
         Some(Command::Replay(arguments)) => run::replay(&arguments),
         Some(Command::Shrink(arguments)) => shrink::shrink(&arguments),
         Some(Command::Bisect(arguments)) => bisect::bisect(&arguments),
+        Some(Command::Bench(arguments)) => bench::bench(&arguments),
+        Some(Command::Sweep(arguments)) => sweep::sweep(&arguments),
         Some(Command::Compare(arguments)) => compare::compare(&arguments),
         Some(Command::Check(arguments)) => check::check(&arguments),
         Some(Command::Report(arguments)) => check::report(&arguments),
@@ -267,6 +280,21 @@ pub(crate) fn say(text: &str) -> Result<(), Failure> {
 /// Prints a line to standard error. Errors are ignored, because there is no other place for them.
 pub(crate) fn print_error(text: &str) {
     let _ = writeln!(io::stderr().lock(), "{text}");
+}
+
+/// Returns the command that started this process, quoted for a shell.
+fn command_line() -> String {
+    let words = std::env::args_os().skip(1).map(|word| {
+        let word = word.to_string_lossy();
+        // A comma needs no quotes, and lists are easier to read without them.
+        let is_plain = word.split(',').all(|it| shlex::try_quote(it).is_ok_and(|same| same == it));
+        if is_plain {
+            word.to_string()
+        } else {
+            shlex::try_quote(&word).unwrap_or_default().into_owned()
+        }
+    });
+    [run::command_name()].into_iter().chain(words).join(" ")
 }
 
 /// Returns the default directory for runs.

@@ -102,7 +102,13 @@ mod tests {
             let anomalies = names.iter().map(|name| anomaly(name)).collect();
             let (checker, summary) = ("linearizability".to_owned(), String::new());
             let finding = Finding { checker, keyspace: None, verdict, summary, anomalies };
-            Outcome { verdict, findings: vec![finding], operations: 0, took: Duration::ZERO }
+            Outcome {
+                verdict,
+                findings: vec![finding],
+                operations: 0,
+                took: Duration::ZERO,
+                directory: "run".into(),
+            }
         };
         let kind = |name: &str| Kind { checker: "linearizability".into(), anomaly: name.into() };
         let outcomes =

@@ -2,7 +2,6 @@
 //!
 //! Mistakes of the user are reported before the first namespace is created.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -11,15 +10,14 @@ use checker::Verdict;
 use clap::Args;
 use rand::TryRng;
 use results::{RunDirectory, RunInfo};
-use store::Level;
-use store::config::overlap;
 
 use super::check::JudgeArguments;
 use super::replays::{Replays, replays};
+use super::settings::configuration;
 use super::{Failure, default_runs, exit_code, faults, print_error, say, text_file};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
-use crate::plan::configuration;
+use crate::plan::bench::Benchmark;
 use crate::plan::suite::{Embedded, Suite};
 use crate::run::progress::Progress;
 use crate::run::signals::{Interrupted, interrupted};
@@ -171,16 +169,15 @@ pub(crate) fn read_plan(path: &Path) -> Result<Plan, Failure> {
 }
 
 pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
-    if let Some(embedded) = Embedded::named(name) {
-        return Suite::parse(name, embedded.text).map_err(Failure::usage);
-    }
+    let embedded = Embedded::named(name).map(|embedded| embedded.text.to_owned());
     let is_plan = |what: &str| {
         Failure::usage(anyhow::anyhow!("{name} is a {what}, not a suite: `schism replay {name}`"))
     };
-    if Path::new(name).join("plan.yaml").is_file() {
+    if embedded.is_none() && Path::new(name).join("plan.yaml").is_file() {
         return Err(is_plan("run directory"));
     }
-    let text = text_file::read(Path::new(name))
+    let text = embedded
+        .map_or_else(|| text_file::read(Path::new(name)), Ok)
         .with_context(|| {
             let known: Vec<&str> = crate::plan::suite::EMBEDDED.iter().map(|e| e.name).collect();
             format!(
@@ -192,11 +189,14 @@ pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
     // No context is added, because a `SuiteError` names the file and shows the line itself.
     Suite::parse(name, &text).map_err(|error| match Plan::parse(name, &text) {
         Ok(_) => is_plan("plan"),
+        Err(_) if Benchmark::is_in(&text) => {
+            Failure::usage(anyhow::anyhow!("{name} is a benchmark: `schism bench {name}`"))
+        }
         Err(_) => Failure::usage(error),
     })
 }
 
-fn seed(asked: Option<u64>) -> Result<u64, Failure> {
+pub(super) fn seed(asked: Option<u64>) -> Result<u64, Failure> {
     if let Some(seed) = asked {
         return Ok(seed);
     }
@@ -259,60 +259,6 @@ fn carry_out(
         configuration: configuration(plan),
     };
     record_and_judge(plan, &directory, info, judge).map(exit_code)
-}
-
-/// Returns the replication settings of each keyspace for the head of the report. If faults of the
-/// plan reconfigure a keyspace, its settings are listed in order.
-fn configuration(plan: &Plan) -> BTreeMap<String, String> {
-    if let Some(target) = plan.suite.cluster.definition() {
-        return BTreeMap::from([("target".to_owned(), target.name)]);
-    }
-    let sequence = configuration::sequence(&plan.suite, &plan.faults).unwrap_or_default();
-    let of = |name: &String| {
-        let in_force = sequence.iter().filter_map(|(_, configuration)| {
-            let keyspace = configuration.keyspaces.get(name)?;
-            Some(promises(keyspace, &configuration.replicas(keyspace.n)))
-        });
-        let mut told: Vec<String> = in_force.collect();
-        told.dedup();
-        told.join(", then ")
-    };
-    plan.suite.cluster.keyspaces.keys().map(|name| (name.clone(), of(name))).collect()
-}
-
-/// Returns the replication settings of a keyspace in one line, without those that are the default.
-/// `centres` are the numbers of its replicas in each data centre.
-fn promises(keyspace: &store::Keyspace, centres: &[usize]) -> String {
-    let store::Keyspace { policy, n, r, w, quorum, .. } = keyspace;
-    let store::Keyspace { causality, vector_limit, max_siblings, .. } = keyspace;
-    let quorum = if quorum.is_default() { None } else { Some(quorum.to_string()) };
-    let causality = if causality.is_default() { None } else { Some(causality.to_string()) };
-    let number = |value: &Option<usize>| value.map(|value| value.to_string());
-    let said = [
-        ("quorum", quorum),
-        ("causality", causality),
-        ("vector-limit", number(vector_limit)),
-        ("max-siblings", number(max_siblings)),
-    ];
-    let said = said.into_iter().filter_map(|(name, value)| Some(format!(" {name}={}", value?)));
-    let places = match centres.len() {
-        0 | 1 => String::new(),
-        count => format!(" in each of {count} data centres"),
-    };
-    let weak = weakness(*r, *w, centres);
-    format!("{policy} N={n}{places} R={r} W={w}{}{weak}", said.collect::<String>())
-}
-
-/// Returns which acknowledged writes a read may miss, because quorums need not overlap. Then only
-/// convergence is promised.
-fn weakness(r: Level, w: Level, centres: &[usize]) -> &'static str {
-    let is_one = centres.len() < 2;
-    match overlap((r, centres), (w, centres)) {
-        true if is_one || !(r.is_local() && w.is_local()) => "",
-        true => ", and a read may miss what was written in another data centre",
-        false if is_one => ", and R + W ≤ N: a read may miss acknowledged writes",
-        false => ", and quorums need not overlap: a read may miss acknowledged writes",
-    }
 }
 
 /// Runs the cluster until its history is complete or a signal arrives, and judges the history.
@@ -398,38 +344,6 @@ mod tests {
     use nix::sys::signal::{Signal, raise};
 
     use super::*;
-
-    #[test]
-    fn default_settings_are_not_listed() {
-        let line = |settings: &str| {
-            let settings = format!("{{policy: siblings, n: 3, r: 2, w: 2{settings}}}");
-            promises(&serde_yaml::from_str(&settings).expect("valid"), &[3])
-        };
-        assert_eq!(line(""), "siblings N=3 R=2 W=2");
-        assert_eq!(
-            line(", causality: server-vector, vector-limit: 9, max-siblings: 5"),
-            "siblings N=3 R=2 W=2 causality=server-vector vector-limit=9 max-siblings=5"
-        );
-    }
-
-    #[test]
-    fn a_keyspace_says_which_writes_its_reads_may_miss() {
-        let missed = |levels: &str, centres: &[usize]| {
-            let settings = format!("{{policy: register, n: 2, {levels}}}");
-            let line = promises(&serde_yaml::from_str(&settings).expect("valid"), centres);
-            line.split_once(", and ").map(|(_, missed)| missed.to_owned()).unwrap_or_default()
-        };
-        let three = &[2, 2, 2];
-        assert_eq!(missed("r: QUORUM, w: QUORUM", three), "");
-        assert_eq!(missed("r: EACH_QUORUM, w: LOCAL_QUORUM", three), "");
-        let elsewhere = "a read may miss what was written in another data centre";
-        assert_eq!(missed("r: LOCAL_QUORUM, w: LOCAL_QUORUM", three), elsewhere);
-        let any = "quorums need not overlap: a read may miss acknowledged writes";
-        assert_eq!(missed("r: 2, w: 2", three), any);
-        assert_eq!(missed("r: LOCAL_ONE, w: LOCAL_ONE", three), any);
-        assert_eq!(missed("r: 1, w: 1", &[2]), "R + W ≤ N: a read may miss acknowledged writes");
-        assert_eq!(missed("r: LOCAL_ONE, w: ALL", &[2]), "");
-    }
 
     #[test]
     fn a_signal_ends_a_checker_that_never_returns() {

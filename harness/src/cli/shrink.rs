@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use results::RunDirectory;
 
-use super::time_budget::duration;
 use super::{Failure, print_error, run, say};
 use crate::cluster::tier::Tier;
+use crate::plan::words::duration;
 use crate::trials;
 use crate::trials::shrink::{NoViolation, Shrink, Smallest, faults_of, told, write_plan};
 

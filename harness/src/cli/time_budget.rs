@@ -39,13 +39,6 @@ impl TimeBudget {
     }
 }
 
-/// Parses a duration such as `500ms`, `30s` or `2m` from the command line.
-pub(crate) fn duration(text: &str) -> Result<Duration, String> {
-    let read = text.parse::<jiff::SignedDuration>().ok();
-    read.and_then(|found| Duration::try_from(found).ok())
-        .ok_or_else(|| "a duration is a number with a unit, such as 500ms, 30s or 2m".to_owned())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

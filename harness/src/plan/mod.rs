@@ -5,6 +5,7 @@
 //! file is enough to repeat the run. The operations of clients are not listed, but are determined
 //! too: generators draw from named streams of the same seed.
 
+pub(crate) mod bench;
 pub mod configuration;
 pub mod fault;
 pub mod grudge;
@@ -19,6 +20,7 @@ pub mod suite;
 pub mod targets;
 pub(crate) mod timeline;
 mod validate;
+pub(crate) mod words;
 
 use std::time::Duration;
 

@@ -29,7 +29,7 @@ use crate::run::clock::Clock;
 use crate::run::precise_timer::PreciseTimer;
 
 /// By how much the harness may be late with an operation for which a client is free.
-const LATE: Duration = Duration::from_millis(5);
+pub(super) const LATE: Duration = Duration::from_millis(5);
 /// Operations that were never sent are counted for each of these intervals, to tell which fault was in force.
 const SHED_INTERVAL_MS: u128 = 100;
 
@@ -77,7 +77,7 @@ struct Tally {
 
 impl Times {
     /// Returns when the next operation is due after one that was due at `last`.
-    fn after(&mut self, last: Duration) -> Duration {
+    pub(super) fn after(&mut self, last: Duration) -> Duration {
         // The intervals of a Poisson process are distributed exponentially, with a mean of one operation.
         let operations =
             self.random.as_mut().map_or(1.0, |random| -(1.0 - random.random::<f64>()).ln());

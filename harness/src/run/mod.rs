@@ -10,6 +10,7 @@
 //! user.
 
 pub mod arrivals;
+pub(crate) mod bench;
 mod clients;
 pub mod clock;
 mod failover;
@@ -80,16 +81,8 @@ const LARGE_MEGABYTES: u64 = 100;
 /// Executes `plan`, and leaves its history and logs in `directory`.
 pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> Result<()> {
     progress.phase("starting");
-    let cluster = Cluster::start(plan, directory).await?;
-    cluster.ready().await?;
-    let clients = Clients::new(plan, cluster.addresses());
+    let (cluster, clients) = start(plan, directory).await?;
     let target = plan.suite.cluster.definition();
-    if target.is_some() {
-        clients.prepare_servers().await?;
-        // Servers answer before their replicas have found each other.
-        let joined = quiesce(&cluster.probes(), JOIN_PATIENCE, Duration::ZERO).await;
-        joined.map_err(|why| anyhow!("the servers did not become one cluster: {why}"))?;
-    }
     let recorder = Recorder::create(&directory.history(), Clock::start())?;
     progress.follow(recorder.clone());
     let is_appointed = target.as_ref().is_some_and(Definition::is_appointed);
@@ -125,6 +118,20 @@ pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> 
             .note(&format!("the nodes have left {megabytes} MB in {nodes}, which you may delete"));
     }
     Ok(())
+}
+
+/// Starts the cluster, and waits until it serves clients.
+async fn start(plan: &Plan, directory: &RunDirectory) -> Result<(Cluster, Clients)> {
+    let cluster = Cluster::start(plan, directory).await?;
+    cluster.ready().await?;
+    let clients = Clients::new(plan, cluster.addresses());
+    if plan.suite.cluster.definition().is_some() {
+        clients.prepare_servers().await?;
+        // Servers answer before their replicas have found each other.
+        let joined = quiesce(&cluster.probes(), JOIN_PATIENCE, Duration::ZERO).await;
+        joined.map_err(|why| anyhow!("the servers did not become one cluster: {why}"))?;
+    }
+    Ok((cluster, clients))
 }
 
 struct Conductor<'p> {

@@ -12,6 +12,7 @@ pub(crate) mod matrix;
 mod queue;
 pub(crate) mod selftest;
 pub(crate) mod shrink;
+pub(crate) mod sweep;
 
 use std::fmt;
 use std::fs;
@@ -25,6 +26,7 @@ use results::{RunDirectory, Summary};
 use serde::de::DeserializeOwned;
 
 use crate::cluster::sandbox::fork_setup;
+use crate::plan::suite::Suite;
 use crate::run::signals::Interrupted;
 use crate::trials::queue::work_off;
 
@@ -39,6 +41,20 @@ pub(crate) struct Outcome {
     pub(crate) operations: u64,
     /// Time from the start of the process to its end.
     pub(crate) took: Duration,
+    /// The directory of the run.
+    pub(crate) directory: PathBuf,
+}
+
+/// Name of the file that [`write_suite`] writes.
+const SUITE_FILE: &str = "suite.yaml";
+
+/// Creates `directory` and writes `suite` to it. Returns the file.
+fn write_suite(directory: &Path, suite: &Suite) -> Result<PathBuf> {
+    let file = directory.join(SUITE_FILE);
+    let text = serde_yaml::to_string(suite).context("failed to write a suite")?;
+    let written = fs::create_dir_all(directory).and_then(|()| fs::write(&file, text));
+    written.with_context(|| format!("failed to write {}", file.display()))?;
+    Ok(file)
 }
 
 /// Returns a new directory below `runs` for the runs of this process.
@@ -91,8 +107,20 @@ impl Outcome {
 /// Runs `program` with the arguments `words` (`run smoke --seed 7`). The run directory is created
 /// below `runs`, which must not contain other runs.
 pub(crate) fn carry_out(program: &Path, words: &[String], runs: &Path) -> Result<Outcome> {
-    let told = || format!("{} {}", program.display(), words.join(" "));
     let begun = Instant::now();
+    let directory = execute(program, words, runs)?;
+    let took = begun.elapsed();
+    let run = RunDirectory::open(&directory)?;
+    let findings: Vec<Finding> = read(&run.findings())?;
+    let summary: Summary = read(&run.summary())?;
+    let (verdict, counts) = (summary.verdict, summary.operations);
+    let operations = counts.ok + counts.fail + counts.info;
+    Ok(Outcome { verdict, findings, operations, took, directory })
+}
+
+/// Runs `program` to its verdict, and returns the directory that it has created below `runs`.
+fn execute(program: &Path, words: &[String], runs: &Path) -> Result<PathBuf> {
+    let told = || format!("{} {}", program.display(), words.join(" "));
     let mut command = Command::new(program);
     command.args(words).arg("--runs").arg(runs).stdin(Stdio::null());
     fork_setup::prepare(&mut command, None);
@@ -105,18 +133,12 @@ pub(crate) fn carry_out(program: &Path, words: &[String], runs: &Path) -> Result
         let _ = runs.parent().map(fs::remove_dir);
         error
     })?;
-    let took = begun.elapsed();
     let judged = matches!(status.code(), Some(0..=2));
     let Some(directory) = latest(runs).filter(|_| judged) else {
         let last = said.rfind("error: ").map_or(said.trim(), |at| said[at..].trim());
         bail!("`{}` returned no verdict ({status}); its last error: {last}", told());
     };
-    let run = RunDirectory::open(&directory)?;
-    let findings: Vec<Finding> = read(&run.findings())?;
-    let summary: Summary = read(&run.summary())?;
-    let (verdict, counts) = (summary.verdict, summary.operations);
-    let operations = counts.ok + counts.fail + counts.info;
-    Ok(Outcome { verdict, findings, operations, took })
+    Ok(directory)
 }
 
 /// Does the same run `times` times, up to `jobs` at once, each in a directory of its own below

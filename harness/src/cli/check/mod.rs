@@ -20,8 +20,9 @@ pub(crate) use self::arguments::CheckArguments;
 use self::reading::Reading;
 use self::source::Source;
 use super::{Failure, WRONG_USAGE, exit_code, print_error, say, style};
-use crate::cli::time_budget::{TimeBudget, duration};
+use crate::cli::time_budget::TimeBudget;
 use crate::plan::Plan;
+use crate::plan::words::duration;
 use crate::run::judge;
 
 const TIME_BUDGET: Duration = Duration::from_mins(1);

@@ -4,7 +4,7 @@ use std::fmt;
 
 use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 
-use super::locate::{Step, display, locate};
+use super::locate::{Step, locate};
 use super::validate::Mistake;
 
 /// Why a suite or a plan was refused.
@@ -46,7 +46,7 @@ impl SuiteError {
             text: text.to_owned(),
             line,
             column,
-            message: format!("{}: {}", display(&mistake.path), mistake.message),
+            message: mistake.to_string(),
             help: mistake.help,
         }
     }

@@ -57,6 +57,9 @@ pub const OF_TARGETS: &[Embedded] = embedded!("targets/":
     "nats-sync"
 );
 
+/// Benchmarks, which only `schism bench` takes.
+const BENCHMARKS: &[Embedded] = embedded!("": "bench");
+
 /// For each planted bug, the suite of the same name that finds it.
 pub const OF_BUGS: &[Embedded] = embedded!("bugs/":
     "read-before-write-back"
@@ -109,7 +112,12 @@ pub const OF_BUGS: &[Embedded] = embedded!("bugs/":
 impl Embedded {
     /// Returns the embedded suite called `name`.
     pub fn named(name: &str) -> Option<&'static Embedded> {
-        EMBEDDED.iter().chain(OF_TARGETS).chain(OF_BUGS).find(|embedded| embedded.name == name)
+        EMBEDDED
+            .iter()
+            .chain(OF_TARGETS)
+            .chain(BENCHMARKS)
+            .chain(OF_BUGS)
+            .find(|embedded| embedded.name == name)
     }
 }
 

@@ -50,10 +50,11 @@ pub use embedded::{EMBEDDED, Embedded, OF_BUGS, OF_TARGETS};
 pub(crate) use locate::Step;
 #[cfg(test)]
 pub(crate) use locate::display;
-use rate::HIGHEST_OPEN;
+pub(crate) use rate::HIGHEST_OPEN;
 pub use rate::{Moment, Rate};
 pub(crate) use validate::{
     DURATION_MAX, Mistake, different_nodes, known_keyspace, known_nodes, steps, validate,
+    validate_cluster,
 };
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;

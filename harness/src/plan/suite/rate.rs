@@ -20,7 +20,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 const LOWEST: f64 = 0.001;
 
 /// The highest rate of an open loop. No machine can send more, and above it intervals become too short to count.
-pub(super) const HIGHEST_OPEN: f64 = 1e6;
+pub(crate) const HIGHEST_OPEN: f64 = 1e6;
 
 /// Operations a second, by the time since clients began to work.
 #[derive(Clone, Debug, PartialEq, Serialize)]

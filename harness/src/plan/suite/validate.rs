@@ -1,13 +1,14 @@
 //! Validates a suite beyond the types of its values.
 
 use std::collections::BTreeSet;
+use std::fmt;
 use std::time::Duration;
 
 use checker::Budget;
 use store::peer::gossip::GOSSIP_EVERY_MS;
 use workloads::WorkloadSpec;
 
-use super::locate::Step;
+use super::locate::{Step, display};
 use super::rate::HIGHEST_OPEN;
 use super::{ArrivalProcess, Placement, Rate, Suite, datacentres};
 use crate::plan::configuration::{Configuration, validate_weights};
@@ -28,6 +29,12 @@ pub(crate) struct Mistake {
     pub(crate) path: Vec<Step>,
     pub(crate) message: String,
     pub(crate) help: Option<String>,
+}
+
+impl fmt::Display for Mistake {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", display(&self.path), self.message)
+    }
 }
 
 impl Mistake {
@@ -60,14 +67,19 @@ pub(crate) use steps;
 
 /// Returns the first mistake found, in the order of the file.
 pub(crate) fn validate(suite: &Suite) -> Result<(), Mistake> {
-    name(&suite.suite)?;
-    target(suite)?;
-    cluster(suite)?;
+    validate_cluster(suite)?;
     workloads(suite)?;
     phases(suite)?;
     scale(suite)?;
     faults(suite)?;
     found_by(suite)
+}
+
+/// Checks all that is needed to start the cluster.
+pub(crate) fn validate_cluster(suite: &Suite) -> Result<(), Mistake> {
+    name(&suite.suite)?;
+    target(suite)?;
+    cluster(suite)
 }
 
 /// Checks the name, because it becomes the name of a directory.

@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use results::{Counts, FunctionSummary, Summary, WorkloadSummary};
+use results::bench::Step;
+use results::{Counts, FunctionSummary, Percentile, Summary, WorkloadSummary};
 
-/// A percentile needs this many operations beyond it, or a few slow ones decide it.
-const BEYOND: u64 = 10;
 /// Reads of replicas after the clients have stopped, which are no load.
 const FINAL_READ: &str = "read-replica";
 /// Stands for no operation at all, because figures are compared by their logarithms.
@@ -79,6 +78,30 @@ pub(crate) fn figures(summary: &Summary) -> BTreeMap<Figure, f64> {
     figures
 }
 
+/// Returns the figures of a benchmark: its highest sustained rate, and throughput, answers and latencies at each rate.
+pub(crate) fn of_steps(steps: &[Step]) -> BTreeMap<Figure, f64> {
+    let sustained = steps.iter().filter(|step| step.is_sustained());
+    let highest = sustained.map(|step| step.ok_per_second).fold(NONE, f64::max);
+    // Without a step that was too much, the highest rate is only what was asked for.
+    let highest = Some(highest).filter(|_| !steps.iter().all(Step::is_sustained));
+    let mut figures = vec![("highest sustained".to_owned(), Quantity::Throughput, highest)];
+    for step in steps {
+        figures.push((step.name(), Quantity::Throughput, Some(step.ok_per_second.max(NONE))));
+        let answered = (step.latency_us.count as f64).max(NONE) * 100.0 / step.due.max(1) as f64;
+        figures.push((step.name(), Quantity::Answered, Some(answered)));
+        for (kind, latency) in &step.operations {
+            let percentiles = [(Quantity::Median, latency.p50), (Quantity::P99, latency.p99)];
+            let of = || format!("{} {kind}", step.name());
+            figures
+                .extend(percentiles.map(|(quantity, us)| (of(), quantity, us.map(|it| it as f64))));
+        }
+    }
+    figures
+        .into_iter()
+        .filter_map(|(of, quantity, value)| Some((Figure { of, quantity }, value?)))
+        .collect()
+}
+
 /// Whether latencies of a workload count from when operations were due.
 pub(crate) fn is_open_loop(workload: &WorkloadSummary) -> bool {
     workload.functions.values().any(|function| function.service_us.is_some())
@@ -86,9 +109,11 @@ pub(crate) fn is_open_loop(workload: &WorkloadSummary) -> bool {
 
 fn percentiles(function: &FunctionSummary) -> Vec<(Quantity, u64)> {
     let Some(latency) = function.latency_us else { return Vec::new() };
-    let percentiles = [(Quantity::Median, latency.p50, 2), (Quantity::P99, latency.p99, 100)];
-    let is_known = |one_in: u64| latency.count / one_in >= BEYOND;
-    let known = percentiles.into_iter().filter(|(_, _, one_in)| is_known(*one_in));
+    let percentiles = [
+        (Quantity::Median, latency.p50, Percentile::P50),
+        (Quantity::P99, latency.p99, Percentile::P99),
+    ];
+    let known = percentiles.into_iter().filter(|(.., it)| latency.count >= it.samples_needed());
     known.map(|(quantity, value, _)| (quantity, value.max(1))).collect()
 }
 

@@ -9,6 +9,7 @@
 //! compared with Fisher's exact test, with the same correction.
 
 mod figure;
+mod pages;
 mod ratio;
 mod side;
 mod turns;
@@ -45,6 +46,8 @@ pub(crate) struct PromiseChange {
     pub(crate) promise: Promise,
     /// The number of runs that broke it, before and after.
     pub(crate) broken: [usize; 2],
+    /// The number of all runs, before and after.
+    pub(crate) runs: [usize; 2],
     /// A run that broke it, of the second side if there is one.
     pub(crate) example: PathBuf,
     pub(crate) change: Change,
@@ -68,13 +71,24 @@ pub(crate) struct Comparison {
     pub(crate) runs: [usize; 2],
     /// Whether latencies were left out, because only one side measured them from when operations were due.
     pub(crate) lacks_latencies: bool,
+    /// The number of cells that only one of two sweeps has.
+    pub(crate) unmatched_cells: usize,
     pub(crate) promises: Vec<PromiseChange>,
     pub(crate) figures: Vec<FigureChange>,
 }
 
 impl Comparison {
-    /// Compares the runs in two directories. Those of two suites that were run alternately are compared in pairs.
+    /// Compares the runs, benchmarks or sweeps in two directories. Those of two suites that were run alternately are compared in pairs.
     pub(crate) fn of_directories(before: &Path, after: &Path) -> Result<Comparison> {
+        for latest in [before, after].map(|side| side.join("latest")) {
+            ensure!(!pages::is_page(&latest), "name one sweep, such as {}", latest.display());
+        }
+        match [before, after].map(pages::is_page) {
+            [true, true] => return pages::compare([before, after]),
+            [one, other] => {
+                ensure!(one == other, "a sweep can only be compared with another sweep");
+            }
+        }
         let (mut before, mut after) = (Side::read(before)?, Side::read(after)?);
         // So that one run can be compared with all others of its suite.
         before.runs.retain(|run| after.runs.iter().all(|other| other.directory != run.directory));
@@ -82,22 +96,30 @@ impl Comparison {
         let pairs = pair(&mut before, &mut after);
         let [old, new] = [&before, &after].map(|side| Vec::from_iter(side.workloads()).join(", "));
         ensure!(old == new, "the sides have different workloads: {old}, and {new}");
-        Ok(Comparison::of(&before, &after, pairs))
+        let comparison = Comparison::of(&before, &after, pairs);
+        let has_result = !(comparison.figures.is_empty() && comparison.promises.is_empty());
+        ensure!(has_result, "the sides have no figure in common; benchmarks need the same rates");
+        Ok(comparison)
     }
 
     /// Compares two sides. `pairs` says that they have as many runs, which were made alternately.
     pub(crate) fn of(before: &Side, after: &Side, pairs: bool) -> Comparison {
+        Comparison::at(before, after, pairs, CHANCE)
+    }
+
+    /// Compares two sides so that equal ones differ with the probability `alpha`.
+    fn at(before: &Side, after: &Side, pairs: bool, alpha: f64) -> Comparison {
         let runs = [before.runs.len(), after.runs.len()];
         let broken = before.runs.iter().chain(&after.runs).flat_map(|run| run.broken.clone());
         let broken = broken.collect::<BTreeSet<Promise>>();
-        let level = CHANCE / broken.len().max(1) as f64;
+        let level = alpha / broken.len().max(1) as f64;
         let promises = broken.into_iter().map(|promise| {
             let broken = [before.broke(&promise), after.broke(&promise)];
             let broke = |run: &&Run| run.broken.contains(&promise);
             let example = after.runs.iter().chain(&before.runs).find(broke);
             let example = example.map(|run| run.directory.clone()).unwrap_or_default();
             let change = change_of_promise(broken, runs, level);
-            PromiseChange { promise, broken, example, change }
+            PromiseChange { promise, broken, runs, example, change }
         });
         let loops = |side: &Side| side.runs.iter().map(|run| run.workloads.clone()).collect();
         let all: [BTreeSet<_>; 2] = [loops(before), loops(after)];
@@ -106,7 +128,7 @@ impl Comparison {
         let figures = figures.filter(|it| !(lacks_latencies && it.quantity.is_latency()));
         let common: Vec<_> =
             figures.filter_map(|it| Some((it, before.values(it)?, after.values(it)?))).collect();
-        let confidence = 1.0 - CHANCE / common.len().max(1) as f64;
+        let confidence = 1.0 - alpha / common.len().max(1) as f64;
         let figures = common.iter().map(|(figure, before, after)| {
             let compare = if pairs { Ratio::of_pairs } else { Ratio::of_sides };
             let ratio = compare(before, after, confidence);
@@ -115,7 +137,7 @@ impl Comparison {
             FigureChange { figure: (*figure).clone(), medians, ratio, change }
         });
         let (promises, figures) = (promises.collect(), figures.collect());
-        Comparison { runs, lacks_latencies, promises, figures }
+        Comparison { runs, lacks_latencies, unmatched_cells: 0, promises, figures }
     }
 
     /// Returns the most severe change.

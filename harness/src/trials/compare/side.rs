@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use checker::{Finding, Verdict};
-use results::{RunDirectory, Summary};
+use results::bench::Bench;
+use results::{RunDirectory, RunInfo, Summary};
+use serde::de::DeserializeOwned;
 
-use super::figure::{Figure, figures, is_open_loop};
+use super::figure::{Figure, figures, is_open_loop, of_steps};
 use crate::trials::read;
 
 /// How deep below a directory its runs may be: `runs/compare/TIME/before/0001/SUITE/RUN`.
@@ -43,20 +45,12 @@ impl Side {
         directories.sort();
         let (mut runs, mut suites) = (Vec::<Run>::new(), BTreeSet::new());
         for directory in directories {
-            let files = RunDirectory::open(&directory)?;
-            let summary: Summary = read(&files.summary())?;
-            if summary.run.interrupted {
-                continue;
+            let is_bench = directory.join(Bench::FILE).is_file();
+            let (info, run) = if is_bench { read_bench(directory) } else { read_run(directory) }?;
+            if !info.interrupted {
+                runs.push(run);
+                suites.insert(info.suite);
             }
-            let findings: Vec<Finding> = read(&files.findings())?;
-            let loops = summary.workloads.iter().map(|(name, it)| (name.clone(), is_open_loop(it)));
-            runs.push(Run {
-                directory,
-                broken: broken(&findings),
-                figures: figures(&summary),
-                workloads: loops.collect(),
-            });
-            suites.insert(summary.run.suite);
         }
         if runs.is_empty() {
             bail!("{} has no finished run", path.display());
@@ -87,6 +81,31 @@ impl Side {
     }
 }
 
+fn read_run(directory: PathBuf) -> Result<(RunInfo, Run)> {
+    let files = RunDirectory::open(&directory)?;
+    let summary: Summary = read(&files.summary())?;
+    let findings: Vec<Finding> = read(&files.findings())?;
+    let workloads =
+        summary.workloads.iter().map(|(name, it)| (name.clone(), is_open_loop(it))).collect();
+    let run = Run { directory, broken: broken(&findings), figures: figures(&summary), workloads };
+    Ok((summary.run, run))
+}
+
+fn read_bench(directory: PathBuf) -> Result<(RunInfo, Run)> {
+    let bench: Bench = read_versioned(&directory.join(Bench::FILE), Bench::FORMAT)?;
+    let failed = (bench.verdict == Verdict::Invalid).then(|| "thresholds".to_owned());
+    let (broken, workloads) =
+        (failed.into_iter().collect(), [("a benchmark".to_owned(), true)].into());
+    Ok((bench.run, Run { directory, broken, figures: of_steps(&bench.steps), workloads }))
+}
+
+/// Reads a JSON file whose field `format` is at most `newest`.
+pub(super) fn read_versioned<T: DeserializeOwned>(path: &Path, newest: u32) -> Result<T> {
+    let format = read::<serde_json::Value>(path)?["format"].as_u64();
+    ensure!(format <= Some(newest.into()), "{} is of a later release of schism", path.display());
+    read(path)
+}
+
 fn broken(findings: &[Finding]) -> BTreeSet<Promise> {
     let broken = findings.iter().filter(|finding| finding.verdict == Verdict::Invalid);
     let named = broken.map(|finding| match &finding.keyspace {
@@ -98,7 +117,7 @@ fn broken(findings: &[Finding]) -> BTreeSet<Promise> {
 
 /// Adds the run directories at `path` and below it. Links such as `latest` are not followed.
 fn find_runs(path: &Path, depth: usize, found: &mut Vec<PathBuf>) {
-    if path.join("summary.json").is_file() {
+    if ["summary.json", Bench::FILE].iter().any(|file| path.join(file).is_file()) {
         found.push(path.to_owned());
         return;
     }

@@ -9,13 +9,15 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 
 use super::Run;
-use crate::trials::carry_out;
+use crate::trials::execute;
 
 /// Names of the directories of both sides.
 const SIDES: [&str; 2] = ["before", "after"];
 
 /// Two suites to run alternately.
 pub(crate) struct Turns {
+    /// `run` or `bench`.
+    pub(crate) command: &'static str,
     pub(crate) suites: [String; 2],
     pub(crate) rounds: u64,
     /// Seed of the first round. Both sides have the same in each round.
@@ -59,10 +61,10 @@ impl Turns {
     fn run(&self, program: &Path, side: usize, round: u64, runs: &Path) -> Result<()> {
         let seed = self.first_seed.wrapping_add(round).to_string();
         let mut words =
-            vec!["run".to_owned(), self.suites[side].clone(), "--seed".to_owned(), seed];
+            vec![self.command.to_owned(), self.suites[side].clone(), "--seed".to_owned(), seed];
         words.extend(self.words.iter().cloned());
         // Numbers of equal length, so that the runs are read in this order.
-        carry_out(program, &words, &runs.join(format!("{:04}", round + 1)))?;
+        execute(program, &words, &runs.join(format!("{:04}", round + 1)))?;
         Ok(())
     }
 }

@@ -19,7 +19,7 @@ mod tally;
 use std::collections::BTreeMap;
 
 use checker::Budget;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_yaml::with::singleton_map_recursive;
 
 use crate::plan::fault::FaultSpec;
@@ -49,20 +49,22 @@ struct Document {
 }
 
 /// A configuration, and the workloads of its clients.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Row {
-    about: String,
-    cluster: ClusterSpec,
+pub(super) struct Row {
+    #[serde(default)]
+    pub(super) about: String,
+    pub(super) cluster: ClusterSpec,
     #[serde(with = "singleton_map_recursive")]
     workloads: Vec<Load>,
 }
 
 /// A group of faults with their phases.
-#[derive(Debug, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Column {
-    about: String,
+pub(super) struct Column {
+    #[serde(default)]
+    pub(super) about: String,
     phases: Phases,
     /// The same as in a [`Suite`].
     #[serde(default)]
@@ -169,7 +171,7 @@ fn named<'d, T>(
 }
 
 /// Returns the suite of a cell.
-fn together((row, of): (&str, &Row), (column, under): (&str, &Column)) -> Suite {
+pub(super) fn together((row, of): (&str, &Row), (column, under): (&str, &Column)) -> Suite {
     Suite {
         suite: format!("{row}-{column}"),
         about: format!("{} {}", of.about, under.about),
@@ -184,7 +186,7 @@ fn together((row, of): (&str, &Row), (column, under): (&str, &Column)) -> Suite 
 }
 
 /// Moves a mistake of a composed suite to where its author wrote it, in the row or in the column.
-fn at_its_source(mistake: Mistake, row: &str, column: &str) -> Mistake {
+pub(super) fn at_its_source(mistake: Mistake, row: &str, column: &str) -> Mistake {
     let is_of_row = matches!(
         mistake.path.first(),
         Some(Step::Key(key)) if key == "cluster" || key == "workloads"

@@ -52,11 +52,7 @@ impl Survey {
 
     fn try_out(&self, program: &Path, cell: &Cell) -> Result<Tally> {
         let home = self.runs.join(&cell.suite.suite);
-        fs::create_dir_all(&home)
-            .with_context(|| format!("failed to create {}", home.display()))?;
-        let suite = home.join("suite.yaml");
-        let text = serde_yaml::to_string(&cell.suite).context("failed to write a suite")?;
-        fs::write(&suite, text).with_context(|| format!("failed to write {}", suite.display()))?;
+        let suite = trials::write_suite(&home, &cell.suite)?;
         let mut tally = Tally::new(&cell.predictions);
         while !tally.is_over(&self.patience) {
             let seed = self.first_seed.wrapping_add(tally.runs);

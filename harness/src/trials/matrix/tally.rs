@@ -118,7 +118,13 @@ pub(super) mod tests {
         };
         let findings: Vec<Finding> = verdicts.iter().map(finding).collect();
         let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
-        Outcome { verdict, findings, operations: 1, took: Duration::from_secs(4) }
+        Outcome {
+            verdict,
+            findings,
+            operations: 1,
+            took: Duration::from_secs(4),
+            directory: "run".into(),
+        }
     }
 
     pub(crate) fn said(promise: &str, checker: &str, fate: Fate, why: &str) -> Prediction {

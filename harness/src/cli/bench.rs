@@ -1,0 +1,156 @@
+//! `schism bench`: measures latencies and throughput of a cluster, and compares them with thresholds.
+
+use std::collections::BTreeMap;
+use std::net::{SocketAddr, ToSocketAddrs as _};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc;
+
+use anyhow::{Context, Result};
+use checker::Verdict;
+use clap::Args;
+use results::bench::{Bench, Check, Recording, Step};
+use results::{RunDirectory, RunInfo};
+use workloads::bench::Protocol;
+
+use super::run::{seed, until_signal};
+use super::{Failure, command_line, exit_code, print_error, say, settings, style, text_file};
+use crate::cluster::tier::Tier;
+use crate::plan::Plan;
+use crate::plan::bench::{Benchmark, Intervals, Options};
+use crate::plan::seed::Seed;
+use crate::plan::suite::Embedded;
+use crate::run::bench::Session;
+
+const EXAMPLES: &str = "\
+Operations are due at the asked rate whether or not earlier ones have ended, and latencies count
+from when they were due. No faults are injected and no history is judged: `schism run` does that.
+
+Examples:
+  schism bench                                     the bundled store, up to saturation
+  schism bench etcd --mix b --rates 1000,2000 --thresholds p99=20ms
+  schism bench redis --address 127.0.0.1:6379 --rates closed-loop --pipeline 16
+  schism suites bench > mine.yaml                  a file to edit, for `schism bench mine.yaml`
+
+Exit codes: 0 no threshold was missed, 1 one was missed or a node crashed, 2 too few samples to
+tell, 254 wrong usage, 255 the harness failed or was interrupted.";
+
+/// Arguments of `schism bench`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct BenchArguments {
+    /// Benchmark file, or any suite for its cluster, such as redis, etcd or postgres
+    #[arg(default_value = "bench")]
+    suite: String,
+    /// Measure running servers of the suite's kind instead of starting any; this overwrites keys of the keyspace
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', value_parser = address, conflicts_with = "tier")]
+    address: Vec<SocketAddr>,
+    /// Random seed; generated if omitted
+    #[arg(long)]
+    seed: Option<u64>,
+    /// Directory for results; each benchmark gets a directory of its own below it
+    #[arg(long, value_name = "DIR", default_value = "runs/bench")]
+    runs: PathBuf,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long, value_enum, default_value_t)]
+    tier: Tier,
+    #[command(flatten)]
+    options: Options,
+}
+
+/// Runs a benchmark, writes its reports, and prints the result.
+pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
+    let text = read(&arguments.suite).map_err(Failure::usage)?;
+    let benchmark =
+        Benchmark::parse(&arguments.suite, &text, &arguments.options).map_err(Failure::usage)?;
+    let plan = Plan::resolve(benchmark.suite.clone(), seed(arguments.seed)?);
+    let (mut info, origin) = (info(arguments, &benchmark, &plan), tokio::time::Instant::now());
+    let directory = RunDirectory::create(&arguments.runs, &info.suite, info.started, plan.seed);
+    let directory = directory.map_err(Failure::usage)?;
+    print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
+    let (steps, measured) = mpsc::channel();
+    let session = Session { benchmark, seed: Seed(plan.seed), origin, report: print_error, steps };
+    let checks = if arguments.address.is_empty() {
+        info.tier = arguments.tier.enter().map_err(Failure::harness)?.tier;
+        until_signal(session.on_cluster(&plan, &directory))
+    } else {
+        until_signal(session.on_servers(arguments.address.clone()))
+    };
+    let recordings: Vec<Recording> = measured.try_iter().collect();
+    let bench = result(info, checks.as_deref().ok(), &recordings);
+    if !recordings.is_empty() {
+        bench.write(&directory, &recordings).map_err(Failure::harness)?;
+        say(&format!("\n{}\nReport  {}", bench.text(style()), directory.report_html().display()))?;
+    }
+    checks.map(|_| exit_code(bench.verdict)).map_err(Failure::harness)
+}
+
+/// Returns the text of an embedded suite or of a file.
+pub(super) fn read(name: &str) -> Result<String> {
+    match Embedded::named(name) {
+        Some(embedded) => Ok(embedded.text.to_owned()),
+        None => text_file::read(Path::new(name))
+            .with_context(|| format!("failed to read {name} (a file, or one of `schism suites`)")),
+    }
+}
+
+/// Sums up a benchmark. Without `checks` it did not reach its end.
+fn result(info: RunInfo, checks: Option<&[Check]>, recordings: &[Recording]) -> Bench {
+    let worst =
+        |checks: &[Check]| checks.iter().map(|it| it.verdict).max().unwrap_or(Verdict::Valid);
+    Bench {
+        format: Bench::FORMAT,
+        run: RunInfo { interrupted: checks.is_none(), ..info },
+        verdict: checks.map_or(Verdict::Unknown, worst),
+        checks: checks.unwrap_or_default().to_vec(),
+        steps: recordings.iter().map(Step::of).collect(),
+    }
+}
+
+fn info(arguments: &BenchArguments, benchmark: &Benchmark, plan: &Plan) -> RunInfo {
+    let mut configuration = load(benchmark);
+    let mut nodes = arguments.address.iter().map(ToString::to_string).collect::<Vec<_>>();
+    if nodes.is_empty() {
+        nodes = plan.suite.member_names();
+        let store = || {
+            let keyspace = &settings::configuration(plan)[&benchmark.keyspace];
+            format!("{keyspace}, sync {}", plan.suite.cluster.sync)
+        };
+        let target = plan.suite.cluster.definition().map_or_else(store, |it| it.name);
+        configuration.insert("target".to_owned(), target);
+    }
+    let seed = arguments.seed.is_none().then(|| format!(" --seed {}", plan.seed));
+    RunInfo {
+        suite: plan.suite.suite.clone(),
+        seed: plan.seed,
+        tier: "not started by schism".to_owned(),
+        started: jiff::Timestamp::now(),
+        repeat: command_line() + &seed.unwrap_or_default(),
+        nodes,
+        interrupted: false,
+        configuration,
+    }
+}
+
+/// Describes the load for the head of the reports.
+fn load(benchmark: &Benchmark) -> BTreeMap<String, String> {
+    let Benchmark { mix, distribution, records, connections, pipeline, warm_up, duration, .. } =
+        benchmark;
+    let values = match benchmark.protocol {
+        Protocol::Registers(_) => "one integer".to_owned(),
+        _ => format!("{} bytes", benchmark.value_bytes),
+    };
+    let arrivals = if benchmark.arrivals == Intervals::Poisson { ", Poisson arrivals" } else { "" };
+    let described = [
+        ("connections", format!("{connections}, with at most {pipeline} in flight on each")),
+        ("load", format!("{mix} on {records} records of {values}, {distribution}")),
+        ("steps", format!("{duration:?} after {}s of warm-up{arrivals}", warm_up.as_secs_f64())),
+    ];
+    described.map(|(name, text)| (name.to_owned(), text)).into()
+}
+
+/// Resolves `HOST:PORT`. Of several addresses it takes one of IPv4, where servers listen more often.
+fn address(text: &str) -> std::io::Result<SocketAddr> {
+    text.to_socket_addrs()?
+        .min_by_key(SocketAddr::is_ipv6)
+        .ok_or(std::io::ErrorKind::NotFound.into())
+}

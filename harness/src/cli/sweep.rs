@@ -1,0 +1,105 @@
+//! `schism sweep`: runs configurations under faults, and writes a page from which to choose one.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use checker::Verdict;
+use clap::{Args, value_parser};
+use results::sweep::Sweep;
+
+use super::{Failure, command_line, exit_code, print_error, say, style, text_file};
+use crate::cluster::tier::Tier;
+use crate::plan::words::duration;
+use crate::trials::home;
+use crate::trials::sweep::{Axes, Fault, Faults, Runner, Table};
+
+const EXAMPLES: &str = "\
+The page shows for each configuration under each fault: promises kept beside what theory expects,
+availability on each side, latencies and staleness. A run of the bundled store takes about 5 s.
+
+Examples:
+  schism sweep --n 3 --r 1,2,3 --w 1,2,3 --fault cut
+  schism sweep --quorum strict,sloppy                     all R and W under four faults
+  schism sweep --target etcd --client etcd,etcd-serializable --fault cut
+  schism sweep --r 2 --w 2 --print > mine.yaml            a table to edit, for `schism sweep mine.yaml`
+
+Exit codes: 0 the page is written, 1 a promise was broken that theory guarantees, 2 a promise is
+undecided, 254 wrong usage, 255 the harness failed or was interrupted.";
+
+/// Arguments of `schism sweep`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct SweepArguments {
+    /// Table with configurations and faults of your own; if omitted, the options below are combined
+    #[arg(conflicts_with = "Axes")]
+    file: Option<PathBuf>,
+    /// Faults, separated by commas [default: the table's, else cut,delay,kill,pause]
+    #[arg(long, value_enum, value_delimiter = ',')]
+    fault: Vec<Fault>,
+    /// How long each of these faults lasts [default: 2.5s; for other servers 6s]
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    lasting: Option<Duration>,
+    /// Runs of each configuration under each fault
+    #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = value_parser!(u64).range(1..=1000))]
+    seeds: u64,
+    /// Random seed of the first of these runs; the others count up from it
+    #[arg(long, value_name = "SEED", default_value_t = 1)]
+    first_seed: u64,
+    /// Runs at the same time; with more than one they disturb each other's latencies
+    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = value_parser!(u8).range(1..))]
+    jobs: u8,
+    /// Print the configurations as a table file, and run nothing
+    #[arg(long, conflicts_with_all = ["file", "fault", "lasting"])]
+    print: bool,
+    /// Directory for sweeps; each gets a directory of its own below it
+    #[arg(long, value_name = "DIR", default_value = "runs/sweep")]
+    runs: PathBuf,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long, value_enum, default_value_t)]
+    tier: Tier,
+    #[command(flatten)]
+    axes: Axes,
+}
+
+/// Runs all cells, writes the reports, and prints the verdicts.
+pub(crate) fn sweep(arguments: &SweepArguments) -> Result<u8, Failure> {
+    let table = table(arguments).map_err(Failure::usage)?;
+    let faults = Faults { kinds: arguments.fault.clone(), lasting: arguments.lasting };
+    let grid = table.compose(&faults).map_err(Failure::usage)?;
+    if arguments.print {
+        say(serde_yaml::to_string(&table).map_err(Failure::harness)?.trim_end())?;
+        return Ok(0);
+    }
+    let runner = Runner {
+        seeds: (0..arguments.seeds).map(|it| arguments.first_seed.wrapping_add(it)).collect(),
+        jobs: arguments.jobs.into(),
+        home: home(&arguments.runs),
+        words: arguments.tier.words().split_whitespace().map(str::to_owned).collect(),
+        repeat: command_line(),
+    };
+    print_error(&format!("the runs are in {}", runner.home.display()));
+    let (sweep, ended) = runner.carry_out(&grid, print_error);
+    if sweep.runs > 0 {
+        sweep.write(&runner.home).map_err(Failure::harness)?;
+        results::mark_as_latest(&runner.home).map_err(Failure::harness)?;
+        let page = runner.home.join("report.html");
+        say(&format!("\n{}\nReport  {}", sweep.text(style()), page.display()))?;
+    }
+    ended.map_err(Failure::harness)?;
+    Ok(exit_code(verdict(&sweep)))
+}
+
+fn table(arguments: &SweepArguments) -> Result<Table> {
+    let Some(file) = &arguments.file else { return Table::of(&arguments.axes) };
+    let name = file.display().to_string();
+    let text = text_file::read(file).with_context(|| format!("failed to read {name}"))?;
+    Ok(Table::parse(&name, &text)?)
+}
+
+/// Returns the verdict on the whole sweep. Weak configurations are there to break promises, so that is no failure.
+fn verdict(sweep: &Sweep) -> Verdict {
+    let promises = sweep.cells.iter().flat_map(|cell| &cell.promises);
+    let failures = promises.filter(|it| it.contradicts_theory() || it.verdict == Verdict::Unknown);
+    failures.map(|promise| promise.verdict).max().unwrap_or(Verdict::Valid)
+}

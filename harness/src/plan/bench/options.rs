@@ -1,0 +1,95 @@
+//! The settings of a benchmark's load, which are the same in a file and on the command line.
+
+use std::fmt;
+use std::time::Duration;
+
+use clap::{Args, ValueEnum};
+use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
+use serde::de::{Error as _, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer};
+use workloads::bench::{KeyDistribution, Mix, ValueBytes};
+
+use super::{Pace, Threshold};
+use crate::plan::words::{duration, named, parsed};
+
+/// The settings that the user gave.
+#[derive(Clone, Debug, Default, Args, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+#[command(next_help_heading = "Load (overrides the keys of `bench` in the file)")]
+pub(crate) struct Options {
+    /// Steps, separated by commas: operations a second, `closed-loop` (as fast as replies come), or `ramp` (rising
+    /// until the server saturates or a threshold is missed) [default: ramp]
+    #[arg(long, alias = "rate", value_delimiter = ',')]
+    pub(super) rates: Option<Vec<Pace>>,
+    /// Limits that decide the exit code, such as p99=20ms,errors=0.1%,throughput=5000
+    #[arg(long, alias = "threshold", value_delimiter = ',')]
+    #[serde(deserialize_with = "thresholds")]
+    pub(super) thresholds: Vec<Threshold>,
+    /// A workload of YCSB, a to f, or weights such as read=90,update=10 [default: a]
+    #[arg(long)]
+    #[serde(deserialize_with = "parsed::<_, Mix, _>")]
+    pub(super) mix: Option<Mix>,
+    /// How keys are chosen: uniform, zipfian, latest [default: zipfian; for mix d latest]
+    #[arg(long, value_parser = named::<KeyDistribution>)]
+    pub(super) distribution: Option<KeyDistribution>,
+    /// Records that are written before the first step [default: 10000]
+    #[arg(long, value_name = "COUNT")]
+    pub(super) records: Option<u32>,
+    /// Size of values, or a range such as 100..1000 [default: 100]
+    #[arg(long, value_name = "BYTES")]
+    #[serde(deserialize_with = "parsed::<_, ValueBytes, _>")]
+    pub(super) value_bytes: Option<ValueBytes>,
+    /// Prefix of the keys [default: the cluster's first keyspace, else bench]
+    #[arg(long, value_name = "NAME")]
+    pub(super) keyspace: Option<String>,
+    /// Connections, spread over the nodes [default: 32]
+    #[arg(long, value_name = "COUNT")]
+    pub(super) connections: Option<u32>,
+    /// Most requests in flight on each connection [default: 1]
+    #[arg(long, value_name = "COUNT")]
+    pub(super) pipeline: Option<u32>,
+    /// Intervals between operations at a given rate [default: constant]
+    #[arg(long, value_enum)]
+    pub(super) arrivals: Option<Intervals>,
+    /// Time at the beginning of each step that is not measured [default: 1s]
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    #[serde(with = "maybe_duration")]
+    pub(super) warm_up: Option<Duration>,
+    /// Time that each step is measured [default: 3s]
+    #[arg(long, value_parser = duration)]
+    #[serde(with = "maybe_duration")]
+    pub(super) duration: Option<Duration>,
+    /// How long an operation waits for a connection, and then for its reply [default: 2s]
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    #[serde(with = "maybe_duration")]
+    pub(super) timeout: Option<Duration>,
+}
+
+/// The intervals between the operations of an open loop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Intervals {
+    Constant,
+    Poisson,
+}
+
+/// Deserializes a map of limits. It parses inside the visitor, so that an error has the line of the map.
+fn thresholds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Threshold>, D::Error> {
+    struct Limits;
+    impl<'de> Visitor<'de> for Limits {
+        type Value = Vec<Threshold>;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("a map such as { p99: 20ms }")
+        }
+
+        fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
+            let mut thresholds = Vec::new();
+            while let Some((name, limit)) = map.next_entry::<String, String>()? {
+                thresholds.push(Threshold::new(&name, &limit).map_err(A::Error::custom)?);
+            }
+            Ok(thresholds)
+        }
+    }
+    deserializer.deserialize_map(Limits)
+}

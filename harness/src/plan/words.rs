@@ -1,0 +1,42 @@
+//! Parsers for values that are written alike in files and on the command line.
+
+use std::fmt;
+use std::marker::PhantomData;
+use std::str::FromStr;
+use std::time::Duration;
+
+use serde::Deserializer;
+use serde::de::{self, DeserializeOwned, IntoDeserializer as _, Visitor};
+
+/// Parses a duration such as `500ms`, `30s` or `2m`.
+pub(crate) fn duration(text: &str) -> Result<Duration, String> {
+    let read = text.parse::<jiff::SignedDuration>().ok();
+    read.and_then(|found| Duration::try_from(found).ok())
+        .ok_or_else(|| "a duration is a number with a unit, such as 500ms, 30s or 2m".to_owned())
+}
+
+/// Parses the name that a setting has in suites.
+pub(crate) fn named<T: DeserializeOwned>(name: &str) -> Result<T, de::value::Error> {
+    T::deserialize(name.into_deserializer())
+}
+
+/// Deserializes a word or number with the parser of `T`. It parses inside the visitor, so that an error has its line.
+pub(crate) fn parsed<'de, D, T, Field>(deserializer: D) -> Result<Field, D::Error>
+where
+    D: Deserializer<'de>,
+    T: FromStr<Err = String> + Into<Field>,
+{
+    struct Word<T>(PhantomData<T>);
+    impl<T: FromStr<Err = String>> Visitor<'_> for Word<T> {
+        type Value = T;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("a single value, as on the command line")
+        }
+
+        fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
+            text.parse().map_err(E::custom)
+        }
+    }
+    deserializer.deserialize_str(Word::<T>(PhantomData)).map(Into::into)
+}

@@ -1,0 +1,98 @@
+//! The load generator: one task that keeps all connections supplied with the operations that are due.
+//!
+//! Each turn visits every connection, takes its responses and refills it at once, so that the server has work while the
+//! others are visited. When the generator falls behind, more operations are due in each turn and share system calls.
+
+use std::future::poll_fn;
+use std::io;
+use std::net::SocketAddr;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use futures_util::future::try_join_all;
+use tokio::time::{Instant, timeout};
+use workloads::bench::Records;
+
+use super::connection::{Connection, Demand};
+use crate::plan::bench::Benchmark;
+use crate::plan::seed::Seed;
+use crate::run::JOIN_PATIENCE;
+use crate::run::precise_timer::PreciseTimer;
+
+/// How often requests are checked for their timeout.
+const TICK: Duration = Duration::from_millis(10);
+
+pub(super) struct Generator {
+    connections: Vec<Connection>,
+    /// The connection that is visited first: the one after the last that took an operation.
+    first: usize,
+    records: Records,
+    timer: PreciseTimer,
+    next_tick: Instant,
+}
+
+impl Generator {
+    /// Opens the connections, evenly spread over `servers`. *Requires* at least one.
+    pub(super) async fn connect(
+        benchmark: &Benchmark,
+        servers: &[SocketAddr],
+        seed: Seed,
+    ) -> Result<Generator> {
+        let prepared =
+            async { timeout(JOIN_PATIENCE, benchmark.protocol.prepare(servers[0])).await? };
+        prepared.await.with_context(|| format!("failed to prepare {}", servers[0]))?;
+        let servers = servers.iter().cycle().take(benchmark.connections as usize);
+        let opened = servers.map(async |&server| {
+            Connection::open(benchmark, server)
+                .await
+                .with_context(|| format!("failed to connect to {server}"))
+        });
+        Ok(Generator {
+            connections: try_join_all(opened).await?,
+            first: 0,
+            records: Records::new(
+                &benchmark.keyspace,
+                benchmark.value_bytes,
+                seed.stream("bench/values"),
+            ),
+            timer: PreciseTimer::new().context("failed to create a timer")?,
+            next_tick: Instant::now(),
+        })
+    }
+
+    /// Carries out operations until `demand` is over and none is in flight.
+    pub(super) async fn drive(&mut self, demand: &mut impl Demand) -> io::Result<()> {
+        // Tokio's budget would end each turn after some connections, and starve the others.
+        tokio::task::coop::unconstrained(poll_fn(|context| self.turn(context, demand))).await
+    }
+
+    fn turn(
+        &mut self,
+        context: &mut Context<'_>,
+        demand: &mut impl Demand,
+    ) -> Poll<io::Result<()>> {
+        let mut now = Instant::now();
+        let (first, count) = (self.first, self.connections.len());
+        for at in (first..count).chain(0..first) {
+            if self.connections[at].visit(context, demand, &mut self.records, &mut now) {
+                self.first = (at + 1) % count;
+            }
+        }
+        if now >= self.next_tick {
+            self.next_tick = now + TICK;
+            self.connections.iter_mut().for_each(|it| it.expire(demand, now));
+            demand.tick(now);
+        }
+        if demand.is_over(now) && self.connections.iter().all(Connection::is_idle) {
+            return Poll::Ready(Ok(()));
+        }
+        let due = demand.next_due().filter(|_| self.connections.iter().any(Connection::has_room));
+        ready!(
+            self.timer.poll_until(context, due.map_or(self.next_tick, |it| it.min(self.next_tick)))
+        )?;
+        // Returning lets the runtime see which sockets have become ready.
+        context.waker().wake_by_ref();
+        Poll::Pending
+    }
+}

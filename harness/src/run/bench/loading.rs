@@ -1,0 +1,72 @@
+//! Writes the initial records of a benchmark, as fast as the server takes them.
+
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use tokio::time::Instant;
+use workloads::bench::{Operations, Response};
+
+use super::connection::{Demand, InFlight};
+
+/// Loading is given up after so many timeouts without a stored record.
+const TIMEOUTS: u32 = 3;
+const REPORT_EVERY: Duration = Duration::from_secs(5);
+
+pub(super) struct Loading<'o> {
+    operations: &'o mut Operations,
+    patience: Duration,
+    last_stored: Instant,
+    last_error: String,
+    report: fn(&str),
+    next_report: Instant,
+}
+
+impl Loading<'_> {
+    pub(super) fn new(
+        operations: &mut Operations,
+        timeout: Duration,
+        report: fn(&str),
+    ) -> Loading<'_> {
+        let (now, patience) = (Instant::now(), timeout.max(Duration::from_secs(1)) * TIMEOUTS);
+        let last_error = "no connection".to_owned();
+        Loading { operations, patience, last_stored: now, last_error, report, next_report: now }
+    }
+
+    /// Returns an error unless all records are stored.
+    pub(super) fn finish(self) -> Result<()> {
+        let left = self.operations.unloaded();
+        ensure!(left == 0, "failed to load {left} records: {}", self.last_error);
+        Ok(())
+    }
+}
+
+impl Demand for Loading<'_> {
+    fn take(&mut self, now: Instant, _: Instant) -> Option<InFlight> {
+        let operation = if self.is_over(now) { None } else { self.operations.load() };
+        Some(InFlight { operation: operation?, due: now, sent: now })
+    }
+
+    fn complete(&mut self, flight: InFlight, response: Response, now: Instant) {
+        self.operations.complete(flight.operation, response == Response::Done);
+        match response {
+            Response::Done => self.last_stored = now,
+            Response::Missing => "a write was answered with nil".clone_into(&mut self.last_error),
+            Response::Failed(error) => self.last_error = error,
+        }
+    }
+
+    fn tick(&mut self, now: Instant) {
+        if now >= self.next_report {
+            self.next_report = now + REPORT_EVERY;
+            (self.report)(&format!("load    {} records to go", self.operations.unloaded()));
+        }
+    }
+
+    fn next_due(&self) -> Option<Instant> {
+        None
+    }
+
+    fn is_over(&self, now: Instant) -> bool {
+        self.operations.unloaded() == 0 || now - self.last_stored > self.patience
+    }
+}

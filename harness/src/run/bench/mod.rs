@@ -1,0 +1,163 @@
+//! Executes a benchmark: starts the cluster, loads the records, and measures step after step.
+//!
+//! ```text
+//! Benchmark ─► cluster up ─► Generator: load, then for each step warm-up + measurement ─► Outcome ─► cluster down
+//! ```
+//!
+//! The generator has a thread and a runtime of its own. So it shares nothing and needs no lock, and the processor time
+//! of that thread tells whether it was the bottleneck.
+
+mod connection;
+mod generator;
+mod loading;
+mod step;
+
+use std::net::SocketAddr;
+use std::sync::mpsc::Sender;
+
+use anyhow::{Context, Result, bail, ensure};
+use checker::Verdict;
+use results::RunDirectory;
+use results::bench::{Check, Recording, Step};
+use tokio::time::Instant;
+use workloads::bench::Operations;
+
+use self::generator::Generator;
+use self::loading::Loading;
+use self::step::Measurement;
+use super::ASK_PATIENCE;
+use crate::plan::Plan;
+use crate::plan::bench::{Benchmark, Pace, Ramp};
+use crate::plan::seed::Seed;
+
+/// A benchmark that is about to run.
+pub(crate) struct Session {
+    pub(crate) benchmark: Benchmark,
+    pub(crate) seed: Seed,
+    /// The time from which the log of latencies counts.
+    pub(crate) origin: Instant,
+    /// Shows a line of progress.
+    pub(crate) report: fn(&str),
+    /// Gets each step when it has ended, so that a signal or a failure loses none.
+    pub(crate) steps: Sender<Recording>,
+}
+
+impl Session {
+    /// Starts the cluster of `plan` and measures it. Returns the checks of the thresholds, and one for each crash.
+    pub(crate) async fn on_cluster(
+        self,
+        plan: &Plan,
+        directory: &RunDirectory,
+    ) -> Result<Vec<Check>> {
+        let (mut cluster, clients) = super::start(plan, directory).await?;
+        let members = plan.suite.member_names().iter().map(|it| clients.nodes[it]).collect();
+        let servers = self.serving(members).await?;
+        let mut checks = self.on_servers(servers).await?;
+        checks.extend(cluster.crashes()?.iter().map(|crash| Check {
+            verdict: Verdict::Invalid,
+            summary: format!("Node {} ended by itself: {}.", crash.node, crash.status),
+        }));
+        cluster.stop().await?;
+        Ok(checks)
+    }
+
+    /// Measures servers that are running. Returns the checks of the thresholds.
+    pub(crate) async fn on_servers(self, servers: Vec<SocketAddr>) -> Result<Vec<Check>> {
+        let measured = tokio::task::spawn_blocking(move || {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+            runtime.block_on(self.measure(&servers))
+        });
+        measured.await.context("the generator panicked")?
+    }
+
+    /// Returns the members that serve clients: all, or the primary.
+    async fn serving(&self, members: Vec<SocketAddr>) -> Result<Vec<SocketAddr>> {
+        let speaks = &self.benchmark.speaks;
+        if !speaks.needs_primary() {
+            return Ok(members);
+        }
+        for member in members {
+            if speaks.standing(member, ASK_PATIENCE).await?.is_some_and(|it| it.leads) {
+                return Ok(vec![member]);
+            }
+        }
+        bail!("no node is the primary")
+    }
+
+    async fn measure(&self, servers: &[SocketAddr]) -> Result<Vec<Check>> {
+        let Benchmark { mix, distribution, records, .. } = self.benchmark;
+        let mut operations =
+            Operations::new(mix, distribution, records, self.seed.stream("bench/operations"));
+        let mut generator = Generator::connect(&self.benchmark, servers, self.seed).await?;
+        let mut loading = Loading::new(&mut operations, self.benchmark.timeout, self.report);
+        generator.drive(&mut loading).await?;
+        loading.finish()?;
+        let mut step = async |rate| self.step(&mut generator, &mut operations, rate).await;
+        let mut judged = Vec::new();
+        for pace in &self.benchmark.rates {
+            judged.push(match pace {
+                Pace::Rate(rate) => step(Some(*rate)).await?,
+                Pace::ClosedLoop => step(None).await?,
+                Pace::Ramp => self.ramp(&mut step).await?,
+            });
+        }
+        Ok(self.checks(&judged))
+    }
+
+    async fn step(
+        &self,
+        generator: &mut Generator,
+        operations: &mut Operations,
+        rate: Option<u32>,
+    ) -> Result<Recording> {
+        let mut measurement = Measurement::begin(self, operations, rate);
+        generator.drive(&mut measurement).await?;
+        let mut recording = measurement.finish();
+        let is_missed = self.checks_of_step(&recording).any(|it| it.verdict == Verdict::Invalid);
+        recording.missed_threshold = is_missed;
+        ensure!(self.steps.send(recording.clone()).is_ok(), "the benchmark was interrupted");
+        let step = Step::of(&recording);
+        let saturated = if step.saturated { ", saturated" } else { "" };
+        (self.report)(&format!(
+            "step    {}: {:.0} ok/s{saturated}",
+            step.name(),
+            step.ok_per_second
+        ));
+        Ok(recording)
+    }
+
+    /// Returns the step with the highest rate that was sustained within the thresholds, or else the lowest tried.
+    async fn ramp(
+        &self,
+        mut step: impl AsyncFnMut(Option<u32>) -> Result<Recording>,
+    ) -> Result<Recording> {
+        let (mut ramp, mut passed, mut failed) = (Ramp::default(), None, None);
+        while let Some(rate) = ramp.rate() {
+            let recording = step(Some(rate)).await?;
+            let has_passed = Step::of(&recording).is_sustained();
+            ramp.advance(has_passed);
+            *if has_passed { &mut passed } else { &mut failed } = Some(recording);
+        }
+        Ok(passed.or(failed).expect("a ramp has a first rate"))
+    }
+
+    fn checks_of_step(&self, step: &Recording) -> impl Iterator<Item = Check> {
+        self.benchmark.thresholds.iter().filter(|it| it.is_for_each_step()).map(|it| it.check(step))
+    }
+
+    fn checks(&self, steps: &[Recording]) -> Vec<Check> {
+        let mut checks: Vec<Check> =
+            steps.iter().flat_map(|step| self.checks_of_step(step)).collect();
+        let fastest =
+            steps.iter().max_by_key(|step| step.completed).expect("a benchmark has a rate");
+        let others = self.benchmark.thresholds.iter().filter(|it| !it.is_for_each_step());
+        checks.extend(others.map(|threshold| threshold.check(fastest)));
+        checks.extend(steps.iter().filter(|step| step.service_times.count() == 0).map(|step| {
+            Check {
+                verdict: Verdict::Unknown,
+                summary: format!("At {}: no operation was answered.", Step::of(step).name()),
+            }
+        }));
+        checks
+    }
+}

@@ -1,0 +1,155 @@
+//! One step of a benchmark: when its operations are due, and what became of them.
+//!
+//! ```text
+//! start ── warm-up ──┬──── measured ────┬── what is still due or in flight ends
+//! ```
+//!
+//! Every operation that was due in the measured time is counted once: answered, failed or shed. The step waits for the
+//! last of them, because leaving out the slowest would flatter the percentiles. [`crate::run::arrivals`] says why
+//! latencies count from when an operation was due.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use results::Latencies;
+use results::bench::{Interval, Recording};
+use rustix::time::{ClockId, clock_gettime};
+use tokio::time::Instant;
+use workloads::bench::{Kind, Operations, Response};
+
+use super::Session;
+use super::connection::{Demand, InFlight};
+use crate::plan::bench::{Benchmark, Intervals};
+use crate::plan::suite::Rate;
+use crate::run::arrivals::{LATE, Times};
+
+/// A step has intervals of about a second, but no more than so many.
+const INTERVALS_MAX: u64 = 60;
+const REPORT_EVERY: Duration = Duration::from_secs(10);
+
+pub(super) struct Measurement<'s> {
+    session: &'s Session,
+    operations: &'s mut Operations,
+    start: Instant,
+    measured: Range<Instant>,
+    /// The times of an open loop, and when its next operation is due.
+    schedule: Option<(Times, Instant)>,
+    interval: Duration,
+    processor_at_start: Duration,
+    next_report: Instant,
+    recording: Recording,
+}
+
+impl<'s> Measurement<'s> {
+    /// Begins a step at this rate, or as a closed loop.
+    pub(super) fn begin(
+        session: &'s Session,
+        operations: &'s mut Operations,
+        rate: Option<u32>,
+    ) -> Measurement<'s> {
+        let Benchmark { warm_up, duration, arrivals, .. } = session.benchmark;
+        let count = duration.as_secs().clamp(1, INTERVALS_MAX) as u32;
+        let (interval, first) = (duration / count, session.origin.elapsed() + warm_up);
+        let intervals = (0..count).map(|at| Interval {
+            span: first + interval * at..first + interval * (at + 1),
+            latencies: vec![Latencies::default(); Kind::ALL.len()],
+        });
+        let (kinds, intervals) = (Kind::ALL.map(Kind::name).into(), intervals.collect());
+        let random =
+            (arrivals == Intervals::Poisson).then(|| session.seed.stream("bench/arrivals"));
+        let start = Instant::now();
+        Measurement {
+            session,
+            operations,
+            start,
+            measured: start + warm_up..start + warm_up + duration,
+            schedule: rate
+                .map(|it| (Times { rate: Rate::Constant(it.into()), part: 1.0, random }, start)),
+            interval,
+            processor_at_start: processor_time(),
+            next_report: start + REPORT_EVERY,
+            recording: Recording {
+                asked_per_second: rate,
+                duration,
+                kinds,
+                intervals,
+                ..Recording::default()
+            },
+        }
+    }
+
+    pub(super) fn finish(self) -> Recording {
+        let busy = processor_time().saturating_sub(self.processor_at_start);
+        Recording { generator_busy: busy.div_duration_f64(self.start.elapsed()), ..self.recording }
+    }
+
+    /// Takes the next time of an open loop, if it is at least `overdue` ago.
+    fn pop(&mut self, now: Instant, overdue: Duration) -> Option<Instant> {
+        let due = self.next_due().filter(|due| *due + overdue <= now)?;
+        let (times, next) = self.schedule.as_mut()?;
+        *next = self.start + times.after(due - self.start);
+        Some(due)
+    }
+
+    fn shed(&mut self, now: Instant) {
+        while let Some(due) = self.pop(now, self.session.benchmark.timeout) {
+            self.recording.troubles.shed += u64::from(self.measured.contains(&due));
+        }
+    }
+}
+
+impl Demand for Measurement<'_> {
+    fn take(&mut self, now: Instant, free_since: Instant) -> Option<InFlight> {
+        let due = if self.schedule.is_some() {
+            self.shed(now);
+            self.pop(now, Duration::ZERO)?
+        } else {
+            (now < self.measured.end).then_some(now)?
+        };
+        let is_late = now > due.max(free_since) + LATE && self.measured.contains(&due);
+        self.recording.troubles.late += u64::from(is_late);
+        Some(InFlight { operation: self.operations.draw(), due, sent: now })
+    }
+
+    fn complete(&mut self, flight: InFlight, response: Response, now: Instant) {
+        let Recording { completed, troubles, intervals, service_times, .. } = &mut self.recording;
+        let is_ok = !matches!(response, Response::Failed(_));
+        self.operations.complete(flight.operation, is_ok);
+        *completed += u64::from(is_ok && self.measured.contains(&now));
+        let Some(since) = flight.due.checked_duration_since(self.measured.start) else { return };
+        if let Response::Failed(error) = response {
+            troubles.failed += 1;
+            troubles.first_error.get_or_insert(error);
+            return;
+        }
+        troubles.missing += u64::from(response == Response::Missing);
+        let at = (since.div_duration_f64(self.interval) as usize).min(intervals.len() - 1);
+        intervals[at].latencies[flight.operation.kind as usize]
+            .record((now - flight.due).as_nanos() as u64);
+        service_times.record((now - flight.sent).as_nanos() as u64);
+    }
+
+    fn tick(&mut self, now: Instant) {
+        self.shed(now);
+        if now >= self.next_report {
+            self.next_report = now + REPORT_EVERY;
+            let (answered, left) = (self.recording.completed, (self.measured.end - now).as_secs());
+            (self.session.report)(&format!(
+                "        {answered} operations answered, {left} s to go"
+            ));
+        }
+    }
+
+    fn next_due(&self) -> Option<Instant> {
+        self.schedule.as_ref().map(|(_, due)| *due).filter(|due| *due < self.measured.end)
+    }
+
+    fn is_over(&self, now: Instant) -> bool {
+        now >= self.measured.end && self.next_due().is_none()
+    }
+}
+
+/// Returns how long this thread has used a processor.
+fn processor_time() -> Duration {
+    clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
+}

@@ -1,0 +1,140 @@
+//! Compares two sweeps: the cells that both have, by the names of their rows and columns.
+//!
+//! A sweep has hundreds of figures and few runs for each, so only large differences of single cells are beyond chance.
+//! Smaller ones show in the geometric mean over all cells, of which each seed gives one sample.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::{Result, ensure};
+use results::sweep::{Cell, Promise, Sweep};
+
+use super::side::read_versioned;
+use super::{CHANCE, Change, Comparison, Figure, PromiseChange, Run, Side, change_of_promise};
+
+/// Whether `directory` is that of a sweep.
+pub(super) fn is_page(directory: &Path) -> bool {
+    directory.join(Sweep::FILE).is_file()
+}
+
+/// Compares the sweeps in two directories. Of single cells only what differs is listed.
+pub(super) fn compare(homes: [&Path; 2]) -> Result<Comparison> {
+    let [before, after] =
+        homes.map(|it| read_versioned::<Sweep>(&it.join(Sweep::FILE), Sweep::FORMAT));
+    let (before, after) = (before?, after?);
+    let place = |it: &Cell| (it.configuration.clone(), it.fault.clone(), it.keyspace.clone());
+    let pairs = after.cells.iter().filter_map(|new| {
+        let old = before.cells.iter().find(|old| place(old) == place(new))?;
+        Some((format!("{}, {}", after.row_name(new), new.fault), [old, new]))
+    });
+    let pairs: Vec<(String, [&Cell; 2])> = pairs.collect();
+    ensure!(!pairs.is_empty(), "the sweeps have no configuration and fault in common");
+    let mut sides = Vec::new();
+    for (_, [old, new]) in &pairs {
+        sides.push([side(homes[0], old)?, side(homes[1], new)?]);
+    }
+    let mut all = Comparison::at(&means(&sides, 0), &means(&sides, 1), false, CHANCE / 2.0);
+    all.unmatched_cells = before.cells.len() + after.cells.len() - 2 * pairs.len();
+    let chance = CHANCE / 2.0 / pairs.len() as f64;
+    for ((name, cells), [old, new]) in pairs.iter().zip(&sides) {
+        all.promises.extend(promises(name, *cells, homes, chance));
+        let figures = Comparison::at(old, new, false, chance).figures.into_iter();
+        all.figures.extend(figures.filter(|it| it.change != Change::None).map(|mut it| {
+            it.figure.of = format!("{name}: {}", it.figure.of);
+            it
+        }));
+    }
+    Ok(all)
+}
+
+/// Reads the runs of a cell, with the figures of its keyspace.
+fn side(home: &Path, cell: &Cell) -> Result<Side> {
+    let mut runs = Vec::new();
+    for run in &cell.runs {
+        runs.extend(Side::read(&home.join(run))?.runs);
+    }
+    let of_function = format!("{}.", cell.keyspace);
+    for run in &mut runs {
+        run.figures.retain(|it, _| it.of == cell.keyspace || it.of.starts_with(&of_function));
+    }
+    Ok(Side { runs })
+}
+
+/// Returns a run for each seed of one sweep, with the geometric mean of each figure over the cells that always have it.
+fn means(cells: &[[Side; 2]], sweep: usize) -> Side {
+    let seeds = cells.iter().map(|sides| sides[sweep].runs.len()).min().unwrap_or(0);
+    let runs = (0..seeds).map(|seed| {
+        let mut logarithms = BTreeMap::<&Figure, Vec<f64>>::new();
+        for sides in cells {
+            let figures = sides[sweep].runs[seed].figures.iter();
+            for (figure, value) in
+                figures.filter(|it| sides.iter().all(|side| side.values(it.0).is_some()))
+            {
+                logarithms.entry(figure).or_default().push(value.ln());
+            }
+        }
+        let means = logarithms.into_iter().map(|(Figure { of, quantity }, all)| {
+            let figure = Figure { of: format!("all cells: {of}"), quantity: *quantity };
+            (figure, (all.iter().sum::<f64>() / all.len() as f64).exp())
+        });
+        Run { figures: means.collect(), ..Run::default() }
+    });
+    Side { runs: runs.collect() }
+}
+
+/// Returns the promises of a cell whose verdict was gained or lost, or that are broken clearly more or less often.
+fn promises(name: &str, cells: [&Cell; 2], homes: [&Path; 2], chance: f64) -> Vec<PromiseChange> {
+    let mut both = BTreeMap::<&str, [Option<&Promise>; 2]>::new();
+    for (side, cell) in cells.iter().enumerate() {
+        cell.promises.iter().for_each(|it| both.entry(&it.name).or_default()[side] = Some(it));
+    }
+    let (runs, chance) = (cells.map(|cell| cell.runs.len()), chance / both.len() as f64);
+    let changes = both.into_iter().filter_map(|(checker, promises)| {
+        let broken = promises.map(|it| it.map_or(0, |it| it.broken_runs));
+        let is_guaranteed = promises.map(|it| it.is_some_and(Promise::is_guaranteed));
+        let side = usize::from(broken[1] > 0);
+        Some(PromiseChange {
+            change: change(broken, runs, is_guaranteed.contains(&true), chance)?,
+            promise: format!("{name}: {checker}"),
+            example: homes[side].join(&cells[side].worst_run),
+            broken,
+            runs,
+        })
+    });
+    changes.collect()
+}
+
+/// Decides how a promise has changed; `None` if that is not worth a line. One violation is no chance where either
+/// side guarantees the promise. Elsewhere some of many cells always differ by luck.
+fn change(
+    broken: [usize; 2],
+    runs: [usize; 2],
+    is_guaranteed: bool,
+    chance: f64,
+) -> Option<Change> {
+    match (change_of_promise(broken, runs, chance), broken.into()) {
+        (clear @ (Change::Worse | Change::Better), _) => Some(clear),
+        (_, (0, 1..)) if is_guaranteed => Some(Change::Worse),
+        (_, (1.., 0)) if is_guaranteed => Some(Change::Better),
+        (_, (0, after)) if after == runs[1] => Some(Change::Unclear),
+        (_, (0, 1..) | (1.., 0)) => Some(Change::None),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_single_violation_loses_a_verdict_only_where_it_was_guaranteed() {
+        let of = |broken, is_guaranteed| change(broken, [3, 3], is_guaranteed, 0.001);
+        assert_eq!([of([0, 1], true), of([1, 0], true)], [Change::Worse, Change::Better].map(Some));
+        assert_eq!(
+            [of([0, 1], false), of([0, 3], false)],
+            [Change::None, Change::Unclear].map(Some)
+        );
+        assert_eq!([of([0, 0], true), of([1, 3], false)], [None; 2]);
+        assert_eq!(change([1, 19], [20, 20], false, 0.001), Some(Change::Worse));
+    }
+}

@@ -1,0 +1,135 @@
+//! The rows of a sweep without a table file: every combination of the settings on the command line.
+
+use anyhow::{Context, Result, ensure};
+use clap::{Args, value_parser};
+use indexmap::IndexMap;
+use itertools::{Itertools as _, iproduct};
+use serde_json::{Value, json};
+use store::Policy;
+use store::config::Quorum;
+use workloads::Speaks;
+
+use crate::plan::words::named;
+use crate::trials::matrix::Row;
+
+/// How long the bundled store tries to reach a quorum, and how long a client of any server waits.
+const QUORUM_TIMEOUT: &str = "200ms";
+const CLIENT_TIMEOUT_MS: u32 = 250;
+/// Operations a second for the bundled store, and for others, where each client may cost a process.
+const RATE: u32 = 1000;
+const RATE_OF_TARGETS: u32 = 500;
+
+/// The settings to combine.
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Configurations (lists are separated by commas)")]
+pub(crate) struct Axes {
+    /// Replicas of each key
+    #[arg(long, value_delimiter = ',', default_value = "3", value_parser = value_parser!(u8).range(1..))]
+    n: Vec<u8>,
+    /// Replies that a read waits for [default: 1 to N]
+    #[arg(long, value_delimiter = ',', value_parser = value_parser!(u8).range(1..))]
+    r: Vec<u8>,
+    /// Acknowledgements that a write waits for [default: 1 to N]
+    #[arg(long, value_delimiter = ',', value_parser = value_parser!(u8).range(1..))]
+    w: Vec<u8>,
+    /// Whose answers count: strict, sloppy
+    #[arg(long, value_delimiter = ',', default_value = "strict", value_parser = named::<Quorum>)]
+    quorum: Vec<Quorum>,
+    /// How conflicts end: register, lww, siblings
+    #[arg(long, value_delimiter = ',', default_value = "register", value_parser = named::<Policy>)]
+    policy: Vec<Policy>,
+    /// When a write is durable: always, never, or an interval such as 100ms
+    #[arg(long, value_delimiter = ',', default_value = "always")]
+    sync: Vec<store::Sync>,
+    /// Another server instead of the bundled store; see `schism targets`
+    #[arg(long, conflicts_with_all = ["n", "r", "w", "quorum", "policy", "sync"])]
+    target: Option<String>,
+    /// Clients of that server, such as etcd,etcd-serializable
+    #[arg(long, value_delimiter = ',', requires = "target", value_parser = named::<Speaks>)]
+    client: Vec<Speaks>,
+    /// Nodes of the cluster [default: 5; with --target 3, for redis-cluster 6]
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(1..))]
+    nodes: Option<u8>,
+    /// Operations a second, half of them reads [default: 1000; with --target 500]
+    #[arg(long, value_parser = value_parser!(u32).range(1..=30_000))]
+    rate: Option<u32>,
+}
+
+impl Axes {
+    /// Returns a row for each combination. Of several N, each gets the R and W that it allows.
+    pub(super) fn rows(&self) -> Result<IndexMap<String, Row>> {
+        let rows = match &self.target {
+            Some(target) => self.of_target(target)?,
+            None => self.of_store()?,
+        };
+        let row =
+            |(name, row): (String, Value)| Ok((name, serde_yaml::from_str(&row.to_string())?));
+        rows.into_iter().map(row).collect::<Result<_>>().context("failed to combine the settings")
+    }
+
+    fn of_store(&self) -> Result<Vec<(String, Value)>> {
+        let most = self.n.iter().copied().max().unwrap_or(1);
+        for (name, levels) in [("--r", &self.r), ("--w", &self.w)] {
+            ensure!(levels.iter().all(|it| *it <= most), "{name} is at most N, which is {most}");
+        }
+        let [r, w] = [&self.r, &self.w]
+            .map(|asked| if asked.is_empty() { (1..=most).collect() } else { asked.clone() });
+        let (nodes, rate) = (self.nodes.unwrap_or(most.max(5)), self.rate.unwrap_or(RATE));
+        let all = iproduct!(&self.policy, &self.sync, &self.quorum, &self.n, &r, &w);
+        let rows = all.filter(|(.., n, r, w)| r.max(w) <= n).map(|(policy, sync, quorum, n, r, w)| {
+            let name = [
+                Some(format!("N={n} R={r} W={w} {quorum}")),
+                (self.policy.len() > 1).then(|| policy.to_string()),
+                (self.sync.len() > 1).then(|| format!("sync={sync}")),
+            ];
+            let kind = if *policy == Policy::Siblings { "set" } else { "register" };
+            let keyspace = json!({ "policy": policy, "n": n, "r": r, "w": w, "quorum": quorum });
+            let row = json!({
+                "about": format!("{nodes} nodes, policy {policy}, sync {sync}, {rate} operations a second."),
+                "cluster": {
+                    "nodes": nodes, "sync": sync, "timeout": QUORUM_TIMEOUT, "keyspaces": { kind: keyspace },
+                },
+                "workloads": [workload(kind, rate, nodes, "per-node")],
+            });
+            (name.into_iter().flatten().join(" "), row)
+        });
+        Ok(rows.collect())
+    }
+
+    fn of_target(&self, target: &str) -> Result<Vec<(String, Value)>> {
+        // Redis Cluster needs three primaries, each with a replica.
+        let fewest = if target == "redis-cluster" { 6 } else { 3 };
+        let (nodes, rate) = (self.nodes.unwrap_or(fewest), self.rate.unwrap_or(RATE_OF_TARGETS));
+        let mut clients: Vec<Value> = self.client.iter().map(|client| json!(client)).collect();
+        if clients.is_empty() {
+            // The usual clients of a ready-made target have its name.
+            clients.push(Value::Null);
+        }
+        let rows = clients.into_iter().map(|client| {
+            let name = client.as_str().unwrap_or(target).to_owned();
+            ensure!(name.starts_with(target), "--client {name} is no client of {target}");
+            let speaks = named::<Speaks>(&name).unwrap_or_default();
+            let kind = if speaks == Speaks::Nats { "set" } else { "register" };
+            let placement = if speaks.needs_primary() { "any" } else { "per-node" };
+            let row = json!({
+                "about": format!("{nodes} nodes of {target}, {rate} operations a second."),
+                "cluster": { "nodes": nodes, "target": { "like": target, "client": client } },
+                "workloads": [workload(kind, rate, nodes, placement)],
+            });
+            Ok((name, row))
+        });
+        rows.collect()
+    }
+}
+
+/// Returns the workload of a row. It has a client for every operation that can be in flight, so that those which wait
+/// for a timeout hold up no others. Keys are many, because availability depends on where their replicas are.
+fn workload(kind: &str, rate: u32, nodes: u8, placement: &str) -> Value {
+    json!({
+        "workload": { kind: { "keys": 24, "ops-per-key": 20, "read-ratio": 0.5 } },
+        "clients": (rate * CLIENT_TIMEOUT_MS).div_ceil(1000).next_multiple_of(nodes.into()),
+        "placement": placement,
+        "rate": rate,
+        "timeout": format!("{CLIENT_TIMEOUT_MS}ms"),
+    })
+}

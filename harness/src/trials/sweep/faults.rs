@@ -1,0 +1,91 @@
+//! The ready-made columns of a sweep: one fault each, after enough time without it to compare with.
+
+use std::time::Duration;
+
+use clap::ValueEnum;
+
+use crate::plan::targets::Definition;
+use crate::trials::matrix::Column;
+
+/// The times before, during and after the fault. Three seeds give enough operations for a 99th percentile, and those
+/// that were due during the fault have been sent or shed before clients stop.
+const TIMES_MS: [u64; 3] = [1200, 2500, 300];
+/// These times for other servers, which take longer to accept clients, and may have to elect a leader.
+const TIMES_OF_TARGETS_MS: [u64; 3] = [6000, 6000, 4000];
+
+/// A ready-made column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Fault {
+    /// No fault
+    Calm,
+    /// The network is cut into a majority and a minority
+    #[value(alias = "partition")]
+    Cut,
+    /// Packets from and to one node are delayed by 20 ms
+    Delay,
+    /// One node is killed
+    Kill,
+    /// One node is paused
+    Pause,
+    /// All nodes lose their power
+    #[value(alias = "power-loss")]
+    Power,
+    /// The clock of one node is 2 s late
+    Clock,
+    /// One node loses its disk, and is down
+    Wipe,
+}
+
+/// The ready-made columns that the user asked for.
+pub(crate) struct Faults {
+    /// Empty: the usual ones, unless the table has columns of its own.
+    pub(crate) kinds: Vec<Fault>,
+    /// `None`: as long as the servers need to react.
+    pub(crate) lasting: Option<Duration>,
+}
+
+impl Fault {
+    pub(super) const USUAL: [Fault; 4] = [Fault::Cut, Fault::Delay, Fault::Kill, Fault::Pause];
+
+    /// Returns name and column for rows with these servers, where `None` is the bundled store.
+    pub(super) fn column(
+        self,
+        lasting: Option<Duration>,
+        targets: &[Option<Definition>],
+    ) -> (String, Column) {
+        let value = self.to_possible_value().expect("no fault is hidden");
+        let times =
+            if targets.iter().all(Option::is_none) { TIMES_MS } else { TIMES_OF_TARGETS_MS };
+        let [warm_up, usual, recovery] = times;
+        let lasting = lasting.unwrap_or(Duration::from_millis(usual));
+        let (about, ms) = (value.get_help().expect("each has a comment"), lasting.as_millis());
+        // Most servers do not mind losing a follower, so a few seeds could miss every weakness.
+        let strikes_leader = matches!(self, Fault::Cut | Fault::Kill | Fault::Pause | Fault::Wipe)
+            && targets.iter().all(|it| it.as_ref().is_some_and(Definition::has_leader));
+        let (nodes, whom) =
+            if strikes_leader { ("nodes: leader,", " It strikes the leader.") } else { ("", "") };
+        let fault =
+            self.spec().map(|spec| format!("{{ {spec} {nodes} at: 0s, lasting: {ms}ms }} }}"));
+        let text = format!(
+            "{{ about: '{about}, for {lasting:?}.{whom}', faults: [{}], \
+             phases: {{ warm-up: {warm_up}ms, faults: {ms}ms, recovery: {recovery}ms, quiesce: 30s }} }}",
+            fault.unwrap_or_default()
+        );
+        let column = serde_yaml::from_str(&text).expect("a test parses every ready-made column");
+        (value.get_name().to_owned(), column)
+    }
+
+    /// Returns the entry of a suite's `faults`, up to its times.
+    fn spec(self) -> Option<&'static str> {
+        Some(match self {
+            Fault::Calm => return None,
+            Fault::Cut => "partition: { shapes: [halves],",
+            Fault::Delay => "impair: { links: [isolate], how: { delay: 20ms },",
+            Fault::Kill => "kill: {",
+            Fault::Pause => "pause: {",
+            Fault::Power => "power-loss: { at-once: all,",
+            Fault::Clock => "clock: { skews: [{ offset: { by: -2s } }],",
+            Fault::Wipe => "wipe: {",
+        })
+    }
+}

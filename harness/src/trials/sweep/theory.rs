@@ -1,0 +1,171 @@
+//! What the theory of quorums says of a keyspace of the bundled store under a ready-made fault.
+//!
+//! Strict quorums with R + W > N overlap, so a read sees every completed write. Linearizability also needs reads that
+//! write back, and versions that do not come from clocks: the policy `register`. Its writes read first and its reads
+//! may write, so there each operation needs the larger of R and W.
+
+use checker::pbs::PartialQuorum;
+use results::sweep::Expected::{self, Breaks, Holds, MayBreak};
+use store::config::Quorum;
+use store::{Level, Policy, Sync};
+use workloads::WorkloadSpec;
+
+use super::Fault;
+use crate::plan::suite::Suite;
+
+/// A keyspace under a fault.
+struct Case {
+    quorum: PartialQuorum,
+    policy: Policy,
+    is_sloppy: bool,
+    sync: Sync,
+    nodes: u32,
+    fault: Fault,
+}
+
+/// Returns N, R and W of a keyspace of the bundled store in one data centre.
+pub(super) fn quorum(suite: &Suite, keyspace: &str) -> Option<PartialQuorum> {
+    let cluster = &suite.cluster;
+    let is_plain = cluster.definition().is_none() && cluster.datacentres.is_empty();
+    let keyspace = cluster.keyspaces.get(keyspace).filter(|_| is_plain)?;
+    let count = |level| match level {
+        Level::Count(count) => count,
+        Level::One | Level::LocalOne => 1,
+        Level::Quorum | Level::LocalQuorum | Level::EachQuorum => keyspace.n / 2 + 1,
+        Level::All | Level::LocalAll => keyspace.n,
+    };
+    let [replicas, read, write] =
+        [keyspace.n, count(keyspace.r), count(keyspace.w)].map(|it| it as u32);
+    Some(PartialQuorum { replicas, read, write })
+}
+
+/// Returns what is expected of `checker`, or `None` where these rules do not apply.
+pub(super) fn expected(
+    suite: &Suite,
+    keyspace: &str,
+    fault: Fault,
+    checker: &str,
+) -> Option<Expected> {
+    let (quorum, settings) = (quorum(suite, keyspace)?, suite.cluster.keyspaces.get(keyspace)?);
+    let load = suite.workloads.iter().find(|load| load.workload.keyspace() == keyspace)?;
+    let is_register = matches!(load.workload, WorkloadSpec::Register(_));
+    if is_register == (settings.policy == Policy::Siblings) || !settings.causality.is_default() {
+        return None;
+    }
+    let case = Case {
+        quorum,
+        policy: settings.policy,
+        is_sloppy: settings.quorum == Quorum::Sloppy,
+        sync: suite.cluster.sync,
+        nodes: suite.cluster.nodes as u32,
+        fault,
+    };
+    match checker {
+        "linearizability" => Some(case.linearizability()),
+        "stale-reads" => Some(case.stale_reads()),
+        "lost-writes" => Some(case.lost_writes()),
+        "convergence" => Some(Holds),
+        _ => None,
+    }
+}
+
+impl Case {
+    fn linearizability(&self) -> Expected {
+        match self.stale_reads() {
+            Holds if self.policy != Policy::Register => {
+                MayBreak("one read can see a write in progress that the next one misses".into())
+            }
+            expected => expected,
+        }
+    }
+
+    fn stale_reads(&self) -> Expected {
+        if self.fault == Fault::Cut && self.serves_both_sides() {
+            return Breaks("one side of the cut reads while the other writes".into());
+        }
+        match self.loss() {
+            // A read shows the loss only if it comes before the next write of its key.
+            Some(Breaks(why) | MayBreak(why)) => MayBreak(why),
+            _ => self.gap().map_or(Holds, |why| MayBreak(why.into())),
+        }
+    }
+
+    fn lost_writes(&self) -> Expected {
+        let is_outranked = self.policy == Policy::Register && self.gap().is_some();
+        let outranked =
+            MayBreak("a write that reads a stale version loses to an older write".into());
+        self.loss().unwrap_or(if is_outranked { outranked } else { Holds })
+    }
+
+    /// Returns why a read quorum can miss a write quorum.
+    fn gap(&self) -> Option<&'static str> {
+        let sloppy = self.is_sloppy.then_some("sloppy quorums need not overlap");
+        (self.quorum.miss() > 0.0).then_some("R + W ≤ N").or(sloppy)
+    }
+
+    /// Returns how the fault itself loses acknowledged writes.
+    fn loss(&self) -> Option<Expected> {
+        match self.fault {
+            Fault::Power if self.sync == Sync::Never => {
+                Some(Breaks("writes are not synced".into()))
+            }
+            Fault::Power if self.sync != Sync::Always => {
+                Some(MayBreak("writes are synced late".into()))
+            }
+            Fault::Clock if self.policy == Policy::Lww => {
+                Some(Breaks("a write with a late clock loses to an older write".into()))
+            }
+            Fault::Wipe if self.quorum.write == 1 => {
+                Some(MayBreak("the lost disk can hold the only copy".into()))
+            }
+            _ => None,
+        }
+    }
+
+    /// Whether some key can be read on one side of a cut into halves and written on the other.
+    fn serves_both_sides(&self) -> bool {
+        let PartialQuorum { replicas, read, write } = self.quorum;
+        let more = read.max(write);
+        let fewer = if self.policy == Policy::Register { more } else { read.min(write) };
+        let fits = fewer <= self.nodes / 2 && more <= self.nodes.div_ceil(2);
+        fits && (self.is_sloppy || fewer + more <= replicas)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::table::tests::grid;
+    use super::*;
+
+    #[test]
+    fn the_rules_give_the_verdicts_of_the_textbook() {
+        // Linearizability, stale reads and lost writes: ✓ holds, ~ may break, ✗ breaks.
+        for (options, fault, verdicts) in [
+            ("--r 2 --w 2", Fault::Cut, "✓✓✓"),
+            ("--r 2 --w 2", Fault::Clock, "✓✓✓"),
+            ("--r 2 --w 2", Fault::Power, "✓✓✓"),
+            ("--r 2 --w 2 --sync never", Fault::Kill, "✓✓✓"),
+            ("--r 2 --w 2 --sync never", Fault::Power, "~~✗"),
+            ("--r 3 --w 1", Fault::Delay, "✓✓✓"),
+            ("--r 3 --w 1", Fault::Wipe, "~~~"),
+            ("--r 1 --w 2", Fault::Cut, "~~~"),
+            ("--r 1 --w 2 --policy lww", Fault::Cut, "✗✗✓"),
+            ("--r 1 --w 1 --policy lww", Fault::Calm, "~~✓"),
+            ("--r 2 --w 2 --policy lww", Fault::Cut, "~✓✓"),
+            ("--r 2 --w 2 --policy lww", Fault::Clock, "~~✗"),
+            ("--r 2 --w 2 --policy lww --quorum sloppy", Fault::Cut, "✗✗✓"),
+            ("--r 3 --w 3 --policy lww --quorum sloppy", Fault::Cut, "~~✓"),
+            ("--target etcd", Fault::Cut, "---"),
+        ] {
+            let cell = grid(options, &[fault]).unwrap().cells.remove(0);
+            let mark = |checker| match cell.expected("register", checker) {
+                Some(Holds) => "✓",
+                Some(MayBreak(_)) => "~",
+                Some(Breaks(_)) => "✗",
+                None => "-",
+            };
+            let marks = ["linearizability", "stale-reads", "lost-writes"].map(mark);
+            assert_eq!(marks.concat(), verdicts, "{options} under {fault:?}");
+        }
+    }
+}
