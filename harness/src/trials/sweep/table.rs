@@ -186,8 +186,8 @@ pub(super) mod tests {
     fn servers_with_a_leader_lose_it() {
         for (options, has_leader) in [("--target redis", true), ("--r 1 --w 1", false)] {
             for cell in grid(options, &[Fault::Cut, Fault::Kill]).unwrap().cells {
-                let suite = serde_yaml::to_string(&cell.suite).unwrap();
-                assert_eq!(suite.contains("nodes: leader"), has_leader, "{suite}");
+                let faults = serde_json::to_string(&cell.suite.faults).unwrap();
+                assert_eq!(faults.contains("leader"), has_leader, "{faults}");
             }
         }
     }
