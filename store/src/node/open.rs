@@ -47,7 +47,7 @@ pub(super) async fn open(
     // This planted bug acknowledges writes before they are synced, once a second.
     let sync = if Bug::AckBeforeSync.is_planted() { Sync::Every(1000) } else { config.sync };
     let (memtable_bytes, guests_sync) = (config.limits.memtable_bytes, config.members.len() == 1);
-    let options = Options { sync, guests_sync, memtable_bytes, ..Options::default() };
+    let options = Options { sync, guests_sync, ..Options::for_memtable(memtable_bytes) };
     let (path, on) = (config.data.clone(), disk.clone());
     let opened = tokio::task::spawn_blocking(move || Lsm::open_on(on, &path, options)).await;
     let engine = Arc::new(opened.map_err(|_| EngineError::Closed("opening it panicked".into()))??);

@@ -9,6 +9,9 @@ use super::pressure::Bounds;
 use super::table::TableShape;
 use crate::config::Sync;
 
+/// The smallest size to which tables shrink, because each is an open file.
+const SCALED_BYTES_MIN: usize = 2048;
+
 /// Options of an engine.
 #[derive(Clone)]
 pub struct Options {
@@ -40,6 +43,24 @@ pub struct Options {
     pub bounds: Bounds,
     /// Decides which values compaction may drop. If absent, all values are kept.
     pub compaction_filter: Option<Arc<dyn CompactionFilter>>,
+}
+
+impl Options {
+    /// Returns the default options for memtables of this size. Levels, tables and blocks shrink with a small
+    /// memtable, so that little data makes a tree as deep as much data does otherwise.
+    pub fn for_memtable(memtable_bytes: usize) -> Options {
+        let usual = Options::default();
+        let bytes = memtable_bytes.clamp(SCALED_BYTES_MIN, usual.memtable_bytes);
+        let table_bytes = bytes as u64;
+        let level1_bytes = table_bytes * usual.shape.level0_trigger as u64;
+        let table = TableShape {
+            block_bytes: usual.table.block_bytes.min(bytes / 8),
+            partition_bytes: usual.table.partition_bytes.min(bytes / 2),
+            ..usual.table
+        };
+        let shape = Shape { level1_bytes, table_bytes, ..usual.shape };
+        Options { memtable_bytes, table, shape, ..usual }
+    }
 }
 
 impl Default for Options {
