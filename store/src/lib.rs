@@ -79,6 +79,7 @@ pub mod clock;
 pub mod cluster;
 pub mod config;
 mod incoming;
+pub mod mark;
 pub mod metrics;
 pub mod node;
 pub mod peer;

@@ -17,6 +17,7 @@ use super::front::ClientHandler;
 use crate::client::command::Command;
 use crate::client::resp::Reply;
 use crate::cluster::placement::{KeyLocation, Placement};
+use crate::mark::Mark;
 use crate::metrics::Request;
 use crate::peer::CallError;
 use crate::replication::coordinator::Coordinator;
@@ -63,6 +64,8 @@ impl ClientHandler {
             replies.push(Reply::OK);
         }
         if !writes.is_empty() {
+            Mark::LocalWrite.hit();
+            Mark::LocalBatch.hit_if(|| writes.len() > 1);
             let _under_way = grace.enter();
             let told = replica.begin_overwrites(&writes, clock.micros())?;
             // Yields first, so that other tasks can add their writes to the same commit.
@@ -71,6 +74,7 @@ impl ClientHandler {
             if let Err(error) = self.landed(told).await {
                 let failed = simple.iter().zip(&mut replies).filter(|(it, _)| it.value.is_some());
                 failed.for_each(|(_, reply)| {
+                    Mark::LocalWriteFailed.hit();
                     stats.quorum_failures.add();
                     *reply = self.failed(&error);
                 });

@@ -32,6 +32,7 @@ use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::Topology;
 use crate::config::{Config, Member};
+use crate::mark::Mark;
 use crate::peer::message::{Answer, Ask, TellMap};
 use crate::replication::coordinator::Coordinator;
 use crate::replication::replica::ReplicaError;
@@ -290,6 +291,7 @@ impl Maps {
                 let now = Some(Instant::now());
                 *self.adopted.lock().unwrap_or_else(PoisonError::into_inner) = now;
                 let phase = self.current().change.map(|change| change.phase.to_string());
+                Mark::MapChanged.hit();
                 tracing::info!(epoch, phase, "uses the next map of the cluster");
             }
             Ok(Err(error)) => self.end(End::Failed(error.to_string())),

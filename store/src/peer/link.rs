@@ -30,6 +30,7 @@ use super::pending::{Pending, Waiter};
 use super::vetting::Vetting;
 use crate::bug::Bug;
 use crate::incoming::make_room;
+use crate::mark::Mark;
 use crate::shield::catch_panic;
 
 /// The limit of bytes that wait to be sent on one connection; beyond it, requests are refused.
@@ -225,6 +226,7 @@ impl Line {
                     told.clear();
                     pause = self.timing().pause.0;
                     let end = self.carry(frames).await;
+                    Mark::PeerDisconnected.hit();
                     tracing::debug!(peer = self.hello.to, "disconnected: {end}");
                     if Bug::SuspectedForever.is_planted() {
                         return;

@@ -20,6 +20,7 @@ use crate::bug::Bug;
 use crate::cluster::current::CurrentPlacement;
 use crate::cluster::ring::NodeId;
 use crate::config::Limits;
+use crate::mark::Mark;
 use crate::metrics::stats::Stats;
 use crate::peer::gossip::View;
 use crate::peer::message;
@@ -171,9 +172,11 @@ impl Hints {
             None => kept.queue.take(hint, now),
         };
         let Some(id) = taken else {
+            Mark::HintOverflow.hit();
             self.stats.hints_dropped.add();
             return false;
         };
+        Mark::HintTaken.hit();
         self.stats.hints_taken.add();
         let stored = layout::hint(owner.as_str(), kept.sequence);
         kept.sequence += 1;
@@ -208,6 +211,7 @@ impl Hints {
             );
         }
         for id in expired {
+            Mark::HintExpired.hit();
             let stored = kept.stored.remove(&id).expect("every queued hint has a storage key");
             self.remove(stored);
             self.stats.hints_dropped.add();
@@ -246,6 +250,7 @@ impl Hints {
             return;
         }
         let stored = kept.stored.remove(&id).expect("every queued hint has a storage key");
+        Mark::HintReplayed.hit();
         self.stats.hints_replayed.add();
         match acknowledged {
             // The hint stays on disk unchanged: after a restart it is sent to all replicas again.
@@ -373,6 +378,7 @@ async fn replay(hints: &Hints, peers: &Peers, owner: &NodeId) {
             match result {
                 Ok(Answer::Done(_)) => hints.acknowledge(owner, id),
                 Err(CallError::Refused(why)) => {
+                    Mark::HintRefused.hit();
                     tracing::warn!("{owner} refused a hint: {why}");
                     hints.postpone(owner, id);
                     return;
@@ -382,6 +388,7 @@ async fn replay(hints: &Hints, peers: &Peers, owner: &NodeId) {
                     return;
                 }
                 Err(error) => {
+                    Mark::HintReplayInterrupted.hit();
                     tracing::debug!("replay of hints to {owner} paused: {error}");
                     return;
                 }

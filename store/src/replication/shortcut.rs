@@ -12,6 +12,7 @@ use crate::bug::Bug;
 use crate::cluster::placement::Home;
 use crate::cluster::ring::NodeId;
 use crate::config::{Level, Policy};
+use crate::mark::Mark;
 use crate::replication::quorum::{Progress, WriteQuorum};
 use crate::replication::request::{Goal, Write, counter_to_exceed};
 use crate::replication::version::{Context, Encoded, Kind, Nonce, Plain, Record};
@@ -69,12 +70,14 @@ impl Agreement {
 
     /// Adds the answer of a replica: whether its copy is the same, or `None` for an error.
     pub fn hear(&mut self, from: &NodeId, is_same: Option<bool>) {
+        Mark::DigestMismatch.hit_if(|| is_same == Some(false));
         match is_same {
             Some(true) => self.missing -= 1,
             Some(false) if Bug::DigestOfStalePair.is_planted() => self.missing -= 1,
             Some(false) => self.is_refuted = true,
             None => {
                 self.is_refuted = true;
+                Mark::DigestUnanswered.hit();
                 self.failed.push(from.clone());
             }
         }
@@ -122,6 +125,7 @@ impl Acknowledgements {
         if is_taken {
             self.quorum.add(from);
         } else {
+            Mark::BroadcastRefused.hit();
             self.is_refused = true;
         }
     }

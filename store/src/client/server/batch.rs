@@ -10,6 +10,7 @@
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::client::command::{Command, Touched};
+use crate::mark::Mark;
 
 /// The maximum number of concurrent commands of one connection, which limits the memory for
 /// replies.
@@ -43,6 +44,7 @@ impl Batch {
             self.commands.reserve(COMMANDS_USUAL);
         }
         if !self.commands.is_empty() && !self.admits(&command) {
+            Mark::PipelineWaits.hit();
             return Some(command);
         }
         // Reserves room for one command, because many clients send one at a time.

@@ -29,6 +29,7 @@ pub use rumour::{Digest, Rumour};
 use std::collections::BTreeMap;
 
 use crate::cluster::ring::NodeId;
+use crate::mark::Mark;
 
 /// The number of observers that must suspect a node before it is down, if the cluster has as many.
 pub const OBSERVERS: usize = 2;
@@ -133,6 +134,7 @@ impl Membership {
     /// start again; otherwise nodes that were paused together would all declare each other down.
     pub fn tick(&mut self, now_ms: u64) -> Vec<Change> {
         if now_ms.saturating_sub(self.ticked_ms) >= self.suspect_after_ms {
+            Mark::OwnPauseNoticed.hit();
             self.others.values_mut().for_each(|peer| peer.advanced_ms = now_ms);
         }
         self.ticked_ms = now_ms;
@@ -246,6 +248,8 @@ impl Membership {
             };
             let from = std::mem::replace(&mut peer.health, to);
             if from != to {
+                Mark::BelievedDown.hit_if(|| to == Health::Down);
+                Mark::BelievedUpAgain.hit_if(|| from == Health::Down);
                 changes.push(Change { node: node.clone(), from, to });
             }
         }

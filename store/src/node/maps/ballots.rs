@@ -12,6 +12,7 @@ use super::{ChangeError, Maps, PATIENCE, text};
 use crate::cluster::agreement::{Accepted, Ballot, Progress, Proposal, Question, Vote};
 use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
+use crate::mark::Mark;
 use crate::peer::message::{Answer, Ask, AskVote, TellMap, TellVote};
 
 /// Timeout for a decision.
@@ -133,6 +134,7 @@ impl Maps {
         let vote = match answer {
             Ok(Answer::Vote(vote)) => unpacked(vote, is_prepare),
             other => {
+                Mark::VoteMissed.hit();
                 tracing::debug!("{to} did not vote on the map of epoch {epoch}: {other:?}");
                 None
             }

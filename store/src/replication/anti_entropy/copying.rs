@@ -29,6 +29,7 @@ use super::session::SessionError;
 use super::{AntiEntropy, PATIENCE, pages};
 use crate::cluster::placement::{Placement, TreeId};
 use crate::cluster::ring::NodeId;
+use crate::mark::Mark;
 use crate::peer::CallError;
 use crate::peer::message::{Answer, Ask, AskCopies, Copies, TreeChildren};
 use crate::replication::merkle::{FANOUT, Span};
@@ -70,6 +71,7 @@ impl AntiEntropy {
         match self.copy_missing(&sources).await {
             Ok(_) if !Arc::ptr_eq(&placement, &self.placement.now()) => {}
             Ok(records) => {
+                Mark::BulkCopy.hit_if(|| records > 0);
                 self.replica.has_copied();
                 let seconds = begun.elapsed().as_secs_f64();
                 tracing::info!(records, seconds, "copied what this node lacked");

@@ -55,6 +55,7 @@ use crate::bug::Bug;
 use crate::cluster::current::CurrentPlacement;
 use crate::cluster::identity::IdentityFile;
 use crate::cluster::ring::NodeId;
+use crate::mark::Mark;
 use crate::metrics::stats::Stats;
 use crate::peer::gossip::View;
 use crate::peer::grace::Grace;
@@ -116,6 +117,7 @@ impl AntiEntropy {
                 tick.tick().await;
                 let Some(other) = self.partner(random.next_u64()) else { continue };
                 if let Err(error) = self.compare(&other).await {
+                    Mark::MerkleInterrupted.hit();
                     tracing::debug!("exchange with {other} left: {error}");
                 }
             }

@@ -17,6 +17,7 @@ use super::{AntiEntropy, RepairError};
 use crate::bug::Bug;
 use crate::cluster::placement::TreeId;
 use crate::cluster::ring::NodeId;
+use crate::mark::Mark;
 use crate::peer::CallError;
 use crate::peer::message::{Answer, Ask, Calm, Forget, KeyHash, Settle};
 use crate::replication::replica::{Listed, ReplicaError};
@@ -66,6 +67,7 @@ impl Reaper {
                 }
                 for tree in self.led() {
                     if let Err(error) = self.reap(tree).await {
+                        Mark::ReapingPostponed.hit();
                         self.anti_entropy.stats.reaping_failures.add();
                         tracing::debug!("tombstones stay for now: {error}");
                     }
@@ -214,6 +216,7 @@ impl Reaper {
         }
         let forgotten = replica.forget(tree, &tombstones).await?;
         self.anti_entropy.stats.tombstones_reaped.add_all(forgotten);
+        Mark::TombstoneReaped.hit_if(|| forgotten > 0);
         tracing::debug!(tree = name, forgotten, "forgot tombstones");
         Ok(())
     }

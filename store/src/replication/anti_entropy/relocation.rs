@@ -13,6 +13,7 @@ use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 use super::{AntiEntropy, Remote, SESSION, Session};
 use crate::cluster::placement::{Placement, TreeId};
 use crate::cluster::ring::NodeId;
+use crate::mark::Mark;
 
 /// Pause between two attempts.
 const TICK: Duration = Duration::from_millis(100);
@@ -79,6 +80,7 @@ impl AntiEntropy {
             sleep(begun.elapsed()).await;
         }
         let tree = &placement.tree(tree).name;
+        Mark::HandedOver.hit();
         tracing::info!(tree, removed, "handed records over to the replicas of their keys");
         Ok(())
     }

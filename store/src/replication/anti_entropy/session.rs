@@ -14,6 +14,7 @@ use super::tally::Tally;
 use crate::background::Panicked;
 use crate::cluster::placement::{Placement, TreeId};
 use crate::cluster::ring::NodeId;
+use crate::mark::Mark;
 use crate::metrics::stats::{Counter, Stats};
 use crate::peer::CallError;
 use crate::peer::message::{
@@ -141,6 +142,7 @@ impl<'a, O: Other> Session<'a, O> {
             }
         }
         let tally = exchange.tally();
+        Mark::MerkleRepair.hit_if(|| tally.received + tally.sent > 0);
         self.stats.exchanged_records.add_all(tally.received + tally.sent);
         Ok(tally)
     }

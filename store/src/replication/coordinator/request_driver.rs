@@ -15,6 +15,7 @@ use super::Coordinator;
 use super::admission::Admission;
 use super::mailbox::{CallResult, Mailbox};
 use crate::cluster::placement::Home;
+use crate::mark::Mark;
 use crate::peer::CallError;
 use crate::replication::request::{
     Action, Actions, Call, CallId, Event, Failure, Outcome, Patience, Purpose, Reply, Request,
@@ -87,6 +88,7 @@ impl RequestDriver {
                 }
                 Action::Answer(result) => {
                     if result.is_err() {
+                        Mark::QuorumMissed.hit();
                         self.coordinator.stats.quorum_failures.add();
                     }
                     told = Some(result);
@@ -232,12 +234,14 @@ impl RequestDriver {
 
     fn count(&self, event: Event) {
         let stats = &self.coordinator.stats;
-        match event {
-            Event::WroteBack => stats.write_backs.add(),
-            Event::Repaired => stats.read_repairs.add(),
-            Event::Forwarded => stats.forwards.add(),
-            Event::StoodIn => stats.stand_ins.add(),
-            Event::Hedged => stats.hedges.add(),
-        }
+        let (counter, mark) = match event {
+            Event::WroteBack => (&stats.write_backs, Mark::WriteBack),
+            Event::Repaired => (&stats.read_repairs, Mark::ReadRepair),
+            Event::Forwarded => (&stats.forwards, Mark::Forwarded),
+            Event::StoodIn => (&stats.stand_ins, Mark::StandIn),
+            Event::Hedged => (&stats.hedges, Mark::Hedged),
+        };
+        counter.add();
+        mark.hit();
     }
 }

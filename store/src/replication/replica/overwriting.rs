@@ -19,6 +19,7 @@ use tokio::sync::oneshot;
 use super::{Flight, Replica, ReplicaError, Step, stripe_of};
 use crate::cluster::placement::Home;
 use crate::cluster::ring::Token;
+use crate::mark::Mark;
 use crate::replication::layout::Place;
 use crate::replication::shortcut::LocalWrite;
 use crate::replication::version::{Encoded, Kind, Nonce, Plain};
@@ -80,6 +81,7 @@ impl Replica {
         for write in writes {
             let stripe = rank_of(&stripes, write);
             let flying = stripes[stripe].1.iter().position(|flight| flight.place == *write.place);
+            Mark::LocalOverwriteInFlight.hit_if(|| flying.is_some());
             let own = match flying {
                 Some(at) => stripes[stripe].1[at].held.clone(),
                 None => self.shared.durable_copy(write.place).ok()?,

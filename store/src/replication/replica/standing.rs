@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use super::{Replica, ReplicaError};
 use crate::cluster::placement::Home;
 use crate::cluster::ring::NodeId;
+use crate::mark::Mark;
 use crate::peer::message::Holdings;
 use crate::replication::catch_up::CatchUp;
 
@@ -86,6 +87,7 @@ impl Replica {
         }
         let missing = catch_up.missing(home.tree, home.owners.all());
         let missing: Vec<&str> = missing.map(NodeId::as_str).collect();
+        Mark::ReadWhileCatchingUp.hit_if(|| !missing.is_empty());
         if missing.is_empty() { Ok(()) } else { Err(ReplicaError::CatchingUp(missing.join(", "))) }
     }
 

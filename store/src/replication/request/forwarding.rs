@@ -19,6 +19,7 @@ use super::{
 };
 use crate::cluster::ring::NodeId;
 use crate::config::{Causality, Level};
+use crate::mark::Mark;
 use crate::peer::CallError;
 use crate::replication::quorum::WriteQuorum;
 use crate::replication::version::{Actor, Encoded, Record, Siblings};
@@ -104,6 +105,7 @@ impl Request {
     /// Numbers the write with a dot of a new actor, and begins the write phase.
     fn number_itself(&mut self) {
         let Goal::Write(write) = &self.goal else { return };
+        Mark::NoPrimary.hit();
         let actor = Actor::new(self.target.me.clone(), write.nonce.single_write_epoch());
         let mut siblings = Siblings::default();
         let dot = siblings.update(&write.context, actor, write.value.clone());

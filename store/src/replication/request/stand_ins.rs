@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 use super::Target;
 use crate::cluster::owners::Owners;
 use crate::cluster::ring::NodeId;
+use crate::mark::Mark;
 
 /// The assignment of stand-ins to primaries.
 #[derive(Clone, Debug)]
@@ -66,6 +67,7 @@ impl StandIns {
 
     /// Finds another stand-in for `owner` after the last one failed.
     pub(super) fn stand_in_failed(&mut self, owner: &NodeId) -> Step {
+        Mark::StandInFailed.hit();
         self.covered.retain(|covered| covered != owner);
         self.cover(owner)
     }

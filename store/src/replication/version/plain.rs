@@ -13,6 +13,7 @@ use super::record::{self, Kind};
 use super::tag::Nonce;
 use crate::bug::Bug;
 use crate::cluster::ring::NodeId;
+use crate::mark::Mark;
 
 /// An encoded record with one value; the fields stand in the order in which two records are
 /// compared.
@@ -50,6 +51,9 @@ impl<'a> Plain<'a> {
     /// Whether `other` wins when the two records are joined.
     #[inline]
     pub(super) fn is_before(&self, other: &Plain<'_>) -> bool {
+        Mark::WritersTie.hit_if(|| self.time == other.time && self.nonce != other.nonce);
+        Mark::TombstoneBeatsWrite
+            .hit_if(|| self.value.is_none() && other.value.is_some() && other.time < self.time);
         if Bug::TieByArrival.is_planted() {
             return (self.kind, self.time) < (other.kind, other.time);
         }

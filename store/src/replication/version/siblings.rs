@@ -31,6 +31,7 @@ use bytes::Bytes;
 use super::context::Context;
 use super::dot::{Actor, Dot};
 use crate::bug::Bug;
+use crate::mark::Mark;
 
 /// Concurrent values of a key with their causal history.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -111,6 +112,7 @@ impl Siblings {
             let mine = self.entries.entry(actor).or_default();
             *mine = std::mem::take(mine).join(entry);
         }
+        Mark::SiblingsJoined.hit_if(|| self.len() > 1);
         if Bug::MergePicksOne.is_planted() {
             self.keep_one();
         }

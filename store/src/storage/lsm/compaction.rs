@@ -20,6 +20,7 @@ use super::picker::{Kind, Task, pick, rewrite};
 use super::run::RunCursor;
 use super::table::{Access, Pieces, Table, TableWriter};
 use super::tree::Tree;
+use crate::mark::Mark;
 use crate::storage::engine::EngineError;
 
 /// A merge was stopped because the engine is closing.
@@ -68,6 +69,7 @@ impl Tree {
     /// Moves tables to a deeper level where nothing overlaps them. Only the manifest changes.
     fn move_down(&self, levels: &Levels<Arc<Table>>, task: &Task) -> Result<(), EngineError> {
         let tables = inputs(levels, task);
+        Mark::TableMoved.hit();
         self.counters.moves.fetch_add(tables.len() as u64, Relaxed);
         self.publish_merge(&task.edit(tables.into_iter().map(|(_, table)| table).collect()))
     }
@@ -94,6 +96,9 @@ impl Tree {
             }
             return written.map(|_| ());
         }
+        Mark::Merge.hit();
+        Mark::DeepMerge.hit_if(|| inputs.iter().all(|(level, _)| *level > 0));
+        Mark::MergeSplitsOutput.hit_if(|| done.len() > 1);
         self.counters.merges.fetch_add(1, Relaxed);
         let bytes = done.iter().map(|table| table.facts().bytes).sum::<u64>();
         self.counters.merged_bytes.fetch_add(bytes, Relaxed);
@@ -147,6 +152,8 @@ impl Outputs<'_> {
             let compaction_filter = self.tree.options.compaction_filter.as_deref();
             let value =
                 value.filter(|value| !compaction_filter.is_some_and(|it| it.is_dead(key, value)));
+            Mark::MergeKeepsDeletion.hit_if(|| value.is_none() && !self.task.is_bottom);
+            Mark::MergeDropsDeletion.hit_if(|| value.is_none() && self.task.is_bottom);
             if value.is_some() || !self.task.is_bottom {
                 self.add(key, value)?;
             }

@@ -14,6 +14,7 @@ use super::levels::{Edit, Place};
 use super::state::Frozen;
 use super::table::Pieces;
 use super::tree::Tree;
+use crate::mark::Mark;
 use crate::storage::engine::EngineError;
 
 impl Tree {
@@ -43,6 +44,7 @@ impl Tree {
         let (_, mut writer) = self.create_table(self.options.compression, bytes, Pieces::LARGE)?;
         frozen.memtable.visit(|(key, value)| writer.add(key, value))?;
         let table = self.finish_table(writer)?;
+        Mark::Flush.hit();
         self.counters.flushes.fetch_add(1, Relaxed);
         self.counters.flushed_bytes.fetch_add(table.facts().bytes, Relaxed);
         edit.added.push((Place::Newest, table));

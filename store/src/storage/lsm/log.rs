@@ -35,6 +35,7 @@
 use super::cursor::EntryRef;
 use super::directory::Directory;
 use super::format::{SEGMENT_HEADER_BYTES, SegmentHeader};
+use crate::mark::Mark;
 use crate::storage::engine::EngineError;
 
 mod end;
@@ -74,6 +75,7 @@ pub(super) fn recover(
     numbers: &[u64],
     mut apply: impl FnMut(u64, EntryRef<'_>),
 ) -> Result<Recovered, EngineError> {
+    Mark::SeveralLogsReplayed.hit_if(|| numbers.len() > 1);
     let mut next_sequence = None;
     let mut rest = numbers;
     loop {
@@ -82,6 +84,7 @@ pub(super) fn recover(
             && later.is_empty()
             && is_without_header(directory, number)?
         {
+            Mark::LogRecreated.hit();
             tracing::warn!(number, "recreating a segment whose creation was interrupted");
             let segment = Segment::create(directory, number, next_sequence, next_sequence - 1)?;
             return Ok(Recovered { segment, next_sequence, is_marked: true });
@@ -107,6 +110,7 @@ fn stop(
 ) -> Result<Recovered, EngineError> {
     let next_sequence = replay.sequence();
     if torn_bytes > 0 || !later.is_empty() {
+        Mark::TornLogCut.hit();
         let (path, offset) = (replay.path().display(), replay.offset());
         tracing::warn!(
             %path, offset, torn_bytes, next_sequence, segments = ?later,

@@ -16,6 +16,7 @@ use super::manifest::Manifest;
 use super::memtable::Memtable;
 use super::state::State;
 use super::table::{Shared, Table, TableFacts};
+use crate::mark::Mark;
 use crate::storage::engine::EngineError;
 
 /// Upper limit for the size of a manifest: that of about a million tables.
@@ -48,6 +49,7 @@ pub(super) fn restore(
     // Files are removed only after everything that the manifest names was found: with an outdated manifest,
     // the files it does not name may be the only data.
     for path in leftovers(directory, &manifest, &listing) {
+        Mark::OrphanRemoved.hit();
         tracing::info!(path = %path.display(), "removing a file that the manifest does not name");
         directory.remove(&path)?;
     }
@@ -100,6 +102,7 @@ fn open_tables(
     manifest.levels.try_map(|facts| {
         let table = open_table(directory, facts, shared)?;
         if let Some(error) = table.damage() {
+            Mark::DamagedTable.hit();
             tracing::error!(%error, "a table is damaged; its keys need repair");
         }
         Ok(Arc::new(table))

@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::queue::Waiting;
+use crate::mark::Mark;
 
 /// Counters since the engine was opened, and current sizes.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -107,6 +108,7 @@ impl Counters {
     }
 
     pub(super) fn count_stall(&self, lasting: Duration) {
+        Mark::WriteStall.hit();
         self.stalls.fetch_add(1, Relaxed);
         self.stalled_nanos.fetch_add(lasting.as_nanos() as u64, Relaxed);
     }

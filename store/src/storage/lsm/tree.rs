@@ -34,6 +34,7 @@ use super::vfs::Vfs;
 use super::view::View;
 use crate::background::give_way;
 use crate::config::Sync;
+use crate::mark::Mark;
 use crate::storage::engine::{Batch, Done, EngineError, Refused};
 
 /// A log-structured merge tree without threads of its own.
@@ -179,6 +180,7 @@ impl Tree {
 
     /// Stops accepting writes after an error.
     pub(super) fn stop_after_error(&self, error: &EngineError) {
+        Mark::EngineFailed.hit();
         tracing::error!(%error, "the engine takes no more writes");
         self.queue.refuse_all(&format!("it stopped after an error: failed to {error}"));
         self.view.nudge();
