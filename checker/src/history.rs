@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
-use crate::event::{Event, FINAL, Function, Kind, Process, Value};
+use crate::event::{Event, FINAL, Function, Kind, Note, Process, Value};
 use crate::fault::{self, FaultWindow};
 use crate::ledger::{Datum, Entry, Ledger, Text};
 use crate::operation::{Operation, Outcome};
@@ -154,6 +154,14 @@ impl History {
     /// Returns the nemesis events, in real-time order.
     pub fn nemesis(&self) -> &[Event] {
         &self.nemesis
+    }
+
+    /// Returns the notes that the nemesis recorded with the function `f`, in order.
+    pub fn notes(&self, f: &str) -> impl Iterator<Item = &Note> {
+        self.nemesis().iter().filter_map(move |event| match &event.value {
+            Value::Note(note) if event.f.name() == f => Some(note),
+            _ => None,
+        })
     }
 
     /// Returns every event, in real-time order.

@@ -25,6 +25,8 @@
 //! judge::Availability       which sides of a partition answer?              cut, sides, refusal
 //! judge::Service, Liveness  how much was answered; do answers resume?       service
 //! judge::Uninterrupted      are clients always answered?                    service
+//! judge::Pipelines          did pipelined commands take effect in order?
+//! judge::Recovery           did the cluster recover after the last fault?
 //! judge::Crashes            did any node end by itself?
 //! judge::Quiescence         were the replicas at rest before they were read?
 //! judge::Faults, Activity   did faults take effect; were there operations to check?
@@ -80,8 +82,8 @@ pub use format::{Format, Independent, Keys, Options, Order, write_edn, write_sub
 pub use history::{History, HistoryError};
 pub use judge::{
     Activity, Availability, Causal, Commands, Convergence, Crashes, Distribution, Eventual,
-    FalseSiblings, Faults, Linearizability, Liveness, LostWrites, Quiescence, Reaping,
-    Resurrection, Scaling, Sequential, Service, Sessions, SetFull, StaleReads, Staleness,
+    FalseSiblings, Faults, Linearizability, Liveness, LostWrites, Pipelines, Quiescence, Reaping,
+    Recovery, Resurrection, Scaling, Sequential, Service, Sessions, SetFull, StaleReads, Staleness,
     Starvation, Uninterrupted,
 };
 pub use keyspace::Keyspace;

@@ -11,7 +11,6 @@
 //! If the replicas never came to rest, or this was not recorded, the run is `Unknown`. Other
 //! checkers report differences between replicas, but equal ones may be a coincidence.
 
-use crate::event::{Function, Note, Process, Value};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
 
@@ -25,7 +24,7 @@ impl Checker for Quiescence {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let (verdict, summary) = match outcome(history) {
+        let (verdict, summary) = match history.notes("quiesce").last() {
             None => (Verdict::Unknown, "not observed whether the replicas came to rest".to_owned()),
             Some(note) if note.get("at rest").is_some_and(|rest| rest == true) => {
                 (Verdict::Valid, "the replicas were at rest before they were read".to_owned())
@@ -38,18 +37,6 @@ impl Checker for Quiescence {
         let (checker, anomalies) = (self.name().to_owned(), Vec::new());
         Finding { checker, keyspace: None, verdict, summary, anomalies }
     }
-}
-
-/// Returns the last `quiesce` note of the nemesis.
-fn outcome(history: &History) -> Option<&Note> {
-    history.nemesis().iter().rev().find_map(|event| {
-        match (&event.process, &event.f, &event.value) {
-            (Process::Nemesis, Function::Other(f), Value::Note(note)) if f == "quiesce" => {
-                Some(note)
-            }
-            _ => None,
-        }
-    })
 }
 
 #[cfg(test)]

@@ -1,0 +1,164 @@
+//! Checks that the commands of a pipeline took effect in their order.
+//!
+//! An operation `pipeline` sends several commands at once, on keys that no other operation uses. So a map is all that
+//! it takes to know each reply:
+//!
+//! ```text
+//! invoke pipeline "SET a 1; MGET a b; DEL a b; GET a"
+//! ok     pipeline "OK; 1 nil; 1; nil"
+//! ```
+//!
+//! The replies end before the first error, because that command may take effect at any later time. A `read-replica` of
+//! the operation's key returns its `a`, which must be what a pipeline without errors has left there.
+
+use std::collections::BTreeMap;
+
+use crate::event::{Function, Value};
+use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::history::History;
+use crate::keyspace::Keyspace;
+use crate::prose::count;
+use crate::{Operation, Outcome};
+
+/// Checks that pipelined commands took effect in their order, and lasted.
+pub struct Pipelines {
+    keyspace: Keyspace,
+}
+
+impl Pipelines {
+    /// Stands between two commands, and between two replies.
+    pub const SEPARATOR: &str = "; ";
+
+    /// Checks the pipelines of `keyspace`.
+    pub fn new(keyspace: impl Into<Keyspace>) -> Pipelines {
+        Pipelines { keyspace: keyspace.into() }
+    }
+}
+
+impl Checker for Pipelines {
+    fn name(&self) -> &'static str {
+        "pipelines"
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let (mut anomalies, mut complete) = (Vec::new(), BTreeMap::new());
+        for operation in history.operations() {
+            let key = operation.key.as_deref().filter(|key| self.keyspace.covers(key));
+            let (Some(key), Outcome::Ok(Value::Text(reply))) = (key, &operation.outcome) else {
+                continue;
+            };
+            if operation.f == Function::ReadReplica {
+                let differing = complete.get(key).filter(|(_, left)| left != reply);
+                anomalies
+                    .extend(differing.map(|&(pipeline, left)| lost(pipeline, left, operation)));
+            } else {
+                match replay(operation, reply) {
+                    Ok(left) => complete.extend(left.map(|left| (key, (operation, left)))),
+                    Err(anomaly) => anomalies.push(anomaly),
+                }
+            }
+        }
+        let (verdict, summary) = match (anomalies.len(), complete.len()) {
+            (0, 0) => (Verdict::Unknown, "no pipeline was answered without an error".to_owned()),
+            (0, all) => {
+                (Verdict::Valid, format!("{} took effect in order", count(all, "pipeline")))
+            }
+            (wrong, _) => (Verdict::Invalid, count(wrong, "wrong result")),
+        };
+        let keyspace = self.keyspace.name().map(str::to_owned);
+        Finding { checker: self.name().to_owned(), keyspace, verdict, summary, anomalies }
+    }
+}
+
+/// Compares `replies` with those of a map. Returns the last value of `a`, if every command was answered.
+fn replay<'o>(pipeline: &'o Operation, replies: &str) -> Result<Option<&'o str>, Anomaly> {
+    let Value::Text(commands) = &pipeline.argument else { return Ok(None) };
+    let (mut map, mut replies) = (Map::default(), replies.split(Pipelines::SEPARATOR));
+    for (command, number) in commands.split(Pipelines::SEPARATOR).zip(1..) {
+        let (Some(reply), Some(expected)) = (replies.next(), map.apply(command)) else {
+            return Ok(None);
+        };
+        if reply != expected {
+            let because = format!(
+                "Command {number}, `{command}`, returned {reply}. After the commands before it, it must return {expected}."
+            );
+            return Err(anomaly("wrong pipelined reply", &[pipeline], because));
+        }
+    }
+    Ok(Some(map.get("a")))
+}
+
+fn lost(pipeline: &Operation, left: &str, read: &Operation) -> Anomaly {
+    let node = read.node.as_deref().unwrap_or("a replica");
+    let because = format!(
+        "Every command was acknowledged, and they leave {left} in a. In the end {node} holds something else."
+    );
+    anomaly("lost acknowledged write", &[pipeline, read], because)
+}
+
+fn anomaly(name: &str, witness: &[&Operation], because: String) -> Anomaly {
+    let (name, key) = (name.to_owned(), witness[0].key.clone());
+    Anomaly { name, key, witness: witness.iter().copied().cloned().collect(), because }
+}
+
+/// What the keys of one pipeline hold.
+#[derive(Default)]
+struct Map<'o>(BTreeMap<&'o str, &'o str>);
+
+impl<'o> Map<'o> {
+    fn get(&self, key: &str) -> &'o str {
+        self.0.get(key).copied().unwrap_or("nil")
+    }
+
+    /// Returns the reply to a command, or `None` for an unknown one.
+    fn apply(&mut self, command: &'o str) -> Option<String> {
+        let mut words = command.split(' ');
+        Some(match words.next()? {
+            "SET" | "MSET" => {
+                while let Some(key) = words.next() {
+                    self.0.insert(key, words.next()?);
+                }
+                "OK".to_owned()
+            }
+            "GET" | "MGET" => words.map(|key| self.get(key)).collect::<Vec<_>>().join(" "),
+            "DEL" => words.filter_map(|key| self.0.remove(key)).count().to_string(),
+            "EXISTS" => words.filter(|key| self.0.contains_key(key)).count().to_string(),
+            _ => return None,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn judged(replies: &str, at_the_end: &str) -> Finding {
+        let commands = "MSET a 1 b 2; DEL b c; MGET a b; SET a 3; EXISTS a b";
+        let events = [
+            ("invoke", "pipeline", commands),
+            ("ok", "pipeline", replies),
+            ("invoke", "read-replica", ""),
+            ("ok", "read-replica", at_the_end),
+        ];
+        let lines = events.map(|(kind, f, value)| {
+format!(r#"{{"time":1,"process":0,"type":"{kind}","f":"{f}","key":"p:1","value":"{value}"}}"#)
+});
+        Pipelines::new("p").check(&History::parse(lines.join("\n").as_bytes()).unwrap())
+    }
+
+    #[test]
+    fn each_reply_and_the_last_value_must_be_those_of_a_map() {
+        assert_eq!(judged("OK; 1; 1 nil; OK; 1", "3").verdict, Verdict::Valid);
+        let overtaken = judged("OK; 1; 3 nil; OK; 1", "3");
+        assert!(
+            overtaken.anomalies[0].because.starts_with("Command 3, `MGET a b`, returned 3 nil")
+        );
+        assert_eq!(judged("OK; 1; 1 nil; OK; 1", "1").anomalies[0].name, "lost acknowledged write");
+    }
+
+    #[test]
+    fn only_replies_before_an_error_are_judged() {
+        assert_eq!(judged("OK; 1", "3").verdict, Verdict::Unknown);
+        assert_eq!(judged("OK; 2", "3").verdict, Verdict::Invalid);
+    }
+}
