@@ -1,4 +1,4 @@
-//! A RESP connection to one node that carries one request at a time, with a timeout.
+//! A RESP connection to one node that carries one request or pipeline at a time, with a timeout.
 //!
 //! With a single outstanding request, a reply always belongs to the request before it, *unless* an
 //! earlier reply is still on its way. So after a missing reply the connection refuses all further
@@ -77,13 +77,42 @@ impl Connection {
         reply
     }
 
+    /// Sends several requests at once, and returns their replies, error replies included.
+    pub async fn pipeline(&mut self, requests: &[Vec<String>]) -> Result<Vec<Reply>, Trouble> {
+        if std::mem::replace(&mut self.broken, true) {
+            return Err(Trouble::Unsent(ErrorKind::NotConnected));
+        }
+        let Connection { stream, decoder, request, reply, timeout, .. } = self;
+        request.clear();
+        for arguments in requests {
+            encode_request(arguments, request);
+        }
+        let exchange = async {
+            send(stream, request, &mut false).await?;
+            let mut replies = Vec::new();
+            for _ in requests {
+                replies.push(next_reply(stream, decoder, reply).await?);
+            }
+            ensure_empty(reply).map(|()| replies)
+        };
+        let replies =
+            tokio::time::timeout(*timeout, exchange).await.unwrap_or(Err(Trouble::Timeout));
+        self.broken = replies.is_err();
+        replies
+    }
+
     async fn exchange(&mut self) -> Result<Reply, Trouble> {
         let deadline = Instant::now() + self.timeout;
         let Connection { stream, decoder, request, reply, sleeper, .. } = self;
         let mut sent = false;
         let mut answer = std::pin::pin!(async {
             send(stream, request, &mut sent).await?;
-            receive(stream, decoder, reply).await
+            let answer = next_reply(stream, decoder, reply).await?;
+            ensure_empty(reply)?;
+            match answer {
+                Reply::Error(text) => Err(Trouble::Refused(text)),
+                answer => Ok(answer),
+            }
         });
         loop {
             tokio::select! {
@@ -121,18 +150,22 @@ fn unless_sent(sent: bool, kind: ErrorKind) -> Trouble {
     if sent { Trouble::Lost(kind) } else { Trouble::Unsent(kind) }
 }
 
-/// Reads until the reply is complete. More bytes would belong to no request.
-async fn receive(
+/// Returns an error if bytes follow the last reply, because they belong to no request.
+fn ensure_empty(buffer: &BytesMut) -> Result<(), Trouble> {
+    match buffer.len() {
+        0 => Ok(()),
+        bytes => Err(Trouble::Garbled(format!("{bytes} bytes after it"))),
+    }
+}
+
+/// Reads until the next reply is complete.
+async fn next_reply(
     stream: &mut TcpStream,
     decoder: &mut ReplyDecoder,
     buffer: &mut BytesMut,
 ) -> Result<Reply, Trouble> {
     loop {
         match decoder.decode(buffer) {
-            Ok(Some(_)) if !buffer.is_empty() => {
-                return Err(Trouble::Garbled(format!("{} bytes after it", buffer.len())));
-            }
-            Ok(Some(Reply::Error(text))) => return Err(Trouble::Refused(text)),
             Ok(Some(reply)) => return Ok(reply),
             Ok(None) => {}
             Err(error) => return Err(Trouble::Garbled(error.to_string())),

@@ -15,6 +15,7 @@
 //! | [`register`] | one integer for each key, which is read, overwritten and deleted |
 //! | [`mv_register`] | siblings that are overwritten and deleted with the context of an earlier read |
 //! | [`set`] | a set for each key, which grows by read, merge and write-back |
+//! | [`pipeline`] | many commands in one packet, which must take effect in their order |
 //! | [`test_template`] | programs of the user that judge the store themselves |
 //! | [`mod@bench`] | operations and pipelined connections of benchmarks, which record no history |
 //! | [`trouble`] | the table of definite errors, which decides between `fail` and `info` |
@@ -33,6 +34,7 @@ mod keys;
 pub mod mv_register;
 pub mod options;
 mod overwriting;
+pub mod pipeline;
 pub mod promise;
 pub mod register;
 mod resp_client;
@@ -48,9 +50,10 @@ pub use foreign::{Speaks, Standing};
 pub use generator::{Generator, Invocation};
 pub use mv_register::MvRegisterOptions;
 pub use options::OptionsError;
+pub use pipeline::PipelineOptions;
 pub use promise::Promise;
 pub use register::RegisterOptions;
-pub use set::SetOptions;
+pub use set::{Adds, SetOptions};
 pub use spec::WorkloadSpec;
 pub use test_template::TestTemplateOptions;
 pub use trouble::{Trouble, classify};

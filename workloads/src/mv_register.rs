@@ -26,7 +26,6 @@
 //! Types", 2011, §3.2.2 (MV-Register).
 
 use std::collections::BTreeSet;
-use std::marker::PhantomData;
 use std::sync::Arc;
 
 use checker::{Budget, Checker, Function, Value};
@@ -127,7 +126,7 @@ impl Workload for MvRegister {
     }
 
     fn connector(&self) -> Arc<dyn Connector> {
-        Arc::new(RespConnector::<MvRegisterProtocol>(PhantomData))
+        Arc::new(RespConnector(MvRegisterProtocol))
     }
 
     fn final_reads(&self, keys: &[String]) -> Vec<Invocation> {
@@ -139,10 +138,15 @@ impl Workload for MvRegister {
     }
 }
 
+#[derive(Clone)]
 struct MvRegisterProtocol;
 
 impl Protocol for MvRegisterProtocol {
-    async fn speak(connection: &mut Connection, invocation: &Invocation) -> Result<Answer, Step> {
+    async fn speak(
+        &mut self,
+        connection: &mut Connection,
+        invocation: &Invocation,
+    ) -> Result<Answer, Step> {
         let Invocation { f, key, value } = invocation;
         match (f, value) {
             (Function::Read, _) => {

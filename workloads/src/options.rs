@@ -45,6 +45,11 @@ pub(crate) fn checkers(found: &[Promise], known: &[Promise]) -> Result<(), Optio
     refuse_unless(strange.is_empty(), "checkers", &format!("any of {}", names.join(", ")), strange)
 }
 
+/// Whether an option can be left out of a plan.
+pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
 fn refuse_unless(
     fits: bool,
     option: &'static str,

@@ -71,8 +71,8 @@ pub(crate) fn panel(
 }
 
 impl Promise {
-    /// The promises that apply to every workload.
-    pub(crate) const OF_ANY: [Promise; 4] = [
+    /// The promises that apply to every workload. All of them are about answers within a time.
+    pub const OF_ANY: [Promise; 4] = [
         Promise::MajorityAvailability,
         Promise::TotalAvailability,
         Promise::Liveness,

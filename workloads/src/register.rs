@@ -23,7 +23,6 @@
 //! violations.
 
 use std::collections::BTreeSet;
-use std::marker::PhantomData;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -138,9 +137,9 @@ impl Workload for Register {
 
     fn connector(&self) -> Arc<dyn Connector> {
         if self.0.long_values {
-            Arc::new(RespConnector::<RegisterProtocol<true>>(PhantomData))
+            Arc::new(RespConnector(RegisterProtocol::<true>))
         } else {
-            Arc::new(RespConnector::<RegisterProtocol<false>>(PhantomData))
+            Arc::new(RespConnector(RegisterProtocol::<false>))
         }
     }
 
@@ -154,6 +153,7 @@ impl Workload for Register {
 }
 
 /// The requests for registers; `LONG` selects long values.
+#[derive(Clone)]
 struct RegisterProtocol<const LONG: bool>;
 
 impl<const LONG: bool> RegisterProtocol<LONG> {
@@ -167,7 +167,11 @@ impl<const LONG: bool> RegisterProtocol<LONG> {
 }
 
 impl<const LONG: bool> Protocol for RegisterProtocol<LONG> {
-    async fn speak(connection: &mut Connection, invocation: &Invocation) -> Result<Answer, Step> {
+    async fn speak(
+        &mut self,
+        connection: &mut Connection,
+        invocation: &Invocation,
+    ) -> Result<Answer, Step> {
         let Invocation { f, key, value } = invocation;
         match (f, value) {
             (Function::Read, _) => {

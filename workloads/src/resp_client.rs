@@ -3,7 +3,6 @@
 //! Each workload has a [`Protocol`], which defines the requests of an operation and how to read the
 //! replies. Errors are handled alike for all workloads, by [`classify`].
 
-use std::marker::PhantomData;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -19,11 +18,12 @@ use crate::trouble::{Trouble, classify};
 /// A reply, and for a replica read its version.
 pub(crate) type Answer = (Value, Option<String>);
 
-/// Converts the operations of one workload to RESP requests.
-pub(crate) trait Protocol: Send + Sync + 'static {
+/// Converts the operations of one workload to RESP requests. Each client has a clone of its own.
+pub(crate) trait Protocol: Clone + Send + Sync + 'static {
     /// Carries out `invocation`. An error says which [`Step`] failed, because only some steps can
     /// have had an effect.
     fn speak<'a>(
+        &'a mut self,
         connection: &'a mut Connection,
         invocation: &'a Invocation,
     ) -> impl Future<Output = Result<Answer, Step>> + Send + 'a;
@@ -45,11 +45,11 @@ impl From<Trouble> for Step {
 }
 
 /// Opens clients that use the protocol `P`.
-pub(crate) struct RespConnector<P>(pub(crate) PhantomData<P>);
+pub(crate) struct RespConnector<P>(pub(crate) P);
 
 struct RespClient<P> {
     connection: Connection,
-    protocol: PhantomData<P>,
+    protocol: P,
 }
 
 impl<P: Protocol> Connector for RespConnector<P> {
@@ -60,7 +60,7 @@ impl<P: Protocol> Connector for RespConnector<P> {
     ) -> BoxFuture<'_, std::io::Result<Box<dyn Client>>> {
         Box::pin(async move {
             let connection = Connection::open(address, timeout).await?;
-            let client = RespClient::<P> { connection, protocol: PhantomData };
+            let client = RespClient { connection, protocol: self.0.clone() };
             Ok(Box::new(client) as Box<dyn Client>)
         })
     }
@@ -69,7 +69,7 @@ impl<P: Protocol> Connector for RespConnector<P> {
 impl<P: Protocol> Client for RespClient<P> {
     fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> BoxFuture<'a, Completion> {
         Box::pin(async move {
-            let (f, trouble) = match P::speak(&mut self.connection, invocation).await {
+            let (f, trouble) = match self.protocol.speak(&mut self.connection, invocation).await {
                 Ok((value, version)) => return Completion::Ok(value, version),
                 Err(Step::Reading(trouble)) => (&Function::Read, trouble),
                 Err(Step::Acting(trouble)) => (&invocation.f, trouble),

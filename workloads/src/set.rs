@@ -15,7 +15,7 @@
 //!
 //! Source: DeCandia et al., "Dynamo", SOSP 2007, §4.4 and §6.1 (the shopping cart).
 
-use std::marker::PhantomData;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use checker::{Budget, Checker, Event, Function, Value};
@@ -40,6 +40,24 @@ use crate::workload::{Workload, replica_reads};
 /// accepts.
 const ELEMENTS_MAX: u64 = 1000;
 
+/// Adds of multiples of this number always read first, so that siblings do not pile up.
+const MERGE_EVERY: i64 = 8;
+/// The number of keys whose last write a client remembers.
+const REMEMBERED_MAX: usize = 1000;
+
+/// Where an add takes its context from.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Adds {
+    /// From a read just before it.
+    #[default]
+    AfterRead,
+    /// From the reply to the client's last write of the key, which must not cover what others wrote meanwhile.
+    Chained,
+    /// It has none, and writes its element as a new sibling.
+    Blind,
+}
+
 /// Options of the `set` workload.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
@@ -52,6 +70,9 @@ pub struct SetOptions {
     pub ops_per_key: u64,
     /// The share of reads among all operations, from 0 to 1.
     pub read_ratio: f64,
+    /// Where an add takes its context from. Only the bundled store has contexts.
+    #[serde(skip_serializing_if = "options::is_default")]
+    pub adds: Adds,
     /// The promises to check.
     pub checkers: Vec<Promise>,
 }
@@ -64,6 +85,7 @@ impl Default for SetOptions {
             keys: 4,
             ops_per_key: 200,
             read_ratio: 0.25,
+            adds: Adds::default(),
             checkers: vec![LostWrites, StaleReads, Convergence],
         }
     }
@@ -107,7 +129,7 @@ impl Workload for Set {
     }
 
     fn connector(&self) -> Arc<dyn Connector> {
-        Arc::new(RespConnector::<SetProtocol>(PhantomData))
+        Arc::new(RespConnector(SetProtocol { adds: self.0.adds, written: BTreeMap::new() }))
     }
 
     fn final_reads(&self, keys: &[String]) -> Vec<Invocation> {
@@ -141,10 +163,19 @@ impl Generator for SetGenerator {
     fn observe(&mut self, _event: &Event) {}
 }
 
-struct SetProtocol;
+#[derive(Clone)]
+struct SetProtocol {
+    adds: Adds,
+    /// Context and elements of this client's last write of each key, if adds are chained.
+    written: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,
+}
 
 impl Protocol for SetProtocol {
-    async fn speak(connection: &mut Connection, invocation: &Invocation) -> Result<Answer, Step> {
+    async fn speak(
+        &mut self,
+        connection: &mut Connection,
+        invocation: &Invocation,
+    ) -> Result<Answer, Step> {
         let Invocation { f, key, value } = invocation;
         match (f, value) {
             (Function::Read, _) => {
@@ -152,7 +183,7 @@ impl Protocol for SetProtocol {
                 Ok((Value::Set(union(&siblings).into_iter().collect()), None))
             }
             (Function::Add, Value::Int(element)) => {
-                add(connection, key, *element).await?;
+                self.add(connection, key, *element).await?;
                 Ok((value.clone(), None))
             }
             (Function::ReadReplica, _) => {
@@ -164,17 +195,47 @@ impl Protocol for SetProtocol {
     }
 }
 
-async fn add(connection: &mut Connection, key: &str, element: i64) -> Result<(), Step> {
-    let (context, siblings) = read_siblings(connection, key).await?;
-    let mut set = union(&siblings);
-    set.insert(element);
-    let text = elements::encode(&set);
+impl SetProtocol {
+    async fn add(
+        &mut self,
+        connection: &mut Connection,
+        key: &str,
+        element: i64,
+    ) -> Result<(), Step> {
+        let last = self.written.remove(key);
+        let (context, mut set) = if self.adds == Adds::AfterRead || element % MERGE_EVERY == 0 {
+            let (context, siblings) = read_siblings(connection, key).await?;
+            (context, union(&siblings))
+        } else {
+            last.unwrap_or_default()
+        };
+        set.insert(element);
+        let context = put(connection, key, &set, &context).await?;
+        if self.adds == Adds::Chained {
+            if self.written.len() >= REMEMBERED_MAX {
+                self.written.clear();
+            }
+            self.written.insert(key.to_owned(), (context, set));
+        }
+        Ok(())
+    }
+}
+
+/// Writes `set` in place of the siblings that `context` covers. Returns the context for the next write.
+async fn put(
+    connection: &mut Connection,
+    key: &str,
+    set: &BTreeSet<i64>,
+    context: &[u8],
+) -> Result<Vec<u8>, Step> {
+    let text = elements::encode(set);
     let mut request: Vec<&[u8]> = vec![b"KV.PUT", key.as_bytes(), text.as_bytes()];
     if !context.is_empty() {
-        request.extend([&b"CONTEXT"[..], &context]);
+        request.extend([&b"CONTEXT"[..], context]);
     }
     match connection.request(&request).await? {
-        Reply::Bulk(_) | Reply::Simple(_) => Ok(()),
+        Reply::Bulk(context) => Ok(context.to_vec()),
+        Reply::Simple(_) => Ok(Vec::new()),
         other => Err(garbled(&other).into()),
     }
 }

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::mv_register::{MvRegister, MvRegisterOptions};
 use crate::options::OptionsError;
+use crate::pipeline::{Pipeline, PipelineOptions};
 use crate::register::{Register, RegisterOptions};
 use crate::set::{Set, SetOptions};
 use crate::test_template::{self, TestTemplate, TestTemplateOptions};
@@ -29,6 +30,8 @@ pub enum WorkloadSpec {
     MvRegister(MvRegisterOptions),
     /// Sets that grow by read, merge and write-back.
     Set(SetOptions),
+    /// Many commands in one packet, which must take effect in their order.
+    Pipeline(PipelineOptions),
     /// Programs of the user that test the servers and judge the answers themselves.
     TestTemplate(TestTemplateOptions),
 }
@@ -40,6 +43,7 @@ impl WorkloadSpec {
             WorkloadSpec::Register(options) => options.validate(),
             WorkloadSpec::MvRegister(options) => options.validate(),
             WorkloadSpec::Set(options) => options.validate(),
+            WorkloadSpec::Pipeline(options) => options.validate(),
             WorkloadSpec::TestTemplate(options) => options.validate(),
         }
     }
@@ -50,6 +54,7 @@ impl WorkloadSpec {
             WorkloadSpec::Register(options) => Arc::new(Register(options)),
             WorkloadSpec::MvRegister(options) => Arc::new(MvRegister(options)),
             WorkloadSpec::Set(options) => Arc::new(Set(options)),
+            WorkloadSpec::Pipeline(options) => Arc::new(Pipeline(options)),
             WorkloadSpec::TestTemplate(options) => Arc::new(TestTemplate(options)),
         }
     }
@@ -60,6 +65,7 @@ impl WorkloadSpec {
             WorkloadSpec::Register(options) => &options.keyspace,
             WorkloadSpec::MvRegister(options) => &options.keyspace,
             WorkloadSpec::Set(options) => &options.keyspace,
+            WorkloadSpec::Pipeline(options) => &options.keyspace,
             WorkloadSpec::TestTemplate(_) => test_template::KEYSPACE,
         }
     }

@@ -102,6 +102,14 @@ impl Speaks {
         tokio::time::timeout(timeout, asked).await?
     }
 
+    /// Returns the clients, these among them, that make other requests and are promised the same.
+    pub fn equivalents(&self) -> &'static [Speaks] {
+        match self {
+            Speaks::Etcd | Speaks::EtcdTransactions => &[Speaks::Etcd, Speaks::EtcdTransactions],
+            _ => &[],
+        }
+    }
+
     /// Whether only the primary serves these clients.
     pub fn needs_primary(&self) -> bool {
         matches!(
