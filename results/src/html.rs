@@ -11,6 +11,7 @@ use checker::{FaultWindow, Finding, History, Outcome, Verdict};
 use crate::anomalies::{Found, ON_A_PAGE, Selection};
 use crate::chart::{self, Run, kind_class};
 use crate::evidence::Evidence;
+use crate::marks::Coverage;
 use crate::operation_row::{OperationRow, fault_rows, operation_rows};
 use crate::series::Series;
 use crate::summary::Summary;
@@ -40,6 +41,7 @@ struct Page {
     under_faults: Vec<OperationRow>,
     phases: Vec<PhaseView>,
     load_notes: Vec<String>,
+    coverage: Coverage,
 }
 
 /// The charts of one workload. Pooled charts would hide how keyspaces differ.
@@ -123,6 +125,7 @@ pub(crate) fn html(
         under_faults: fault_rows(summary),
         phases: phase_views(summary, &phases),
         load_notes: load::notes(summary),
+        coverage: Coverage::of(&summary.marks),
     };
     page.render()
 }

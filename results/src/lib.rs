@@ -14,18 +14,21 @@
 //! ```
 //!
 //! [`render_all`] writes all reports to a [`RunDirectory`]; [`render_again`] does so from the files in
-//! that directory alone, and writes the same bytes. Sweeps and benchmarks have reports of their own: [`sweep`], [`mod@bench`].
+//! that directory alone, and writes the same bytes. Sweeps, benchmarks and explorations have reports of their own:
+//! [`sweep`], [`mod@bench`], [`explore`].
 
 mod anomalies;
 pub mod bench;
 mod chart;
 mod directory;
 mod evidence;
+pub mod explore;
 mod html;
 mod junit;
 mod latency_log;
 mod load;
 mod markdown;
+pub mod marks;
 mod measured;
 mod operation_row;
 mod percentile_distribution;

@@ -10,6 +10,7 @@ use checker::{FaultWindow, Finding, Function, History, Operation, Outcome, Verdi
 use serde::{Deserialize, Serialize};
 
 use crate::load::LoadSummary;
+use crate::marks::{self, Marks};
 use crate::measured::{Measured, due, latency};
 use crate::quantiles::Quantiles;
 use crate::run_info::RunInfo;
@@ -37,6 +38,9 @@ pub struct Summary {
     pub latency_us: Option<Quantiles>,
     /// Each fault with its evidence.
     pub faults: Vec<FaultWindow>,
+    /// How often the nodes reached each coverage mark.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub marks: Marks,
 }
 
 /// Numbers of operations by outcome.
@@ -143,6 +147,7 @@ impl Summary {
             workloads: workloads(history),
             latency_us: Quantiles::of(&mut latencies),
             faults: history.faults(),
+            marks: marks::recorded(history),
         }
     }
 }

@@ -12,8 +12,10 @@ mod check;
 mod compare;
 mod contain;
 mod doctor;
+mod explore;
 mod faults;
 mod manual;
+mod marks;
 mod matrix;
 mod members;
 mod node;
@@ -65,6 +67,7 @@ Examples:
   schism                                run the default suite
   schism run ci/suites/smoke.yaml --seed 7
   schism demo                           show a stale read within seconds
+  schism explore etcd --for 1h          search for bugs that no suite was written for
   schism sweep --fault cut              compare all R and W of N=3 during a partition
   schism bench                          find the highest rate of a cluster, with its latencies
   schism selftest --seeds 1             check that every planted bug is found
@@ -78,6 +81,13 @@ enum Command {
     Run(run::RunArguments),
     /// Show a stale read within seconds: weak quorums during a partition
     Demo(run::DemoArguments),
+    /// Search for bugs with random clusters, clients and faults, and say what was never reached
+    Explore(explore::ExploreArguments),
+    /// Explore for one minute
+    #[command(mut_arg("duration", |argument| argument.default_value("1m")))]
+    Swarm(explore::ExploreArguments),
+    /// Count the coverage marks of all runs in a directory, and list those never reached
+    Marks(marks::MarksArguments),
     /// Run the plan of an earlier run again, once or many times
     Replay(run::ReplayArguments),
     /// Reduce a failed run to the fewest operations and faults that still fail
@@ -181,6 +191,10 @@ fn run_command_line() -> u8 {
         None => run::run(&run::RunArguments::default()),
         Some(Command::Run(arguments)) => run::run(&arguments),
         Some(Command::Demo(arguments)) => run::demo(&arguments),
+        Some(Command::Explore(arguments) | Command::Swarm(arguments)) => {
+            explore::explore(&arguments)
+        }
+        Some(Command::Marks(arguments)) => marks::marks(&arguments),
         Some(Command::Replay(arguments)) => run::replay(&arguments),
         Some(Command::Shrink(arguments)) => shrink::shrink(&arguments),
         Some(Command::Bisect(arguments)) => bisect::bisect(&arguments),

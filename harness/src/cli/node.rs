@@ -11,6 +11,7 @@ use tokio::runtime::{Builder, Runtime};
 
 use super::{Failure, allocator, text_file};
 use crate::cluster::disk::FaultyDisk;
+use crate::cluster::marks;
 use crate::cluster::skew::SkewedClock;
 
 /// Arguments of `schism node`
@@ -70,6 +71,12 @@ pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
     if let Some(bug) = arguments.bug {
         bug.plant();
     }
+    if let Some(path) = std::env::var_os(marks::VARIABLE) {
+        let recorded = store::mark::record_to(path.as_ref());
+        recorded
+            .with_context(|| format!("failed to open {}", path.display()))
+            .map_err(Failure::usage)?;
+    }
     let machine = machine(arguments, &config)?;
     runtime(arguments.threads)?.block_on(async {
         let node = store::Node::start_on(machine, config).await.map_err(|error| match error {
@@ -78,6 +85,7 @@ pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
         })?;
         node.run_until(stop_signal()).await.map_err(Failure::harness)
     })?;
+    store::mark::finish();
     Ok(0)
 }
 

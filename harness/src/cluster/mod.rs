@@ -10,6 +10,7 @@ mod disks;
 pub mod doctor;
 pub(crate) mod leadership;
 mod maintenance;
+pub(crate) mod marks;
 pub(crate) mod members;
 pub mod network;
 mod node;
@@ -158,8 +159,7 @@ impl Cluster {
         let node = self.nodes.get(name).with_context(|| format!("there is no node {name}"))?;
         let log = node.directory.join("node.log");
         let namespace = self.network.namespace(name);
-        // A killed node may not have saved its count of reached crash points, and the next process
-        // starts at zero.
+        // A killed node may not have saved its count of reached crash points, and the next one starts at zero.
         let hits_before = node.hits().unwrap_or_default();
         let process = NodeProcess::spawn(name, &node.start, namespace, &log).await?;
         let node = self.node(name)?;

@@ -39,6 +39,8 @@ pub(crate) struct Other {
     pub(crate) ready: Option<Check>,
     /// How it shows that it leads, if its protocol does not tell.
     pub(crate) leader: Option<Check>,
+    /// The URL of its metrics.
+    pub(crate) metrics: Option<String>,
 }
 
 impl Probe {
@@ -112,7 +114,7 @@ async fn shows(check: &Check) -> Result<()> {
             let failed = || format!("failed to connect to {address}");
             TcpStream::connect(address.as_str()).await.map(drop).with_context(failed)
         }
-        Check::Http(url) => get(url).await,
+        Check::Http(url) => get(url, 1024).await.map(drop),
         Check::Command(words) => run(words).await,
     }
 }
@@ -129,19 +131,19 @@ pub(crate) async fn run(words: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// Returns an error unless `GET` of `url` is answered with status 200.
-async fn get(url: &str) -> Result<()> {
+/// Returns the first `bytes` of the answer to `GET` of `url`, or an error unless its status is 200.
+pub(super) async fn get(url: &str, bytes: u64) -> Result<String> {
     let rest = url.strip_prefix("http://").with_context(|| format!("{url} is no http:// URL"))?;
     let (host, path) = rest.split_once('/').unwrap_or((rest, ""));
     let mut stream = TcpStream::connect(host).await.with_context(|| format!("no answer: {url}"))?;
     let request = format!("GET /{path} HTTP/1.0\r\nHost: {host}\r\n\r\n");
     stream.write_all(request.as_bytes()).await?;
     let mut answer = Vec::new();
-    stream.take(1024).read_to_end(&mut answer).await?;
+    stream.take(bytes).read_to_end(&mut answer).await?;
     let answer = String::from_utf8_lossy(&answer);
     let status = answer.split(' ').nth(1).unwrap_or_default();
     ensure!(status == "200", "{url}: {}", answer.lines().next().unwrap_or("no answer"));
-    Ok(())
+    Ok(answer.into_owned())
 }
 
 #[cfg(test)]
@@ -161,7 +163,7 @@ mod tests {
             stream.write_all(answer.as_bytes()).await?;
             anyhow::Ok(String::from_utf8_lossy(&asked[..read]).into_owned())
         });
-        let got = get(&format!("http://{address}/health?x=1")).await;
+        let got = get(&format!("http://{address}/health?x=1"), 1024).await.map(drop);
         assert!(served.await??.starts_with("GET /health?x=1 HTTP/1.0\r\n"));
         got
     }
@@ -180,7 +182,13 @@ mod tests {
             let words = ["sh", "-c", script].map(str::to_owned).to_vec();
             let client = SocketAddr::from(([127, 0, 0, 1], 1));
             let (ready, leader) = (Some(Check::Command(words)), None);
-            Probe::Other(Arc::new(Other { client, speaks: Speaks::Redis, ready, leader }))
+            Probe::Other(Arc::new(Other {
+                client,
+                speaks: Speaks::Redis,
+                ready,
+                leader,
+                metrics: None,
+            }))
         };
         let patience = Duration::from_secs(10);
         ready("exit 0").answers(patience).await.unwrap();

@@ -7,6 +7,7 @@
 
 pub(crate) mod bench;
 pub mod configuration;
+pub(crate) mod explore;
 pub mod fault;
 pub mod grudge;
 pub mod impairment;

@@ -21,5 +21,8 @@ pub(crate) fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> 
         checkers.extend(load.workload.build().checkers(replicas, budget));
     }
     checkers.push(Box::new(checker::Crashes));
+    if suite.must_recover {
+        checkers.push(Box::new(checker::Recovery));
+    }
     checkers
 }

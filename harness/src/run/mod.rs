@@ -29,6 +29,7 @@ pub mod quiesce;
 pub mod recorder;
 mod scaling;
 pub mod seat;
+mod service_probe;
 pub(crate) mod signals;
 mod sync_watch;
 pub mod worker;
@@ -44,7 +45,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use workloads::{Invocation, Workload};
 
 use crate::cluster::starvation::Starvation;
-use crate::cluster::{Cluster, disk};
+use crate::cluster::{Cluster, disk, marks};
 use crate::plan::Plan;
 use crate::plan::targets::Definition;
 use crate::plan::timeline::{Step, Timeline};
@@ -82,6 +83,7 @@ const LARGE_MEGABYTES: u64 = 100;
 pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> Result<()> {
     progress.phase("starting");
     let (cluster, clients) = start(plan, directory).await?;
+    let scrapers = marks::Scrapers::start(&plan.suite, &cluster);
     let target = plan.suite.cluster.definition();
     let recorder = Recorder::create(&directory.history(), Clock::start())?;
     progress.follow(recorder.clone());
@@ -103,12 +105,17 @@ pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> 
     conductor.clients.can_connect().await?;
     conductor.alone("setup", |workload| workload.first()).await?;
     conductor.work().await?;
-    conductor.quiesce().await?;
+    let is_at_rest = conductor.quiesce().await?;
     conductor.alone("checks", |workload| workload.last()).await?;
     conductor.final_reads().await?;
-    let Conductor { cluster, recorder, .. } = conductor;
+    if is_at_rest && plan.suite.must_recover {
+        conductor.probe_service().await?;
+    }
+    let Conductor { cluster, recorder, nemesis, .. } = conductor;
     progress.phase("stopping");
+    let counters = scrapers.finish().await;
     cluster.stop().await?;
+    nemesis.marks(&marks::collect(&plan.suite, directory, &counters)?)?;
     recorder.finish()?;
     let nodes = directory.path().join("nodes");
     let megabytes = disk::measure(&nodes).map_or(0, |found| found.bytes >> 20);
@@ -282,8 +289,8 @@ impl Conductor<'_> {
         Ok(())
     }
 
-    /// Waits for the replicas to agree. If they do not, the reason is recorded and judged later.
-    async fn quiesce(&mut self) -> Result<()> {
+    /// Waits for the replicas to agree, and returns whether they do. If not, the reason is recorded and judged later.
+    async fn quiesce(&mut self) -> Result<bool> {
         let patience = self.plan.suite.phases.quiesce;
         let deadline = Instant::now() + patience;
         while self.failover.as_ref().is_some_and(|it| !it.is_settled()) && Instant::now() < deadline
@@ -303,7 +310,8 @@ impl Conductor<'_> {
             self.progress.note(&format!("not at rest after {patience:?}: {why}"));
         }
         self.nemesis.quiesced(unrest.as_deref())?;
-        self.record_reaped().await
+        self.record_reaped().await?;
+        Ok(unrest.is_none())
     }
 
     /// Records how many tombstones were removed, if the plan requires it. Nodes that do not answer

@@ -62,20 +62,28 @@ pub(super) fn finished(command: &mut Command) -> Result<(ExitStatus, String)> {
     Ok((status, String::from_utf8_lossy(&said).into_owned()))
 }
 
+/// Kills all children, and lets no more start.
+pub(super) fn stop() {
+    let mut children = children();
+    children.is_interrupted = true;
+    for &child in &children.running {
+        // It may have ended by itself.
+        let _ = kill(Pid::from_raw(child), Signal::SIGKILL);
+    }
+}
+
+/// Whether a signal or [`stop`] has ended the children.
+pub(super) fn are_stopped() -> bool {
+    children().is_interrupted
+}
+
 /// Kills all children at the first signal, and ends this process at a later one.
 fn watch() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let Ok(runtime) = runtime else { return };
     runtime.block_on(async {
         interrupted().await;
-        {
-            let mut children = children();
-            children.is_interrupted = true;
-            for &child in &children.running {
-                // It may have ended by itself.
-                let _ = kill(Pid::from_raw(child), Signal::SIGKILL);
-            }
-        }
+        stop();
         // Some programs send a signal to the process and then to its group, which counts as one.
         let first = Instant::now();
         while first.elapsed() < SAME_SIGNAL {

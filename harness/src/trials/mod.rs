@@ -8,6 +8,7 @@
 pub(crate) mod bisect;
 mod children;
 pub(crate) mod compare;
+pub(crate) mod explore;
 pub(crate) mod matrix;
 mod queue;
 pub(crate) mod selftest;

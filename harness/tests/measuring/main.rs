@@ -1,4 +1,4 @@
-//! Tests `schism bench` and `schism sweep` as users call them, and looks at their pages in a browser.
+//! Tests `schism bench`, `sweep` and `explore` as users call them, and looks at their pages in a browser.
 
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
@@ -6,6 +6,7 @@ mod bench;
 mod browser;
 #[path = "../../benches/generator/echo.rs"]
 mod echo;
+mod explore;
 mod sweep;
 
 use std::path::PathBuf;

@@ -13,6 +13,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, bail};
 
 use super::disk_of;
+use crate::cluster::marks;
 use crate::cluster::probe::{Other, Probe};
 use crate::cluster::process::Start;
 use crate::cluster::skew::find_program;
@@ -61,12 +62,13 @@ impl Server {
             arguments.extend(["--bug".to_owned(), bug.to_string()]);
         }
         let program = own_program()?;
+        let environment = marks::environment(&home);
         let config = configuration(plan, name, members, &home);
         let config = serde_yaml::to_string(&config);
         let config = config.context("failed to write a node's configuration")?;
         Ok(Server {
             home,
-            start: Start { program, arguments, ..Start::default() },
+            start: Start { program, arguments, environment, ..Start::default() },
             files: BTreeMap::from([("node.yaml".to_owned(), config)]),
             client,
             probe: Probe::Bundled(client),
@@ -95,7 +97,7 @@ impl Server {
             home: home.clone(),
             members: members.collect(),
         };
-        let Launch { words, environment, files, ready, leader, setup, promote } =
+        let Launch { words, environment, files, ready, leader, metrics, setup, promote } =
             target.launch(&seat).map_err(|(field, why)| anyhow!("`{field}` of {name}: {why}"))?;
         let mut words = words.into_iter();
         let program: PathBuf = words.next().context("`start` has no program")?.into();
@@ -105,7 +107,7 @@ impl Server {
         // The program itself counts, not a shell that starts it.
         let clocked = target.program().map_or_else(|| program.clone().into(), OsString::from);
         let client = SocketAddr::new(ip, target.port);
-        let other = Other { client, speaks: target.client.clone(), ready, leader };
+        let other = Other { client, speaks: target.client.clone(), ready, leader, metrics };
         let (arguments, container) = (words.collect(), Some(home.clone()));
         Ok(Server {
             home,

@@ -185,6 +185,7 @@ impl Document {
             cluster: self.cluster.clone(),
             workloads: Vec::new(),
             phases: Phases { warm_up, faults, recovery, quiesce },
+            must_recover: false,
             swarm: false,
             faults: Vec::new(),
         }

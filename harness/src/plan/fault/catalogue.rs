@@ -236,6 +236,11 @@ const CATALOGUE: &[Entry] = &[
                 takes: "failing-writes or failing-syncs (a share, above 0 and up to 1), full, or slow-syncs (a duration)",
                 means: "EIO, ENOSPC, or a delay of each fsync",
             },
+            Parameter {
+                name: "power-loss",
+                takes: "true or false",
+                means: "whether the node loses its power at the end, while fsyncs are still slow; absent: false",
+            },
         ],
         evidence: "how many operations failed, and how many were slow",
         example: "disk: { trouble: { slow-syncs: 50ms }, every: 3s, lasting: 1s }",

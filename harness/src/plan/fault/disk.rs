@@ -24,6 +24,9 @@ timed! {
         pub nodes: Vec<String>,
         /// What is wrong with the disk.
         pub trouble: Trouble,
+        /// Whether the node loses its power at the end, while the disk is still faulty.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub power_loss: bool,
     }
 }
 
@@ -73,6 +76,16 @@ pub struct BadDisk {
     pub node: String,
     /// What is wrong with its disk.
     pub trouble: Trouble,
+    /// Whether the node loses its power at the end, while the disk is still faulty.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub power_loss: bool,
+}
+
+impl std::fmt::Display for BadDisk {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let end = if self.power_loss { ", until a power loss" } else { "" };
+        write!(f, "{}: {}{end}", self.node, self.trouble)
+    }
 }
 
 /// Draws disk faults as a suite asks for them.
@@ -104,8 +117,8 @@ impl Family for Disks<'_> {
     }
 
     fn draw(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<Stroke> {
-        let trouble = self.0.trouble;
+        let DiskSpec { trouble, power_loss, .. } = *self.0;
         let victims = self.process().victims(scene, rng).into_iter();
-        victims.map(|node| scene.whole(Act::Disk(BadDisk { node, trouble }))).collect()
+        victims.map(|node| scene.whole(Act::Disk(BadDisk { node, trouble, power_loss }))).collect()
     }
 }

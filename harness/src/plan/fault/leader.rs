@@ -85,9 +85,7 @@ impl Act {
             Act::Storm(node) => Act::Storm(swap(node)),
             Act::SlowStart(node) => Act::SlowStart(swap(node)),
             Act::OutOfFiles(node) => Act::OutOfFiles(swap(node)),
-            Act::Disk(BadDisk { node, trouble }) => {
-                Act::Disk(BadDisk { node: swap(node), trouble: *trouble })
-            }
+            Act::Disk(disk) => Act::Disk(BadDisk { node: swap(&disk.node), ..*disk }),
             Act::Wipe(node) => Act::Wipe(swap(node)),
             Act::Damage(rot) => Act::Damage(Rot { node: swap(&rot.node), ..rot.clone() }),
             Act::Clock(WrongClock { node, skew }) => {

@@ -109,7 +109,7 @@ impl Membership {
 
 impl FaultSpec {
     /// Whether this fault changes the members of a working cluster, or their weights.
-    pub(super) fn changes_members(&self) -> bool {
+    pub(crate) fn changes_members(&self) -> bool {
         use FaultSpec::{Join, Leave, LoseDatacentre, Remove, Replace, Reweigh};
         matches!(self, LoseDatacentre(_) | Join(_) | Leave(_) | Remove(_) | Replace(_) | Reweigh(_))
     }

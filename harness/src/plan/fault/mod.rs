@@ -377,7 +377,7 @@ impl fmt::Display for Act {
             Act::Clock(WrongClock { node, skew }) => write!(f, "{node}: {skew}"),
             Act::Restart(restart) => write!(f, "{restart}"),
             Act::CrashAt(crash) => write!(f, "{crash}"),
-            Act::Disk(BadDisk { node, trouble }) => write!(f, "{node}: {trouble}"),
+            Act::Disk(disk) => write!(f, "{disk}"),
             Act::Reconfigure(change) => write!(f, "{change}"),
             Act::LoseDatacentre(lost) => write!(f, "{lost}"),
             Act::Join(nodes) | Act::Leave(nodes) | Act::Remove(nodes) => {

@@ -33,6 +33,8 @@ pub const EMBEDDED: &[Embedded] = embedded!("":
     "clocks"
     "power-loss"
     "tables"
+    "single-node"
+    "stand-ins"
     "membership-churn"
     "elastic"
     "datacentre-outage"

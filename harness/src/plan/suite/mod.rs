@@ -87,6 +87,10 @@ pub struct Suite {
     pub workloads: Vec<Load>,
     /// Duration of each phase of the run.
     pub phases: Phases,
+    /// Whether it is a violation if the cluster does not come to rest within the phase `quiesce`, or refuses clients
+    /// then. Otherwise such a run is undecided.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub must_recover: bool,
     /// Whether each run uses a random subset of the faults, each faster by a random factor.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub swarm: bool,

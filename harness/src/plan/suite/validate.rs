@@ -290,16 +290,11 @@ fn faults(suite: &Suite) -> Result<(), Mistake> {
     })
 }
 
-/// Checks that the expected checker is one that judges this suite, and that a suite with a planted
-/// bug names one.
+/// Checks that the expected checker is one that judges this suite.
 fn found_by(suite: &Suite) -> Result<(), Mistake> {
     let judges = crate::plan::promises(suite, &Budget::default());
     let judges: BTreeSet<&str> = judges.iter().map(|judge| judge.name()).collect();
     match &suite.found_by {
-        None if suite.bug.is_some() => {
-            let message = "a planted bug needs `found-by`: the checker that must find it";
-            Err(Mistake::at(steps!["bug"], message))
-        }
         Some(name) if !judges.contains(name.as_str()) => {
             let message = format!("no checker of this suite is called `{name}`");
             let help = format!("there are: {}", Vec::from_iter(judges).join(", "));

@@ -13,6 +13,7 @@
 //! `members` lists all nodes.
 
 mod joining;
+mod marks;
 mod render;
 
 use std::collections::BTreeMap;
@@ -21,9 +22,10 @@ use std::fmt;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_yaml::with::singleton_map;
+use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::Speaks;
 
+pub use marks::Sign;
 pub(crate) use render::{Addresses, Launch, Member, Seat};
 
 /// The name of the bundled store as a target.
@@ -108,6 +110,12 @@ pub struct Description {
     /// The clients that speak to it.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
     pub client: Option<Speaks>,
+    /// The URL of a node's metrics, in the text format of Prometheus.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metrics: Option<String>,
+    /// Coverage marks by name, each with the sign that a node has reached it.
+    #[serde(default, with = "singleton_map_recursive", skip_serializing_if = "BTreeMap::is_empty")]
+    pub marks: BTreeMap<String, Sign>,
 }
 
 /// How a node shows something.
@@ -161,6 +169,17 @@ impl Definition {
 }
 
 impl Target {
+    /// Returns the same servers with other clients.
+    pub(crate) fn with_client(&self, client: Speaks) -> Target {
+        let description = match self {
+            Target::Named(name) => {
+                Description { like: Some(name.clone()), ..Description::default() }
+            }
+            Target::Described(own) => (**own).clone(),
+        };
+        Target::Described(Box::new(Description { client: Some(client), ..description }))
+    }
+
     /// Returns the definition of this target, or `None` for the bundled store.
     ///
     /// # Errors
@@ -196,6 +215,7 @@ impl Target {
         let port = description.port.unwrap_or(PORT);
         let definition = Definition { name, client, port, description };
         definition.try_out().map_err(|(field, why)| (Some(field), why))?;
+        definition.validate_marks().map_err(|why| (Some("marks"), why))?;
         Ok(Some(definition))
     }
 }
@@ -225,6 +245,8 @@ impl Description {
             setup: if own.setup.is_empty() { base.setup } else { own.setup },
             promote: if own.promote.is_empty() { base.promote } else { own.promote },
             client: own.client.or(base.client),
+            metrics: own.metrics.or(base.metrics),
+            marks: base.marks.into_iter().chain(own.marks).collect(),
         }
     }
 }

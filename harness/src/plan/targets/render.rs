@@ -63,6 +63,8 @@ pub(crate) struct Launch {
     pub(crate) ready: Option<Check>,
     /// How the node shows that it leads.
     pub(crate) leader: Option<Check>,
+    /// The URL of its metrics.
+    pub(crate) metrics: Option<String>,
     /// The command that makes one cluster of all nodes.
     pub(crate) setup: Vec<String>,
     /// The command that makes it the primary.
@@ -106,6 +108,7 @@ impl Definition {
             files: texts("files", &description.files)?,
             ready: check("ready", &description.ready)?,
             leader: check("leader", &description.leader)?,
+            metrics: description.metrics.as_ref().map(|url| fill("metrics", url)).transpose()?,
             setup: words("setup", &description.setup)?,
             promote: words("promote", &description.promote)?,
         })

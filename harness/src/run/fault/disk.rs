@@ -3,6 +3,7 @@
 use anyhow::Result;
 use futures_util::future::BoxFuture;
 
+use super::power_loss::discarded;
 use super::{FaultAction, Healed, Target};
 use crate::cluster::disk::Orders;
 use crate::plan::fault::{BadDisk, Trouble};
@@ -36,6 +37,11 @@ impl FaultAction for Disk {
 
     fn heal<'a>(&'a mut self, mut to: Target<'a>) -> BoxFuture<'a, Result<Healed>> {
         Box::pin(async move {
+            let node = std::slice::from_ref(&self.what.node);
+            let mut exits = None;
+            if self.what.power_loss {
+                exits = Some(to.cluster.kill(node).await?);
+            }
             // The orders are withdrawn before the counts are read. Otherwise a node that was
             // refused an operation in between would keep running.
             to.cluster.order_disk(to.fault, &self.what.node, &Orders::default())?;
@@ -44,12 +50,15 @@ impl FaultAction for Disk {
             to.evidence.has_bitten(failed + slow > 0);
             to.evidence.note("operations that failed", failed);
             to.evidence.note("syncs that were slow", slow);
-            if failed > 0 {
-                let node = std::slice::from_ref(&self.what.node);
-                let exit = to.cluster.kill(node).await?.into_values().next().flatten();
+            if failed > 0 && exits.is_none() {
+                exits = Some(to.cluster.kill(node).await?);
+            }
+            if let Some(exits) = exits {
+                let exit = exits.into_values().next().flatten();
                 let ended = exit.map_or_else(|| "it had given up".to_owned(), |it| it.to_string());
                 to.evidence.note("switched off", ended);
-                to.cluster.lose_power(to.fault, &self.what.node)?;
+                let lost = to.cluster.lose_power(to.fault, &self.what.node)?;
+                to.evidence.note("without power", discarded(lost));
                 return Healed::start_again(node, to.cluster).await;
             }
             Ok(Healed::Over)

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::Result;
 use checker::{Kind, Note};
+use results::marks::Marks;
 use serde_json::json;
 
 use super::Nemesis;
@@ -20,6 +21,22 @@ impl Nemesis {
         let mut note = Note::from([("at rest".to_owned(), json!(unrest.is_none()))]);
         note.extend(unrest.map(|why| ("because".to_owned(), json!(why))));
         self.record(Kind::Info, "quiesce", note)
+    }
+
+    /// Records that a node refuses a key although the cluster is at rest.
+    pub(crate) fn unserved(&self, node: &str, key: &str, error: &str) -> Result<()> {
+        let fields = [("node", node), ("key", key), ("error", error)];
+        self.record(
+            Kind::Info,
+            "unserved",
+            fields.map(|(name, it)| (name.to_owned(), json!(it))).into(),
+        )
+    }
+
+    /// Records how often the nodes reached each coverage mark, if they have any.
+    pub(crate) fn marks(&self, marks: &Marks) -> Result<()> {
+        let note: Note = marks.iter().map(|(name, hits)| (name.clone(), json!(hits))).collect();
+        if note.is_empty() { Ok(()) } else { self.record(Kind::Info, "marks", note) }
     }
 
     /// Records how many tombstones each node has removed since its last start.

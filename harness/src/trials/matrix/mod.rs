@@ -180,6 +180,7 @@ pub(super) fn together((row, of): (&str, &Row), (column, under): (&str, &Column)
         cluster: of.cluster.clone(),
         workloads: of.workloads.clone(),
         phases: under.phases.clone(),
+        must_recover: false,
         swarm: under.swarm,
         faults: under.faults.clone(),
     }

@@ -115,7 +115,7 @@ impl Hunt {
 pub(super) fn detector(bug: Bug) -> String {
     let suite = Embedded::named(bug.name()).expect("every bug has a suite");
     let suite = Suite::parse(suite.name, suite.text).expect("embedded suites are valid");
-    suite.found_by.expect("a suite with a bug has `found-by`")
+    suite.found_by.expect("the embedded suite of a bug has `found-by`")
 }
 
 impl fmt::Display for Hunt {

@@ -42,3 +42,14 @@ start:
   - --log-level=warn
 ready: { http: "http://{{ip}}:{{port}}/health" }
 client: etcd
+metrics: "http://{{ip}}:{{port}}/metrics"
+marks:
+  leader-seen: { metric: etcd_server_leader_changes_seen_total }
+  proposal-failed: { metric: etcd_server_proposals_failed_total }
+  read-index-failed: { metric: etcd_server_read_indexes_failed_total }
+  read-index-slow: { metric: etcd_server_slow_read_indexes_total }
+  apply-slow: { metric: etcd_server_slow_apply_total }
+  heartbeat-late: { metric: etcd_server_heartbeat_send_failures_total }
+  snapshot-saved: { metric: etcd_snap_fsync_duration_seconds_count }
+  leader-stepped-down: { log: stepped down to follower }
+  peer-disconnected: { log: lost TCP streaming connection }

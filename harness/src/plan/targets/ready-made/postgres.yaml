@@ -61,3 +61,7 @@ files:
 start: [sh, "{{home}}/start.sh"]
 promote: [sh, "{{home}}/promote.sh"]
 client: postgres
+marks:
+  crash-recovery: { log: database system was (interrupted|not properly shut down) }
+  promoted: { log: selected new timeline }
+  wait-cancelled: { log: canceling (the )?wait for synchronous replication }

@@ -23,3 +23,8 @@ setup:
     redis-cli --cluster create {% for m in members %}{{m.ip}}:{{port}} {% endfor %}
     --cluster-replicas 1 --cluster-yes
 client: redis-cluster
+marks:
+  full-resync: { log: Full resync from }
+  partial-resync: { log: Successful partial resynchronization }
+  primary-lost: { log: Connection with (master|primary) lost }
+  promoted: { log: Failover election won }

@@ -34,3 +34,8 @@ start:
   - -c
   - "{{program}} '{{home}}/sentinel.conf' --sentinel & exec {{program}} '{{home}}/redis.conf'"
 client: redis
+marks:
+  full-resync: { log: Full resync from }
+  partial-resync: { log: Successful partial resynchronization }
+  primary-lost: { log: Connection with (master|primary) lost }
+  promoted: { log: (MASTER|PRIMARY) MODE enabled }

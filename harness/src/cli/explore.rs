@@ -1,0 +1,138 @@
+//! `schism explore` and `swarm`: search for bugs with random runs.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context;
+use clap::builder::{PossibleValuesParser, RangedU64ValueParser};
+use clap::{Args, value_parser};
+
+use super::run::{command_name, load_suite, seed};
+use super::{Failure, exit_code, print_error, say, style};
+use crate::cluster::tier::Tier;
+use crate::plan::explore::{Space, fault_kinds};
+use crate::plan::suite::NODES_MAX;
+use crate::plan::words::duration;
+use crate::trials::explore::{Explorer, State, lock};
+use crate::trials::home;
+
+const EXAMPLES: &str = "\
+Each run is short and drawn at random, often like an earlier one that reached a rare coverage mark.
+Each bug is repeated, shrunk and reported once. A suite keeps its servers, keyspaces and promises.
+
+Examples:
+  schism explore --for 1h                          the bundled store: 1 to 7 nodes, any N, R and W
+  schism explore --bug ack-one-short --for 2m      see a planted bug found
+  schism explore etcd --nodes 3,5                  the faults of a suite, in other combinations
+  schism explore mine.yaml --fault kill,power-loss
+  schism explore --resume runs/explore/latest --for 30m
+
+Exit codes: 0 no bug, 1 a bug, 2 a run did not complete or no more than half were decided,
+254 wrong usage, 255 the harness failed or was interrupted.";
+
+/// Arguments of `schism explore`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct ExploreArguments {
+    /// Suites to vary: files, or names of embedded ones; if omitted, the bundled store in any configuration
+    #[arg(value_name = "SUITE")]
+    suites: Vec<String>,
+    /// Time after which to stop; with --resume, the time to add
+    #[arg(long = "for", value_name = "DURATION", default_value = "10m", value_parser = duration)]
+    duration: Duration,
+    /// Go on with the exploration in this directory
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["suites", "seed", "nodes", "fault", "bug", "runs"])]
+    resume: Option<PathBuf>,
+    /// Random seed; generated if omitted, and always printed
+    #[arg(long)]
+    seed: Option<u64>,
+    /// Numbers of nodes, separated by commas [default: the suite's, else 1 to 7]
+    #[arg(long, value_name = "COUNT", value_delimiter = ',', value_parser = RangedU64ValueParser::<usize>::from(1..NODES_MAX as u64))]
+    nodes: Vec<usize>,
+    /// Kinds of faults, separated by commas [default: the suite's, else all]
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = PossibleValuesParser::new(fault_kinds()))]
+    fault: Vec<String>,
+    /// Plant this bug in the bundled store (see `schism bugs`)
+    #[arg(long, value_name = "NAME")]
+    bug: Option<store::Bug>,
+    /// Stop at the first new bug, without shrinking it
+    #[arg(long)]
+    fail_fast: bool,
+    /// Runs at the same time [default: as many as the processors bear]
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(1..))]
+    jobs: Option<u8>,
+    /// Directory for explorations; each gets a directory of its own below it
+    #[arg(long, value_name = "DIR", default_value = "runs/explore")]
+    runs: PathBuf,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long, value_enum, default_value_t)]
+    tier: Tier,
+}
+
+/// Explores until the time is up, and prints what was found.
+pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
+    let (home, _lock, mut state) = match &arguments.resume {
+        Some(home) => resume(home).map_err(Failure::usage)?,
+        None => begin(arguments)?,
+    };
+    let page = home.join("report.html");
+    let explorer = Explorer {
+        home,
+        duration: arguments.duration,
+        jobs: arguments.jobs.map(usize::from),
+        fail_fast: arguments.fail_fast,
+        program: std::env::current_exe()
+            .context("failed to find the schism binary")
+            .map_err(Failure::harness)?,
+        command: command_name(),
+        words: arguments.tier.words().split_whitespace().map(str::to_owned).collect(),
+        report: print_error,
+    };
+    state.results.resume = explorer.command_for("explore --resume", &explorer.home);
+    print_error(&format!(
+        "explore {}\nseed    {}\npage    {}",
+        state.results.name,
+        state.results.seed,
+        page.display()
+    ));
+    let ended = explorer.carry_out(&mut state);
+    let results = state.results;
+    say(&format!(
+        "\n{}\nReport  {}\nResume  {}",
+        results.text(style()),
+        page.display(),
+        results.resume
+    ))?;
+    match ended {
+        Err(error) if results.bugs.is_empty() => return Err(Failure::harness(error)),
+        Err(error) => print_error(&format!("stopped early: {error:#}")),
+        Ok(()) => {}
+    }
+    Ok(exit_code(results.verdict()))
+}
+
+/// Creates the directory of a new exploration. Returns it with its lock and its state.
+fn begin(arguments: &ExploreArguments) -> Result<(PathBuf, File, State), Failure> {
+    let space = Space {
+        suites: arguments.suites.iter().map(|name| load_suite(name)).collect::<Result<_, _>>()?,
+        nodes: arguments.nodes.clone(),
+        faults: arguments.fault.clone(),
+        bug: arguments.bug,
+    };
+    space.validate().map_err(Failure::usage)?;
+    let home = home(&arguments.runs);
+    let created = std::fs::create_dir_all(&home)
+        .with_context(|| format!("failed to create {}", home.display()));
+    let lock = created.and_then(|()| lock(&home)).map_err(Failure::usage)?;
+    results::mark_as_latest(&home).map_err(Failure::usage)?;
+    Ok((home, lock, State::new(space, seed(arguments.seed)?)))
+}
+
+fn resume(home: &Path) -> anyhow::Result<(PathBuf, File, State)> {
+    let lock = lock(home)?;
+    // The link `latest` may name another exploration before this one ends.
+    let home = home.canonicalize()?;
+    let state = State::load(&home).context("there is no exploration to resume")?;
+    Ok((home, lock, state))
+}

@@ -1,0 +1,159 @@
+//! Collects the coverage marks that the nodes of a run have reached.
+//!
+//! The bundled store records its own in a file ([`store::mark`]). For other servers, logs are searched at the end, and
+//! metrics are scraped during the run, because their counters start at zero with each process.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::Result;
+use itertools::Itertools as _;
+use regex_lite::Regex;
+use results::RunDirectory;
+use results::marks::{Hits, Marks};
+use store::mark::{Mark, hits_in};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use crate::cluster::Cluster;
+use crate::cluster::probe::{Probe, get};
+use crate::plan::suite::Suite;
+use crate::plan::targets::Sign;
+
+/// Names the file for the marks of a node. A node of an earlier release ignores it, and would refuse an option.
+pub(crate) const VARIABLE: &str = "SCHISM_MARKS";
+const FILE: &str = "marks";
+const SCRAPE_EVERY: Duration = Duration::from_secs(1);
+const METRICS_BYTES_MAX: u64 = 16 << 20;
+
+/// Returns the environment in which a node of the bundled store records marks in its directory `home`.
+pub(super) fn environment(home: &Path) -> BTreeMap<String, String> {
+    BTreeMap::from([(VARIABLE.to_owned(), home.join(FILE).display().to_string())])
+}
+
+/// Scrapes the metrics of all nodes in the background.
+pub(crate) struct Scrapers {
+    tasks: JoinSet<Vec<Counter>>,
+    /// Ends the tasks when it is dropped.
+    running: watch::Sender<()>,
+}
+
+impl Scrapers {
+    /// Starts a task for each node, if marks depend on metrics.
+    pub(crate) fn start(suite: &Suite, cluster: &Cluster) -> Scrapers {
+        let target = suite.cluster.definition();
+        let signs = target.iter().flat_map(|target| target.marks().values());
+        let names = signs.filter_map(|sign| match sign {
+            Sign::Metric(name) => Some(name),
+            Sign::Log(_) => None,
+        });
+        let counters: Vec<Counter> = names.unique().map(|name| Counter::named(name)).collect();
+        let (mut tasks, running) = (JoinSet::new(), watch::Sender::new(()));
+        for probe in cluster.probes().values().filter(|_| !counters.is_empty()) {
+            if let Probe::Other(server) = probe
+                && let Some(url) = &server.metrics
+            {
+                tasks.spawn(scrape(url.clone(), counters.clone(), running.subscribe()));
+            }
+        }
+        Scrapers { tasks, running }
+    }
+
+    /// Scrapes a last time, and returns the counters of all nodes.
+    pub(crate) async fn finish(self) -> Vec<Counter> {
+        drop(self.running);
+        self.tasks.join_all().await.concat()
+    }
+}
+
+async fn scrape(
+    url: String,
+    mut counters: Vec<Counter>,
+    mut running: watch::Receiver<()>,
+) -> Vec<Counter> {
+    loop {
+        let is_last = timeout(SCRAPE_EVERY, running.changed()).await.is_ok();
+        // A node that does not answer is killed or paused.
+        if let Ok(Ok(metrics)) = timeout(SCRAPE_EVERY, get(&url, METRICS_BYTES_MAX)).await {
+            for counter in &mut counters {
+                counter.observe(&metrics);
+            }
+        }
+        if is_last {
+            return counters;
+        }
+    }
+}
+
+/// A counter of one node, followed through its restarts.
+#[derive(Clone)]
+pub(crate) struct Counter {
+    name: String,
+    last: u64,
+    total: u64,
+}
+
+impl Counter {
+    fn named(name: &str) -> Counter {
+        Counter { name: name.to_owned(), last: 0, total: 0 }
+    }
+
+    /// Adds what the counter has gained. One that has fallen belongs to a new process.
+    fn observe(&mut self, metrics: &str) {
+        let samples = metrics.lines().filter_map(|line| {
+            let rest = line.strip_prefix(&self.name).filter(|it| it.starts_with([' ', '{']))?;
+            rest.rsplit('}').next()?.split_whitespace().next()?.parse::<f64>().ok()
+        });
+        let now = samples.sum::<f64>() as u64;
+        self.total += now.checked_sub(self.last).unwrap_or(now);
+        self.last = now;
+    }
+}
+
+/// Returns all marks of the servers, reached or not. *Requires* that the nodes have stopped.
+pub(crate) fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Result<Marks> {
+    let of_all_nodes = |file: &str| {
+        // A spare node that never ran has no such file.
+        let read = |node: &String| std::fs::read(run.node(node).join(file)).ok();
+        let files: Vec<Vec<u8>> = suite.node_names().iter().filter_map(read).collect();
+        String::from_utf8_lossy(&files.join(&b'\n')).into_owned()
+    };
+    let Some(target) = suite.cluster.definition() else {
+        let text = of_all_nodes(FILE);
+        let hits = |mark: Mark| Hits { about: mark.about().to_owned(), hits: hits_in(&text, mark) };
+        return Ok(Mark::ALL.iter().map(|&mark| (mark.name().to_owned(), hits(mark))).collect());
+    };
+    let log = std::cell::LazyCell::new(|| of_all_nodes("node.log"));
+    let marks = target.marks().iter().map(|(name, sign)| {
+        let hits = match sign {
+            Sign::Log(pattern) => {
+                let pattern = Regex::new(pattern)?;
+                log.lines().filter(|line| pattern.is_match(line)).count() as u64
+            }
+            Sign::Metric(name) => {
+                counters.iter().filter(|it| it.name == *name).map(|it| it.total).sum()
+            }
+        };
+        Ok((name.clone(), Hits { about: sign.to_string(), hits }))
+    });
+    marks.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_counter_adds_up_over_labels_and_restarts() {
+        let mut counter = Counter::named("votes");
+        counter.observe(
+            "# HELP votes 9\nvotes{to=\"a} 5\"} 2 1700000\nvotes{to=\"b\"} 1e1\nvotes_lost 7",
+        );
+        assert_eq!(counter.total, 12);
+        counter.observe("votes 15");
+        counter.observe("votes 4");
+        assert_eq!(counter.total, 19);
+    }
+}

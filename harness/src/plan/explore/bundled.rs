@@ -1,0 +1,229 @@
+//! Draws a cluster of the bundled store, the faults that it must survive, and what it promises under them.
+
+use std::time::Duration;
+
+use itertools::Itertools as _;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use store::{Level, Sync};
+use workloads::Promise::{
+    self, Convergence, FalseSiblings, Linearizability, LostWrites, Resurrection, StaleReads,
+};
+
+use super::faults::{self, Offer};
+use super::{Choices, Space, clients};
+use crate::plan::fault::FaultSpec;
+use crate::plan::suite::Suite;
+
+/// Small clusters are cheaper, and have fewer replicas to hide what one of them does wrong.
+const NODES: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
+/// How long a cluster may take to recover. Nearly all need less than a tenth of it.
+const QUIESCE: Duration = Duration::from_secs(30);
+
+/// The replication of all keyspaces of a run.
+#[derive(Clone, Copy)]
+struct Quorums {
+    n: usize,
+    r: Level,
+    w: Level,
+    is_sloppy: bool,
+    /// Whether every read quorum meets every write quorum.
+    overlap: bool,
+}
+
+pub(super) fn draw(space: &Space, choices: &mut Choices) -> Suite {
+    let members =
+        *choices.one_of("nodes", if space.nodes.is_empty() { &NODES } else { &space.nodes[..] });
+    let mut suite = Suite { bug: space.bug, ..idle_cluster(members, choices) };
+    let quorums = if members >= 4 && choices.one_in("two data centres", 6) {
+        two_datacentres(&mut suite, choices)
+    } else {
+        Quorums::draw(members, choices)
+    };
+    if members >= 3
+        && suite.cluster.datacentres.is_empty()
+        && choices.one_in("members may change", 6)
+    {
+        (suite.cluster.nodes, suite.cluster.spares) = (members + 1, 1);
+        suite.phases.quiesce *= 2;
+    }
+    add_workloads(&mut suite, quorums, choices);
+    let offers = faults::catalogue().into_iter().chain(other_n(&suite, quorums));
+    let offers =
+        offers.filter(|it| space.allows(it) && survives(&suite, quorums, &it.spec)).collect();
+    faults::add(&mut suite, offers, choices);
+    clients::vary(&mut suite, choices);
+    suite
+}
+
+/// Draws a suite without keyspaces, workloads and faults.
+fn idle_cluster(nodes: usize, choices: &mut Choices) -> Suite {
+    let memtables =
+        [("2 kB", Some(2_000)), ("8 kB", Some(8_000)), ("64 kB", Some(64_000)), ("64 MiB", None)];
+    parsed(json!({
+        "suite": "explore",
+        "cluster": {
+            "nodes": nodes,
+            "sync": choices.one_of("sync", ["always"; 6].into_iter().chain(["100ms", "never"])),
+            "timeout": choices.one_of("timeout", ["200ms", "500ms"]),
+            "memtable-bytes": choices.labelled("memtable", memtables),
+            "reap-every": choices.labelled("reaping", [("100ms", Some("100ms")), ("none", None)]),
+        },
+        "workloads": [],
+        "phases": {
+            "warm-up": "500ms",
+            "faults": choices.one_of("faults phase", ["3s", "3s", "6s"]),
+            "recovery": choices.one_of("recovery phase", ["0s", "1s"]),
+            "quiesce": format!("{QUIESCE:?}"),
+        },
+        "must-recover": true,
+    }))
+}
+
+impl Quorums {
+    fn draw(members: usize, choices: &mut Choices) -> Quorums {
+        let n = choices.one_of("N", (1..=members).chain([members.min(3); 2]));
+        // Quorums that only just overlap show a single wrong answer.
+        let weight = |r, w| match (r + w == n + 1, r > n / 2 && w > n / 2) {
+            (true, true) => 3 * n,
+            (true, false) => n,
+            (false, _) => 1,
+        };
+        let pairs = (1..=n).cartesian_product(1..=n);
+        let weighted =
+            pairs.flat_map(|(r, w)| vec![(format!("{n}/{r}/{w}"), (r, w)); weight(r, w)]);
+        let (r, w) = choices.labelled("N/R/W", weighted);
+        let is_sloppy = n < members && choices.one_in("sloppy quorums", 3);
+        Quorums { n, r: r.into(), w: w.into(), is_sloppy, overlap: r + w > n && !is_sloppy }
+    }
+}
+
+fn two_datacentres(suite: &mut Suite, choices: &mut Choices) -> Quorums {
+    let names = suite.node_names();
+    let (east, west) = names.split_at(names.len() / 2);
+    suite.cluster.datacentres = parsed(json!({ "east": east, "west": west }));
+    let level = choices.one_of("level", [Level::Quorum, Level::EachQuorum, Level::LocalQuorum]);
+    Quorums { n: 2, r: level, w: level, is_sloppy: false, overlap: level != Level::LocalQuorum }
+}
+
+/// A workload on a keyspace of its own.
+#[derive(Clone, Copy)]
+struct Usage {
+    workload: &'static str,
+    policy: &'static str,
+    deletes: bool,
+    /// What it promises with any quorums.
+    always: &'static [Promise],
+    /// What it promises besides, if quorums overlap.
+    with_overlap: &'static [Promise],
+}
+
+const REGISTER: Usage = Usage {
+    workload: "register",
+    policy: "register",
+    deletes: false,
+    always: &[Convergence],
+    with_overlap: &[Linearizability, StaleReads, LostWrites],
+};
+
+/// All usages, by the name of their keyspace.
+const USAGES: [(&str, Usage); 6] = [
+    ("register", REGISTER),
+    (
+        "register-with-deletes",
+        Usage {
+            deletes: true,
+            with_overlap: &[Linearizability, StaleReads, LostWrites, Resurrection],
+            ..REGISTER
+        },
+    ),
+    ("lww", Usage { policy: "lww", with_overlap: &[StaleReads, LostWrites], ..REGISTER }),
+    (
+        "set",
+        Usage {
+            workload: "set",
+            policy: "siblings",
+            deletes: false,
+            always: &[LostWrites, Convergence],
+            with_overlap: &[StaleReads],
+        },
+    ),
+    (
+        "mv-register",
+        Usage {
+            workload: "mv-register",
+            policy: "siblings",
+            deletes: true,
+            always: &[FalseSiblings, Convergence],
+            with_overlap: &[LostWrites, StaleReads, Resurrection],
+        },
+    ),
+    ("pipeline", Usage { workload: "pipeline", ..REGISTER }),
+];
+
+fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
+    let Quorums { n, r, w, is_sloppy, overlap } = quorums;
+    let quorum = if is_sloppy { "sloppy" } else { "strict" };
+    for slot in 0..choices.one_of("number of workloads", [1, 2, 3]) {
+        let fits = |(name, usage): &(&str, Usage)| match (overlap, slot) {
+            _ if suite.cluster.keyspaces.contains_key(*name) => false,
+            (true, _) => true,
+            // Only a set shows a lost write without overlapping quorums.
+            (false, 0) => usage.workload == "set",
+            (false, _) => usage.workload != "pipeline",
+        };
+        let offered = USAGES.into_iter().filter(fits).map(|it| (it.0, it));
+        let (name, usage) = choices.labelled(&format!("workload#{slot}"), offered);
+        let keyspace = json!({ "policy": usage.policy, "n": n, "r": r, "w": w, "quorum": quorum });
+        suite.cluster.keyspaces.insert(name.to_owned(), parsed(keyspace));
+        let workload = json!({ usage.workload: usage.options(name, overlap) });
+        suite.workloads.push(parsed(json!({ "workload": workload, "clients": 1 })));
+    }
+}
+
+impl Usage {
+    fn options(self, keyspace: &str, overlap: bool) -> Value {
+        let mut options = json!({ "keyspace": keyspace });
+        if self.workload != "pipeline" {
+            options["checkers"] =
+                json!([if overlap { self.with_overlap } else { &[] }, self.always].concat());
+        }
+        if self.deletes {
+            options["delete-ratio"] = json!(0.1);
+        }
+        options
+    }
+}
+
+/// Returns a restart with one replica more or less. Only majorities are sure to overlap across such a change.
+fn other_n(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option<Offer> {
+    let (majority, cluster) = (|n: usize| Level::from(n / 2 + 1), &suite.cluster);
+    let next = if n < cluster.nodes { n + 1 } else { n - 1 };
+    let change = json!({ "n": next, "r": majority(next), "w": majority(next) });
+    let keyspaces: Value = cluster.keyspaces.keys().map(|name| (name, change.clone())).collect();
+    let spec = json!({ "reconfigure": { "keyspaces": keyspaces, "at": "1s", "lasting": "100ms" } });
+    let is_safe = next >= 2 && cluster.spares == 0 && [r, w] == [majority(n); 2];
+    is_safe.then(|| Offer {
+        label: "restart with another N".to_owned(),
+        weight: 3,
+        spec: parsed(spec),
+    })
+}
+
+/// Whether a correct store keeps the promises of `suite` under `fault`.
+fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
+    let cluster = &suite.cluster;
+    let (is_synced, has_two_copies) = (cluster.sync == Sync::Always, quorums.w != Level::from(1));
+    match fault {
+        FaultSpec::Clock(_) => !cluster.keyspaces.contains_key("lww"),
+        FaultSpec::PowerLoss(_) | FaultSpec::Disk(_) | FaultSpec::CrashAt(_) => is_synced,
+        FaultSpec::Wipe(_) => has_two_copies,
+        FaultSpec::Damage(_) => has_two_copies && cluster.memtable_bytes.is_some(),
+        FaultSpec::SwapDisks(_) | FaultSpec::Reconfigure(_) => cluster.spares == 0,
+        other => cluster.spares > 0 || !other.changes_members(),
+    }
+}
+
+fn parsed<T: DeserializeOwned>(value: Value) -> T {
+    serde_json::from_value(value).expect("tests draw every option")
+}

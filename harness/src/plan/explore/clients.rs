@@ -1,0 +1,96 @@
+//! Draws how the clients of a run behave: how many, how fast, on which keys.
+
+use serde_json::json;
+use workloads::{Adds, Promise, WorkloadSpec};
+
+use super::Choices;
+use crate::plan::suite::{ArrivalProcess, Load, Placement, Rate, Suite};
+
+/// Keys in use at a time, and operations on each. Writers meet on a hot key. A cold one is read long after its last
+/// write, from a table, and no later write hides its loss.
+const KEYS: [(&str, (u64, u64)); 5] = [
+    ("one hot key", (1, 60)),
+    ("a few", (6, 60)),
+    ("short-lived", (4, 6)),
+    ("many", (60, 20)),
+    ("cold", (500, 10)),
+];
+/// Operations a second of one workload. A higher rate would leave no processor for other runs.
+const RATES: [f64; 4] = [150.0, 400.0, 400.0, 1500.0];
+
+/// Varies all workloads of `suite`, within what it promises.
+pub(super) fn vary(suite: &mut Suite, choices: &mut Choices) {
+    let target = suite.cluster.definition();
+    let equivalents = target.as_ref().map_or(&[][..], |it| it.client.equivalents());
+    if let Some(target) = suite.cluster.target.as_mut().filter(|_| !equivalents.is_empty()) {
+        let named =
+            equivalents.iter().map(|it| (json!(it).as_str().unwrap_or_default().to_owned(), it));
+        *target = target.with_client(choices.labelled("client", named).clone());
+    }
+    for load in &mut suite.workloads {
+        vary_load(load, target.is_none(), choices);
+    }
+}
+
+fn vary_load(load: &mut Load, is_bundled: bool, choices: &mut Choices) {
+    let keyspace = load.workload.keyspace().to_owned();
+    let name = |choice: &str| format!("{choice}#{keyspace}");
+    let keys = |choices: &mut Choices| choices.labelled(&name("keys"), KEYS);
+    let reads = |choices: &mut Choices| choices.one_of(&name("share of reads"), [0.1, 0.5, 0.8]);
+    let deletes = |choices: &mut Choices| {
+        let ratio = choices.one_of(&name("share of deletes"), [0.05, 0.4]);
+        (ratio, choices.one_of(&name("lives of a key"), [1, 5]))
+    };
+    let mut requests = 1.0;
+    match &mut load.workload {
+        WorkloadSpec::Register(it) => {
+            ((it.keys, it.ops_per_key), it.read_ratio) = (keys(choices), reads(choices));
+            // A suite without deletes may have a client that knows none.
+            if it.delete_ratio > 0.0 {
+                (it.delete_ratio, it.lives) = deletes(choices);
+            }
+            it.long_values = is_bundled && choices.one_in(&name("long values"), 4);
+            drop_deadlines(&mut it.checkers);
+        }
+        WorkloadSpec::MvRegister(it) => {
+            ((it.keys, it.ops_per_key), it.read_ratio) = (keys(choices), reads(choices));
+            (it.delete_ratio, it.lives) = deletes(choices);
+            drop_deadlines(&mut it.checkers);
+        }
+        WorkloadSpec::Set(it) => {
+            ((it.keys, it.ops_per_key), it.read_ratio) = (keys(choices), reads(choices));
+            if is_bundled {
+                let adds = [
+                    ("after-read", Adds::AfterRead),
+                    ("chained", Adds::Chained),
+                    ("blind", Adds::Blind),
+                ];
+                it.adds = choices.labelled(&name("adds"), adds);
+            }
+            drop_deadlines(&mut it.checkers);
+        }
+        WorkloadSpec::Pipeline(it) => {
+            it.depth = choices.one_of(&name("pipeline depth"), [4, 16, 100]);
+            requests = it.depth as f64 / 2.0;
+        }
+        WorkloadSpec::TestTemplate(_) => return,
+    }
+    load.clients = choices.one_of(&name("clients"), [3, 7, 14]);
+    load.rate = Some(Rate::Constant(choices.one_of(&name("rate"), RATES) / requests));
+    // Operations that are evenly spaced hardly ever overlap.
+    load.arrivals = Some(ArrivalProcess::Poisson);
+    if is_bundled
+        && load.placement == Placement::Any
+        && choices.one_in(&name("clients stay with a node"), 2)
+    {
+        load.placement = Placement::PerNode;
+    }
+}
+
+/// Removes the promises of answers in time, which hold only under the faults and the load that they were made for.
+fn drop_deadlines(promises: &mut Vec<Promise>) {
+    promises.retain(|promise| !Promise::OF_ANY.contains(promise));
+    if promises.is_empty() {
+        promises.push(Promise::Convergence);
+    }
+}

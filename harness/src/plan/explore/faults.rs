@@ -1,0 +1,109 @@
+//! Draws the faults of a run: a few of those on offer, each at a pace of its own.
+//!
+//! Many faults at once hide each other's effects (Groce et al., "Swarm Testing", ISSTA 2012). Paces decide how the few
+//! overlap: a long cut with fast kills strikes a stand-in again and again.
+
+use std::time::Duration;
+
+use indexmap::IndexMap;
+use itertools::Itertools as _;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::Choices;
+use crate::plan::fault::{FaultSpec, Pace};
+use crate::plan::suite::{Suite, validate};
+
+/// A fault that a run may draw.
+#[derive(Clone, Deserialize)]
+pub(super) struct Offer {
+    #[serde(skip)]
+    pub(super) label: String,
+    /// How often it is drawn, relative to the others.
+    pub(super) weight: usize,
+    #[serde(with = "serde_yaml::with::singleton_map_recursive")]
+    pub(super) spec: FaultSpec,
+}
+
+/// Returns the faults for runs that take none from a suite.
+pub(super) fn catalogue() -> Vec<Offer> {
+    let all: IndexMap<String, Offer> =
+        serde_yaml::from_str(include_str!("faults.yaml")).expect("tests draw from this file");
+    all.into_iter().map(|(label, offer)| Offer { label, ..offer }).collect()
+}
+
+/// Returns the kinds of faults in the catalogue.
+pub(crate) fn kinds() -> Vec<&'static str> {
+    catalogue().iter().map(|it| it.spec.kind()).unique().collect()
+}
+
+pub(super) fn of_suite(suite: &Suite) -> Vec<Offer> {
+    let offers = suite.faults.iter().enumerate().map(|(index, spec)| Offer {
+        label: format!("{} (faults[{index}] of {})", spec.kind(), suite.suite),
+        weight: 1,
+        spec: spec.clone(),
+    });
+    offers.collect()
+}
+
+/// Adds up to four of the offers that fit the cluster.
+pub(super) fn add(suite: &mut Suite, mut offers: Vec<Offer>, choices: &mut Choices) {
+    for slot in 0..choices.one_of("number of faults", [1, 1, 2, 2, 2, 3, 3, 4]) {
+        offers.retain(|offer| fits(suite, &offer.spec));
+        if offers.is_empty() {
+            return;
+        }
+        let weighted =
+            offers.iter().enumerate().flat_map(|(index, it)| vec![(&it.label, index); it.weight]);
+        let index = choices.labelled(&format!("fault#{slot}"), weighted);
+        let paces = paces(suite, &offers.remove(index).spec);
+        *suite = with(suite, choices.labelled(&format!("pace#{slot}"), paces));
+    }
+}
+
+/// Whether `fault` can be added to `suite`.
+pub(super) fn fits(suite: &Suite, fault: &FaultSpec) -> bool {
+    validate(&with(suite, fault.clone())).is_ok()
+}
+
+/// Returns `suite` with `fault`, and with a faults phase that is long enough for it.
+fn with(suite: &Suite, fault: FaultSpec) -> Suite {
+    let Pace { every, at, lasting, .. } = fault.family().pace();
+    let needed = every.map_or(at.unwrap_or_default() + lasting, |it| (it + lasting).mul_f64(1.5));
+    let mut suite = suite.clone();
+    suite.phases.faults = suite.phases.faults.max(needed);
+    suite.faults.push(fault);
+    suite
+}
+
+/// Returns `fault` at each pace that it can have. One that comes once stays as it is.
+fn paces(suite: &Suite, fault: &FaultSpec) -> Vec<(&'static str, FaultSpec)> {
+    let (usual, phase) = (fault.family().pace(), suite.phases.faults);
+    if usual.every.is_none() || fault.changes_members() {
+        return vec![("usual", fault.clone())];
+    }
+    let once = |at, lasting| Pace { every: None, at: Some(at), after_operations: None, lasting };
+    let mut paces = vec![
+        ("usual", usual),
+        ("usual", usual),
+        ("twice as fast", usual.hastened(2.0)),
+        ("five times as fast", usual.hastened(5.0)),
+        // Later writes would hide what the fault has done.
+        ("once, at the end", once(phase.saturating_sub(usual.lasting), usual.lasting)),
+    ];
+    if suite.cluster.nodes > 1 {
+        paces.push(("once, for long", once(phase / 5, phase * 4 / 5)));
+    }
+    let all = paces.into_iter().map(|(label, pace)| (label, at_pace(fault, pace)));
+    all.filter(|(_, fault)| fits(suite, fault)).collect()
+}
+
+/// Returns `fault` at another pace. The keys of a pace are the same for all kinds.
+fn at_pace(fault: &FaultSpec, pace: Pace) -> FaultSpec {
+    let mut entry = json!(fault);
+    let text = |time: Duration| format!("{}us", time.as_micros());
+    for (key, time) in [("every", pace.every), ("at", pace.at), ("lasting", Some(pace.lasting))] {
+        entry[fault.kind()][key] = json!(time.map(text));
+    }
+    serde_json::from_value(entry).expect("a fault is read as it was written")
+}

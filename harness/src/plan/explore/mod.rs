@@ -1,0 +1,116 @@
+//! Draws the runs of an exploration.
+//!
+//! ```text
+//! a suite of the user, or `bundled` -> `faults`: a few of them, at another pace -> `clients`: other keys and rates -> Plan
+//! ```
+//!
+//! *Invariant*: a run is judged only by promises that its cluster makes under its faults, so that every violation is a
+//! bug. For the bundled store they follow from the quorums that were drawn. A suite of the user keeps its servers,
+//! keyspaces and kinds of faults, because nothing else says what they promise.
+
+mod bundled;
+mod choices;
+mod clients;
+mod faults;
+#[cfg(test)]
+mod tests;
+
+use std::time::Duration;
+
+use anyhow::{Result, anyhow, ensure};
+use itertools::Itertools as _;
+use serde::{Deserialize, Serialize};
+
+pub(crate) use choices::{Choices, Recipe};
+pub(crate) use faults::kinds as fault_kinds;
+
+use crate::plan::Plan;
+use crate::plan::suite::{Suite, validate};
+
+/// The longest faults phase of a varied suite, unless one of its faults needs more.
+const FAULTS_PHASE: Duration = Duration::from_secs(15);
+
+/// All runs that an exploration may draw.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Space {
+    /// The suites to vary. Empty: the bundled store, in any configuration.
+    pub(crate) suites: Vec<Suite>,
+    /// The numbers of nodes. Empty: that of the suite, or 1 to 7.
+    pub(crate) nodes: Vec<usize>,
+    /// The kinds of faults. Empty: those of the suite, or all.
+    pub(crate) faults: Vec<String>,
+    /// A bug to plant in the bundled store.
+    pub(crate) bug: Option<store::Bug>,
+}
+
+impl Space {
+    /// Returns what is explored, for reports.
+    pub(crate) fn name(&self) -> String {
+        let suites = self.suites.iter().map(|it| &it.suite).join(", ");
+        let name = if suites.is_empty() { "the bundled store".to_owned() } else { suites };
+        self.bug.map_or_else(|| name.clone(), |bug| format!("{name} with the bug {bug}"))
+    }
+
+    /// Refuses numbers of nodes, faults and a bug that do not fit a suite.
+    pub(crate) fn validate(&self) -> Result<()> {
+        for suite in &self.suites {
+            let name = &suite.suite;
+            for &nodes in self.nodes_of(suite) {
+                let fits = validate(&self.without_faults(suite, nodes));
+                fits.map_err(|mistake| {
+                    anyhow!("cannot explore {name} with {nodes} nodes: {mistake}")
+                })?;
+            }
+            let offered = self.faults_of(suite);
+            for kind in &self.faults {
+                let mut of_kind = offered.iter().filter(|it| it.spec.kind() == kind);
+                ensure!(
+                    of_kind.any(|it| faults::fits(suite, &it.spec)),
+                    "the fault `{kind}` does not work with the cluster of {name}"
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Draws a run. *Requires* a valid space.
+    pub(crate) fn draw(&self, choices: &mut Choices) -> Plan {
+        let suite =
+            if self.suites.is_empty() { bundled::draw(self, choices) } else { self.vary(choices) };
+        // Faults that found no free node are no flaw of a random run.
+        Plan { unplaced: Vec::new(), ..Plan::resolve(suite, choices.seed()) }
+    }
+
+    fn vary(&self, choices: &mut Choices) -> Suite {
+        let given = choices.labelled("suite", self.suites.iter().map(|it| (&it.suite, it)));
+        let mut suite = self.without_faults(given, *choices.one_of("nodes", self.nodes_of(given)));
+        suite.phases.faults = given.phases.faults.clamp(FAULTS_PHASE / 5, FAULTS_PHASE);
+        faults::add(&mut suite, self.faults_of(given), choices);
+        clients::vary(&mut suite, choices);
+        suite
+    }
+
+    fn nodes_of<'s>(&'s self, suite: &'s Suite) -> &'s [usize] {
+        if self.nodes.is_empty() { std::slice::from_ref(&suite.cluster.nodes) } else { &self.nodes }
+    }
+
+    fn faults_of(&self, suite: &Suite) -> Vec<faults::Offer> {
+        if self.faults.is_empty() {
+            return faults::of_suite(suite);
+        }
+        faults::catalogue().into_iter().filter(|it| self.allows(it)).collect()
+    }
+
+    fn allows(&self, fault: &faults::Offer) -> bool {
+        self.faults.is_empty() || self.faults.iter().any(|kind| kind == fault.spec.kind())
+    }
+
+    fn without_faults(&self, given: &Suite, nodes: usize) -> Suite {
+        let bug = self.bug.or(given.bug);
+        let mut suite =
+            Suite { bug, found_by: None, swarm: false, faults: Vec::new(), ..given.clone() };
+        suite.about = format!("A variation of {}.", given.suite);
+        (suite.cluster.nodes, suite.cluster.scale) = (nodes, None);
+        suite
+    }
+}

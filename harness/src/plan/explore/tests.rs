@@ -1,0 +1,81 @@
+//! Tests that drawn runs are valid, varied, and promise no more than their quorums give.
+
+use std::collections::BTreeSet;
+
+use super::*;
+use crate::plan::promises;
+use crate::plan::seed::Seed;
+use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS};
+
+fn drawn(space: &Space, seed: u64, parent: Option<&Recipe>) -> (Plan, Recipe) {
+    let mut choices = Choices::new(Seed(seed).stream("test"), parent);
+    let plan = space.draw(&mut choices);
+    let text = serde_yaml::to_string(&plan).unwrap();
+    Plan::parse("drawn", &text).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
+    (plan, choices.taken)
+}
+
+fn of(name: &str) -> Space {
+    let suite = Suite::parse(name, Embedded::named(name).unwrap().text).unwrap();
+    Space { suites: vec![suite], ..Space::default() }
+}
+
+#[test]
+fn every_fault_of_the_catalogue_is_drawn_and_none_that_must_lose_data() {
+    let mut options = BTreeSet::new();
+    for seed in 0..1000 {
+        let (plan, recipe) = drawn(&Space::default(), seed, None);
+        let has = |kind| plan.faults.iter().any(|fault| fault.act.kind() == kind);
+        assert!(!has("power-loss") || recipe["sync"] == "always", "{recipe:?}");
+        if let Some(quorums) = recipe.get("N/R/W") {
+            let (n, r, w) =
+                quorums.split('/').map(|it| it.parse::<u8>().unwrap()).collect_tuple().unwrap();
+            let judges = promises(&plan.suite, &checker::Budget::default());
+            let needs_overlap =
+                judges.iter().any(|it| ["stale-reads", "pipelines"].contains(&it.name()));
+            let is_strict = recipe.get("sloppy quorums").is_none_or(|it| it == "no");
+            assert_eq!(needs_overlap, r + w > n && is_strict, "{recipe:?}");
+            assert!(w > 1 || !(has("wipe") || has("replace")), "{recipe:?}");
+        }
+        options.extend(recipe.into_values());
+    }
+    for offer in faults::catalogue() {
+        assert!(options.contains(&offer.label), "`{}` is never drawn", offer.label);
+    }
+}
+
+#[test]
+fn a_variation_is_more_like_its_parent_than_a_new_run_is() {
+    let space = Space::default();
+    let (plan, parent) = drawn(&space, 1, None);
+    assert_eq!(drawn(&space, 1, None).0, plan);
+    let shared = |from| {
+        let choices = (2..52).flat_map(|seed| drawn(&space, seed, from).1);
+        choices.filter(|(name, option)| parent.get(name) == Some(option)).count()
+    };
+    assert!((2 * shared(None)..50 * parent.len()).contains(&shared(Some(&parent))));
+}
+
+#[test]
+fn a_suite_keeps_its_keyspaces_and_gets_no_fault_of_another_kind() {
+    for (embedded, seed) in EMBEDDED.iter().chain(OF_TARGETS).cartesian_product(0..5) {
+        let saved = serde_json::to_string(&of(embedded.name)).unwrap();
+        let space: Space = serde_json::from_str(&saved).unwrap();
+        space.validate().unwrap();
+        let (given, varied) = (&space.suites[0], drawn(&space, seed, None).0.suite);
+        assert_eq!(varied.cluster.keyspaces, given.cluster.keyspaces);
+        assert!(!varied.faults.is_empty(), "{}", embedded.name);
+        assert!(
+            varied.faults.iter().all(|it| given.faults.iter().any(|own| own.kind() == it.kind()))
+        );
+    }
+}
+
+#[test]
+fn what_does_not_fit_a_suite_is_refused() {
+    let refusal = |space: Space| space.validate().unwrap_err().to_string();
+    assert!(refusal(Space { nodes: vec![2], ..of("smoke") }).contains("with 2 nodes"));
+    assert!(
+        refusal(Space { faults: vec!["crash-at".into()], ..of("etcd") }).contains("`crash-at`")
+    );
+}

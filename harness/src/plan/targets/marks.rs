@@ -1,0 +1,50 @@
+//! Coverage marks of a server that is not the bundled store: patterns in its log, and its counters.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use regex_lite::Regex;
+use serde::{Deserialize, Serialize};
+
+use super::Definition;
+
+/// How a server shows that it has reached a mark.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", expecting = "{ log: PATTERN } or { metric: NAME }")]
+pub enum Sign {
+    /// A line of its output matches this regular expression.
+    Log(String),
+    /// The counter of this name rises, with any labels.
+    Metric(String),
+}
+
+impl fmt::Display for Sign {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Sign::Log(pattern) => write!(f, "The log has: {pattern}"),
+            Sign::Metric(name) => write!(f, "{name} rises."),
+        }
+    }
+}
+
+impl Definition {
+    /// Returns the coverage marks by name.
+    pub(crate) fn marks(&self) -> &BTreeMap<String, Sign> {
+        &self.description.marks
+    }
+
+    /// Refuses marks that could never be reached.
+    pub(super) fn validate_marks(&self) -> Result<(), String> {
+        let has_metrics =
+            self.description.metrics.as_ref().is_some_and(|it| it.starts_with("http://"));
+        self.marks().iter().try_for_each(|(name, sign)| match sign {
+            Sign::Log(pattern) => Regex::new(pattern).map(drop).map_err(|error| {
+                format!("the pattern of `{name}` is no regular expression: {error}")
+            }),
+            Sign::Metric(_) if has_metrics => Ok(()),
+            Sign::Metric(_) => {
+                Err(format!("`{name}` needs `metrics`, an http:// URL of each node"))
+            }
+        })
+    }
+}

@@ -1,0 +1,54 @@
+//! Checks that every node serves clients again, once the cluster is at rest.
+//!
+//! These reads come after the final ones, because they may repair replicas. They are not operations of the history:
+//! only a node that fails them for as long as the cluster may take to recover is recorded.
+
+use std::net::SocketAddr;
+
+use anyhow::Result;
+use checker::{Function, Value};
+use itertools::Itertools as _;
+use tokio::time::{Instant, sleep};
+use workloads::{Completion, Connector, Invocation};
+
+use super::{ASK_PATIENCE, Conductor, GLANCE};
+
+/// Keys of each workload that are read through each node, so that several sets of replicas take part.
+const KEYS: usize = 8;
+
+impl Conductor<'_> {
+    /// Reads some keys through each node, and records the first node that keeps refusing.
+    pub(super) async fn probe_service(&self) -> Result<()> {
+        if self.plan.suite.cluster.definition().is_some_and(|it| it.client.needs_primary()) {
+            return Ok(());
+        }
+        let history = super::judge::read_history(&self.directory.history())?;
+        for workload in &self.clients.workloads {
+            let prefix = format!("{}:", workload.keyspace());
+            let reads = history.operations().iter().filter(|it| it.f == Function::Read);
+            let keys =
+                reads.filter_map(|it| it.key.as_ref()).filter(|key| key.starts_with(&prefix));
+            let connector = self.clients.connector(&**workload);
+            for (key, (node, address)) in keys.unique().take(KEYS).cartesian_product(self.members())
+            {
+                let deadline = Instant::now() + self.plan.suite.phases.quiesce;
+                while let Err(error) = read(&*connector, address, key).await {
+                    if Instant::now() > deadline {
+                        return self.nemesis.unserved(&node, key, &error);
+                    }
+                    sleep(GLANCE).await;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+async fn read(connector: &dyn Connector, node: SocketAddr, key: &str) -> Result<(), String> {
+    let mut client = connector.connect(node, ASK_PATIENCE).await.map_err(|it| it.to_string())?;
+    let read = Invocation { f: Function::Read, key: key.to_owned(), value: Value::Nil };
+    match client.invoke(&read).await {
+        Completion::Ok(..) => Ok(()),
+        Completion::Fail(error) | Completion::Info(error) => Err(error),
+    }
+}

@@ -1,0 +1,160 @@
+//! One run of an exploration, and what it adds to the state.
+//!
+//! Only the first run of each bug, and of each reason for no verdict, keeps its directory.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use checker::{Finding, Verdict};
+use results::explore::{Bug, Undecided};
+use results::{RunDirectory, RunInfo, Summary};
+
+use super::symptom::{Symptom, fingerprint, symptoms};
+use super::{Explorer, State};
+use crate::plan::Plan;
+use crate::plan::explore::Choices;
+use crate::trials::shrink::write_plan;
+use crate::trials::{Outcome, carry_out, latest, read};
+
+/// These checkers ask whether a run did what its author meant. A random run has no author: the page counts the faults
+/// that took effect and the marks that were reached.
+const OF_INTENT: [&str; 2] = ["faults", "reaping"];
+
+pub(super) struct Attempt {
+    pub(super) plan: Plan,
+    pub(super) choices: Choices,
+    /// A directory of its own.
+    pub(super) scratch: PathBuf,
+}
+
+impl Attempt {
+    pub(super) fn carry_out(&self, explorer: &Explorer) -> Result<Outcome> {
+        let plan = write_plan(&self.plan, &self.scratch.join("plan.yaml"))?;
+        carry_out(&explorer.program, &explorer.replay_words(&plan), &self.scratch.join("run"))
+    }
+
+    /// Adds a run with a verdict to `state`.
+    pub(super) fn count(
+        &self,
+        outcome: &Outcome,
+        explorer: &Explorer,
+        state: &mut State,
+    ) -> Result<()> {
+        let summary: Summary = read(&RunDirectory::open(&outcome.directory)?.summary())?;
+        self.count_coverage(&summary, state);
+        let target = self.plan.suite.cluster.definition().map(|it| it.name).unwrap_or_default();
+        let symptoms = symptoms(&target, &outcome.findings);
+        let is_open =
+            |it: &&Finding| it.verdict != Verdict::Valid && !OF_INTENT.contains(&&*it.checker);
+        if !symptoms.is_empty() {
+            return self.count_bug(&symptoms, (outcome, summary.run), explorer, state);
+        }
+        if let Some(Finding { checker, summary, .. }) = outcome.findings.iter().find(is_open) {
+            return self.count_undecided(checker, format!("{checker}: {summary}"), explorer, state);
+        }
+        state.results.valid += 1;
+        Ok(())
+    }
+
+    /// Adds a run to `state` that the harness could not complete.
+    pub(super) fn count_error(
+        &self,
+        error: &anyhow::Error,
+        explorer: &Explorer,
+        state: &mut State,
+    ) -> Result<()> {
+        let error = format!("{error:#}");
+        // The message begins with the scratch directory, which will be gone.
+        let after_path =
+            error.split_once("its files are in").and_then(|(_, rest)| rest.split_once(": "));
+        let cause = after_path.map_or(&*error, |(_, cause)| cause);
+        state.results.errors += 1;
+        let name = format!("error-{}", fingerprint(cause));
+        self.count_undecided(&name, format!("the run did not complete: {cause}"), explorer, state)
+    }
+
+    fn count_coverage(&self, summary: &Summary, state: &mut State) {
+        let Choices { taken, offered, .. } = &self.choices;
+        let reached = summary.marks.iter().filter(|(_, it)| it.hits > 0);
+        state.corpus.add(taken, reached.map(|(name, _)| name.as_str()));
+        state.results.add(summary);
+        for (choice, option) in offered {
+            let name = choice.split('#').next().unwrap_or(choice).to_owned();
+            let times = state.results.choices.entry(name).or_default().entry(option.clone());
+            *times.or_default() += u64::from(taken.get(choice) == Some(option));
+        }
+    }
+
+    fn count_bug(
+        &self,
+        symptoms: &[Symptom],
+        (outcome, info): (&Outcome, RunInfo),
+        explorer: &Explorer,
+        state: &mut State,
+    ) -> Result<()> {
+        let Symptom { kind, fingerprint, because } = &symptoms[0];
+        if let Some(known) =
+            state.results.bugs.iter_mut().find(|it| it.symptoms.contains_key(fingerprint))
+        {
+            known.runs += 1;
+            return Ok(());
+        }
+        let directory = format!("bugs/{fingerprint}");
+        let run = keep(&outcome.directory, &explorer.home.join(&directory))?;
+        let repeat = explorer.replay_command(&run.plan());
+        let info = RunInfo { repeat: repeat.clone(), ..info };
+        results::render_all(
+            &run,
+            &info,
+            &results::load_history(&run.history())?,
+            &outcome.findings,
+        )?;
+        state.results.bugs.push(Bug {
+            fingerprint: fingerprint.clone(),
+            anomaly: kind.anomaly.clone(),
+            checker: kind.checker.clone(),
+            because: because.clone(),
+            symptoms: symptoms
+                .iter()
+                .map(|it| (it.fingerprint.clone(), it.kind.to_string()))
+                .collect(),
+            setting: self.plan.headline(),
+            found_after_ms: state.results.duration_ms,
+            runs: 1,
+            directory,
+            repeat,
+            replays: None,
+            smallest: None,
+        });
+        Ok(())
+    }
+
+    fn count_undecided(
+        &self,
+        name: &str,
+        why: String,
+        explorer: &Explorer,
+        state: &mut State,
+    ) -> Result<()> {
+        let directory = format!("undecided/{name}");
+        if let Some(known) = state.results.undecided.iter_mut().find(|it| it.directory == directory)
+        {
+            known.runs += 1;
+            return Ok(());
+        }
+        let run = latest(&self.scratch.join("run")).unwrap_or_else(|| self.scratch.clone());
+        keep(&run, &explorer.home.join(&directory))?;
+        state.results.undecided.push(Undecided { why, runs: 1, directory });
+        Ok(())
+    }
+}
+
+/// Moves a run out of the scratch directory.
+fn keep(run: &Path, to: &Path) -> Result<RunDirectory> {
+    // A call that was killed before it saved its state may have left a run there.
+    let _ = fs::remove_dir_all(to);
+    let moved = fs::create_dir_all(to).and_then(|()| fs::rename(run, to));
+    moved.with_context(|| format!("failed to move a run to {}", to.display()))?;
+    Ok(RunDirectory::open(to)?)
+}

@@ -1,0 +1,78 @@
+//! The recipes that have reached each mark, from which further runs are varied.
+//!
+//! A mark is chosen in inverse proportion to the number of runs that reached it. Variations tend to reach it again,
+//! which makes it common, and the search moves on. Source: Lemieux and Sen, "FairFuzz", ASE 2018.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use rand::RngExt;
+use rand::rngs::ChaCha8Rng;
+use rand::seq::{IndexedRandom, IteratorRandom};
+use serde::{Deserialize, Serialize};
+
+use crate::plan::explore::Recipe;
+
+/// The share of runs that are drawn anew, because bugs also lie where there is no mark.
+const FRESH: f64 = 0.5;
+/// All runs are drawn anew until so many have ended, because at first every mark is rare.
+const RUNS_MIN: u64 = 20;
+/// How many recipes are kept for a mark: the latest.
+const RECIPES_MAX: usize = 4;
+
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Corpus {
+    runs: u64,
+    marks: BTreeMap<String, Reached>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Reached {
+    runs: u64,
+    recipes: VecDeque<Recipe>,
+}
+
+impl Corpus {
+    /// Adds a run that has reached `marks`.
+    pub(super) fn add<'m>(&mut self, recipe: &Recipe, marks: impl IntoIterator<Item = &'m str>) {
+        self.runs += 1;
+        for mark in marks {
+            let reached = self.marks.entry(mark.to_owned()).or_default();
+            reached.runs += 1;
+            reached.recipes.push_front(recipe.clone());
+            reached.recipes.truncate(RECIPES_MAX);
+        }
+    }
+
+    /// Returns the recipe that the next run varies, or `None` if it is drawn anew.
+    pub(super) fn parent(&self, rng: &mut ChaCha8Rng) -> Option<&Recipe> {
+        if self.runs < RUNS_MIN || rng.random_bool(FRESH) {
+            return None;
+        }
+        // A mark that most runs reach says nothing about a recipe.
+        let rare: Vec<&Reached> =
+            self.marks.values().filter(|it| it.runs * 2 < self.runs).collect();
+        rare.choose_weighted(rng, |it| (it.runs as f64).recip()).ok()?.recipes.iter().choose(rng)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use itertools::Itertools as _;
+
+    use super::*;
+    use crate::plan::seed::Seed;
+
+    #[test]
+    fn the_rarer_its_mark_the_more_often_a_recipe_is_varied() {
+        let mut corpus = Corpus::default();
+        for (mark, runs) in [("rare", 1), ("seldom", 9), ("common", 90)] {
+            let recipe = Recipe::from([("for".to_owned(), mark.to_owned())]);
+            (0..runs).for_each(|_| corpus.add(&recipe, [mark]));
+        }
+        let mut rng = Seed(1).stream("test");
+        let counts =
+            (0..1000).map(|_| corpus.parent(&mut rng).map_or("anew", |it| &it["for"])).counts();
+        assert!(counts["anew"] > 400 && counts["rare"] > 5 * counts["seldom"], "{counts:?}");
+        assert!(!counts.contains_key("common"));
+    }
+}

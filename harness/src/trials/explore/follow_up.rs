@@ -1,0 +1,81 @@
+//! What follows the first run of a bug: its plan is repeated, and then shrunk.
+
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use results::RunDirectory;
+use results::explore::{Bug, Replays};
+
+use super::Explorer;
+use crate::trials::shrink::{Shrink, faults_of, told, write_plan};
+use crate::trials::{Kind, children, repeat};
+
+/// How often a plan is run, all at once, to see whether it shows the bug.
+const TRIES: usize = 3;
+/// The time for shrinking one bug. `schism shrink` can be given more.
+const SHRINK_BUDGET: Duration = Duration::from_secs(90);
+
+/// The result of one step.
+pub(super) enum FollowUp {
+    Repeated(Replays),
+    /// What is left of the plan, and the command that runs it.
+    Shrunk(String, String),
+    /// Why the plan stays as it is.
+    NotShrunk(String),
+}
+
+impl FollowUp {
+    /// Takes the next step for `bug`. Returns `None` if the exploration has ended meanwhile: the next call of it takes
+    /// the step again.
+    pub(super) fn next(bug: &Bug, explorer: &Explorer) -> Option<FollowUp> {
+        let step = match bug.replays {
+            None => repeated(bug, explorer),
+            Some(Replays { shown, of }) if shown * 2 > of => shrunk(bug, explorer),
+            Some(_) => Ok(FollowUp::NotShrunk("it returns too rarely".to_owned())),
+        };
+        match step {
+            Ok(step) => Some(step),
+            Err(_) if children::are_stopped() => None,
+            Err(error) => Some(FollowUp::NotShrunk(format!("{error:#}"))),
+        }
+    }
+
+    pub(super) fn apply_to(self, bug: &mut Bug) {
+        match self {
+            FollowUp::Repeated(replays) => {
+                if replays.shown * 2 <= replays.of {
+                    bug.repeat += " --times 10";
+                }
+                bug.replays = Some(replays);
+            }
+            FollowUp::Shrunk(left, repeat) => (bug.smallest, bug.repeat) = (Some(left), repeat),
+            FollowUp::NotShrunk(why) => bug.smallest = Some(format!("no: {why}")),
+        }
+    }
+}
+
+fn repeated(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
+    let run = RunDirectory::open(&explorer.home.join(&bug.directory))?;
+    let kind = Kind { checker: bug.checker.clone(), anomaly: bug.anomaly.clone() };
+    let (words, scratch) =
+        (explorer.replay_words(&run.plan()), explorer.scratch().join(&bug.directory));
+    let mut shown = 0;
+    repeat(&explorer.program, &words, &scratch, (TRIES, TRIES), |it| {
+        shown += usize::from(it.shows(&kind));
+    })?;
+    Ok(FollowUp::Repeated(Replays { shown, of: TRIES }))
+}
+
+fn shrunk(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
+    let run = RunDirectory::open(&explorer.home.join(&bug.directory))?;
+    let shrink = Shrink {
+        tries: TRIES,
+        deadline: Instant::now() + SHRINK_BUDGET,
+        out: run.path().join("smallest.yaml"),
+        scratch: explorer.scratch().join(&bug.directory).join("shrink"),
+        words: explorer.words.clone(),
+    };
+    let plan = shrink.carry_out(&run, Some(&bug.checker), &|_| {})?.plan;
+    let repeat = explorer.replay_command(&write_plan(&plan, &shrink.out)?);
+    Ok(FollowUp::Shrunk(format!("to {}, {}", told(&plan), faults_of(&plan)), repeat))
+}

@@ -1,0 +1,112 @@
+//! Tests `schism explore` and `schism marks`.
+
+use std::process::Stdio;
+use std::time::{Duration, Instant};
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use results::explore::Exploration;
+use serde_json::Value;
+
+use crate::Scratch;
+use crate::browser::look_at;
+
+const LATEST: &str = "runs/explore/latest";
+const PATIENCE: Duration = Duration::from_mins(10);
+
+/// With the bug `context-dropped`, every run of it has false siblings.
+const SIBLINGS: &str = "
+suite: siblings
+cluster: { nodes: 1, keyspaces: { k: { policy: siblings, n: 1, r: 1, w: 1 } } }
+workloads: [{ workload: { mv-register: { keyspace: k, checkers: [false-siblings] } }, clients: 2 }]
+phases: { warm-up: 1s, faults: 1s, recovery: 0s, quiesce: 30s }
+faults: [{ kill: { at: 500ms, lasting: 50ms } }]
+";
+
+fn results(scratch: &Scratch) -> Option<Exploration> {
+    let text = std::fs::read(scratch.path(LATEST).join("explore.json")).ok()?;
+    let mut state: Value = serde_json::from_slice(&text).unwrap();
+    Some(serde_json::from_value(state["results"].take()).unwrap())
+}
+
+/// Explores until `is_done`, and sends `signal` then. Returns the exit code and the results.
+fn explore_until(
+    scratch: &Scratch,
+    words: &str,
+    signal: Signal,
+    is_done: impl Fn(&Exploration) -> bool,
+) -> (Option<i32>, Exploration) {
+    let mut command = scratch.command(&format!("explore {words} --jobs 1 --for 15m"));
+    let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    let deadline = Instant::now() + PATIENCE;
+    while !results(scratch).as_ref().is_some_and(&is_done) && Instant::now() < deadline {
+        assert_eq!(child.try_wait().unwrap(), None, "{:?}", results(scratch));
+        std::thread::sleep(Duration::from_millis(100));
+    }
+    kill(Pid::from_raw(child.id().cast_signed()), signal).unwrap();
+    let (code, results) = (child.wait().unwrap().code(), results(scratch).unwrap());
+    assert!(is_done(&results), "{results:?}");
+    (code, results)
+}
+
+#[test]
+fn a_bug_is_reported_once_and_its_command_shows_it_again() {
+    let scratch = Scratch::new();
+    scratch.write("mine.yaml", SIBLINGS);
+    let said =
+        scratch.schism("explore mine.yaml --bug context-dropped --seed 1 --jobs 1 --fail-fast", 1);
+    assert!(said.contains("found false sibling (false-siblings, "), "{said}");
+
+    let is_shrunk = |it: &Exploration| it.bugs[0].smallest.is_some() && it.bugs[0].runs > 1;
+    let (code, found) =
+        explore_until(&scratch, &format!("--resume {LATEST}"), Signal::SIGINT, is_shrunk);
+    let [bug] = &found.bugs[..] else { panic!("{:?}", found.bugs) };
+    assert_eq!(code, Some(1));
+    assert!(bug.repeat.ends_with("smallest.yaml"), "{bug:?}");
+    let (_, plan) = bug.repeat.split_once(" replay ").unwrap();
+    assert!(scratch.schism(&format!("replay {plan} --times 3"), 1).contains("false sibling"));
+    assert!(!scratch.path(LATEST).join("scratch").exists());
+    look_at(&scratch.path(LATEST).join("report.html"), 0);
+}
+
+#[test]
+fn a_killed_exploration_resumes_with_all_that_it_had() {
+    let scratch = Scratch::new();
+    scratch.write("mine.yaml", SIBLINGS);
+    let (_, first) =
+        explore_until(&scratch, "mine.yaml --seed 1", Signal::SIGKILL, |it| it.valid > 0);
+    std::fs::remove_file(scratch.path("mine.yaml")).unwrap();
+    let said = scratch.schism(&format!("explore --resume {LATEST} --for 1s"), 0);
+    assert!(said.contains("No bug found") && said.contains("hint-replayed"), "{said}");
+    let second = results(&scratch).unwrap();
+    assert!(second.duration_ms > first.duration_ms && second.valid == first.valid, "{second:?}");
+    assert_eq!(second.overlaps["kill"]["kill"], second.runs());
+}
+
+#[test]
+fn a_server_that_never_starts_ends_the_exploration_with_the_cause() {
+    let scratch = Scratch::new();
+    let etcd = scratch.schism("suites etcd", 0);
+    scratch.write(
+        "mine.yaml",
+        &etcd.replace("target: etcd", "target: { like: etcd, program: ./none }"),
+    );
+    let said = scratch.schism("explore mine.yaml", 255);
+    assert!(said.contains("gave up") && said.contains("./none"), "{said}");
+    assert!(scratch.schism("explore --resume .", 254).contains("no exploration to resume"));
+}
+
+#[test]
+fn marks_add_up_over_runs_and_show_what_was_never_reached() {
+    let scratch = Scratch::new();
+    let runs_of = |mark: &str| {
+        let table = scratch.schism("marks", 0);
+        let row = table.lines().find(|row| row.starts_with(&format!("{mark} "))).expect(&table);
+        row.rsplit_once('.').unwrap().1.split_whitespace().next().unwrap().to_owned()
+    };
+    scratch.schism("run single-node --seed 1", 0);
+    assert_eq!(["local-batch", "merge", "hint-replayed"].map(runs_of), ["1", "1", "never"]);
+    scratch.schism("run stand-ins --seed 1", 0);
+    assert_eq!(["local-batch", "hint-replayed"].map(runs_of), ["1", "1"]);
+    assert!(scratch.read("runs/stand-ins/latest/report.html").contains("hint-replayed"));
+}

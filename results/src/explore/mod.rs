@@ -1,0 +1,188 @@
+//! The results of an exploration: its bugs, what its runs have reached, and what they never tried.
+
+mod html;
+mod text;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use checker::{FaultWindow, Verdict};
+use itertools::Itertools as _;
+use serde::{Deserialize, Serialize};
+
+use crate::marks::Coverage;
+use crate::{RenderError, Summary, write_atomically};
+
+/// Counts by two names.
+pub type Counts = BTreeMap<String, BTreeMap<String, u64>>;
+
+/// The results of all calls of one exploration.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Exploration {
+    /// What is explored.
+    pub name: String,
+    /// Random seed.
+    pub seed: u64,
+    /// The command that goes on with it.
+    pub resume: String,
+    /// The time of all calls.
+    pub duration_ms: u64,
+    /// Runs that kept every promise.
+    pub valid: u64,
+    /// Runs that did not complete. They are among the undecided ones.
+    pub errors: u64,
+    /// Operations that ended `ok`.
+    pub operations: u64,
+    /// The bugs, in the order in which they were found.
+    pub bugs: Vec<Bug>,
+    /// Runs without a verdict, by reason.
+    pub undecided: Vec<Undecided>,
+    /// The marks of all runs.
+    pub coverage: Coverage,
+    /// For two kinds of faults, the runs in which both took effect at the same time. A kind with itself: at any time.
+    pub overlaps: Counts,
+    /// For each choice of a run, how often each option was taken.
+    pub choices: Counts,
+}
+
+/// The failing runs with one symptom.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Bug {
+    /// A hash of the symptom, which is the same in other explorations.
+    pub fingerprint: String,
+    /// The name of the anomaly.
+    pub anomaly: String,
+    /// The checker that reported it.
+    pub checker: String,
+    /// Why the first run is a violation.
+    pub because: String,
+    /// All symptoms of the first run, by fingerprint. Later runs with any of them count as this bug.
+    pub symptoms: BTreeMap<String, String>,
+    /// Nodes, clients and faults of the first run.
+    pub setting: String,
+    /// How long the exploration had lasted at the end of that run.
+    pub found_after_ms: u64,
+    /// The number of runs.
+    pub runs: u64,
+    /// The first run, relative to the exploration.
+    pub directory: String,
+    /// The command that shows it again.
+    pub repeat: String,
+    /// How often it came back. `None`: it was not repeated yet.
+    pub replays: Option<Replays>,
+    /// What shrinking has left, or why it failed. `None`: it was not tried yet.
+    pub smallest: Option<String>,
+}
+
+/// How often a plan showed its bug again.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Replays {
+    /// Runs that showed it.
+    pub shown: usize,
+    /// All runs.
+    pub of: usize,
+}
+
+/// The runs that have no verdict for one reason.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Undecided {
+    /// The reason, in the words of the first run.
+    pub why: String,
+    /// The number of runs.
+    pub runs: u64,
+    /// The first run, relative to the exploration.
+    pub directory: String,
+}
+
+impl Exploration {
+    /// Adds the operations, marks and faults of a run.
+    pub fn add(&mut self, run: &Summary) {
+        self.operations += run.operations.ok;
+        self.coverage.merge(Coverage::of(&run.marks));
+        for fault in &run.faults {
+            self.overlaps.entry(fault.kind.clone()).or_default();
+        }
+        for (one, other) in overlapping(&run.faults) {
+            *self
+                .overlaps
+                .entry(one.to_owned())
+                .or_default()
+                .entry(other.to_owned())
+                .or_default() += 1;
+        }
+    }
+
+    /// Returns the number of runs that have ended.
+    pub fn runs(&self) -> u64 {
+        self.valid + self.failing_runs() + self.undecided_runs()
+    }
+
+    /// Returns the verdict. Random faults leave some runs undecided, which counts only if they are half of all.
+    pub fn verdict(&self) -> Verdict {
+        match (self.bugs.is_empty(), self.errors == 0 && self.valid > self.undecided_runs()) {
+            (false, _) => Verdict::Invalid,
+            (true, false) => Verdict::Unknown,
+            (true, true) => Verdict::Valid,
+        }
+    }
+
+    /// Writes `report.html` to `directory`.
+    pub fn write(&self, directory: &Path) -> Result<(), RenderError> {
+        Ok(write_atomically(&directory.join("report.html"), html::html(self)?.as_bytes())?)
+    }
+
+    fn failing_runs(&self) -> u64 {
+        self.bugs.iter().map(|bug| bug.runs).sum()
+    }
+
+    fn undecided_runs(&self) -> u64 {
+        self.undecided.iter().map(|it| it.runs).sum()
+    }
+}
+
+/// Returns the pairs of kinds whose faults took effect at the same time.
+fn overlapping(faults: &[FaultWindow]) -> BTreeSet<(&str, &str)> {
+    let spans = faults
+        .iter()
+        .filter(|fault| fault.bit)
+        .filter_map(|it| Some((&*it.kind, it.begin?, it.end?)));
+    let pairs = spans.clone().cartesian_product(spans);
+    pairs
+        .filter(|((_, begin, end), (_, from, to))| begin <= to && from <= end)
+        .map(|(one, other)| (one.0, other.0))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn faults_overlap_only_if_both_took_effect_at_the_same_time() {
+        let faults = [
+            ("kill", 1, 3, true),
+            ("pause", 2, 5, true),
+            ("wipe", 6, 7, true),
+            ("disk", 0, 9, false),
+        ]
+        .map(|(kind, begin, end, bit)| {
+            let fault = serde_json::json!({
+                "fault": 1, "kind": kind, "nodes": [], "description": "", "evidence": {},
+                "begin": begin, "end": end, "bit": bit,
+            });
+            serde_json::from_value(fault).unwrap()
+        });
+        let pairs = overlapping(&faults).into_iter().filter(|(one, other)| one < other);
+        assert_eq!(pairs.collect_vec(), [("kill", "pause")]);
+    }
+
+    #[test]
+    fn no_runs_or_an_incomplete_one_are_no_success() {
+        let verdict =
+            |valid, errors| Exploration { valid, errors, ..Exploration::default() }.verdict();
+        assert_eq!(
+            [verdict(0, 0), verdict(9, 1), verdict(9, 0)],
+            [Verdict::Unknown, Verdict::Unknown, Verdict::Valid]
+        );
+    }
+}

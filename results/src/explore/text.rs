@@ -1,0 +1,89 @@
+//! The words of an exploration, for the terminal and the page.
+
+use checker::Verdict;
+use itertools::Itertools as _;
+
+use super::{Bug, Exploration, Replays};
+use crate::Style;
+use crate::quantity::{count, counted, duration};
+
+impl Exploration {
+    /// Returns one line on how far it has got.
+    pub fn progress(&self) -> String {
+        let (runs, bugs) = (counted(self.runs(), "run"), counted(self.bugs.len() as u64, "bug"));
+        format!("{}: {runs}, {bugs}, {}", duration(self.duration_ms), self.coverage.headline())
+    }
+
+    /// Formats the results for a terminal.
+    pub fn text(&self, style: Style) -> String {
+        let bugs = self.bugs.iter().map(|bug| {
+            let facts = bug
+                .facts()
+                .into_iter()
+                .map(|(name, it)| style.wrap(&format!("  {name:<11}"), &it))
+                .join("");
+            format!("{}\n{facts}  {}\n\n", style.bold(&bug.title()), bug.repeat)
+        });
+        let undecided = self.undecided.iter().map(|it| {
+            style.wrap(
+                "Undecided  ",
+                &format!("{}, such as {}: {}", counted(it.runs, "run"), it.directory, it.why),
+            )
+        });
+        let never = self.coverage.never().map(|mark| &mark.name).join(", ");
+        let never = (!never.is_empty()).then(|| style.wrap("Never      ", &never));
+        let verdict = style.verdict(self.verdict(), &self.headline());
+        format!("{}\n{verdict}. {}\n", bugs.chain(undecided).chain(never).join(""), self.effort())
+    }
+
+    pub(super) fn headline(&self) -> String {
+        match self.verdict() {
+            Verdict::Valid => "No bug found".to_owned(),
+            Verdict::Unknown => "Undecided".to_owned(),
+            Verdict::Invalid => counted(self.bugs.len() as u64, "bug"),
+        }
+    }
+
+    pub(super) fn effort(&self) -> String {
+        let time = duration(self.duration_ms);
+        if self.runs() == 0 {
+            return format!("No run has ended within {time}.");
+        }
+        let [valid, failing, undecided] =
+            [self.valid, self.failing_runs(), self.undecided_runs()].map(count);
+        let (runs, marks) = (counted(self.runs(), "run"), self.coverage.headline());
+        format!(
+            "{runs} in {time}: {valid} valid, {failing} invalid, {undecided} undecided; {marks}."
+        )
+    }
+}
+
+impl Bug {
+    /// Returns its anomaly, checker and fingerprint.
+    pub fn title(&self) -> String {
+        format!("{} ({}, {})", self.anomaly, self.checker, self.fingerprint)
+    }
+
+    pub(super) fn facts(&self) -> Vec<(&'static str, String)> {
+        let pending = || "not yet".to_owned();
+        let replays = |Replays { shown, of }| format!("in {shown} of {of} replays");
+        let mut facts = vec![
+            (
+                "Seen",
+                format!(
+                    "in {}, first after {}",
+                    counted(self.runs, "run"),
+                    duration(self.found_after_ms)
+                ),
+            ),
+            ("First run", self.setting.clone()),
+            ("Repeated", self.replays.map_or_else(pending, replays)),
+            ("Shrunk", self.smallest.clone().unwrap_or_else(pending)),
+        ];
+        let others =
+            self.symptoms.iter().filter(|(fingerprint, _)| **fingerprint != self.fingerprint);
+        let others = others.map(|(_, name)| name).unique().join(", ");
+        facts.extend((!others.is_empty()).then_some(("Also shows", others)));
+        facts
+    }
+}
