@@ -102,11 +102,11 @@ struct PipelineGenerator {
 
 impl PipelineGenerator {
     /// Draws a command. What it writes follows from `number`, so that no two commands write the same.
-    fn command(&mut self, number: u64) -> String {
+    fn command(&mut self, number: u64, is_plain: bool) -> String {
         let mut keys = KEYS;
         keys.shuffle(&mut self.rng);
         let ([key, other, ..], value) = (keys, number * 2 + 1);
-        match self.rng.random_range(0..13) {
+        match self.rng.random_range(0..if is_plain { 8 } else { 13 }) {
             0..4 => format!("SET {key} {value}"),
             4..8 => format!("GET {key}"),
             8 => format!("DEL {key}"),
@@ -122,7 +122,10 @@ impl Generator for PipelineGenerator {
     fn next(&mut self, _worker: u32) -> Option<Invocation> {
         self.pipelines += 1;
         let depth = self.rng.random_range(1..=self.options.depth);
-        let commands: Vec<String> = (0..depth).map(|number| self.command(number)).collect();
+        // Servers have fast paths for batches of nothing but `SET` and `GET`.
+        let is_plain = self.rng.random();
+        let commands: Vec<String> =
+            (0..depth).map(|number| self.command(number, is_plain)).collect();
         Some(Invocation {
             f: Function::named("pipeline"),
             key: format!("{}:{}", self.options.keyspace, self.pipelines),

@@ -169,6 +169,7 @@ fn limits(spec: &ClusterSpec) -> store::Limits {
         reap_every_ms: ms(spec.reap_every).unwrap_or(usual.reap_every_ms),
         gossip_every_ms: ms(spec.gossip_every).unwrap_or(usual.gossip_every_ms),
         memtable_bytes: spec.memtable_bytes.unwrap_or(usual.memtable_bytes),
+        hint_bytes: spec.hint_bytes.unwrap_or(usual.hint_bytes),
         ..usual
     }
 }

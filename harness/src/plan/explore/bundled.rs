@@ -47,10 +47,15 @@ pub(super) fn draw(space: &Space, choices: &mut Choices) -> Suite {
         (suite.cluster.nodes, suite.cluster.spares) = (members + 1, 1);
         suite.phases.quiesce *= 2;
     }
+    // Hints hide what anti-entropy does wrong. A sloppy quorum needs them.
+    if quorums.n > 1 && !quorums.is_sloppy && choices.one_in("little room for hints", 3) {
+        suite.cluster.hint_bytes = Some(1000);
+    }
     add_workloads(&mut suite, quorums, choices);
     let offers = faults::catalogue().into_iter().chain(other_n(&suite, quorums));
+    let offers = offers.filter(|it| space.allows(it) && survives(&suite, quorums, &it.spec));
     let offers =
-        offers.filter(|it| space.allows(it) && survives(&suite, quorums, &it.spec)).collect();
+        offers.map(|it| Offer { weight: it.weight * emphasis(quorums, &it.spec), ..it }).collect();
     faults::add(&mut suite, offers, choices);
     clients::vary(&mut suite, choices);
     suite
@@ -82,7 +87,7 @@ fn idle_cluster(nodes: usize, choices: &mut Choices) -> Suite {
 
 impl Quorums {
     fn draw(members: usize, choices: &mut Choices) -> Quorums {
-        let n = choices.one_of("N", (1..=members).chain([members.min(3); 2]));
+        let n = choices.one_of("N", (1..=members).chain([members.min(3); 3]));
         // Quorums that only just overlap show a single wrong answer.
         let weight = |r, w| match (r + w == n + 1, r > n / 2 && w > n / 2) {
             (true, true) => 3 * n,
@@ -93,7 +98,7 @@ impl Quorums {
         let weighted =
             pairs.flat_map(|(r, w)| vec![(format!("{n}/{r}/{w}"), (r, w)); weight(r, w)]);
         let (r, w) = choices.labelled("N/R/W", weighted);
-        let is_sloppy = n < members && choices.one_in("sloppy quorums", 3);
+        let is_sloppy = n < members && choices.one_in("sloppy quorums", 2);
         Quorums { n, r: r.into(), w: w.into(), is_sloppy, overlap: r + w > n && !is_sloppy }
     }
 }
@@ -137,7 +142,15 @@ const USAGES: [(&str, Usage); 6] = [
             ..REGISTER
         },
     ),
-    ("lww", Usage { policy: "lww", with_overlap: &[StaleReads, LostWrites], ..REGISTER }),
+    (
+        "lww",
+        Usage {
+            policy: "lww",
+            always: &[LostWrites, Convergence],
+            with_overlap: &[StaleReads],
+            ..REGISTER
+        },
+    ),
     (
         "set",
         Usage {
@@ -168,8 +181,8 @@ fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
         let fits = |(name, usage): &(&str, Usage)| match (overlap, slot) {
             _ if suite.cluster.keyspaces.contains_key(*name) => false,
             (true, _) => true,
-            // Only a set shows a lost write without overlapping quorums.
-            (false, 0) => usage.workload == "set",
+            // The others would promise little more than convergence.
+            (false, 0) => usage.always.contains(&LostWrites),
             (false, _) => usage.workload != "pipeline",
         };
         let offered = USAGES.into_iter().filter(fits).map(|it| (it.0, it));
@@ -208,6 +221,12 @@ fn other_n(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option<Offer> {
         weight: 3,
         spec: parsed(spec),
     })
+}
+
+/// Returns how much more often than usual `fault` is drawn, because it is what the cluster was configured for.
+fn emphasis(quorums: Quorums, fault: &FaultSpec) -> usize {
+    let needs_stand_ins = matches!(fault, FaultSpec::Partition(_) | FaultSpec::Pause(_));
+    if quorums.is_sloppy && needs_stand_ins { 3 } else { 1 }
 }
 
 /// Whether a correct store keeps the promises of `suite` under `fault`.

@@ -36,7 +36,7 @@ fn vary_load(load: &mut Load, is_bundled: bool, choices: &mut Choices) {
     let keyspace = load.workload.keyspace().to_owned();
     let name = |choice: &str| format!("{choice}#{keyspace}");
     let keys = |choices: &mut Choices| choices.labelled(&name("keys"), KEYS);
-    let reads = |choices: &mut Choices| choices.one_of(&name("share of reads"), [0.1, 0.5, 0.8]);
+    let reads = |choices: &mut Choices| choices.one_of(&name("share of reads"), [0.1, 0.5, 0.9]);
     let deletes = |choices: &mut Choices| {
         let ratio = choices.one_of(&name("share of deletes"), [0.05, 0.4]);
         (ratio, choices.one_of(&name("lives of a key"), [1, 5]))
@@ -75,7 +75,10 @@ fn vary_load(load: &mut Load, is_bundled: bool, choices: &mut Choices) {
         }
         WorkloadSpec::TestTemplate(_) => return,
     }
-    load.clients = choices.one_of(&name("clients"), [3, 7, 14]);
+    // Few clients soon all wait for a node that is cut off. But a search over 40 on one key would not end.
+    let is_searched = matches!(&load.workload, WorkloadSpec::Register(it) if it.keys < 10);
+    let crowd = (is_bundled && !is_searched).then_some(40);
+    load.clients = choices.one_of(&name("clients"), [3, 7, 14].into_iter().chain(crowd));
     load.rate = Some(Rate::Constant(choices.one_of(&name("rate"), RATES) / requests));
     // Operations that are evenly spaced hardly ever overlap.
     load.arrivals = Some(ArrivalProcess::Poisson);

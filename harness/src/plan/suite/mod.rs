@@ -128,6 +128,9 @@ pub struct ClusterSpec {
     /// the store's default, which runs of a few minutes never reach.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memtable_bytes: Option<usize>,
+    /// The size in bytes of all hints that a node keeps. `None`: the store's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hint_bytes: Option<usize>,
     /// How often a node tells others whom it has heard of. `None`: the store's default.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     pub gossip_every: Option<Duration>,
