@@ -141,8 +141,9 @@ mod tests {
             ("ok", "read-replica", at_the_end),
         ];
         let lines = events.map(|(kind, f, value)| {
-format!(r#"{{"time":1,"process":0,"type":"{kind}","f":"{f}","key":"p:1","value":"{value}"}}"#)
-});
+            let source = r#""time":1,"process":0,"key":"p:1""#;
+            format!(r#"{{{source},"type":"{kind}","f":"{f}","value":"{value}"}}"#)
+        });
         Pipelines::new("p").check(&History::parse(lines.join("\n").as_bytes()).unwrap())
     }
 

@@ -29,7 +29,7 @@ Examples:
   schism explore --resume runs/explore/latest --for 30m
 
 Exit codes: 0 no bug, 1 a bug, 2 a run did not complete or no more than half were decided,
-254 wrong usage, 255 the harness failed or was interrupted.";
+254 wrong usage, 255 the harness failed or was interrupted before a bug was found.";
 
 /// Arguments of `schism explore`
 #[derive(Debug, Args)]
@@ -41,7 +41,7 @@ pub(crate) struct ExploreArguments {
     /// Time after which to stop; with --resume, the time to add
     #[arg(long = "for", value_name = "DURATION", default_value = "10m", value_parser = duration)]
     duration: Duration,
-    /// Go on with the exploration in this directory
+    /// Go on with the exploration in this directory; relative paths in its suites start at the working directory
     #[arg(long, value_name = "DIR", conflicts_with_all = ["suites", "seed", "nodes", "fault", "bug", "runs"])]
     resume: Option<PathBuf>,
     /// Random seed; generated if omitted, and always printed
@@ -50,7 +50,7 @@ pub(crate) struct ExploreArguments {
     /// Numbers of nodes, separated by commas [default: the suite's, else 1 to 7]
     #[arg(long, value_name = "COUNT", value_delimiter = ',', value_parser = RangedU64ValueParser::<usize>::from(1..NODES_MAX as u64))]
     nodes: Vec<usize>,
-    /// Kinds of faults, separated by commas [default: the suite's, else all]
+    /// Kinds of faults that the servers must survive, separated by commas [default: the suite's, else all]
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = PossibleValuesParser::new(fault_kinds()))]
     fault: Vec<String>,
     /// Plant this bug in the bundled store (see `schism bugs`)
@@ -59,7 +59,7 @@ pub(crate) struct ExploreArguments {
     /// Stop at the first new bug, without shrinking it
     #[arg(long)]
     fail_fast: bool,
-    /// Runs at the same time [default: as many as the processors bear]
+    /// Runs at the same time, besides three that repeat or shrink a bug [default: as many as the processors bear]
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(1..))]
     jobs: Option<u8>,
     /// Directory for explorations; each gets a directory of its own below it

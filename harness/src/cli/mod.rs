@@ -83,7 +83,7 @@ enum Command {
     Demo(run::DemoArguments),
     /// Search for bugs with random clusters, clients and faults, and say what was never reached
     Explore(explore::ExploreArguments),
-    /// Explore for one minute
+    /// The command `explore`, for one minute by default
     #[command(mut_arg("duration", |argument| argument.default_value("1m")))]
     Swarm(explore::ExploreArguments),
     /// Count the coverage marks of all runs in a directory, and list those never reached

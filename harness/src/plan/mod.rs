@@ -134,7 +134,8 @@ impl Plan {
         };
         let nodes = self.suite.cluster.nodes;
         format!(
-            "{nodes} nodes, {} clients, {:?} of work, {faults}",
+            "{nodes} node{}, {} clients, {:?} of work, {faults}",
+            if nodes == 1 { "" } else { "s" },
             self.clients.len(),
             self.working_time()
         )

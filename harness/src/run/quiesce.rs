@@ -44,7 +44,11 @@ pub(crate) fn unrest(answers: &BTreeMap<String, Answer>) -> Option<String> {
         }
     }
     let differing = roots.iter().find(|(_, roots)| roots.len() > 1);
-    differing.map(|(set, roots)| format!("replicas of {set} show {} Merkle roots", roots.len()))
+    differing.map(|(set, roots)| match *set {
+        // Other servers report how far their copy has got.
+        "" => format!("replicas show {} different states", roots.len()),
+        set => format!("replicas of {set} show {} Merkle roots", roots.len()),
+    })
 }
 
 /// Waits until the cluster has been at rest for `settle`, for at most `patience` plus `settle`.

@@ -29,7 +29,7 @@ pub struct Exploration {
     pub duration_ms: u64,
     /// Runs that kept every promise.
     pub valid: u64,
-    /// Runs that did not complete. They are among the undecided ones.
+    /// Runs of the last call that did not complete. They are among the undecided ones.
     pub errors: u64,
     /// Operations that ended `ok`.
     pub operations: u64,
@@ -46,7 +46,7 @@ pub struct Exploration {
 }
 
 /// The failing runs with one symptom.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Bug {
     /// A hash of the symptom, which is the same in other explorations.
     pub fingerprint: String,
@@ -56,7 +56,7 @@ pub struct Bug {
     pub checker: String,
     /// Why the first run is a violation.
     pub because: String,
-    /// All symptoms of the first run, by fingerprint. Later runs with any of them count as this bug.
+    /// All symptoms of its runs, by fingerprint. Later runs with any of them count as this bug.
     pub symptoms: BTreeMap<String, String>,
     /// Nodes, clients and faults of the first run.
     pub setting: String,

@@ -31,7 +31,7 @@ impl Exploration {
             )
         });
         let never = self.coverage.never().map(|mark| &mark.name).join(", ");
-        let never = (!never.is_empty()).then(|| style.wrap("Never      ", &never));
+        let never = (!never.is_empty()).then(|| style.wrap("Marks never reached: ", &never));
         let verdict = style.verdict(self.verdict(), &self.headline());
         format!("{}\n{verdict}. {}\n", bugs.chain(undecided).chain(never).join(""), self.effort())
     }

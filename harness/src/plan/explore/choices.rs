@@ -32,6 +32,12 @@ impl Choices {
         Choices { rng, inherited, taken: Recipe::new(), offered: BTreeSet::new() }
     }
 
+    /// Forgets all choices, inherited or taken.
+    pub(super) fn start_over(&mut self) {
+        self.inherited.clear();
+        self.taken.clear();
+    }
+
     /// Takes one of the labelled options. One that is listed twice is twice as likely.
     ///
     /// *Requires* at least one option.

@@ -1,5 +1,6 @@
 //! Draws how the clients of a run behave: how many, how fast, on which keys.
 
+use anyhow::{Result, ensure};
 use serde_json::json;
 use workloads::{Adds, Promise, WorkloadSpec};
 
@@ -17,6 +18,25 @@ const KEYS: [(&str, (u64, u64)); 5] = [
 ];
 /// Operations a second of one workload. A higher rate would leave no processor for other runs.
 const RATES: [f64; 4] = [150.0, 400.0, 400.0, 1500.0];
+
+/// Refuses a suite with a workload of whose promises none would be checked.
+pub(super) fn validate(suite: &Suite) -> Result<()> {
+    for load in &suite.workloads {
+        let promises = match &load.workload {
+            WorkloadSpec::Register(it) => &it.checkers,
+            WorkloadSpec::MvRegister(it) => &it.checkers,
+            WorkloadSpec::Set(it) => &it.checkers,
+            WorkloadSpec::Pipeline(_) | WorkloadSpec::TestTemplate(_) => continue,
+        };
+        ensure!(
+            !promises.iter().all(|it| Promise::OF_ANY.contains(it)),
+            "`{}` of {} promises only answers in time, which explorations do not check",
+            load.workload.keyspace(),
+            suite.suite
+        );
+    }
+    Ok(())
+}
 
 /// Varies all workloads of `suite`, within what it promises.
 pub(super) fn vary(suite: &mut Suite, choices: &mut Choices) {
@@ -54,7 +74,9 @@ fn vary_load(load: &mut Load, is_bundled: bool, choices: &mut Choices) {
         }
         WorkloadSpec::MvRegister(it) => {
             ((it.keys, it.ops_per_key), it.read_ratio) = (keys(choices), reads(choices));
-            (it.delete_ratio, it.lives) = deletes(choices);
+            if it.delete_ratio > 0.0 {
+                (it.delete_ratio, it.lives) = deletes(choices);
+            }
             drop_deadlines(&mut it.checkers);
         }
         WorkloadSpec::Set(it) => {
@@ -93,7 +115,4 @@ fn vary_load(load: &mut Load, is_bundled: bool, choices: &mut Choices) {
 /// Removes the promises of answers in time, which hold only under the faults and the load that they were made for.
 fn drop_deadlines(promises: &mut Vec<Promise>) {
     promises.retain(|promise| !Promise::OF_ANY.contains(promise));
-    if promises.is_empty() {
-        promises.push(Promise::Convergence);
-    }
 }

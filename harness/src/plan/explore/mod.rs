@@ -25,10 +25,13 @@ pub(crate) use choices::{Choices, Recipe};
 pub(crate) use faults::kinds as fault_kinds;
 
 use crate::plan::Plan;
+use crate::plan::seed::Seed;
 use crate::plan::suite::{Suite, validate};
 
 /// The longest faults phase of a varied suite, unless one of its faults needs more.
 const FAULTS_PHASE: Duration = Duration::from_secs(15);
+/// How often a run is drawn until it has a fault that the user asked for. The rarest fits one cluster in twenty.
+const DRAWS_MAX: usize = 300;
 
 /// All runs that an exploration may draw.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -51,34 +54,45 @@ impl Space {
         self.bug.map_or_else(|| name.clone(), |bug| format!("{name} with the bug {bug}"))
     }
 
-    /// Refuses numbers of nodes, faults and a bug that do not fit a suite.
+    /// Refuses a number of nodes or a bug that does not fit a suite, and a fault that no run could have.
     pub(crate) fn validate(&self) -> Result<()> {
         for suite in &self.suites {
             let name = &suite.suite;
             for &nodes in self.nodes_of(suite) {
                 let fits = validate(&self.without_faults(suite, nodes));
                 fits.map_err(|mistake| {
-                    anyhow!("cannot explore {name} with {nodes} nodes: {mistake}")
+                    anyhow!("cannot explore {name} with `nodes: {nodes}`: {mistake}")
                 })?;
             }
-            let offered = self.faults_of(suite);
-            for kind in &self.faults {
-                let mut of_kind = offered.iter().filter(|it| it.spec.kind() == kind);
-                ensure!(
-                    of_kind.any(|it| faults::fits(suite, &it.spec)),
-                    "the fault `{kind}` does not work with the cluster of {name}"
-                );
-            }
+            clients::validate(suite)?;
+        }
+        for kind in &self.faults {
+            let alone = Space { faults: vec![kind.clone()], ..self.clone() };
+            let plan = alone.draw(&mut Choices::new(Seed(0).stream("validate"), None));
+            ensure!(
+                !plan.faults.is_empty(),
+                "the fault `{kind}` needs more nodes, or other servers than {}",
+                self.name()
+            );
         }
         Ok(())
     }
 
-    /// Draws a run. *Requires* a valid space.
+    /// Draws a run. A cluster that can have none of the faults is drawn again. *Requires* a valid space.
     pub(crate) fn draw(&self, choices: &mut Choices) -> Plan {
-        let suite =
-            if self.suites.is_empty() { bundled::draw(self, choices) } else { self.vary(choices) };
-        // Faults that found no free node are no flaw of a random run.
-        Plan { unplaced: Vec::new(), ..Plan::resolve(suite, choices.seed()) }
+        let mut draws = 1..if self.faults.is_empty() { 1 } else { DRAWS_MAX };
+        loop {
+            let suite = if self.suites.is_empty() {
+                bundled::draw(self, choices)
+            } else {
+                self.vary(choices)
+            };
+            if !suite.faults.is_empty() || draws.next().is_none() {
+                // Faults that found no free node are no flaw of a random run.
+                return Plan { unplaced: Vec::new(), ..Plan::resolve(suite, choices.seed()) };
+            }
+            choices.start_over();
+        }
     }
 
     fn vary(&self, choices: &mut Choices) -> Suite {

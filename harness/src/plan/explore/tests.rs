@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use super::*;
 use crate::plan::promises;
-use crate::plan::seed::Seed;
 use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS};
 
 fn drawn(space: &Space, seed: u64, parent: Option<&Recipe>) -> (Plan, Recipe) {
@@ -26,7 +25,9 @@ fn every_fault_of_the_catalogue_is_drawn_and_none_that_must_lose_data() {
     for seed in 0..1000 {
         let (plan, recipe) = drawn(&Space::default(), seed, None);
         let has = |kind| plan.faults.iter().any(|fault| fault.act.kind() == kind);
-        assert!(!has("power-loss") || recipe["sync"] == "always", "{recipe:?}");
+        let loses_power = has("power-loss") || has("disk") || has("crash-at");
+        assert!(!loses_power || recipe["sync"] == "always", "{recipe:?}");
+        assert!(!(has("clock") && plan.suite.cluster.keyspaces.contains_key("lww")), "{recipe:?}");
         if let Some(quorums) = recipe.get("N/R/W") {
             let (n, r, w) =
                 quorums.split('/').map(|it| it.parse::<u8>().unwrap()).collect_tuple().unwrap();
@@ -35,7 +36,7 @@ fn every_fault_of_the_catalogue_is_drawn_and_none_that_must_lose_data() {
                 judges.iter().any(|it| ["stale-reads", "pipelines"].contains(&it.name()));
             let is_strict = recipe.get("sloppy quorums").is_none_or(|it| it == "no");
             assert_eq!(needs_overlap, r + w > n && is_strict, "{recipe:?}");
-            assert!(w > 1 || !(has("wipe") || has("replace")), "{recipe:?}");
+            assert!(w > 1 || !(has("wipe") || has("damage") || has("replace")), "{recipe:?}");
         }
         options.extend(recipe.into_values());
     }
@@ -74,8 +75,19 @@ fn a_suite_keeps_its_keyspaces_and_gets_no_fault_of_another_kind() {
 #[test]
 fn what_does_not_fit_a_suite_is_refused() {
     let refusal = |space: Space| space.validate().unwrap_err().to_string();
-    assert!(refusal(Space { nodes: vec![2], ..of("smoke") }).contains("with 2 nodes"));
+    assert!(refusal(Space { nodes: vec![2], ..of("smoke") }).contains("`nodes: 2`"));
     assert!(
         refusal(Space { faults: vec!["crash-at".into()], ..of("etcd") }).contains("`crash-at`")
     );
+}
+
+#[test]
+fn a_fault_that_is_asked_for_is_in_every_run_or_refused() {
+    for kind in fault_kinds() {
+        let space = Space { faults: vec![kind.into()], ..Space::default() };
+        space.validate().unwrap();
+        assert!((0..3).all(|seed| drawn(&space, seed, None).0.faults[0].act.kind() == kind));
+    }
+    let alone = Space { nodes: vec![1], faults: vec!["partition".into()], ..Space::default() };
+    assert!(alone.validate().unwrap_err().to_string().contains("`partition` needs more nodes"));
 }

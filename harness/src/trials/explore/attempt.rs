@@ -10,7 +10,7 @@ use checker::{Finding, Verdict};
 use results::explore::{Bug, Undecided};
 use results::{RunDirectory, RunInfo, Summary};
 
-use super::symptom::{Symptom, fingerprint, symptoms};
+use super::symptom::{Symptom, fingerprint, recognise, symptoms};
 use super::{Explorer, State};
 use crate::plan::Plan;
 use crate::plan::explore::Choices;
@@ -65,10 +65,11 @@ impl Attempt {
         state: &mut State,
     ) -> Result<()> {
         let error = format!("{error:#}");
-        // The message begins with the scratch directory, which will be gone.
+        // The message begins and ends with the scratch directory, which will be gone.
         let after_path =
             error.split_once("its files are in").and_then(|(_, rest)| rest.split_once(": "));
         let cause = after_path.map_or(&*error, |(_, cause)| cause);
+        let cause = cause.rsplit_once(" (see ").map_or(cause, |(cause, _)| cause);
         state.results.errors += 1;
         let name = format!("error-{}", fingerprint(cause));
         self.count_undecided(&name, format!("the run did not complete: {cause}"), explorer, state)
@@ -93,13 +94,17 @@ impl Attempt {
         explorer: &Explorer,
         state: &mut State,
     ) -> Result<()> {
-        let Symptom { kind, fingerprint, because } = &symptoms[0];
-        if let Some(known) =
-            state.results.bugs.iter_mut().find(|it| it.symptoms.contains_key(fingerprint))
-        {
-            known.runs += 1;
-            return Ok(());
-        }
+        let named = symptoms.iter().map(|it| (it.fingerprint.clone(), it.kind.to_string()));
+        let Symptom { kind, fingerprint, because, .. } =
+            match recognise(symptoms, &state.results.bugs) {
+                Err(new) => new,
+                Ok(index) => {
+                    let known = &mut state.results.bugs[index];
+                    known.runs += 1;
+                    known.symptoms.extend(named);
+                    return Ok(());
+                }
+            };
         let directory = format!("bugs/{fingerprint}");
         let run = keep(&outcome.directory, &explorer.home.join(&directory))?;
         let repeat = explorer.replay_command(&run.plan());
@@ -115,10 +120,7 @@ impl Attempt {
             anomaly: kind.anomaly.clone(),
             checker: kind.checker.clone(),
             because: because.clone(),
-            symptoms: symptoms
-                .iter()
-                .map(|it| (it.fingerprint.clone(), it.kind.to_string()))
-                .collect(),
+            symptoms: named.collect(),
             setting: self.plan.headline(),
             found_after_ms: state.results.duration_ms,
             runs: 1,

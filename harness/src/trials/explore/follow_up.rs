@@ -36,6 +36,9 @@ impl FollowUp {
         match step {
             Ok(step) => Some(step),
             Err(_) if children::are_stopped() => None,
+            Err(_) if bug.replays.is_none() => {
+                Some(FollowUp::NotShrunk("a replay did not complete".to_owned()))
+            }
             Err(error) => Some(FollowUp::NotShrunk(format!("{error:#}"))),
         }
     }

@@ -70,6 +70,7 @@ impl Explorer {
     pub(crate) fn carry_out(&self, state: &mut State) -> Result<()> {
         // A call that was killed has left its unfinished runs.
         let _ = fs::remove_dir_all(self.scratch());
+        state.forget_errors();
         let ended = std::thread::scope(|scope| {
             let (completions, completed) = mpsc::channel();
             let mut search = Search {

@@ -52,6 +52,14 @@ impl State {
         Ok(state)
     }
 
+    /// Gives another chance to what failed in earlier calls, whose cause may be mended.
+    pub(super) fn forget_errors(&mut self) {
+        self.results.errors = 0;
+        for bug in self.results.bugs.iter_mut().filter(|bug| bug.replays.is_none()) {
+            bug.smallest = None;
+        }
+    }
+
     /// Writes the state, and the reports that follow from it.
     pub(super) fn save(&self, home: &Path) -> Result<()> {
         results::write_atomically(&home.join(State::FILE), &serde_json::to_vec_pretty(self)?)?;

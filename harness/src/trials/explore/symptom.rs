@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use checker::{Anomaly, Finding, Verdict};
 use itertools::Itertools as _;
 use regex_lite::Regex;
+use results::explore::Bug;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::trials::Kind;
@@ -14,6 +15,7 @@ pub(super) struct Symptom {
     pub(super) kind: Kind,
     /// The same for all runs that fail in this way.
     pub(super) fingerprint: String,
+    names_cause: bool,
     pub(super) because: String,
 }
 
@@ -23,18 +25,34 @@ pub(super) fn symptoms(target: &str, findings: &[Finding]) -> Vec<Symptom> {
     let all = invalid.sorted_by_key(|finding| finding.checker != "crashes").flat_map(|finding| {
         finding.anomalies.iter().map(|anomaly| {
             let kind = Kind { checker: finding.checker.clone(), anomaly: anomaly.name.clone() };
-            let fingerprint = fingerprint(&format!("{target} {kind} {}", detail(anomaly)));
-            Symptom { kind, fingerprint, because: anomaly.because.clone() }
+            let cause = cause(anomaly);
+            let fingerprint =
+                fingerprint(&format!("{target} {kind} {}", cause.unwrap_or_default()));
+            Symptom {
+                kind,
+                fingerprint,
+                names_cause: cause.is_some(),
+                because: anomaly.because.clone(),
+            }
         })
     });
     all.unique_by(|symptom| symptom.fingerprint.clone()).collect()
 }
 
-/// Returns what tells anomalies of one name apart. Those without a key have only their words: of a crash, the place of
-/// the panic, or else the last line of the log.
-fn detail(anomaly: &Anomaly) -> &str {
-    let lines = || anomaly.because.rsplit(" / ").filter(|_| anomaly.key.is_none());
-    lines().find(|line| line.contains("panic")).or_else(|| lines().next()).unwrap_or_default()
+/// Returns the index of the bug that a run with these symptoms counts as, or else the symptom of a new bug.
+///
+/// One cause breaks many promises, so one known symptom suffices. But a cause that was not seen before is always new.
+pub(super) fn recognise<'s>(symptoms: &'s [Symptom], bugs: &[Bug]) -> Result<usize, &'s Symptom> {
+    let known =
+        |it: &Symptom| bugs.iter().position(|bug| bug.symptoms.contains_key(&it.fingerprint));
+    let index = symptoms.iter().find_map(known).ok_or(&symptoms[0])?;
+    symptoms.iter().find(|it| it.names_cause && known(it).is_none()).map_or(Ok(index), Err)
+}
+
+/// Returns the cause that an anomaly without a key names: of a crash the panic, or else the last line of the log.
+fn cause(anomaly: &Anomaly) -> Option<&str> {
+    let text = anomaly.key.is_none().then_some(&anomaly.because)?;
+    Some(&text[text.find("panic").or_else(|| text.rfind(" / ")).unwrap_or(0)..])
 }
 
 /// Returns a hash of `text` that ignores all words with a digit.
@@ -48,7 +66,7 @@ pub(super) fn fingerprint(text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn of(key: Option<&str>, because: &str) -> String {
+    fn symptom(key: Option<&str>, because: &str) -> Symptom {
         let anomaly = Anomaly {
             name: "a".into(),
             key: key.map(Into::into),
@@ -62,11 +80,12 @@ mod tests {
             summary: String::new(),
             anomalies: vec![anomaly],
         };
-        symptoms("etcd", &[finding]).remove(0).fingerprint
+        symptoms("etcd", &[finding]).remove(0)
     }
 
     #[test]
     fn keys_nodes_and_counts_do_not_change_a_fingerprint_but_the_cause_does() {
+        let of = |key, because: &str| symptom(key, because).fingerprint;
         assert_eq!(of(Some("a:1"), "it read nil"), of(Some("b:2"), "it read 4"));
         assert_eq!(of(None, "n1 has 3 hints"), of(None, "n2 has 40 hints"));
         assert_ne!(of(None, "n1 has 3 hints"), of(None, "n1 believes 3 nodes down"));
@@ -74,5 +93,16 @@ mod tests {
             |before, file| of(None, &format!("{before} / panicked at src/{file}.rs:7:1 / note"));
         assert_eq!(crash("serving", "log"), crash("caught up", "log"));
         assert_ne!(crash("serving", "log"), crash("serving", "ring"));
+    }
+
+    #[test]
+    fn a_new_crash_is_not_hidden_by_a_known_symptom() {
+        let stale = || symptom(Some("a:1"), "stale");
+        let crash = |message| symptom(None, &format!("panicked at log.rs:7 / {message}"));
+        let symptoms = [stale(), crash("no room")].map(|it| (it.fingerprint, String::new())).into();
+        let bugs = [Bug { symptoms, ..Bug::default() }];
+        assert_eq!(recognise(&[crash("no room"), stale()], &bugs).ok(), Some(0));
+        let both = [stale(), crash("out of order")];
+        assert!(recognise(&both, &bugs).unwrap_err().because.ends_with("out of order"));
     }
 }
