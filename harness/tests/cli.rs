@@ -83,7 +83,7 @@ fn a_wrong_node_name_is_shown_where_it_stands() {
     std::fs::write(scratch.path().join("mine.yaml"), text).expect("a suite");
     let (code, text) = refused(&["run", "mine.yaml"], scratch.path());
     assert_eq!(code, Some(254), "{text}");
-    assert!(text.contains("mine.yaml:27:"), "{text}");
+    assert!(text.contains("mine.yaml:28:"), "{text}");
     assert!(text.contains("there is no node `n7`"), "{text}");
     assert!(text.contains("n1, n2, n3, n4, n5"), "{text}");
 }

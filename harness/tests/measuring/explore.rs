@@ -110,3 +110,33 @@ fn marks_add_up_over_runs_and_show_what_was_never_reached() {
     assert_eq!(["local-batch", "hint-replayed"].map(runs_of), ["1", "1"]);
     assert!(scratch.read("runs/stand-ins/latest/report.html").contains("hint-replayed"));
 }
+
+#[test]
+fn marks_of_another_server_come_from_its_log_and_its_metrics() {
+    let scratch = Scratch::new();
+    let suite = |pattern: &str| {
+        format!(
+            "
+suite: marked
+cluster:
+  nodes: 1
+  target:
+    like: etcd
+    environment: {{ ETCD_NO_SUCH_SETTING: a }}
+    marks: {{ own: {{ log: '{pattern}' }} }}
+workloads: [{{ workload: {{ register: {{}} }}, clients: 2, rate: 50 }}]
+phases: {{ warm-up: 2s, faults: 0s, recovery: 0s, quiesce: 30s }}
+"
+        )
+    };
+    scratch.write("mine.yaml", &suite("("));
+    assert!(scratch.schism("run mine.yaml", 254).contains("`own` is no regular expression"));
+    if crate::has("etcd") {
+        scratch.write("mine.yaml", &suite("NO_SUCH_[A-Z]+"));
+        scratch.schism("run mine.yaml", 0);
+        let summary = scratch.read("runs/marked/latest/summary.json");
+        let marks = serde_json::from_str::<results::Summary>(&summary).unwrap().marks;
+        let reached = ["own", "leader-seen", "snapshot-saved"].map(|it| marks[it].hits > 0);
+        assert_eq!(reached, [true, true, false], "{marks:?}");
+    }
+}
