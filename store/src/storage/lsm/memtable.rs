@@ -21,10 +21,12 @@
 //!
 //! One writer at a time (the leader of a group commit) and many readers share a lock. It is held for one
 //! look-up, one page of a scan, or one group of batches. (A skip list with lock-free readers would need
-//! unsafe code.)
+//! unsafe code.) Index and slots grow in small steps, because every request of the node waits for that lock.
 
-use std::collections::{BTreeMap, HashMap};
-use std::hash::{BuildHasherDefault, Hasher};
+mod index;
+mod slots;
+
+use std::collections::BTreeMap;
 use std::hint::black_box;
 use std::ops::Bound;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -37,6 +39,8 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::Found;
 use super::cursor::{Cursor, EntryRef};
 use crate::storage::engine::{Batch, EngineError};
+use index::HashIndex;
+use slots::Slots;
 
 /// Approximate memory of an entry beyond its bytes: slot, places in tree and index, two allocations.
 const ENTRY_OVERHEAD_BYTES: usize = 160;
@@ -56,11 +60,11 @@ pub(super) struct Memtable {
 
 #[derive(Debug, Default)]
 struct State {
-    slots: Vec<Slot>,
+    slots: Slots<Slot>,
     /// Index into `slots` for each key, ordered by key.
     order: BTreeMap<Arc<[u8]>, u32>,
     /// Index into `slots` by the hash of the key. If several keys have the same hash, the first one inserted.
-    index: HashMap<u64, u32, BuildHasherDefault<Hashed>>,
+    index: HashIndex,
     bytes: usize,
     /// Sequences of the living snapshots, with the number of snapshots for each.
     pins: BTreeMap<u64, usize>,
@@ -118,9 +122,9 @@ impl Memtable {
     pub(super) fn expect(&self, keys: &[&[u8]]) {
         let hashes: SmallVec<[u64; EXPECTED]> = keys.iter().map(|key| xxh3_64(key)).collect();
         let state = self.read();
-        let places = hashes.iter().filter_map(|hash| state.index.get(hash).copied());
+        let places = hashes.iter().filter_map(|hash| state.index.get(*hash));
         let places: SmallVec<[u32; EXPECTED]> = places.collect();
-        let slots = places.iter().map(|place| &state.slots[*place as usize]);
+        let slots = places.iter().map(|place| &state.slots[*place]);
         let found: SmallVec<[(&[u8], &[u8]); EXPECTED]> =
             slots.map(|slot| (&slot.key[..], slot.value.as_deref().unwrap_or_default())).collect();
         let touched =
@@ -160,7 +164,7 @@ impl Memtable {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.read().slots.is_empty()
+        self.read().order.is_empty()
     }
 
     /// Passes the newest version of every entry to `show`, in ascending order of keys. Used to flush a frozen
@@ -196,20 +200,20 @@ impl Memtable {
 
 impl State {
     fn find(&self, key: &[u8], hash: u64) -> Option<&Slot> {
-        self.place(key, hash).map(|place| &self.slots[place as usize])
+        self.place(key, hash).map(|place| &self.slots[place])
     }
 
     fn place(&self, key: &[u8], hash: u64) -> Option<u32> {
-        let place = *self.index.get(&hash)?;
-        let is_it = *self.slots[place as usize].key == *key;
+        let place = self.index.get(hash)?;
+        let is_it = *self.slots[place].key == *key;
         if is_it { Some(place) } else { self.order.get(key).copied() }
     }
 
     fn insert(&mut self, slot: Slot, hash: u64) {
-        let place = u32::try_from(self.slots.len()).expect("a memtable has fewer keys");
-        self.order.insert(slot.key.clone(), place);
-        self.index.entry(hash).or_insert(place);
-        self.slots.push(slot);
+        let key = slot.key.clone();
+        let place = self.slots.push(slot);
+        self.order.insert(key, place);
+        self.index.insert(hash, place);
     }
 
     fn put(&mut self, sequence: u64, key: &[u8], value: Option<&[u8]>) {
@@ -220,7 +224,7 @@ impl State {
             let value = value.map(Bytes::copy_from_slice);
             return self.insert(Slot { key: key.into(), sequence, value, older: Vec::new() }, hash);
         };
-        let slot = &mut self.slots[place as usize];
+        let slot = &mut self.slots[place];
         let (before, old) = (slot.sequence, slot.value.take());
         slot.sequence = sequence;
         if self.pins.range(before..sequence).next().is_some() {
@@ -241,24 +245,6 @@ fn overwritten(old: Option<Bytes>, new: &[u8]) -> Bytes {
     let Some(Ok(mut place)) = alike else { return Bytes::copy_from_slice(new) };
     place.copy_from_slice(new);
     place.freeze()
-}
-
-/// Identity hasher, for keys that already are hashes.
-#[derive(Debug, Default)]
-struct Hashed(u64);
-
-impl Hasher for Hashed {
-    fn write_u64(&mut self, hash: u64) {
-        self.0 = hash;
-    }
-
-    fn write(&mut self, _: &[u8]) {
-        unreachable!("the index only hashes u64 keys");
-    }
-
-    fn finish(&self) -> u64 {
-        self.0
-    }
 }
 
 impl Slot {
@@ -287,7 +273,7 @@ impl MemtableCursor {
     fn fill(&mut self, from: Bound<&[u8]>, limit: usize) {
         let state = self.memtable.read();
         let places = state.order.range::<[u8], _>((from, Bound::Unbounded));
-        let slots = places.map(|(_, place)| &state.slots[*place as usize]);
+        let slots = places.map(|(_, place)| &state.slots[*place]);
         let known = slots
             .filter_map(|slot| Some((slot.key.clone(), slot.at(self.sequence)?.clone())))
             .take(limit);
