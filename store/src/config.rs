@@ -138,13 +138,30 @@ pub struct Member {
     /// The rack it is in, whose nodes may fail together. Members without one share no rack.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub rack: String,
+    /// The text from which its positions on the ring are hashed, if that is not its name. A member that
+    /// replaces another has the seed of that one.
+    #[serde(default, rename = "token-seed", skip_serializing_if = "Option::is_none")]
+    pub token_seed: Option<String>,
 }
 
 impl Member {
     /// A member of weight 1 whose site has no name.
     pub fn new(node: impl Into<String>, client: SocketAddr, peer: SocketAddr) -> Member {
         let (datacentre, rack) = (String::new(), String::new());
-        Member { node: node.into(), client, peer, weight: one(), datacentre, rack }
+        Member {
+            node: node.into(),
+            client,
+            peer,
+            weight: one(),
+            datacentre,
+            rack,
+            token_seed: None,
+        }
+    }
+
+    /// The text from which its positions on the ring are hashed.
+    pub fn seed(&self) -> &str {
+        self.token_seed.as_ref().unwrap_or(&self.node)
     }
 }
 

@@ -156,9 +156,11 @@ impl Cluster {
     /// members in its configuration for a change that was made while it was stopped.
     pub(crate) fn record_members(&mut self, map: &ClusterMap) -> Result<()> {
         for member in &map.members {
-            let members = map.members.iter();
-            let members =
-                members.map(|it| self.member(&it.node, &member.node, it.weight)).collect();
+            let entry = |it: &store::Member| store::Member {
+                token_seed: it.token_seed.clone(),
+                ..self.member(&it.node, &member.node, it.weight)
+            };
+            let members = map.members.iter().map(entry).collect();
             let node = self.node(&member.node)?;
             if node.role == Role::Joining(None) {
                 node.role = Role::Member;

@@ -45,15 +45,26 @@ use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::{Loss, Topology};
 
-/// The latest format of data directories. Format 1 had no identity, and format 2 no map of the
-/// cluster. A directory gets a map, and this format, when members change while the cluster works:
-/// releases that know nothing of maps would use it with the members of their configuration.
-pub const FORMAT: u32 = 4;
+/// The latest format of data directories. Format 1 had no identity. A directory gets a higher format than
+/// 2 only when it needs one: earlier releases would ignore its map, sites or token seeds, and look for
+/// keys on other nodes.
+pub const FORMAT: u32 = 5;
 
 /// The format of directories without a map.
 const FORMAT_WITHOUT_MAP: u32 = 2;
 /// The format of a directory whose cluster has a [map](ClusterMap), and no named data centres or racks.
 const FORMAT_WITHOUT_SITES: u32 = 3;
+/// The format of a directory whose cluster has named data centres or racks, and no token seeds.
+const FORMAT_WITHOUT_SEEDS: u32 = 4;
+
+/// The lowest format whose releases place keys as `topology` says.
+fn format_of(topology: &Topology) -> u32 {
+    match (topology.seeds.is_empty(), topology.sites.is_empty()) {
+        (true, true) => FORMAT_WITHOUT_MAP,
+        (true, false) => FORMAT_WITHOUT_SEEDS,
+        (false, _) => FORMAT,
+    }
+}
 
 /// The identity of a data directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -179,7 +190,7 @@ impl Identity {
         Identity {
             map: None,
             votes: Votes::default(),
-            format: if topologies[0].sites.is_empty() { FORMAT_WITHOUT_MAP } else { FORMAT },
+            format: format_of(&topologies[0]),
             cluster,
             node,
             born,
@@ -245,10 +256,7 @@ impl Identity {
     }
 
     fn record(&mut self, now: Topology) {
-        if !now.sites.is_empty() {
-            // Earlier releases would place keys without regard to data centres and racks.
-            self.format = FORMAT;
-        }
+        self.format = self.format.max(format_of(&now));
         self.state = self.state.min(State::Changed);
         self.topologies.push(now);
         self.changes += 1;
@@ -350,6 +358,7 @@ mod tests {
             other: None,
             dead: BTreeSet::new(),
             sites: Sites::default(),
+            seeds: BTreeMap::new(),
         }
     }
 
@@ -373,7 +382,7 @@ mod tests {
         }
         identity.format = FORMAT + 1;
         let why = identity.check("demo", &node("n1")).unwrap_err().to_string();
-        assert!(why.contains("format 5, and this release knows formats up to 4"), "{why}");
+        assert!(why.contains("format 6, and this release knows formats up to 5"), "{why}");
     }
 
     /// The files were written by nodes: of format 2 and 3 by an earlier release, of format 4 by this one.
@@ -393,12 +402,15 @@ mod tests {
     }
 
     #[test]
-    fn named_data_centres_raise_the_format() {
+    fn named_data_centres_and_token_seeds_raise_the_format() {
         let mut identity = identity(State::Settled);
         assert_eq!(identity.format, FORMAT_WITHOUT_MAP);
         let site = Site { datacentre: "east".to_owned(), rack: String::new() };
         let sites = [(node("n1"), site)].into_iter().collect();
         identity.adopt(Topology { sites, ..topology(["n1", "n2", "n3"]) });
+        assert_eq!(identity.format, FORMAT_WITHOUT_SEEDS);
+        let seeds = [(node("n4"), "n3".to_owned())].into();
+        identity.adopt(Topology { seeds, ..topology(["n1", "n2", "n4"]) });
         assert_eq!(identity.format, FORMAT);
     }
 

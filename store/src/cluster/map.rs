@@ -37,7 +37,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::cluster::ring::NodeId;
-use crate::cluster::topology::{Topology, name, replicas, sites};
+use crate::cluster::token_seed::seeded;
+use crate::cluster::topology::{Topology, name, replicas, seeds, sites};
 use crate::config::{Level, Member};
 
 /// The members of a cluster, and the change of them that is under way.
@@ -202,7 +203,8 @@ impl ClusterMap {
             _ => (self.weights(), None),
         };
         let (keyspaces, dead) = (keyspaces.keyspaces.clone(), self.dead.clone());
-        Topology { members, keyspaces, other, dead, sites: sites(&self.members) }
+        let (sites, seeds) = (sites(&self.members), seeds(&self.members));
+        Topology { members, keyspaces, other, dead, sites, seeds }
     }
 
     /// The first map of the change that fulfils `wish`, in a cluster with these `keyspaces`. *Requires*
@@ -226,7 +228,7 @@ impl ClusterMap {
         let (mut joins, mut dead) = (None, self.dead.clone());
         match wish {
             Wish::Remove(_) => unreachable!("this wish was handled above"),
-            Wish::Join(member) => joins = Some(member),
+            Wish::Join(member) => joins = Some(seeded(member, None, &self.members)),
             Wish::Leave(node) => {
                 known(&node)?;
                 to.remove(&node);
@@ -234,8 +236,8 @@ impl ClusterMap {
             Wish::Replace(node, member) => {
                 known(&node)?;
                 to.remove(&node);
+                joins = Some(seeded(member, Some(&node), &self.members));
                 dead.insert(node);
-                joins = Some(member);
             }
             Wish::Reweigh(node, weight) => {
                 if known(&node)? == weight {
@@ -274,7 +276,7 @@ impl ClusterMap {
         }
         change.to.insert(name(by), by.weight);
         next.members.retain(|member| name(member) != *node);
-        next.members.push(Member { weight: 0, ..by.clone() });
+        next.members.push(Member { weight: 0, ..seeded(by.clone(), Some(node), &self.members) });
         next.dead.remove(node);
         Some(Ok(next))
     }
@@ -413,6 +415,7 @@ mod tests {
             other: None,
             dead: BTreeSet::new(),
             sites: Sites::default(),
+            seeds: BTreeMap::new(),
         }
     }
 

@@ -9,4 +9,5 @@ pub mod membership;
 pub mod owners;
 pub mod placement;
 pub mod ring;
+mod token_seed;
 pub mod topology;

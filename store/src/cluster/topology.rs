@@ -11,7 +11,7 @@ use std::fmt::Write as _;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::cluster::ring::{NodeId, Ring, Rings, Site, Sites};
+use crate::cluster::ring::{NodeId, Ring, Rings, Site, Sites, TokenSeeds};
 use crate::config::{Config, Keyspace, Level, Member, Quorum, may_hold_all_copies, overlap};
 
 /// The name of the default keyspace in storage and in the names of its trees.
@@ -35,6 +35,15 @@ pub struct Topology {
     /// The data centres and racks of the members.
     #[serde(default, skip_serializing_if = "Sites::is_empty")]
     pub sites: Sites,
+    /// The token seeds of members that have replaced others.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub seeds: TokenSeeds,
+}
+
+/// The token seeds of `members`. *Requires* valid names.
+pub(super) fn seeds(members: &[Member]) -> TokenSeeds {
+    let seeded = members.iter().filter(|member| member.seed() != member.node);
+    seeded.map(|member| (name(member), member.seed().to_owned())).collect()
 }
 
 /// The sites of `members`. *Requires* valid names.
@@ -115,19 +124,23 @@ impl Topology {
             other: None,
             dead: BTreeSet::new(),
             sites: sites(&config.members),
+            seeds: seeds(&config.members),
         }
     }
 
     /// A digest that is equal on nodes with the same placement of keys and the same quorums.
     pub fn digest(&self) -> u64 {
         // Nodes of earlier releases digest the first two fields as this text.
-        let Topology { members, keyspaces, other, dead, sites } = self;
+        let Topology { members, keyspaces, other, dead, sites, seeds } = self;
         let mut text = format!("Topology {{ members: {members:?}, keyspaces: {keyspaces:?} }}");
         if other.is_some() || !dead.is_empty() {
             write!(text, " {other:?} {dead:?}").expect("writing to a String cannot fail");
         }
         if !sites.is_empty() {
             write!(text, " {sites:?}").expect("writing to a String cannot fail");
+        }
+        if !seeds.is_empty() {
+            write!(text, " {seeds:?}").expect("writing to a String cannot fail");
         }
         xxh3_64(text.as_bytes())
     }
@@ -139,7 +152,7 @@ impl Topology {
 
     /// The rings that place keys.
     pub fn rings(&self) -> Rings {
-        Rings::new(&self.members, self.other.as_ref(), &self.sites)
+        Rings::new(&self.members, self.other.as_ref(), &self.sites, &self.seeds)
     }
 
     /// The number of replicas in each data centre, of a key that has `n` in each if there are as many
@@ -182,7 +195,7 @@ impl Topology {
 
     fn ring(&self) -> Ring {
         let members = self.members.iter().map(|(node, weight)| (node.clone(), *weight));
-        Ring::with_sites(members, self.sites.clone())
+        Ring::with_seeds(members, self.sites.clone(), &self.seeds)
     }
 }
 

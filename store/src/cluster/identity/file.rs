@@ -265,6 +265,7 @@ mod tests {
             other: None,
             dead: BTreeSet::new(),
             sites: Sites::default(),
+            seeds: BTreeMap::new(),
         };
         let identity = Identity::first("demo", node("n1"), State::Settled, topology.clone());
         let file =

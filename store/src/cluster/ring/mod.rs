@@ -7,7 +7,10 @@
 //! weights possible, and spread the load of a lost node over all the others instead of doubling its
 //! neighbour's.
 //!
-//! Invariants: the ring is a function of the members and their weights alone (not of the order of
+//! A node that replaces another hashes that one's name instead, its [token seed](TokenSeeds). So it
+//! takes over exactly the keys of that node, and no others move.
+//!
+//! Invariants: the ring is a function of the members, their weights and seeds alone (not of the order of
 //! joining, and without randomness), so nodes with the same members agree on every key; a node that
 //! joins takes over keys, but moves none between others.
 //!
@@ -39,6 +42,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// With v virtual nodes, a node's load deviates from its share by about 1/√v: an eighth at 64.
 pub const SHARE: u32 = 64;
 
+/// The text from which the tokens of a node are hashed, for the nodes where that is not their name.
+pub type TokenSeeds = BTreeMap<NodeId, String>;
+
 /// All virtual nodes of a cluster, ascending by token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ring {
@@ -56,13 +62,23 @@ impl Ring {
 
     /// The ring of these members, which are at these `sites`.
     pub fn with_sites(members: impl IntoIterator<Item = (NodeId, u32)>, sites: Sites) -> Ring {
+        Ring::with_seeds(members, sites, &TokenSeeds::new())
+    }
+
+    /// The ring of these members, which are at these `sites` and have these token `seeds`.
+    pub fn with_seeds(
+        members: impl IntoIterator<Item = (NodeId, u32)>,
+        sites: Sites,
+        seeds: &TokenSeeds,
+    ) -> Ring {
         let members: BTreeMap<NodeId, u32> =
             members.into_iter().filter(|(_, weight)| *weight > 0).collect();
         let mut points: Vec<(Token, NodeId)> = members
             .iter()
             .flat_map(|(node, &weight)| {
+                let seed = seeds.get(node).map_or(node.as_str(), String::as_str);
                 (0..weight.saturating_mul(SHARE))
-                    .map(move |i| (virtual_token(node, i), node.clone()))
+                    .map(move |i| (virtual_token(seed, i), node.clone()))
             })
             .collect();
         points.sort_unstable();
@@ -125,8 +141,8 @@ impl Ring {
     }
 }
 
-fn virtual_token(node: &NodeId, i: u32) -> Token {
-    Token::of(format!("{node}/{i}").as_bytes())
+fn virtual_token(seed: &str, i: u32) -> Token {
+    Token::of(format!("{seed}/{i}").as_bytes())
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{NodeId, PreferenceList, ReplicaSet, Ring, Sites, Token};
+use super::{NodeId, PreferenceList, ReplicaSet, Ring, Sites, Token, TokenSeeds};
 
 /// The current ring and, while keys move, the one before or after the change.
 #[derive(Clone, Debug)]
@@ -25,15 +25,16 @@ pub struct KeyNodes {
 }
 
 impl Rings {
-    /// The rings of members with these weights and sites.
+    /// The rings of members with these weights, sites and token seeds.
     pub fn new(
         current: &BTreeMap<NodeId, u32>,
         other: Option<&BTreeMap<NodeId, u32>>,
         sites: &Sites,
+        seeds: &TokenSeeds,
     ) -> Rings {
         let ring = |weights: &BTreeMap<NodeId, u32>| {
             let weights = weights.iter().map(|(node, weight)| (node.clone(), *weight));
-            Ring::with_sites(weights, sites.clone())
+            Ring::with_seeds(weights, sites.clone(), seeds)
         };
         Rings { current: ring(current), other: other.map(ring) }
     }

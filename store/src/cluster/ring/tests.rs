@@ -191,7 +191,8 @@ proptest! {
         let mut after = weights.clone();
         let changed = changed % after.len();
         after[changed] += 1;
-        let nodes = Rings::new(&all(&weights), Some(&all(&after)), &Sites::default()).place(Token(token), 3);
+        let nodes = Rings::new(&all(&weights), Some(&all(&after)), &Sites::default(), &TokenSeeds::new());
+        let nodes = nodes.place(Token(token), 3);
         let [before, after] = [&weights, &after].map(|it| ring(it).preference(Token(token), 3));
         prop_assert_eq!(nodes.other.is_some(), before.replica_set() != after.replica_set());
         let both = [before.primaries.clone(), after.primaries].concat();
