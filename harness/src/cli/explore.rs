@@ -17,6 +17,9 @@ use crate::plan::words::duration;
 use crate::trials::explore::{Explorer, State, lock};
 use crate::trials::home;
 
+/// A drawn cluster may have a spare node besides these.
+const NODES: std::ops::RangeInclusive<u64> = 1..=NODES_MAX as u64 - 1;
+
 const EXAMPLES: &str = "\
 Each run is short and drawn at random, often like an earlier one that reached a rare coverage mark.
 Each bug is repeated, shrunk and reported once. A suite keeps its servers, keyspaces and promises.
@@ -28,7 +31,7 @@ Examples:
   schism explore mine.yaml --fault kill,power-loss
   schism explore --resume runs/explore/latest --for 30m
 
-Exit codes: 0 no bug, 1 a bug, 2 a run did not complete or no more than half were decided,
+Exit codes: 0 no bug, 1 a bug, 2 undecided (incomplete runs, few verdicts, or no fault took effect),
 254 wrong usage, 255 the harness failed or was interrupted before a bug was found.";
 
 /// Arguments of `schism explore`
@@ -48,7 +51,7 @@ pub(crate) struct ExploreArguments {
     #[arg(long)]
     seed: Option<u64>,
     /// Numbers of nodes, separated by commas [default: the suite's, else 1 to 7]
-    #[arg(long, value_name = "COUNT", value_delimiter = ',', value_parser = RangedU64ValueParser::<usize>::from(1..NODES_MAX as u64))]
+    #[arg(long, value_name = "COUNT", value_delimiter = ',', value_parser = RangedU64ValueParser::<usize>::from(NODES))]
     nodes: Vec<usize>,
     /// Kinds of faults that the servers must survive, separated by commas [default: the suite's, else all]
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = PossibleValuesParser::new(fault_kinds()))]
@@ -59,7 +62,7 @@ pub(crate) struct ExploreArguments {
     /// Stop at the first new bug, without shrinking it
     #[arg(long)]
     fail_fast: bool,
-    /// Runs at the same time, besides three that repeat or shrink a bug [default: as many as the processors bear]
+    /// Runs at the same time, besides three that repeat or shrink a bug [default: by CPU load]
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(1..))]
     jobs: Option<u8>,
     /// Directory for explorations; each gets a directory of its own below it

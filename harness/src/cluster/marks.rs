@@ -106,7 +106,7 @@ impl Counter {
             let rest = line.strip_prefix(&self.name).filter(|it| it.starts_with([' ', '{']))?;
             rest.rsplit('}').next()?.split_whitespace().next()?.parse::<f64>().ok()
         });
-        let now = samples.sum::<f64>() as u64;
+        let Some(now) = samples.sum1::<f64>().map(|sum| sum.ceil() as u64) else { return };
         self.total += now.checked_sub(self.last).unwrap_or(now);
         self.last = now;
     }
@@ -152,6 +152,7 @@ mod tests {
             "# HELP votes 9\nvotes{to=\"a} 5\"} 2 1700000\nvotes{to=\"b\"} 1e1\nvotes_lost 7",
         );
         assert_eq!(counter.total, 12);
+        counter.observe("");
         counter.observe("votes 15");
         counter.observe("votes 4");
         assert_eq!(counter.total, 19);

@@ -56,8 +56,11 @@ pub struct Bug {
     pub checker: String,
     /// Why the first run is a violation.
     pub because: String,
-    /// All symptoms of its runs, by fingerprint. Later runs with any of them count as this bug.
+    /// All symptoms of the first run, by fingerprint. Later runs with any of them count as this bug.
     pub symptoms: BTreeMap<String, String>,
+    /// The anomalies of its later runs, each with its checker.
+    #[serde(default)]
+    pub anomalies: BTreeSet<String>,
     /// Nodes, clients and faults of the first run.
     pub setting: String,
     /// How long the exploration had lasted at the end of that run.
@@ -119,7 +122,10 @@ impl Exploration {
 
     /// Returns the verdict. Random faults leave some runs undecided, which counts only if they are half of all.
     pub fn verdict(&self) -> Verdict {
-        match (self.bugs.is_empty(), self.errors == 0 && self.valid > self.undecided_runs()) {
+        let is_decided = self.errors == 0 && self.valid > self.undecided_runs();
+        let had_effect =
+            self.overlaps.is_empty() || self.faults_without_effect().count() < self.overlaps.len();
+        match (self.bugs.is_empty(), is_decided && had_effect) {
             (false, _) => Verdict::Invalid,
             (true, false) => Verdict::Unknown,
             (true, true) => Verdict::Valid,
@@ -129,6 +135,11 @@ impl Exploration {
     /// Writes `report.html` to `directory`.
     pub fn write(&self, directory: &Path) -> Result<(), RenderError> {
         Ok(write_atomically(&directory.join("report.html"), html::html(self)?.as_bytes())?)
+    }
+
+    /// Returns the kinds of faults that were injected, and never left evidence.
+    fn faults_without_effect(&self) -> impl Iterator<Item = &String> {
+        self.overlaps.iter().filter(|(_, runs)| runs.is_empty()).map(|(kind, _)| kind)
     }
 
     fn failing_runs(&self) -> u64 {
@@ -174,6 +185,14 @@ mod tests {
         });
         let pairs = overlapping(&faults).into_iter().filter(|(one, other)| one < other);
         assert_eq!(pairs.collect_vec(), [("kill", "pause")]);
+    }
+
+    #[test]
+    fn faults_that_never_took_effect_are_no_success() {
+        let overlaps = [("kill".to_owned(), BTreeMap::new())].into();
+        let idle = Exploration { valid: 9, overlaps, ..Exploration::default() };
+        assert_eq!(idle.verdict(), Verdict::Unknown);
+        assert!(idle.effort().ends_with("never left evidence: kill."));
     }
 
     #[test]

@@ -52,8 +52,14 @@ impl Exploration {
         let [valid, failing, undecided] =
             [self.valid, self.failing_runs(), self.undecided_runs()].map(count);
         let (runs, marks) = (counted(self.runs(), "run"), self.coverage.headline());
+        let idle = self.faults_without_effect().join(", ");
+        let idle = if idle.is_empty() {
+            idle
+        } else {
+            format!(" Faults that never left evidence: {idle}.")
+        };
         format!(
-            "{runs} in {time}: {valid} valid, {failing} invalid, {undecided} undecided; {marks}."
+            "{runs} in {time}: {valid} valid, {failing} invalid, {undecided} undecided; {marks}.{idle}"
         )
     }
 }
@@ -80,9 +86,9 @@ impl Bug {
             ("Repeated", self.replays.map_or_else(pending, replays)),
             ("Shrunk", self.smallest.clone().unwrap_or_else(pending)),
         ];
-        let others =
-            self.symptoms.iter().filter(|(fingerprint, _)| **fingerprint != self.fingerprint);
-        let others = others.map(|(_, name)| name).unique().join(", ");
+        let own = format!("{} ({})", self.anomaly, self.checker);
+        let all = self.symptoms.values().chain(&self.anomalies);
+        let others = all.filter(|it| **it != own).unique().join(", ");
         facts.extend((!others.is_empty()).then_some(("Also shows", others)));
         facts
     }

@@ -5,7 +5,7 @@ use serde_json::json;
 use workloads::{Adds, Promise, WorkloadSpec};
 
 use super::Choices;
-use crate::plan::suite::{ArrivalProcess, Load, Placement, Rate, Suite};
+use crate::plan::suite::{ArrivalProcess, HIGHEST_OPEN, Load, Placement, Rate, Suite};
 
 /// Keys in use at a time, and operations on each. Writers meet on a hot key. A cold one is read long after its last
 /// write, from a table, and no later write hides its loss.
@@ -16,8 +16,8 @@ const KEYS: [(&str, (u64, u64)); 5] = [
     ("many", (60, 20)),
     ("cold", (500, 10)),
 ];
-/// Operations a second of one workload. A higher rate would leave no processor for other runs.
-const RATES: [f64; 4] = [150.0, 400.0, 400.0, 1500.0];
+/// Requests a second of a workload without a rate. Many more would leave no processor for other runs.
+const RATE: f64 = 400.0;
 
 /// Refuses a suite with a workload of whose promises none would be checked.
 pub(super) fn validate(suite: &Suite) -> Result<()> {
@@ -101,7 +101,9 @@ fn vary_load(load: &mut Load, is_bundled: bool, choices: &mut Choices) {
     let is_searched = matches!(&load.workload, WorkloadSpec::Register(it) if it.keys < 10);
     let crowd = (is_bundled && !is_searched).then_some(40);
     load.clients = choices.one_of(&name("clients"), [3, 7, 14].into_iter().chain(crowd));
-    load.rate = Some(Rate::Constant(choices.one_of(&name("rate"), RATES) / requests));
+    let usual = load.rate.as_ref().map_or(RATE / requests, Rate::highest);
+    let factor = choices.one_of(&name("factor of the rate"), [0.4, 1.0, 1.0, 4.0]);
+    load.rate = Some(Rate::Constant((usual * factor).clamp(1.0, HIGHEST_OPEN)));
     // Operations that are evenly spaced hardly ever overlap.
     load.arrivals = Some(ArrivalProcess::Poisson);
     if is_bundled

@@ -62,7 +62,7 @@ pub(super) fn add(suite: &mut Suite, mut offers: Vec<Offer>, choices: &mut Choic
 }
 
 /// Whether `fault` can be added to `suite`.
-fn fits(suite: &Suite, fault: &FaultSpec) -> bool {
+pub(super) fn fits(suite: &Suite, fault: &FaultSpec) -> bool {
     validate(&with(suite, fault.clone())).is_ok()
 }
 

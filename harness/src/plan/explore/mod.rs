@@ -1,7 +1,7 @@
 //! Draws the runs of an exploration.
 //!
 //! ```text
-//! a suite of the user, or `bundled` -> `faults`: a few of them, at another pace -> `clients`: other keys and rates -> Plan
+//! a suite, or `bundled` -> `faults`: a few, at another pace -> `clients`: other keys and rates -> Plan
 //! ```
 //!
 //! *Invariant*: a run is judged only by promises that its cluster makes under its faults, so that every violation is a
@@ -63,6 +63,16 @@ impl Space {
                 fits.map_err(|mistake| {
                     anyhow!("cannot explore {name} with `nodes: {nodes}`: {mistake}")
                 })?;
+            }
+            for fault in
+                suite.faults.iter().filter(|_| self.faults.is_empty() && !self.nodes.is_empty())
+            {
+                let fits = |&nodes| faults::fits(&self.without_faults(suite, nodes), fault);
+                ensure!(
+                    self.nodes.iter().any(fits),
+                    "`{}` of {name} needs other --nodes",
+                    fault.kind()
+                );
             }
             clients::validate(suite)?;
         }

@@ -75,6 +75,7 @@ fn a_suite_keeps_its_keyspaces_and_gets_no_fault_of_another_kind() {
 #[test]
 fn what_does_not_fit_a_suite_is_refused() {
     let refusal = |space: Space| space.validate().unwrap_err().to_string();
+    assert!(refusal(Space { nodes: vec![1], ..of("etcd") }).contains("`partition` of etcd"));
     assert!(refusal(Space { nodes: vec![2], ..of("smoke") }).contains("`nodes: 2`"));
     assert!(
         refusal(Space { faults: vec!["crash-at".into()], ..of("etcd") }).contains("`crash-at`")

@@ -51,7 +51,7 @@ impl Rate {
     }
 
     /// Returns the highest rate of all times.
-    pub(super) fn highest(&self) -> f64 {
+    pub(crate) fn highest(&self) -> f64 {
         match self {
             Rate::Constant(rate) => *rate,
             Rate::Ramp(ramp) => ramp.values().copied().fold(0.0, f64::max),

@@ -41,6 +41,9 @@ impl Definition {
             Sign::Log(pattern) => Regex::new(pattern).map(drop).map_err(|error| {
                 format!("the pattern of `{name}` is no regular expression: {error}")
             }),
+            Sign::Metric(metric) if metric.contains('{') => {
+                Err(format!("the metric of `{name}` must be a name without labels"))
+            }
             Sign::Metric(_) if has_metrics => Ok(()),
             Sign::Metric(_) => {
                 Err(format!("`{name}` needs `metrics`, an http:// URL of each node"))

@@ -2,6 +2,7 @@
 //!
 //! Only the first run of each bug, and of each reason for no verdict, keeps its directory.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -20,6 +21,9 @@ use crate::trials::{Outcome, carry_out, latest, read};
 /// These checkers ask whether a run did what its author meant. A random run has no author: the page counts the faults
 /// that took effect and the marks that were reached.
 const OF_INTENT: [&str; 2] = ["faults", "reaping"];
+
+/// How the directory of a run that did not complete begins.
+pub(super) const ERROR: &str = "error-";
 
 pub(super) struct Attempt {
     pub(super) plan: Plan,
@@ -71,7 +75,7 @@ impl Attempt {
         let cause = after_path.map_or(&*error, |(_, cause)| cause);
         let cause = cause.rsplit_once(" (see ").map_or(cause, |(cause, _)| cause);
         state.results.errors += 1;
-        let name = format!("error-{}", fingerprint(cause));
+        let name = format!("{ERROR}{}", fingerprint(cause));
         self.count_undecided(&name, format!("the run did not complete: {cause}"), explorer, state)
     }
 
@@ -101,7 +105,7 @@ impl Attempt {
                 Ok(index) => {
                     let known = &mut state.results.bugs[index];
                     known.runs += 1;
-                    known.symptoms.extend(named);
+                    known.anomalies.extend(named.map(|(_, name)| name));
                     return Ok(());
                 }
             };
@@ -121,6 +125,7 @@ impl Attempt {
             checker: kind.checker.clone(),
             because: because.clone(),
             symptoms: named.collect(),
+            anomalies: BTreeSet::new(),
             setting: self.plan.headline(),
             found_after_ms: state.results.duration_ms,
             runs: 1,

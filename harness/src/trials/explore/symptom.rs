@@ -58,7 +58,7 @@ fn cause(anomaly: &Anomaly) -> Option<&str> {
 /// Returns a hash of `text` that ignores all words with a digit.
 pub(super) fn fingerprint(text: &str) -> String {
     static NUMBERED: LazyLock<Regex> =
-        LazyLock::new(|| Regex::new(r"[^\s:]*\d[^\s:]*").expect("the pattern is constant"));
+        LazyLock::new(|| Regex::new(r"\w*\d\w*").expect("the pattern is constant"));
     format!("{:08x}", xxh3_64(NUMBERED.replace_all(text, "").as_bytes()) >> 32)
 }
 
