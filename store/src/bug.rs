@@ -97,6 +97,21 @@ bugs! {
     DeadlineByWallClock "deadline-by-wall-clock"
         "Timeouts are measured by the wall clock: when a clock that was ahead is corrected, all requests end at once."
         "Golang issue 12914; Cloudflare's leap second of 2017"
+    RingsCountedTogether "rings-counted-together"
+        "While a key moves, a write waits for W of its old and new replicas together, not for W of each: a read of R replicas may miss it."
+        "Gifford, \"Weighted voting for replicated data\", SOSP 1979"
+    OwnCopyUnchecked "own-copy-unchecked"
+        "A node that is catching up refuses reads of other coordinators, but counts its own copy in reads that it coordinates: they miss writes that it lost with its disk."
+        "Attiya, Bar-Noy, Dolev, \"Sharing memory robustly in message-passing systems\", JACM 1995"
+    FirstDigestDecides "first-digest-decides"
+        "A digest read ends with the first replica that confirms, however many were asked: with R above two, two stale copies pass for a quorum."
+        "Cassandra's digest reads"
+    LastSentIsUnsent "last-sent-is-unsent"
+        "When a connection breaks, the last request sent on it is reported as never sent: a write is forwarded a second time, or fails as definite although it took effect."
+        "Jepsen's analyses of drivers that retry what is not idempotent"
+    OwnRumourIgnored "own-rumour-ignored"
+        "A node ignores gossip about itself: after it lost its disk and its clock was set back, its heartbeats look old, and the others believe it down forever."
+        "CockroachDB issue 30031, pull request 30016"
 
     // The order of two writes.
     TagByWallClock "tag-by-wall-clock"
@@ -132,6 +147,12 @@ bugs! {
     VectorPruned "vector-pruned"
         "A version vector of more than two pairs loses the lowest: versions that were ordered become siblings again."
         "DeCandia et al., \"Dynamo\", SOSP 2007, §4.4; riak_kv issue 1864"
+    ContextCoversUnread "context-covers-unread"
+        "The context that a write returns covers older siblings numbered by the same node: the client's next write replaces values that it has not read."
+        "Preguiça et al., \"Dotted version vectors\", 2010, §3"
+    UnknownActorSkipped "unknown-actor-skipped"
+        "A write leaves out the entries of its context whose actors the replica does not know yet: a value that the client replaced returns as a sibling."
+        "Preguiça et al., \"Dotted version vectors\", 2010"
 
     // Repair of replicas, and deleted keys.
     ReapedOnTimer "reaped-on-timer"
@@ -182,6 +203,18 @@ bugs! {
     MerkleStale "merkle-stale"
         "After a restart the Merkle trees are not rebuilt: writes that replicas missed before it are not found."
         "Riak's active anti-entropy, and its trees rebuilt weekly"
+    MerkleCountsLoad "merkle-counts-load"
+        "A write that replaces a record while it is being loaded removes a hash that the Merkle tree never had: the roots of equal replicas differ until a restart."
+        "Riak's active anti-entropy, and its trees rebuilt weekly"
+    FullStandInAcks "full-stand-in-acks"
+        "A stand-in without room for a hint drops it and acknowledges the write: a sloppy quorum counts copies that do not exist."
+        "DataStax on hinted handoff: hints are best effort"
+    HintsNotReaddressed "hints-not-readdressed"
+        "Hints keep their owner when the members change: those for a removed member are never delivered, and hold up reaping and the change itself."
+        "Cassandra's documentation on hinted handoff"
+    LaterTombstoneReaped "later-tombstone-reaped"
+        "A replica forgets whichever tombstone a key has at the end of a round, also a later one that other replicas lack: the value that it deleted returns."
+        "Cassandra's documentation on tombstones and repair"
 
     // Durability.
     AckBeforeSync "ack-before-sync"
@@ -199,6 +232,12 @@ bugs! {
     ChecksumIgnored "checksum-ignored"
         "Blocks of tables are read without verifying their checksum: a flipped bit is served as data."
         "Ganesan et al., \"Redundancy does not imply fault tolerance\", FAST 2017"
+    BottomOneEarly "bottom-one-early"
+        "A merge overlooks the level right below its output, and drops tombstones of keys that are still there: old values of reaped keys return."
+        "RocksDB issue 2722; LevelDB issue 184"
+    FrozenOldestFirst "frozen-oldest-first"
+        "Memtables that wait for their flush are searched oldest first: while two wait, a replica reads an overwritten record, and joins new writes with it."
+        "fjall-rs/lsm-tree issue 315, a wrong read order of tables"
 }
 
 impl Bug {

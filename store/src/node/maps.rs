@@ -27,6 +27,7 @@ pub(super) use changing::ChangeError;
 
 use super::directory;
 use crate::background::in_turns;
+use crate::bug::Bug;
 use crate::cluster::identity::{IdentityFile, State};
 use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
@@ -281,7 +282,9 @@ impl Maps {
                 peers.set_members(&alive).expect("names were validated");
                 let catch_up = directory::catch_up_since(identity, *limits, &next, replica.age());
                 replica.replace_placement(Arc::new(next), catch_up, ahead)?;
-                hints.readdress();
+                if !Bug::HintsNotReaddressed.is_planted() {
+                    hints.readdress();
+                }
                 Ok(())
             })
         };

@@ -100,6 +100,7 @@ impl Pending {
     /// error for each.
     pub(super) fn lose(&mut self) -> Vec<(Waiter, CallError)> {
         let (ids, unsent) = (self.first.., self.unsent);
+        let unsent = if Bug::LastSentIsUnsent.is_planted() { unsent - 1 } else { unsent };
         self.first = self.next();
         let waiters = std::mem::take(&mut self.waiters).into_iter().zip(ids);
         let waiters = waiters.filter_map(|(waiter, id)| Some((waiter?.1, id)));

@@ -147,7 +147,7 @@ impl Hints {
             let _ = tell.send(result);
         });
         if !self.put(owner, key, record, tell) {
-            return Err(HoldError::Full);
+            return if Bug::FullStandInAcks.is_planted() { Ok(()) } else { Err(HoldError::Full) };
         }
         let closed = |_| EngineError::Closed("it ended with a hint in hand".to_owned());
         Ok(told.await.map_err(closed).flatten()?)

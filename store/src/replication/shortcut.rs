@@ -72,6 +72,7 @@ impl Agreement {
     pub fn hear(&mut self, from: &NodeId, is_same: Option<bool>) {
         Mark::DigestMismatch.hit_if(|| is_same == Some(false));
         match is_same {
+            Some(true) if Bug::FirstDigestDecides.is_planted() => self.missing = 0,
             Some(true) => self.missing -= 1,
             Some(false) if Bug::DigestOfStalePair.is_planted() => self.missing -= 1,
             Some(false) => self.is_refuted = true,

@@ -28,6 +28,7 @@ pub use rumour::{Digest, Rumour};
 
 use std::collections::BTreeMap;
 
+use crate::bug::Bug;
 use crate::cluster::ring::NodeId;
 use crate::mark::Mark;
 
@@ -156,7 +157,7 @@ impl Membership {
     /// up.
     pub fn hear(&mut self, rumours: impl IntoIterator<Item = Rumour>, now_ms: u64) -> Vec<Change> {
         for rumour in rumours {
-            if rumour.node == self.me {
+            if rumour.node == self.me && !Bug::OwnRumourIgnored.is_planted() {
                 self.own.heartbeat = self.own.heartbeat.max(rumour.heartbeat);
             }
             if let Some(peer) = self.others.get_mut(&rumour.node)

@@ -9,6 +9,7 @@ use bytes::Bytes;
 
 use super::parse;
 use super::request_driver::RequestDriver;
+use crate::bug::Bug;
 use crate::cluster::ring::NodeId;
 use crate::config::Level;
 use crate::peer::message::{
@@ -23,7 +24,9 @@ impl RequestDriver {
     /// Reads the local copy.
     pub(super) fn own_copy(&self) -> Result<Reply, CallError> {
         let replica = &self.coordinator.replica;
-        let own = replica.answers(&self.home).and_then(|()| replica.copy(&self.home, &self.key));
+        let answers =
+            if Bug::OwnCopyUnchecked.is_planted() { Ok(()) } else { replica.answers(&self.home) };
+        let own = answers.and_then(|()| replica.copy(&self.home, &self.key));
         match own {
             Ok(None) => Ok(Reply::Nothing { floor: replica.floor() }),
             Ok(copy) => Ok(Reply::Copy(copy)),

@@ -4,6 +4,7 @@ use std::fmt;
 
 use smallvec::SmallVec;
 
+use crate::bug::Bug;
 use crate::cluster::owners::{ByCentre, Owners};
 use crate::cluster::ring::NodeId;
 use crate::config::Level;
@@ -31,6 +32,9 @@ pub(super) fn needed(level: Level, n: usize) -> usize {
 /// The quotas of a request at `level`, all of which must be met; `None` if all replicas are one group.
 pub(super) fn quotas(owners: &Owners, level: Level) -> Option<Box<[Quota]>> {
     let rings = owners.rings()?;
+    if Bug::RingsCountedTogether.is_planted() && owners.are_changing() {
+        return None;
+    }
     let mut quotas: Vec<Quota> = Vec::new();
     for quota in rings.iter().flat_map(|ring| of_ring(owners, ring, level)) {
         // Where no replica moves, both rings ask the same.

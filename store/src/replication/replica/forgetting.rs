@@ -137,7 +137,10 @@ impl Replica {
             }
             let (tell, told) = oneshot::channel();
             let next = |own: Option<Encoded>| {
-                let is_it = |own: &Encoded| own.digest() == *digest && !own.has_value();
+                let is_listed = |own: &Encoded| {
+                    own.digest() == *digest || Bug::LaterTombstoneReaped.is_planted()
+                };
+                let is_it = |own: &Encoded| is_listed(own) && !own.has_value();
                 let is_kept = |own: &Encoded| !is_it(own) || own.counter().is_none();
                 let is_gone = own.as_ref().is_some_and(|own| !is_kept(own));
                 Ok((own.filter(is_kept), is_gone))

@@ -10,6 +10,7 @@ use super::forgetting::Floor;
 use super::step::Step;
 use super::trees::Trees;
 use super::{ReplicaError, STRIPES};
+use crate::bug::Bug;
 use crate::cluster::ring::Token;
 use crate::replication::layout;
 use crate::replication::layout::Place;
@@ -48,7 +49,7 @@ impl Flight {
     /// The record that trees and counters include once this flight has landed, if a later write replaces it.
     /// A load does not count records that were replaced.
     pub(super) fn counted(&self) -> Option<&Encoded> {
-        self.held.as_ref().filter(|_| !self.is_loaded)
+        self.held.as_ref().filter(|_| !self.is_loaded || Bug::MerkleCountsLoad.is_planted())
     }
 }
 

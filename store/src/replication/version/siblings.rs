@@ -99,6 +99,9 @@ impl Siblings {
     /// Removes the values that `context` covers, and adds the context to the causal history.
     pub fn discard(&mut self, context: &Context) {
         for (actor, seen) in context.vector().iter() {
+            if Bug::UnknownActorSkipped.is_planted() && !self.entries.contains_key(actor) {
+                continue;
+            }
             let entry = self.entries.entry(actor.clone()).or_default();
             entry.keep_newest(entry.counter.saturating_sub(seen));
             entry.counter = entry.counter.max(seen);
@@ -153,7 +156,8 @@ impl Siblings {
     /// before the next write avoids that.
     pub fn context_of_writer(&self, dot: &Dot) -> Context {
         let seen = |(actor, entry): (&Actor, &Entry)| {
-            let is_alone = *actor == dot.actor && entry.live.len() == 1;
+            let is_alone = *actor == dot.actor
+                && (entry.live.len() == 1 || Bug::ContextCoversUnread.is_planted());
             let counter = if is_alone { entry.counter } else { entry.first_live() - 1 };
             (counter > 0).then(|| (actor.clone(), counter))
         };

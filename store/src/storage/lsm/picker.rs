@@ -33,6 +33,7 @@ use self::span::Span;
 use self::targets::Targets;
 use super::levels::{Edit, LAST, Levels, Place, Placed};
 use super::table::TableFacts;
+use crate::bug::Bug;
 
 mod deeper;
 mod level0;
@@ -157,7 +158,8 @@ impl<T: Placed + Clone> PickerInput<'_, T> {
             return None;
         }
         let all = Span::around(tables.iter().chain(&bottom).map(|table| table.facts()))?;
-        let is_bottom = self.first_overlapping(output_level + 1, all).is_none();
+        let below = output_level + if Bug::BottomOneEarly.is_planted() { 2 } else { 1 };
+        let is_bottom = self.first_overlapping(below, all).is_none();
         let is_alone = tables.len() == 1 && bottom.is_empty() && output_level != level;
         // A merge at the bottom can drop tombstones, a move cannot.
         let is_moved = is_alone && !(is_bottom && is_mostly_tombstones(tables[0].facts()));

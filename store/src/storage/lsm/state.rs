@@ -19,6 +19,7 @@ use super::memtable::Memtable;
 use super::merge::Merge;
 use super::run::RunCursor;
 use super::table::{Access, Table};
+use crate::bug::Bug;
 use crate::storage::engine::EngineError;
 
 /// The memtables and tables that make up the data at one moment.
@@ -75,7 +76,11 @@ impl State {
     }
 
     fn memtables(&self) -> impl Iterator<Item = &Arc<Memtable>> {
-        std::iter::once(&self.active).chain(self.frozen.iter().map(|frozen| &frozen.memtable))
+        let mut frozen = self.frozen.iter().map(|frozen| &frozen.memtable);
+        let frozen = std::iter::from_fn(move || {
+            if Bug::FrozenOldestFirst.is_planted() { frozen.next_back() } else { frozen.next() }
+        });
+        std::iter::once(&self.active).chain(frozen)
     }
 
     fn search_tables(&self, key: &[u8]) -> Result<Option<Found>, EngineError> {
