@@ -3,6 +3,7 @@
 //! Most modules describe their own metrics ([`Stats`](crate::metrics::stats::Stats), the engine, requests,
 //! the process). Those about other nodes, and about data held for them, are described here.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -95,6 +96,8 @@ impl Figures {
             "schism_hints_kept",
             "Hints kept for this node: writes it missed, brought to it once it is up.",
         );
+        // After a change of members, hints may be addressed to this node itself.
+        let owners: BTreeSet<&NodeId> = others.iter().chain(kept.keys()).collect();
         let to = |node: &NodeId| vec![("peer", node.as_str().to_owned())];
         [
             others
@@ -103,8 +106,8 @@ impl Figures {
                     it.reads_for(to(node), usize::from(peers.is_connected(node)))
                 })
                 .shown(Section::Replication, "nodes_connected"),
-            others
-                .iter()
+            owners
+                .into_iter()
                 .fold(hinted, |it, node| {
                     it.reads_for(to(node), kept.get(node).copied().unwrap_or(0))
                 })
