@@ -71,8 +71,9 @@ impl Cluster {
             Some((NodeId::new(&it.node).ok()?, Site { datacentre, rack }))
         };
         let sites = members.iter().filter_map(site).collect();
+        let seeds = store::cluster::topology::seeds(&members);
         let weights = members.into_iter().map(|member| (member.node, member.weight)).collect();
-        Ok(Configuration { keyspaces, weights, sites })
+        Ok(Configuration { keyspaces, weights, sites, seeds })
     }
 
     /// Writes `configuration` to the configuration file of every node. Nodes read it when they

@@ -385,16 +385,17 @@ mod tests {
         assert!(why.contains("format 6, and this release knows formats up to 5"), "{why}");
     }
 
-    /// The files were written by nodes: of format 2 and 3 by an earlier release, of format 4 by this one.
+    /// The files were written by nodes: of format 2 to 4 by earlier releases, of format 5 by this one.
     #[test]
     fn an_identity_of_each_format_is_read_and_written_unchanged() {
         for (text, members) in [
             (include_str!("../../testdata/identity/format-2.yaml"), 2),
             (include_str!("../../testdata/identity/format-3.yaml"), 3),
             (include_str!("../../testdata/identity/format-4.yaml"), 3),
+            (include_str!("../../testdata/identity/format-5.yaml"), 5),
         ] {
             let identity: Identity = serde_yaml::from_str(text).unwrap();
-            assert_eq!(identity.check("demo", &node("n1")), Ok(()));
+            assert_eq!(identity.check(&identity.cluster, &identity.node), Ok(()));
             assert_eq!(identity.topologies[0].members.len(), members);
             let (_, fields) = text.split_once('\n').unwrap();
             assert_eq!(serde_yaml::to_string(&identity).unwrap(), fields);

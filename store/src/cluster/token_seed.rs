@@ -2,7 +2,8 @@
 //!
 //! With positions of its own, a replacement would cause two changes at once: the keys of the dead member
 //! would spread over all others, and all others would hand keys to the new one. So it inherits the
-//! [token seed](crate::cluster::ring::TokenSeeds) of the dead member, and with it exactly its keys.
+//! [token seed](crate::cluster::ring::TokenSeeds) of the dead member, and with it exactly its keys
+//! if both have the same weight and site.
 
 use std::iter::once;
 
@@ -12,13 +13,13 @@ use crate::config::Member;
 /// Returns `joining` with the seed of the member that it `replaces`, or else with one that none of the
 /// `members` has: its name may live on as the seed of a node that once replaced it.
 pub(super) fn seeded(joining: Member, replaces: Option<&NodeId>, members: &[Member]) -> Member {
-    let replaced = replaces.and_then(|node| members.iter().find(|it| it.node == node.as_str()));
-    let seed = replaced.map_or_else(|| unused(joining.seed(), members), |it| it.seed().to_owned());
+    let dead = replaces.and_then(|node| members.iter().find(|it| it.node == node.as_str()));
+    let seed = dead.map_or_else(|| unused_seed(joining.seed(), members), |it| it.seed().to_owned());
     Member { token_seed: (seed != joining.node).then_some(seed), ..joining }
 }
 
-fn unused(wanted: &str, members: &[Member]) -> String {
-    // No name has a `+`, so these take the seed of no later member.
+fn unused_seed(wanted: &str, members: &[Member]) -> String {
+    // No name has a `+`, so these cannot collide with the name of a later member.
     let others = (1..=members.len()).map(|nth| format!("{wanted}+{nth}"));
     let is_free = |seed: &String| members.iter().all(|it| it.seed() != seed);
     once(wanted.to_owned()).chain(others).find(is_free).expect("there are more seeds than members")

@@ -35,13 +35,13 @@ pub struct Topology {
     /// The data centres and racks of the members.
     #[serde(default, skip_serializing_if = "Sites::is_empty")]
     pub sites: Sites,
-    /// The token seeds of members that have replaced others.
+    /// The token seeds that are not the names of their members.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub seeds: TokenSeeds,
 }
 
 /// The token seeds of `members`. *Requires* valid names.
-pub(super) fn seeds(members: &[Member]) -> TokenSeeds {
+pub fn seeds(members: &[Member]) -> TokenSeeds {
     let seeded = members.iter().filter(|member| member.seed() != member.node);
     seeded.map(|member| (name(member), member.seed().to_owned())).collect()
 }

@@ -57,7 +57,7 @@ pub fn check(config: &Config) -> Result<(), ConfigError> {
 
 fn members(config: &Config, complaints: &mut Vec<String>) {
     let (mut names, mut addresses) = (BTreeSet::new(), BTreeSet::new());
-    let mut seeds = BTreeSet::new();
+    let mut seeds = BTreeMap::new();
     for member in &config.members {
         if let Err(error) = NodeId::new(&member.node) {
             complaints.push(error.to_string());
@@ -77,9 +77,11 @@ fn members(config: &Config, complaints: &mut Vec<String>) {
         }
         if !names.insert(member.node.as_str()) {
             complaints.push(format!("member `{}` is named twice", member.node));
-        } else if member.weight > 0 && !seeds.insert(member.seed()) {
-            complaints
-                .push(format!("two members with keys have the token seed `{}`", member.seed()));
+        } else if let Some(other) = seeds.insert(member.seed(), &member.node) {
+            complaints.push(format!(
+                "`{other}` and `{}` have the same token seed: leave out the one that was replaced",
+                member.node
+            ));
         }
         for address in [member.client, member.peer] {
             // Port 0 stands for any free port, so it cannot be a duplicate.
@@ -282,6 +284,6 @@ mod tests {
     #[test]
     fn two_members_cannot_have_the_same_positions_on_the_ring() {
         let why = complaint(|config| config.members[1].token_seed = Some("n1".to_owned()));
-        assert!(why.contains("two members with keys have the token seed `n1`"), "{why}");
+        assert!(why.contains("`n1` and `n2` have the same token seed"), "{why}");
     }
 }

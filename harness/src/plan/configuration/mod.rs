@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use store::cluster::ring::{NodeId, Ring, Sites, Token};
+use store::cluster::ring::{NodeId, Ring, Sites, Token, TokenSeeds};
 use store::config::may_hold_all_copies;
 use store::{Keyspace, Level};
 
@@ -83,6 +83,8 @@ pub(crate) struct Configuration {
     pub(crate) weights: Weights,
     /// Data centres and racks of the nodes.
     pub(crate) sites: Sites,
+    /// The token seeds that replacements have inherited.
+    pub(crate) seeds: TokenSeeds,
 }
 
 /// Why nodes would refuse a configuration.
@@ -109,7 +111,8 @@ impl Configuration {
         let members = suite.member_names().into_iter();
         let weights = members.map(|node| (suite.weight(&node), node));
         let weights = weights.map(|(weight, node)| (node, weight)).collect();
-        Configuration { keyspaces: suite.cluster.keyspaces.clone(), weights, sites: suite.sites() }
+        let (keyspaces, sites) = (suite.cluster.keyspaces.clone(), suite.sites());
+        Configuration { keyspaces, weights, sites, seeds: TokenSeeds::new() }
     }
 
     /// Returns the configuration after `change`, if nodes would accept it.
@@ -209,7 +212,7 @@ impl Configuration {
     fn ring(&self) -> Ring {
         let members = self.weights.iter();
         let members = members.filter_map(|(node, &weight)| Some((NodeId::new(node).ok()?, weight)));
-        Ring::with_sites(members, self.sites.clone())
+        Ring::with_seeds(members, self.sites.clone(), &self.seeds)
     }
 }
 
@@ -242,7 +245,21 @@ mod tests {
         let keyspace: Keyspace = serde_yaml::from_str(text).expect("a keyspace");
         let weights = (1..=5).map(|number| (format!("n{number}"), u32::from(number < 5)));
         let keyspaces = BTreeMap::from([("a".to_owned(), keyspace)]);
-        Configuration { keyspaces, weights: weights.collect(), sites: Sites::default() }
+        let (sites, seeds) = (Sites::default(), TokenSeeds::new());
+        Configuration { keyspaces, weights: weights.collect(), sites, seeds }
+    }
+
+    #[test]
+    fn a_replacement_is_a_replica_of_the_keys_of_the_member_before_it() {
+        let (before, mut after) = (four_of_five(), four_of_five());
+        after.weights.extend([("n4".to_owned(), 0), ("n5".to_owned(), 1)]);
+        after.seeds.insert(NodeId::new("n5").expect("a name"), "n4".to_owned());
+        for key in (0..100).map(|number| format!("a:{number}")) {
+            assert_eq!(
+                after.primaries(&key).concat(),
+                before.primaries(&key).concat().replace('4', "5")
+            );
+        }
     }
 
     fn change(text: &str) -> Reconfiguration {

@@ -80,7 +80,7 @@ const CATALOGUE: &[Entry] = &[
             Parameter {
                 name: "primaries-of",
                 takes: "a key",
-                means: "or always this: each replica of the key is isolated",
+                means: "or always this: each replica of the key is isolated, by the members at the start",
             },
             Parameter {
                 name: "nodes",

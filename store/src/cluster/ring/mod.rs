@@ -7,8 +7,8 @@
 //! weights possible, and spread the load of a lost node over all the others instead of doubling its
 //! neighbour's.
 //!
-//! A node that replaces another hashes that one's name instead, its [token seed](TokenSeeds). So it
-//! takes over exactly the keys of that node, and no others move.
+//! A node that replaces another hashes that one's name instead, its [token seed](TokenSeeds). With the
+//! same weight and site it takes over exactly the keys of that node, and no others move.
 //!
 //! Invariants: the ring is a function of the members, their weights and seeds alone (not of the order of
 //! joining, and without randomness), so nodes with the same members agree on every key; a node that

@@ -29,7 +29,7 @@ impl Maps {
             ));
         }
         if ask.topology != self.identity.topology().digest() {
-            let why = "this node runs with other members, weights, n, r or w";
+            let why = "this node runs with other members, weights, seeds, n, r or w";
             return Answer::refused(format!("ERR {why}"));
         }
         let question = match ask.map.as_deref().map(serde_yaml::from_str).transpose() {

@@ -101,7 +101,7 @@ impl AntiEntropy {
                 if since.elapsed() > DIFFERING {
                     *since = Instant::now() + DIFFERING * 100;
                     tracing::warn!(
-                        "{member} runs with other members, weights, n, r or w: nothing is exchanged"
+                        "{member} runs with other members, weights, seeds, n, r or w: nothing is exchanged"
                     );
                 }
                 continue;

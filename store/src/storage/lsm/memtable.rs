@@ -395,7 +395,7 @@ mod tests {
             let value = Some(Bytes::from(key));
             let slot = Slot { key: key.as_bytes().into(), sequence: 1, value, older: Vec::new() };
             state.insert(slot, 7);
-            assert_eq!(state.index.len(), 1);
+            assert_eq!(state.index.get(7), Some(0));
             assert_eq!(state.place(key.as_bytes(), 7), u32::try_from(place).ok());
         }
         assert!(state.find(b"d", 7).is_none());
