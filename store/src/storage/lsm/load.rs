@@ -135,7 +135,7 @@ mod tests {
     }
 
     fn key(number: u8) -> Bytes {
-        format!("key {number:02}").into()
+        format!("key {number:03}").into()
     }
 
     fn put(tree: &Tree, number: u8, value: Option<&str>) {
