@@ -239,6 +239,8 @@ fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
         FaultSpec::Wipe(_) => has_two_copies,
         FaultSpec::Damage(_) => has_two_copies && cluster.memtable_bytes.is_some(),
         FaultSpec::SwapDisks(_) | FaultSpec::Reconfigure(_) => cluster.spares == 0,
+        // The member is cut off, not dead: on its own it answers reads with R=1 from a copy that gets no more writes.
+        FaultSpec::Remove(_) if quorums.overlap && quorums.r == Level::from(1) => false,
         other => cluster.spares > 0 || !other.changes_members(),
     }
 }

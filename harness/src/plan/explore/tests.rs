@@ -22,7 +22,7 @@ fn of(name: &str) -> Space {
 #[test]
 fn every_fault_of_the_catalogue_is_drawn_and_none_that_must_lose_data() {
     let mut options = BTreeSet::new();
-    for seed in 0..1000 {
+    for seed in 0..2000 {
         let (plan, recipe) = drawn(&Space::default(), seed, None);
         let has = |kind| plan.faults.iter().any(|fault| fault.act.kind() == kind);
         let loses_power = has("power-loss") || has("disk") || has("crash-at");
@@ -37,6 +37,7 @@ fn every_fault_of_the_catalogue_is_drawn_and_none_that_must_lose_data() {
             let is_strict = recipe.get("sloppy quorums").is_none_or(|it| it == "no");
             assert_eq!(needs_overlap, r + w > n && is_strict, "{recipe:?}");
             assert!(w > 1 || !(has("wipe") || has("damage") || has("replace")), "{recipe:?}");
+            assert!(r > 1 || !(needs_overlap && has("remove")), "{recipe:?}");
         }
         options.extend(recipe.into_values());
     }
