@@ -125,6 +125,11 @@ pub enum Function {
     Acquire,
     /// Release a lock.
     Release,
+    /// Run a transaction: a list of reads, appends and writes, `[["append", 1, 7], ["r", 2, null]]`.
+    /// The reply is the same list, with the values that were read.
+    Txn,
+    /// Move an amount from one account of a bank to another.
+    Transfer,
     /// Read what one replica holds of a key, directly and without a coordinator.
     ReadReplica,
     /// A function of the nemesis (`begin`, `end`, `phase`), or one that this version does not know.
@@ -214,6 +219,8 @@ impl Function {
             Function::Generate => "generate",
             Function::Acquire => "acquire",
             Function::Release => "release",
+            Function::Txn => "txn",
+            Function::Transfer => "transfer",
             Function::ReadReplica => "read-replica",
             Function::Other(name) => name,
         }
@@ -235,6 +242,8 @@ impl Function {
             "generate" => Function::Generate,
             "acquire" => Function::Acquire,
             "release" => Function::Release,
+            "txn" => Function::Txn,
+            "transfer" => Function::Transfer,
             "read-replica" => Function::ReadReplica,
             other => Function::Other(other.to_owned()),
         }

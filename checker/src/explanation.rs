@@ -63,6 +63,7 @@ impl<C> Witness<'_, C> {
             key: self.members.first().and_then(|(operation, _)| operation.key.clone()),
             witness: cast.witness(),
             because: format!("{} {sentence}", cast.introduction()),
+            cycle: Vec::new(),
         }
     }
 }

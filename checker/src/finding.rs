@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::history::History;
+use crate::level::Level;
 use crate::operation::Operation;
 
 /// The verdict on a history, ordered by severity, so that the maximum combines several verdicts:
@@ -60,6 +61,21 @@ pub struct Finding {
     /// Violations, worst or earliest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub anomalies: Vec<Anomaly>,
+    /// For transactions, the verdict on every isolation level, in the order of [`Level::all`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub levels: Vec<LevelVerdict>,
+}
+
+/// Whether a history of transactions keeps one isolation level.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct LevelVerdict {
+    /// The level.
+    pub level: Level,
+    /// `Valid` if the history allows the level, `Invalid` if it rules the level out.
+    pub verdict: Verdict,
+    /// The name of the worst anomaly that rules the level out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub anomaly: Option<String>,
 }
 
 /// One violation of a promise, with its witness.
@@ -75,4 +91,57 @@ pub struct Anomaly {
     pub witness: Vec<Operation>,
     /// One paragraph that explains why these operations contradict each other.
     pub because: String,
+    /// For a cycle of transactions, its edges in order: each begins where the one before it ends.
+    /// The witness may have further transactions, which show why an edge exists.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cycle: Vec<Dependency>,
+}
+
+/// An edge of a cycle: one transaction of a witness must come before another.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Dependency {
+    /// The earlier transaction, by its [`Operation::invoked`].
+    pub from: usize,
+    /// The later transaction, by its [`Operation::invoked`].
+    pub to: usize,
+    /// Why `from` comes first.
+    pub kind: DependencyKind,
+    /// The key that both transactions use; absent for the orders of clients.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// The reason as a clause: `T2 read x = [1 2], which ends with the 2 that T1 appended`.
+    pub because: String,
+}
+
+/// Why one transaction comes before another. Source: Adya, "Weak Consistency", 1999, §3.1.4.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum DependencyKind {
+    /// The later transaction wrote a later version of a key.
+    #[serde(rename = "ww")]
+    WriteWrite,
+    /// The later transaction read what the earlier one wrote.
+    #[serde(rename = "wr")]
+    WriteRead,
+    /// One process ran both, in this order.
+    #[serde(rename = "process")]
+    Process,
+    /// The earlier transaction was acknowledged before the later one began.
+    #[serde(rename = "realtime")]
+    RealTime,
+    /// The later transaction replaced a version that the earlier one read: an anti-dependency.
+    #[serde(rename = "rw")]
+    ReadWrite,
+}
+
+impl DependencyKind {
+    /// Returns the usual short name: `ww`, `wr`, `rw`, `process` or `realtime`.
+    pub fn name(self) -> &'static str {
+        match self {
+            DependencyKind::WriteWrite => "ww",
+            DependencyKind::WriteRead => "wr",
+            DependencyKind::Process => "process",
+            DependencyKind::RealTime => "realtime",
+            DependencyKind::ReadWrite => "rw",
+        }
+    }
 }

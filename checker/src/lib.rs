@@ -68,6 +68,7 @@ pub mod history;
 pub mod judge;
 pub mod keyspace;
 pub mod ledger;
+pub mod level;
 pub mod model;
 pub mod operation;
 pub mod panel;
@@ -77,7 +78,7 @@ pub mod zones;
 
 pub use event::{Event, Function, Kind, Note, Process, Value};
 pub use fault::FaultWindow;
-pub use finding::{Anomaly, Checker, Finding, Verdict};
+pub use finding::{Anomaly, Checker, Dependency, DependencyKind, Finding, LevelVerdict, Verdict};
 pub use format::{Format, Independent, Keys, Options, Order, write_edn, write_subhistory};
 pub use history::{History, HistoryError};
 pub use judge::{
@@ -87,6 +88,7 @@ pub use judge::{
     Starvation, Uninterrupted,
 };
 pub use keyspace::Keyspace;
+pub use level::{ClientOrder, Isolation, Level};
 pub use mixed_types::mixed_types;
 pub use operation::{Operation, Outcome};
 pub use orders::promises::Promise as SessionPromise;

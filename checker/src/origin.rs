@@ -102,6 +102,7 @@ fn accuse(ledger: &Ledger, entries: &[u32], read: u32, value: Datum) -> Anomaly 
         key: read.key.clone(),
         witness: cast.witness(),
         because: format!("{} {then}", cast.introduction()),
+        cycle: Vec::new(),
     }
 }
 

@@ -83,6 +83,7 @@ fn letter(f: &Function) -> char {
         Function::Generate => 'G',
         Function::Acquire => 'L',
         Function::Release => 'U',
+        Function::Txn | Function::Transfer => 'T',
         Function::Other(_) => 'O',
     }
 }

@@ -40,7 +40,13 @@ pub(crate) fn answered_without_majority(sides: &Sides<'_>) -> Option<Anomaly> {
         count(asked.len(), "operation"),
     );
     let name = "answer without a majority".to_owned();
-    Some(Anomaly { name, key: first.key.clone(), witness: cast.witness(), because })
+    Some(Anomaly {
+        name,
+        key: first.key.clone(),
+        witness: cast.witness(),
+        because,
+        cycle: Vec::new(),
+    })
 }
 
 /// Returns the first read of `key` that shows an update which a side without a majority had failed.
@@ -107,7 +113,13 @@ impl<'s, 'h> UnansweredRequests<'s, 'h> {
             answered(&self.asked),
         );
         let name = "no answer where one is owed".to_owned();
-        Some(Anomaly { name, key: first.key.clone(), witness: cast.witness(), because })
+        Some(Anomaly {
+            name,
+            key: first.key.clone(),
+            witness: cast.witness(),
+            because,
+            cycle: Vec::new(),
+        })
     }
 }
 

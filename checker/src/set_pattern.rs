@@ -55,6 +55,7 @@ pub(crate) fn name(witness: &[(&Operation, Option<Value>)]) -> Option<Anomaly> {
         key: members[0].key.clone(),
         witness: cast.witness(),
         because: format!("{} {sentence}", cast.introduction()),
+        cycle: Vec::new(),
     })
 }
 

@@ -84,6 +84,7 @@ impl Tally {
             verdict: self.verdict(),
             summary,
             anomalies: self.anomalies,
+            levels: Vec::new(),
         }
     }
 }

@@ -130,6 +130,7 @@ mod tests {
             key: key.map(str::to_owned),
             witness: vec![],
             because: because.to_owned(),
+            cycle: Vec::new(),
         }
     }
 
@@ -144,6 +145,7 @@ mod tests {
             verdict: Verdict::Invalid,
             summary: String::new(),
             anomalies,
+            levels: Vec::new(),
         }
     }
 

@@ -165,7 +165,13 @@ mod tests {
     }
 
     fn anomaly(witness: Vec<Operation>) -> Anomaly {
-        Anomaly { name: String::new(), key: None, witness, because: String::new() }
+        Anomaly {
+            name: String::new(),
+            key: None,
+            witness,
+            because: String::new(),
+            cycle: Vec::new(),
+        }
     }
 
     #[test]

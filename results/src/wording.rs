@@ -303,6 +303,7 @@ mod tests {
             key: Some(key.to_owned()),
             witness: vec![],
             because: String::new(),
+            cycle: Vec::new(),
         };
         let finding = |checker: &str, keyspace: Option<&str>, anomalies| Finding {
             checker: checker.to_owned(),
@@ -310,6 +311,7 @@ mod tests {
             verdict: Verdict::Invalid,
             summary: String::new(),
             anomalies,
+            levels: Vec::new(),
         };
         let stale = vec![anomaly("stale read", "r:1"), anomaly("stale read", "r:2")];
         let findings = [

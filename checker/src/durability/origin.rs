@@ -168,6 +168,7 @@ impl<'k, 'h> Origins<'k, 'h> {
             key: told.key.clone(),
             witness: cast.witness(),
             because: format!("{} {then}", cast.introduction()),
+            cycle: Vec::new(),
         }
     }
 }

@@ -74,5 +74,6 @@ fn explain(able: &[Act<'_>], lost: &Act<'_>, copy: &Act<'_>) -> Anomaly {
             cast.before(&lost, &copy),
             copy.reply().map(shorten).unwrap_or_default(),
         ),
+        cycle: Vec::new(),
     }
 }

@@ -68,6 +68,7 @@ impl<'c, 'h> Held<'c, 'h> {
                 cast.introduction(),
                 cast.before(&add, &copy),
             ),
+            cycle: Vec::new(),
         }
     }
 }

@@ -98,6 +98,7 @@ impl<'h> RequiredWrites<'h> {
                 copy.reply().map(shorten).unwrap_or_default(),
                 value = shorten(&missed.argument),
             ),
+            cycle: Vec::new(),
         })
     }
 }

@@ -77,6 +77,7 @@ impl Checker for Activity {
             verdict,
             summary,
             anomalies: Vec::new(),
+            levels: Vec::new(),
         }
     }
 }

@@ -140,6 +140,7 @@ impl Checker for Availability {
             verdict,
             summary: summary(&sides, judged) + &excuse.unwrap_or_default(),
             anomalies,
+            levels: Vec::new(),
         }
     }
 }

@@ -42,7 +42,14 @@ impl Checker for Commands {
         };
         let (all, of) = (count(runs.len(), "run"), count(programs.len(), "program"));
         let summary = format!("{all} of {of}: {how}");
-        Finding { checker: self.name().to_owned(), keyspace: None, verdict, summary, anomalies }
+        Finding {
+            checker: self.name().to_owned(),
+            keyspace: None,
+            verdict,
+            summary,
+            anomalies,
+            levels: Vec::new(),
+        }
     }
 }
 
@@ -54,6 +61,7 @@ fn anomaly(run: &Operation) -> Anomaly {
         key: Some(name.to_owned()),
         witness: vec![run.clone()],
         because: format!("The program {name} ended with {said}"),
+        cycle: Vec::new(),
     }
 }
 

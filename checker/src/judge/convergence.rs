@@ -117,6 +117,7 @@ fn divergence(copies: &Copies<'_>, was_deleted: bool) -> Option<Anomaly> {
             cast.introduction(),
             enumerate(&held)
         ),
+        cycle: Vec::new(),
     })
 }
 

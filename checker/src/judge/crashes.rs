@@ -30,7 +30,14 @@ impl Checker for Crashes {
                 format!("{} ended without being asked to", count(crashed, "node")),
             ),
         };
-        Finding { checker: self.name().to_owned(), keyspace: None, verdict, summary, anomalies }
+        Finding {
+            checker: self.name().to_owned(),
+            keyspace: None,
+            verdict,
+            summary,
+            anomalies,
+            levels: Vec::new(),
+        }
     }
 }
 
@@ -54,7 +61,13 @@ fn anomaly((note, time): (&Note, u64)) -> Anomaly {
         said("status"),
         said("last words"),
     );
-    Anomaly { name: "node crash".to_owned(), key: None, witness: Vec::new(), because }
+    Anomaly {
+        name: "node crash".to_owned(),
+        key: None,
+        witness: Vec::new(),
+        because,
+        cycle: Vec::new(),
+    }
 }
 
 #[cfg(test)]

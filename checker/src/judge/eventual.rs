@@ -158,5 +158,11 @@ fn wrong_elements(key: &Key<'_>, read: &Act<'_>) -> Option<Anomaly> {
 
 fn anomaly(name: &str, cast: &LabelledOperations<'_>, read: &Operation, sentence: &str) -> Anomaly {
     let because = format!("{} {sentence}", cast.introduction());
-    Anomaly { name: name.to_owned(), key: read.key.clone(), witness: cast.witness(), because }
+    Anomaly {
+        name: name.to_owned(),
+        key: read.key.clone(),
+        witness: cast.witness(),
+        because,
+        cycle: Vec::new(),
+    }
 }

@@ -142,5 +142,6 @@ fn explain(pair: &Pair<'_>) -> Anomaly {
             cast.label(&write),
             cast.label(&read),
         ),
+        cycle: Vec::new(),
     }
 }

@@ -89,6 +89,7 @@ impl Checker for Faults {
             verdict,
             summary,
             anomalies: Vec::new(),
+            levels: Vec::new(),
         }
     }
 }

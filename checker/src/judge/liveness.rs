@@ -104,6 +104,7 @@ impl Liveness {
                 cast.introduction(),
                 ms(self.deadline),
             ),
+            cycle: Vec::new(),
         }
     }
 }
@@ -157,6 +158,7 @@ impl Checker for Liveness {
             verdict,
             summary,
             anomalies,
+            levels: Vec::new(),
         }
     }
 }

@@ -66,7 +66,14 @@ impl Checker for Pipelines {
             (wrong, _) => (Verdict::Invalid, count(wrong, "wrong result")),
         };
         let keyspace = self.keyspace.name().map(str::to_owned);
-        Finding { checker: self.name().to_owned(), keyspace, verdict, summary, anomalies }
+        Finding {
+            checker: self.name().to_owned(),
+            keyspace,
+            verdict,
+            summary,
+            anomalies,
+            levels: Vec::new(),
+        }
     }
 }
 
@@ -98,7 +105,13 @@ fn lost(pipeline: &Operation, left: &str, read: &Operation) -> Anomaly {
 
 fn anomaly(name: &str, witness: &[&Operation], because: String) -> Anomaly {
     let (name, key) = (name.to_owned(), witness[0].key.clone());
-    Anomaly { name, key, witness: witness.iter().copied().cloned().collect(), because }
+    Anomaly {
+        name,
+        key,
+        witness: witness.iter().copied().cloned().collect(),
+        because,
+        cycle: Vec::new(),
+    }
 }
 
 /// What the keys of one pipeline hold.

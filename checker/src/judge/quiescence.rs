@@ -35,7 +35,7 @@ impl Checker for Quiescence {
             }
         };
         let (checker, anomalies) = (self.name().to_owned(), Vec::new());
-        Finding { checker, keyspace: None, verdict, summary, anomalies }
+        Finding { checker, keyspace: None, verdict, summary, anomalies, levels: Vec::new() }
     }
 }
 

@@ -32,7 +32,7 @@ impl Checker for Reaping {
             Some(reaped) => (Verdict::Valid, format!("{} reaped", count(reaped, "tombstone"))),
         };
         let (checker, anomalies) = (self.name().to_owned(), Vec::new());
-        Finding { checker, keyspace: None, verdict, summary, anomalies }
+        Finding { checker, keyspace: None, verdict, summary, anomalies, levels: Vec::new() }
     }
 }
 

@@ -32,7 +32,7 @@ impl Checker for Recovery {
             (_, false) => (Verdict::Invalid, "the cluster did not recover after the last fault"),
         };
         let (checker, summary) = (self.name().to_owned(), summary.to_owned());
-        Finding { checker, keyspace: None, verdict, summary, anomalies }
+        Finding { checker, keyspace: None, verdict, summary, anomalies, levels: Vec::new() }
     }
 }
 
@@ -41,7 +41,13 @@ fn restless(note: &Note) -> Anomaly {
         "All faults were healed, and the time for repairs was over, but {}.",
         text(note, "because")
     );
-    Anomaly { name: "never at rest".to_owned(), key: None, witness: Vec::new(), because }
+    Anomaly {
+        name: "never at rest".to_owned(),
+        key: None,
+        witness: Vec::new(),
+        because,
+        cycle: Vec::new(),
+    }
 }
 
 fn unserved(note: &Note) -> Anomaly {
@@ -53,6 +59,7 @@ fn unserved(note: &Note) -> Anomaly {
         key: Some(key.to_owned()),
         witness: Vec::new(),
         because,
+        cycle: Vec::new(),
     }
 }
 

@@ -122,5 +122,6 @@ fn explain(found: &Return<'_>) -> Anomaly {
             cast.before(&removal, &read),
             read.reply().map(shorten).unwrap_or_default(),
         ),
+        cycle: Vec::new(),
     }
 }

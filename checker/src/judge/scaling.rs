@@ -46,7 +46,7 @@ impl Checker for Scaling {
             (Verdict::Valid, format!("the cluster grew {joined} and shrank {left}"))
         };
         let (checker, anomalies) = (self.name().to_owned(), Vec::new());
-        Finding { checker, keyspace: None, verdict, summary, anomalies }
+        Finding { checker, keyspace: None, verdict, summary, anomalies, levels: Vec::new() }
     }
 }
 

@@ -47,6 +47,7 @@ impl Checker for Service {
             verdict,
             summary,
             anomalies: Vec::new(),
+            levels: Vec::new(),
         }
     }
 }

@@ -201,6 +201,7 @@ fn missed(element: &Element<'_>, more: usize, is_lost: bool) -> Option<Anomaly> 
             cast.introduction(),
             others(more, fate)
         ),
+        cycle: Vec::new(),
     })
 }
 
@@ -220,6 +221,7 @@ fn doubled(element: &Element<'_>, more: usize) -> Option<Anomaly> {
             element.doubled?.value(element.value),
             others(more, "duplicated"),
         ),
+        cycle: Vec::new(),
     })
 }
 

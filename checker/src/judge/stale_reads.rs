@@ -217,6 +217,7 @@ impl<'h> Stale<'h> {
                 missed.replaced().map(unread).unwrap_or_default(),
                 ms(self.late()),
             ),
+            cycle: Vec::new(),
         }
     }
 }

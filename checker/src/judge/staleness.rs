@@ -224,5 +224,6 @@ fn anomaly(ledger: &Ledger, lag: &Lag, bound: &Bound) -> Anomaly {
             ms(u64::try_from(bound.late.as_nanos()).unwrap_or(u64::MAX)),
         ),
         witness: cast.witness(),
+        cycle: Vec::new(),
     }
 }

@@ -56,7 +56,14 @@ impl Checker for Starvation {
             }
         };
         let (checker, verdict) = (self.name().to_owned(), Verdict::Valid);
-        Finding { checker, keyspace: None, verdict, summary, anomalies: Vec::new() }
+        Finding {
+            checker,
+            keyspace: None,
+            verdict,
+            summary,
+            anomalies: Vec::new(),
+            levels: Vec::new(),
+        }
     }
 }
 

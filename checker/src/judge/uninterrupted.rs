@@ -72,7 +72,7 @@ impl Uninterrupted {
             ms(self.limit),
         );
         let (name, key) = ("outage".to_owned(), first.key.clone());
-        let anomaly = Anomaly { name, key, witness: cast.witness(), because };
+        let anomaly = Anomaly { name, key, witness: cast.witness(), because, cycle: Vec::new() };
         (Verdict::Invalid, summary, vec![anomaly])
     }
 }
@@ -90,6 +90,7 @@ impl Checker for Uninterrupted {
             verdict,
             summary,
             anomalies,
+            levels: Vec::new(),
         }
     }
 }

@@ -12,8 +12,8 @@ use crate::event::Function;
 use crate::ledger::{Datum, Entry, Ledger, Text};
 use crate::model::ModelName;
 
-/// The functions of a bank, whose reads return the balances of all accounts.
-const BANK: [&str; 4] = ["transfer", "deposit", "withdraw", "partial-read"];
+/// The functions of a bank besides transfers and reads of all balances.
+const BANK: [&str; 3] = ["deposit", "withdraw", "partial-read"];
 
 /// The guessed model of some keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -243,11 +243,6 @@ impl<'l> ModelHints<'l> {
         self.has_final_reads
     }
 
-    /// Whether a function with this name was invoked that no model has.
-    fn asks_foreign(&self, name: &str) -> bool {
-        self.asks(&Function::Other(name.to_owned()))
-    }
-
     /// Whether a function was invoked that neither a model nor a bank has.
     fn asks_unknown(&self) -> bool {
         let mut functions = self.ledger.functions().iter().zip(&self.asked);
@@ -292,7 +287,7 @@ impl<'l> ModelHints<'l> {
     /// Returns the guessed model.
     pub(crate) fn taken(&self) -> Taken {
         let asks = |f: Function| self.asks(&f);
-        let model = if self.asks_foreign("txn") {
+        let model = if asks(Function::Txn) {
             return Taken::Foreign(Foreign::Transactions);
         } else if (self.is_map || self.reads_list) && self.asks_unknown() {
             return Taken::Foreign(Foreign::Functions);
@@ -300,7 +295,7 @@ impl<'l> ModelHints<'l> {
             return Taken::Foreign(Foreign::GroupReads);
         } else if self.is_map && (asks(Function::Write) || asks(Function::Cas)) {
             return Taken::Foreign(Foreign::Fields);
-        } else if self.asks_foreign("transfer") || self.is_map && !asks(Function::Add) {
+        } else if asks(Function::Transfer) || self.is_map && !asks(Function::Add) {
             return Taken::Foreign(Foreign::Balances);
         } else if self.is_reentrant {
             return Taken::Foreign(Foreign::ReentrantLocks);

@@ -82,6 +82,7 @@ impl Ruling {
             verdict,
             summary: format!("{}: {}", self.sums, parts.join("; ")),
             anomalies: self.anomalies,
+            levels: Vec::new(),
         }
     }
 

@@ -99,6 +99,7 @@ impl Violation {
             key: members.first().and_then(|(_, operation)| operation.key.clone()),
             witness: cast.witness(),
             because: format!("{} Then {}", cast.introduction(), telling.because(&self.proof)),
+            cycle: Vec::new(),
         }
     }
 }

@@ -96,12 +96,20 @@ mod tests {
             key: None,
             witness: Vec::new(),
             because: String::new(),
+            cycle: Vec::new(),
         };
         let outcome = |names: &[&str]| {
             let verdict = if names.is_empty() { Verdict::Valid } else { Verdict::Invalid };
             let anomalies = names.iter().map(|name| anomaly(name)).collect();
             let (checker, summary) = ("linearizability".to_owned(), String::new());
-            let finding = Finding { checker, keyspace: None, verdict, summary, anomalies };
+            let finding = Finding {
+                checker,
+                keyspace: None,
+                verdict,
+                summary,
+                anomalies,
+                levels: Vec::new(),
+            };
             Outcome {
                 verdict,
                 findings: vec![finding],

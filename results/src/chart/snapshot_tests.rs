@@ -44,6 +44,7 @@ fn a_witness_is_drawn_in_the_order_it_happened() {
         key: None,
         witness: history.operations()[..5].to_vec(),
         because: String::new(),
+        cycle: Vec::new(),
     };
     let faults = history.faults();
     let run = Run { last: windows::last_moment(&history), faults: &faults, phases: &[] };
@@ -57,7 +58,13 @@ fn two_ticks_never_say_the_same() {
     for (operation, (began, ended)) in witness.iter_mut().zip(times) {
         (operation.began, operation.ended) = (began, Some(ended));
     }
-    let anomaly = Anomaly { name: String::new(), key: None, witness, because: String::new() };
+    let anomaly = Anomaly {
+        name: String::new(),
+        key: None,
+        witness,
+        because: String::new(),
+        cycle: Vec::new(),
+    };
     let run = Run { last: 3_000_000_000, faults: &[], phases: &[] };
     let drawn = interval_diagram(&Layout::of(&anomaly), run).replace('\u{202f}', " ");
     assert_eq!(drawn.matches(">+2.31 s<").count(), 1, "{drawn}");
@@ -73,7 +80,12 @@ fn an_empty_history_still_draws() {
         assert!(drawn.ends_with("</svg>") && !drawn.contains("NaN"), "{drawn}");
     }
     assert!(!fault_timeline(&[], run).contains("NaN"));
-    let nothing =
-        Anomaly { name: String::new(), key: None, witness: vec![], because: String::new() };
+    let nothing = Anomaly {
+        name: String::new(),
+        key: None,
+        witness: vec![],
+        because: String::new(),
+        cycle: Vec::new(),
+    };
     assert!(!interval_diagram(&Layout::of(&nothing), run).contains("NaN"));
 }

@@ -60,7 +60,8 @@ pub(crate) fn invalid(seed: u64, seconds: u64, rate: u64) -> Run {
     run.info = info("stale-reads", seed);
     let witness = stale_read_witness(&run.history);
     let (key, because) = (witness[0].key.clone(), because());
-    let anomaly = Anomaly { name: "stale read".to_owned(), key, witness, because };
+    let anomaly =
+        Anomaly { name: "stale read".to_owned(), key, witness, because, cycle: Vec::new() };
     run.findings[0] = finding(
         "linearizability",
         Some("register"),
@@ -109,6 +110,7 @@ pub(crate) fn finding(
         verdict,
         summary: summary.to_owned(),
         anomalies,
+        levels: Vec::new(),
     }
 }
 

@@ -54,6 +54,7 @@ fn stale_read() -> Case {
         key: Some("register:7".to_owned()),
         witness: history.operations().iter().filter(of_key).cloned().collect(),
         because: sample::because(),
+        cycle: Vec::new(),
     };
     let findings = vec![
         finding(
@@ -99,6 +100,7 @@ fn crash(node: &str) -> Anomaly {
             "Node {node} was running, and nobody had asked it to end; 0.500 s into the run it exited \
              with code 101. Its last words were: the log is gone"
         ),
+        cycle: Vec::new(),
     }
 }
 

@@ -68,6 +68,7 @@ fn completion(event: Event, argument: Value) -> Event {
             | Function::Dequeue
             | Function::Drain
             | Function::Generate
+            | Function::Txn
             | Function::Other(_)
     );
     let value = if replies && kind == Kind::Ok { event.value } else { argument };

@@ -49,6 +49,6 @@ impl Key<'_> {
             told[0].reply().map(shorten).unwrap_or_default(),
         );
         let (name, key) = ("duplicate id".to_owned(), told[0].key.clone());
-        Anomaly { name, key, witness: cast.witness(), because }
+        Anomaly { name, key, witness: cast.witness(), because, cycle: Vec::new() }
     }
 }

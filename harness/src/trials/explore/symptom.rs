@@ -72,6 +72,7 @@ mod tests {
             key: key.map(Into::into),
             witness: Vec::new(),
             because: because.into(),
+            cycle: Vec::new(),
         };
         let finding = Finding {
             checker: "c".into(),
@@ -79,6 +80,7 @@ mod tests {
             verdict: Verdict::Invalid,
             summary: String::new(),
             anomalies: vec![anomaly],
+            levels: Vec::new(),
         };
         symptoms("etcd", &[finding]).remove(0)
     }

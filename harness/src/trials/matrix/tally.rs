@@ -111,10 +111,11 @@ pub(super) mod tests {
     pub(crate) fn outcome(verdicts: &[(&str, Verdict)]) -> Outcome {
         let finding = |&(checker, verdict): &(&str, Verdict)| {
             let (name, because) = ("it".to_owned(), String::new());
-            let anomaly = Anomaly { name, key: None, witness: Vec::new(), because };
+            let anomaly =
+                Anomaly { name, key: None, witness: Vec::new(), because, cycle: Vec::new() };
             let anomalies = if verdict == Verdict::Invalid { vec![anomaly] } else { Vec::new() };
             let (checker, summary) = (checker.to_owned(), String::new());
-            Finding { checker, keyspace: None, verdict, summary, anomalies }
+            Finding { checker, keyspace: None, verdict, summary, anomalies, levels: Vec::new() }
         };
         let findings: Vec<Finding> = verdicts.iter().map(finding).collect();
         let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));

@@ -116,6 +116,7 @@ mod tests {
                     verdict,
                     summary: String::new(),
                     anomalies: Vec::new(),
+                    levels: Vec::new(),
                 }
             });
             let history = History::from_events([]).unwrap();
