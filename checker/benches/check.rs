@@ -9,21 +9,17 @@
 #![expect(clippy::print_stdout, reason = "a benchmark prints what it measured")]
 
 mod generate;
+mod process;
 
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Write};
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::Path;
 use std::time::Instant;
 
 use checker::model::ModelName;
 use checker::{Checker, History, Linearizability, Options, Verdict};
 use generate::Plan;
-
-const RUNS: usize = 3;
-
-/// The first argument of a process that checks one file.
-const JUDGE: &str = "judge";
+use process::{JUDGE, Removed, load, median_run, memory};
 
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -51,38 +47,17 @@ fn compare(operations: Option<usize>) {
 
 /// Writes the history of `plan`, and checks it several times, each time in a separate process.
 fn report(plan: Plan) {
-    let path = std::env::temp_dir().join(format!("schism-check-{}.jsonl", std::process::id()));
-    let file = Removed(path);
+    let file = Removed::new();
     let mut out = BufWriter::new(File::create(&file.0).expect("a temporary file can be created"));
     plan.write(&mut out).and_then(|()| out.flush()).expect("a history can be written");
     drop(out);
-    let megabytes = std::fs::metadata(&file.0).expect("it was written").len() / 1_000_000;
-    let mut runs: Vec<[String; 4]> = (0..RUNS).map(|_| run(&file.0)).collect();
-    runs.sort_by(|a, b| a[0].len().cmp(&b[0].len()).then(a[0].cmp(&b[0])));
-    let [seconds, reading, memory, verdict] = &runs[RUNS / 2];
+    let megabytes = file.megabytes();
+    let [seconds, reading, memory, verdict] = median_run(&file.0);
     let Plan { operations, clients, crashed, .. } = plan;
     let crashed = f64::from(crashed) / 10.0;
     println!(
         "{operations:>10} {clients:>7} {crashed:>5} % {megabytes:>5}  {verdict:<8} {seconds:>8}  {reading:>9}  {memory:>10}"
     );
-}
-
-/// A file that is removed on drop.
-struct Removed(PathBuf);
-
-impl Drop for Removed {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_file(&self.0);
-    }
-}
-
-/// Checks `file` and returns the seconds, the seconds of reading, the megabytes and the verdict.
-fn run(file: &Path) -> [String; 4] {
-    let program = std::env::current_exe().expect("a process knows its program");
-    let output = Command::new(program).arg(JUDGE).arg(file).output().expect("it can be run again");
-    let said = String::from_utf8_lossy(&output.stdout).into_owned();
-    let words: Vec<String> = said.split_whitespace().map(str::to_owned).collect();
-    words.try_into().unwrap_or_else(|words| panic!("four words, not {words:?}: {output:?}"))
 }
 
 /// Checks `file` and prints the cost.
@@ -100,19 +75,4 @@ fn judge(file: &Path) {
         verdict => verdict.to_string(),
     };
     println!("{seconds:.3} {reading:.3} {} {verdict}", memory());
-}
-
-/// Returns the peak memory of this process, in megabytes.
-fn memory() -> u64 {
-    let status =
-        std::fs::read_to_string("/proc/self/status").expect("Linux provides /proc/self/status");
-    let line =
-        status.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("the status has a peak");
-    let kilobytes: u64 = line.trim().trim_end_matches(" kB").parse().expect("a number in kB");
-    kilobytes * 1024 / 1_000_000
-}
-
-fn load() -> String {
-    let load = std::fs::read_to_string("/proc/loadavg").unwrap_or_default();
-    load.split_whitespace().next().unwrap_or("unknown").to_owned()
 }
