@@ -14,6 +14,8 @@
 //!                           real time?                                      model, search; naming
 //! judge::Sequential         does one order respect every process?           orders
 //! judge::Causal, Sessions   are the causes of a write visible before it?    orders
+//! judge::Transactions       which isolation levels do transactions allow?   isolation
+//! judge::Bank               do transfers leave the total as it is?
 //! judge::StaleReads         do reads return what was acknowledged before?   durability, zones
 //! judge::Staleness          how far behind were reads?                      zones, pbs
 //! judge::LostWrites         are acknowledged writes still there at the end? durability
@@ -42,6 +44,7 @@
 mod cut;
 mod durability;
 mod explanation;
+mod isolation;
 mod mixed_types;
 mod naming;
 mod numbering;
@@ -82,17 +85,17 @@ pub use finding::{Anomaly, Checker, Dependency, DependencyKind, Finding, LevelVe
 pub use format::{Format, Independent, Keys, Options, Order, write_edn, write_subhistory};
 pub use history::{History, HistoryError};
 pub use judge::{
-    Activity, Availability, Causal, Commands, Convergence, Crashes, Distribution, Eventual,
-    FalseSiblings, Faults, Linearizability, Liveness, LostWrites, Pipelines, Quiescence, Reaping,
-    Recovery, Resurrection, Scaling, Sequential, Service, Sessions, SetFull, StaleReads, Staleness,
-    Starvation, Uninterrupted,
+    Activity, Availability, Bank, Causal, Commands, Convergence, Crashes, Distribution, Eventual,
+    FalseSiblings, Faults, Linearizability, Liveness, LostWrites, Overdrafts, Pipelines,
+    Quiescence, Reaping, Recovery, Resurrection, Scaling, Sequential, Service, Sessions, SetFull,
+    StaleReads, Staleness, Starvation, Transactions, Uninterrupted,
 };
 pub use keyspace::Keyspace;
 pub use level::{ClientOrder, Isolation, Level};
 pub use mixed_types::mixed_types;
 pub use operation::{Operation, Outcome};
 pub use orders::promises::Promise as SessionPromise;
-pub use panel::{check_all, for_history};
+pub use panel::{check_all, for_history, usual_promise};
 pub use promise::Promise;
 pub use search::Budget;
 pub use terms::Terms;

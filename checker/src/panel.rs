@@ -4,11 +4,13 @@ use crate::event::{Event, Function, Process};
 use crate::finding::{Checker, Finding};
 use crate::history::History;
 use crate::judge::{
-    Activity, Convergence, Crashes, Eventual, FalseSiblings, Faults, LostWrites, Quiescence,
-    Reaping, Resurrection, Scaling, Service, SetFull, Starvation,
+    Activity, Bank, Convergence, Crashes, Eventual, FalseSiblings, Faults, LostWrites, Overdrafts,
+    Quiescence, Reaping, Resurrection, Scaling, Service, SetFull, Starvation,
 };
 use crate::keyspace::Keyspace;
-use crate::model::{ModelHints, ModelName, Taken};
+use crate::level::Level;
+use crate::model::{Foreign, ModelHints, ModelName, Taken};
+use crate::promise::Promise;
 use crate::terms::Terms;
 
 /// Runs each of `checkers` on `history` and returns their findings in the same order.
@@ -25,6 +27,8 @@ pub fn check_all(history: &History, checkers: &[Box<dyn Checker>]) -> Vec<Findin
 /// |---|---|
 /// | anything | `Activity` |
 /// | registers, queues, locks, counters, texts | `Linearizability` |
+/// | transactions | `Transactions`, as strictly serializable |
+/// | transfers between accounts | `Bank` |
 /// | counters with final reads | `Eventual` instead |
 /// | sets with `remove` | `Linearizability` |
 /// | sets that are only added to | `SetFull` (stale reads are allowed), or `LostWrites` if replicas were read |
@@ -72,6 +76,24 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
     checkers
 }
 
+/// Returns the promise that a certificate of `history` is about if the user names none.
+pub fn usual_promise(history: &History) -> Promise {
+    let ledger = history.ledger();
+    let signs = ModelHints::of(ledger, 0..ledger.entries().len() as u32);
+    of_several_keys(signs.taken(), &signs).unwrap_or_default()
+}
+
+/// Returns the promise for operations that use several keys at once, or `None` for any others.
+fn of_several_keys(taken: Taken, signs: &ModelHints<'_>) -> Option<Promise> {
+    match taken {
+        Taken::Foreign(Foreign::Transactions | Foreign::GroupReads) => {
+            Some(Promise::Isolation(Level::STRICT_SERIALIZABLE))
+        }
+        Taken::Foreign(Foreign::Balances) if signs.asks(&Function::Transfer) => Some(Promise::Bank),
+        _ => None,
+    }
+}
+
 fn for_keyspace(keyspace: &Keyspace, history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
     let ledger = history.ledger();
     let entries = ledger.by_key(keyspace).into_iter().flat_map(|of| of.entries);
@@ -85,7 +107,12 @@ fn for_keyspace(keyspace: &Keyspace, history: &History, terms: &Terms) -> Vec<Bo
     }
     let mut checkers: Vec<Box<dyn Checker>> = vec![Box::new(activity)];
     let is_counter = taken == Taken::For(ModelName::Counter);
-    if is_counter && terms.model.is_none() && signs.has_final_reads() {
+    if let Some(Promise::Isolation(level)) = of_several_keys(taken, &signs) {
+        checkers.push(Box::new(terms.transactions(keyspace.clone(), level)));
+    } else if of_several_keys(taken, &signs) == Some(Promise::Bank) {
+        checkers
+            .push(Box::new(Bank::new(keyspace.clone()).where_overdrafts_are(Overdrafts::Unknown)));
+    } else if is_counter && terms.model.is_none() && signs.has_final_reads() {
         // A client that reads again after all is at rest waits for replicas to converge, so the
         // store promises no more than that.
         checkers.push(Box::new(Eventual::new(keyspace.clone())));

@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::level::Level;
+
 /// The default time within which a system must answer again after the last fault has healed.
 pub(crate) const PROGRESS_WITHIN: Duration = Duration::from_secs(5);
 
@@ -45,11 +47,18 @@ pub enum Promise {
     /// Operations are answered again after the last fault has healed.
     #[serde(alias = "live")]
     Liveness,
+    /// Transfers leave the total of all accounts as it is, and overdraw none.
+    Bank,
+    /// Transfers leave the total of all accounts as it is.
+    ConstantSum,
+    /// Transactions keep this isolation level.
+    #[serde(untagged)]
+    Isolation(Level),
 }
 
 impl Promise {
-    /// Every promise.
-    pub const ALL: [Promise; 12] = [
+    /// Every promise but the isolation levels.
+    const PLAIN: [Promise; 14] = [
         Promise::Linearizability,
         Promise::Sequential,
         Promise::Causal,
@@ -62,7 +71,14 @@ impl Promise {
         Promise::Staleness,
         Promise::Service,
         Promise::Liveness,
+        Promise::Bank,
+        Promise::ConstantSum,
     ];
+
+    /// Returns every promise.
+    pub fn all() -> impl Iterator<Item = Promise> {
+        Promise::PLAIN.into_iter().chain(Level::all().map(Promise::Isolation))
+    }
 
     /// Returns the promise's name, which is that of its checker.
     pub fn name(self) -> &'static str {
@@ -79,10 +95,13 @@ impl Promise {
             Promise::Staleness => "staleness",
             Promise::Service => "service",
             Promise::Liveness => "liveness",
+            Promise::Bank => "bank",
+            Promise::ConstantSum => "constant-sum",
+            Promise::Isolation(level) => level.name(),
         }
     }
 
-    /// Returns the older name that is still accepted, if there is one.
+    /// Returns another name that is accepted, if there is one.
     pub fn alias(self) -> Option<&'static str> {
         match self {
             Promise::Linearizability => Some("linearizable"),
@@ -90,19 +109,23 @@ impl Promise {
             Promise::Resurrection => Some("deleted"),
             Promise::Convergence => Some("convergent"),
             Promise::Liveness => Some("live"),
+            Promise::Isolation(level) => level.alias(),
             _ => None,
         }
     }
 
-    /// The promises for which certificates exist.
-    pub const CERTIFIED: [Promise; 6] = [
-        Promise::Linearizability,
-        Promise::Sequential,
-        Promise::Causal,
-        Promise::Sessions,
-        Promise::Set,
-        Promise::Liveness,
-    ];
+    /// Whether certificates exist for the promise.
+    pub fn is_certified(self) -> bool {
+        !matches!(
+            self,
+            Promise::Eventual
+                | Promise::LostWrites
+                | Promise::Resurrection
+                | Promise::Convergence
+                | Promise::Staleness
+                | Promise::Service
+        )
+    }
 }
 
 /// No promise has this name.
@@ -120,9 +143,8 @@ impl FromStr for Promise {
     type Err = NoSuchPromise;
 
     fn from_str(name: &str) -> Result<Promise, NoSuchPromise> {
-        let found = Promise::ALL
-            .into_iter()
-            .find(|promise| promise.name() == name || promise.alias() == Some(name));
+        let found =
+            Promise::all().find(|promise| promise.name() == name || promise.alias() == Some(name));
         found.ok_or_else(|| NoSuchPromise(name.to_owned()))
     }
 }

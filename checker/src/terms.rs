@@ -4,10 +4,11 @@ use crate::certificate::Certificate;
 use crate::finding::Checker;
 use crate::history::History;
 use crate::judge::{
-    Causal, Convergence, Eventual, Guess, Linearizability, Liveness, LostWrites, Resurrection,
-    Sequential, Service, Sessions, SetFull, Staleness, UnknownInitial,
+    Bank, Causal, Convergence, Eventual, Guess, Linearizability, Liveness, LostWrites, Overdrafts,
+    Resurrection, Sequential, Service, Sessions, SetFull, Staleness, Transactions, UnknownInitial,
 };
 use crate::keyspace::Keyspace;
+use crate::level::Level;
 use crate::model::{FailedCas, ModelName};
 use crate::orders::causes_first;
 use crate::pbs::PartialQuorum;
@@ -32,7 +33,7 @@ pub struct Terms {
 
 impl Promise {
     /// Returns a certificate that proves the verdict on `history`, or `None` if the promise is not
-    /// in [`Promise::CERTIFIED`].
+    /// [certified](Promise::is_certified).
     pub fn certificate(self, history: &History, terms: &Terms) -> Option<Certificate> {
         let certificate = self.certificate_of(history, terms)?;
         if !terms.is_initial_unknown || !certificate.accuses() {
@@ -58,7 +59,15 @@ impl Promise {
             Promise::Sequential => {
                 Some(Sequential::new(all()).within(terms.budget.clone()).certificate(history))
             }
-            Promise::Causal | Promise::Sessions | Promise::Set | Promise::Liveness => {
+            Promise::Isolation(level) => {
+                Some(terms.transactions(all(), level).certificate(history))
+            }
+            Promise::Causal
+            | Promise::Sessions
+            | Promise::Set
+            | Promise::Liveness
+            | Promise::Bank
+            | Promise::ConstantSum => {
                 let finding = self.strict_checker(terms).check(history);
                 Some(Certificate::of_all(self, history, finding, order))
             }
@@ -94,6 +103,11 @@ impl Promise {
             },
             Promise::Service => Box::new(Service::new(all)),
             Promise::Liveness => Box::new(Liveness::new(all, PROGRESS_WITHIN)),
+            Promise::Bank => Box::new(Bank::new(all)),
+            Promise::ConstantSum => {
+                Box::new(Bank::new(all).where_overdrafts_are(Overdrafts::Allowed))
+            }
+            Promise::Isolation(level) => Box::new(terms.transactions(all, level)),
         }
     }
 }
@@ -102,6 +116,12 @@ impl Terms {
     /// Wraps `judge` so that it reports no violation that an unknown initial value could explain.
     pub(crate) fn excusing(&self, judge: Box<dyn Checker>) -> Box<dyn Checker> {
         if self.is_initial_unknown { Box::new(UnknownInitial(judge)) } else { judge }
+    }
+
+    /// Returns the checker of `level` for `keyspace` with these options.
+    pub(crate) fn transactions(&self, keyspace: Keyspace, level: Level) -> Transactions {
+        let judge = Transactions::new(keyspace, level).within(self.budget.clone());
+        judge.where_initial_is_unknown(self.is_initial_unknown)
     }
 
     /// Returns the linearizability checker for `keyspace` with these options.

@@ -22,10 +22,13 @@
 //! | linearizable | each key | an order | a few operations without one |
 //! | sequential | each key | an order that need not respect real time | a few operations without one |
 //! | causal, sessions | all keys together | an order with causes before effects | a few operations that suffice |
+//! | isolation levels | all keys together | an execution | a few transactions without one |
+//! | bank, constant-sum | all keys together | adding up again | one or two reads |
 //! | set, live | all keys together | counting again | one operation to count for |
 //!
 //! Source: McConnell, Mehlhorn, Näher and Schweitzer, "Certifying Algorithms", 2011, §2.
 
+mod balances;
 mod closure;
 mod elements;
 mod exhaust;
@@ -33,6 +36,7 @@ mod object;
 mod pieces;
 mod progress;
 mod store;
+mod transactions;
 mod verify;
 
 use serde::{Deserialize, Serialize};
@@ -138,7 +142,8 @@ pub enum Claim {
     /// The operations have a valid order.
     Valid {
         /// Lines of the invocations, from one, in that order. It has every operation that happened,
-        /// and those of unknown outcome that took effect.
+        /// and those of unknown outcome that took effect. Under snapshot isolation each transaction
+        /// stands twice: for its start and for its commit.
         order: Vec<usize>,
     },
     /// The operations have no valid order.

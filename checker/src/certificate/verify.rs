@@ -6,7 +6,7 @@ use super::closure::alone;
 use super::exhaust::{Time, no_order};
 use super::object::{Duty, Kind};
 use super::store::Store;
-use super::{Certificate, Claim, OfKey, elements, progress};
+use super::{Certificate, Claim, OfKey, balances, elements, progress, transactions};
 use crate::event::Function;
 use crate::finding::Verdict;
 use crate::history::History;
@@ -80,6 +80,7 @@ fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, Strin
         return Err(format!("a certificate of {promise} has one entry for all keys together"));
     };
     let every: Vec<&Operation> = all.iter().collect();
+    let may_overdraw = promise == Promise::ConstantSum;
     let uncertified = || Err(format!("the promise {promise} has no certificates"));
     match claim {
         Claim::Unknown { .. } => Ok(Verdict::Unknown),
@@ -87,6 +88,8 @@ fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, Strin
             Promise::Causal | Promise::Sessions => {
                 Store::of(all, initial).keeps(promise, &named(&every, order)?)
             }
+            Promise::Isolation(level) => transactions::keep(all, initial, level, order),
+            Promise::Bank | Promise::ConstantSum => balances::agree(&every, may_overdraw),
             Promise::Set => elements::keep(all),
             Promise::Liveness => progress::is_made(history),
             _ => uncertified(),
@@ -97,6 +100,10 @@ fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, Strin
             match promise {
                 Promise::Causal | Promise::Sessions => {
                     Store::of(all, initial).breaks(promise, &few)
+                }
+                Promise::Isolation(level) => transactions::are_broken(all, initial, level, witness),
+                Promise::Bank | Promise::ConstantSum => {
+                    balances::are_broken(&every, &few, may_overdraw)
                 }
                 Promise::Set => elements::are_broken(all, &few),
                 Promise::Liveness => progress::is_missing(history, &few),

@@ -181,7 +181,8 @@ fn tells(said: &Said<'_>) -> Option<bool> {
         return Some(true);
     }
     match (Function::named(said.f.trim_end_matches(FINAL)), pair) {
-        (Function::Txn | Function::Transfer | Function::Other(_), _) | (_, None) => Some(false),
+        (Function::Txn, Some((_, value))) => Some(value.is_transaction()),
+        (Function::Transfer | Function::Other(_), _) | (_, None) => Some(false),
         (Function::Read | Function::ReadReplica, Some((_, value))) => Some(*value == Form::Nil),
         (Function::Cas, Some((_, value))) => Some(value.pair().is_some()),
         // These functions take no argument, so the value beside a key is nil.

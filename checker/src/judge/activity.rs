@@ -12,7 +12,7 @@ use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Ended, Ledger};
 use crate::model::Taken;
-use crate::prose::count;
+use crate::prose::{count, grouped};
 
 /// Checks whether clients of a keyspace were served at all.
 pub struct Activity {
@@ -65,6 +65,11 @@ impl Checker for Activity {
             let errors = self.most_frequent_error(history);
             let errors = errors.map(|error| format!("; most often: {error}")).unwrap_or_default();
             (Verdict::Unknown, format!("nothing was judged: {asked} asked, {why}{errors}"))
+        } else if seen.has_transactions {
+            (
+                Verdict::Valid,
+                format!("{asked} asked, {} acknowledged", grouped(seen.updates.ok + seen.reads.ok)),
+            )
         } else {
             let (updates, reads) = (count(seen.updates.ok, "update"), count(seen.reads.ok, "read"));
             (Verdict::Valid, format!("{asked} asked, {updates} and {reads} acknowledged"))
@@ -95,6 +100,8 @@ struct Sort {
 struct Seen {
     reads: Sort,
     updates: Sort,
+    /// Whether some updates are transactions, which may as well only read.
+    has_transactions: bool,
 }
 
 impl Seen {
@@ -102,6 +109,7 @@ impl Seen {
         let mut seen = Seen::default();
         for of in ledger.by_key(keyspace) {
             for entry in of.entries.iter().map(|number| ledger.entry(*number)) {
+                seen.has_transactions |= *ledger.function(entry) == Function::Txn;
                 let sort = match ledger.function(entry) {
                     Function::ReadReplica => continue,
                     Function::Read => &mut seen.reads,

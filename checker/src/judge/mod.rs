@@ -2,6 +2,7 @@
 
 mod activity;
 mod availability;
+mod bank;
 mod causal;
 mod commands;
 mod convergence;
@@ -26,10 +27,12 @@ mod set_full;
 mod stale_reads;
 mod staleness;
 mod starvation;
+mod transactions;
 mod uninterrupted;
 
 pub use activity::Activity;
 pub use availability::Availability;
+pub use bank::{Bank, Overdrafts};
 pub use causal::Causal;
 pub use commands::Commands;
 pub use convergence::Convergence;
@@ -54,4 +57,5 @@ pub use set_full::SetFull;
 pub use stale_reads::StaleReads;
 pub use staleness::{Distribution, Staleness};
 pub use starvation::Starvation;
+pub use transactions::Transactions;
 pub use uninterrupted::Uninterrupted;

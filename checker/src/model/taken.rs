@@ -1,8 +1,8 @@
 //! Guesses the model of keys from their operations and replies, for histories that do not name it.
 //!
 //! A wrong guess would report a violation of something the store never promised. So histories that
-//! look like the work of another checker (transactions, bank balances, inserted rows) are
-//! recognised here as [`Foreign`], and not checked.
+//! fit no model of a single key (transactions, bank balances, inserted rows) are recognised here as
+//! [`Foreign`]. Transactions and banks have checkers of their own; the others are not checked.
 
 use std::fmt::{Display, Formatter};
 
@@ -27,11 +27,11 @@ pub enum Taken {
     DrainedQueue,
     /// Registers that return every value that no other has replaced.
     Siblings,
-    /// Something that no checker here supports.
+    /// Something that no model of a single key supports.
     Foreign(Foreign),
 }
 
-/// Kinds of histories that no checker here supports.
+/// Kinds of histories that no model of a single key supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Foreign {
     /// Several operations on several keys at once.
@@ -57,19 +57,13 @@ pub enum Foreign {
 }
 
 impl Foreign {
-    /// Returns why these histories are not checked, and which tool checks them.
+    /// Returns why no model checks these histories, and what would help.
     pub fn why(self) -> &'static str {
         match self {
-            Foreign::Transactions => {
-                "transactions are not judged here; Elle judges them (elle-cli: list-append, rw-register)"
+            Foreign::Transactions | Foreign::GroupReads => {
+                "transactions are judged by isolation levels: say -p strict-serializable, or a weaker one"
             }
-            Foreign::GroupReads => {
-                "reads of several keys at once are not judged here; Elle judges them as transactions, \
-                 Jepsen's long-fork as snapshots (elle-cli: rw-register, long-fork)"
-            }
-            Foreign::Balances => {
-                "balances are not judged here; Jepsen's bank checker sums them up (elle-cli: bank)"
-            }
+            Foreign::Balances => "maps were read: say -p bank if they are the balances of accounts",
             Foreign::Fields => {
                 "maps of several fields were written, and no model here knows what an update leaves of the others"
             }

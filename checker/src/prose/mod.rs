@@ -6,6 +6,8 @@
 //!
 //! Source: Kingsbury and Alvaro, "Elle", VLDB 2020, §6 (explanations people can check by hand).
 
+pub(crate) mod steps;
+
 use std::collections::BTreeMap;
 
 use crate::event::{Function, Value};
@@ -39,7 +41,12 @@ impl<'h> LabelledOperations<'h> {
 
     /// Returns the label of `operation`.
     pub(crate) fn label(&self, operation: &Operation) -> &str {
-        let found = self.members.iter().find(|(member, _)| member.invoked == operation.invoked);
+        self.label_at(operation.invoked)
+    }
+
+    /// Returns the label of the operation that was invoked at `line`, from zero.
+    pub(crate) fn label_at(&self, line: usize) -> &str {
+        let found = self.members.iter().find(|(member, _)| member.invoked == line);
         found.map_or("it", |(_, label)| label)
     }
 
@@ -57,12 +64,21 @@ impl<'h> LabelledOperations<'h> {
 
     /// `W1 was acknowledged at 2.000 ms, before W2 began at 3.000 ms`, or `at line 2, before W2 began at line 3`.
     pub(crate) fn before(&self, first: &Operation, second: &Operation) -> String {
-        let ended = match first.reply() {
+        match first.reply() {
             Some(value) if !first.is_update() && first.f != Function::Cas => {
-                format!("{} had returned {} by", self.label(first), shorten(value))
+                self.ended_before(first, &format!("had returned {} by", shorten(value)), second)
             }
-            _ => format!("{} was acknowledged at", self.label(first)),
-        };
+            _ => self.acknowledged_before(first, second),
+        }
+    }
+
+    /// Says that `first` was acknowledged before `second` began, without its reply.
+    pub(crate) fn acknowledged_before(&self, first: &Operation, second: &Operation) -> String {
+        self.ended_before(first, "was acknowledged at", second)
+    }
+
+    fn ended_before(&self, first: &Operation, ended: &str, second: &Operation) -> String {
+        let ended = format!("{} {ended}", self.label(first));
         format!("{ended} {}, before {} began at {}", end(first), self.label(second), began(second))
     }
 }
@@ -93,6 +109,10 @@ pub(crate) fn phrase(operation: &Operation) -> String {
     let node = operation.node.as_deref();
     let at = node.map(|node| format!(" at {node}")).unwrap_or_default();
     let argument = shorten(&operation.argument);
+    let results = operation.reply().and_then(|reply| steps::steps(reply, true));
+    if let Some(steps) = results.or_else(|| steps::steps(&operation.argument, false)) {
+        return format!("process {} runs {steps}{at} ({})", operation.process, span(operation));
+    }
     let deed = match (&operation.f, operation.reply()) {
         (Function::Write, _) => format!("writes {argument}{at}{}", instead(operation)),
         (Function::Delete, _) => format!("deletes{at}{}", instead(operation)),

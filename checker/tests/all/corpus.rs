@@ -91,7 +91,9 @@ fn judge(recorded: &Recorded) -> Finding {
         "sessions" => Box::new(Sessions::new(all())),
         "causal" => Box::new(Causal::new(all())),
         "sequential" => Box::new(Sequential::new(all()).of_each_key()),
-        "live" => Promise::Liveness.checker(&Terms::default()),
+        "live" | "bank" | "constant-sum" => {
+            recorded.folder.parse::<Promise>().unwrap().checker(&Terms::default())
+        }
         folder => Box::new(linearizability(folder).expect("a folder is a judgement")),
     };
     judge.check(&recorded.history)
@@ -113,11 +115,9 @@ fn every_history_of_the_corpus_is_judged_as_its_name_says() {
 #[test]
 fn what_is_not_judged_is_said_by_name_with_what_would_help() {
     let named = [
-        ("a-transaction-misses-an-append", "Elle"),
-        ("transactions-on-registers", "Elle"),
-        ("two-snapshots-that-contradict-each-other", "long-fork"),
-        ("balances-that-were-only-read", "bank checker"),
-        ("balances-between-transfers", "bank checker"),
+        ("transactions-that-spell-out-what-they-do", "--initial 0"),
+        ("balances-that-were-only-read", "-p bank"),
+        ("an-account-is-overdrawn", "-p constant-sum"),
         ("written-values-read-as-a-list", "-m set"),
         ("comments-read-as-a-set", "-m set"),
         ("lists-that-were-only-read", "-m set"),
@@ -167,7 +167,7 @@ fn certificate(recorded: &Recorded) -> Option<Certificate> {
         "sessions" => Promise::Sessions,
         "causal" => Promise::Causal,
         "sequential" => Promise::Sequential,
-        "live" => Promise::Liveness,
+        folder @ ("live" | "bank" | "constant-sum") => folder.parse().unwrap(),
         folder => {
             let judge = linearizability(folder).expect("a folder is a judgement");
             return Some(judge.certificate(&recorded.history));

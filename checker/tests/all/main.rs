@@ -41,6 +41,8 @@ mod stores;
 #[cfg(test)]
 mod support;
 #[cfg(test)]
+mod transactions;
+#[cfg(test)]
 mod witnesses;
 #[cfg(test)]
 mod zones;

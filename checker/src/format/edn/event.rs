@@ -110,6 +110,10 @@ impl<'t> Fields<'t> {
             // A note between the events, such as one on the phase of the test.
             (self.process, self.kind) = (Some(Process::Nemesis), Some(Kind::Info));
         }
+        if self.process.is_none() && self.value.is_transaction() {
+            // Examples for Elle leave out the process if transactions follow each other.
+            self.process = Some(Process::Client(0));
+        }
         let process = self.process.ok_or_else(|| missing(":process"))?;
         if self.f == Form::Nil && self.value.is_transaction() {
             // Elle's own histories contain only transactions, and leave out `:f`.

@@ -73,6 +73,12 @@ pub(super) fn kind_of(head: &[u8]) -> Kind {
 fn may_have_tuples(event: &Event) -> bool {
     let length = match &event.value {
         Value::Set(members) => members.len(),
+        // The first step of a transaction is no key.
+        Value::List(steps)
+            if event.f == Function::Txn && matches!(steps[..], [Value::List(_), ..]) =>
+        {
+            0
+        }
         Value::List(members) => members.len(),
         _ => 0,
     };

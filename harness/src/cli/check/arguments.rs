@@ -44,7 +44,8 @@ pub(crate) struct CheckArguments {
     /// Print a JSON array with the path, verdict and findings of each history
     #[arg(long)]
     pub(super) json: bool,
-    /// Write a certificate that proves the verdict on one promise (-p; if omitted, linearizability), for --verify
+    /// Write a certificate that proves the verdict on one promise (-p; if omitted, linearizability, or for
+    /// transactions strict-serializable), for --verify
     #[arg(long, value_name = "FILE")]
     pub(super) certificate: Option<PathBuf>,
     /// Verify this certificate against the history, instead of judging the history
@@ -81,11 +82,21 @@ Promises:
   staleness        measures how many versions and milliseconds reads were behind
   service          measures operations per second under each fault, and the longest outage
   liveness         operations are answered again within 5 s after the last fault has healed
+  bank             transfers keep the total and overdraw no account; constant-sum may overdraw
+
+Promises about transactions, and the anomalies that each forbids besides those above it:
+  read-uncommitted    G0 (writes in no single order), reads that miss their own writes
+  read-committed      G1a, G1b, G1c (reads of what was aborted, or not yet committed)
+  snapshot-isolation  G-single (read skew), G-nonadjacent (long fork), lost update
+  serializable        G2-item (write skew)
+With strong-session- in front, each also keeps the order of every process; with strong-, real time.
+Transactions are held to strict-serializable (strong-serializable) unless -p names another level.
 
 Examples:
   schism check history.edn --initial 0                 registers that began as 0
   schism check -p linearizability -m lock locks.jsonl  a lock that only its holder may release
   schism check -p staleness --quorum 3/1/1 h.jsonl     measured and expected staleness
+  schism check -p snapshot-isolation append.edn        transactions, as Elle reads them
   schism check h.jsonl --certificate h.cert            write a proof of the verdict
   schism check h.jsonl --verify h.cert                 verify that proof
   schism check h.jsonl --pictures witnesses --json
@@ -93,6 +104,7 @@ Examples:
 To record a history of your own, write one line for each event, in the order of events:
   {\"time\":120000,\"process\":3,\"type\":\"invoke\",\"f\":\"write\",\"key\":\"x\",\"value\":42}
   {\"time\":910000,\"process\":3,\"type\":\"ok\",\"f\":\"write\",\"key\":\"x\",\"value\":42}
+A transaction has \"f\":\"txn\" and its steps as value: [[\"append\",\"x\",3],[\"r\",\"y\",[1,2]]].
 The time is in nanoseconds. An operation ends as `ok` if it happened, as `fail` if it certainly did
 not happen, and as `info` if that is unknown, for example after a timeout.
 
@@ -159,17 +171,21 @@ impl CheckArguments {
         Ok(())
     }
 
-    /// Returns the promise for `--certificate`.
-    pub(super) fn certified(&self) -> anyhow::Result<Promise> {
+    /// Returns the promise for `--certificate`, if one was given.
+    pub(super) fn certified(&self) -> anyhow::Result<Option<Promise>> {
         let promise = match self.promises[..] {
-            [] => Promise::default(),
+            [] => return Ok(None),
             [promise] => promise,
             _ => anyhow::bail!("--certificate takes one promise, and several were given"),
         };
-        let known = Promise::CERTIFIED.map(Promise::name).join(", ");
-        let why = format!("no certificate exists for {promise}, only for {known}");
-        anyhow::ensure!(Promise::CERTIFIED.contains(&promise), why);
-        Ok(promise)
+        let is_listed = |it: &Promise| it.is_certified() && !matches!(it, Promise::Isolation(_));
+        let known: Vec<&str> = Promise::all().filter(is_listed).map(Promise::name).collect();
+        anyhow::ensure!(
+            promise.is_certified(),
+            "no certificate exists for {promise}, only for {} and isolation levels",
+            known.join(", ")
+        );
+        Ok(Some(promise))
     }
 
     /// Returns the settings for the checkers.

@@ -226,6 +226,7 @@ fn keep(
     }
     if let Some(path) = &arguments.certificate {
         let promise = arguments.certified().map_err(Failure::usage)?;
+        let promise = promise.unwrap_or_else(|| checker::usual_promise(history));
         keeping::certify(history, promise, terms, path).map_err(Failure::usage)?;
     }
     if let Some(directory) = &arguments.pictures {

@@ -49,7 +49,7 @@ impl From<Tuples> for Independent {
 
 /// Returns the parser for `--promise`, which also accepts older names.
 pub(super) fn promises() -> impl TypedValueParser<Value = Promise> {
-    PossibleValuesParser::new(Promise::ALL.map(|promise| {
+    PossibleValuesParser::new(Promise::all().map(|promise| {
         let value = PossibleValue::new(promise.name());
         promise.alias().into_iter().fold(value, PossibleValue::alias)
     }))

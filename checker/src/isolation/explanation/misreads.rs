@@ -1,0 +1,53 @@
+//! The sentences for anomalies on one key.
+
+use super::{Cast, key_name};
+use crate::isolation::misread::{Misread, MisreadKind};
+use crate::isolation::table::Key;
+use crate::level::Level;
+
+/// Explains `misread` of `key`.
+pub(super) fn tell(cast: &Cast<'_>, key: &Key, misread: &Misread) -> String {
+    let (name, read) = (key_name(cast.table, key), cast.show(misread.read));
+    let [first, second] = misread.values.map(|value| cast.show(value));
+    let reader = cast.label(misread.reader);
+    let label = |at: usize| misread.others.get(at).map_or("", |txn| cast.label(*txn));
+    let (other, third) = (label(0), label(1));
+    let story = match misread.kind {
+        MisreadKind::Garbage => format!("but no transaction wrote {first} to that key"),
+        MisreadKind::Duplicate => {
+            format!("which has {first} twice, although {other} appended it once")
+        }
+        MisreadKind::Internal => format!("although it had just written {first} there itself"),
+        MisreadKind::Future => format!("although it wrote {first} there only afterwards"),
+        MisreadKind::Reordered => {
+            format!(
+                "which has {first} without {second} before it, although {other} appended {second} first"
+            )
+        }
+        MisreadKind::Incompatible | MisreadKind::IncompatibleOrDirty => {
+            format!(
+                "which has {first} where the read of {other} has {second}: no single list had both"
+            )
+        }
+        MisreadKind::Aborted => format!("although {other}, which wrote {first}, failed"),
+        MisreadKind::DirtyUpdate => format!(
+            "so {third} appended {second} to a list with {first} and committed, although {other}, \
+             which had appended {first}, failed"
+        ),
+        MisreadKind::Intermediate => {
+            format!(
+                "a state within {other}, which wrote {second} after {first} before it committed"
+            )
+        }
+        MisreadKind::NonRepeatable => {
+            format!("after it had read {first} there, and before it wrote")
+        }
+        MisreadKind::LostUpdate => format!(
+            "and so did {other}; both then changed the key and committed, each without seeing the other"
+        ),
+    };
+    let level = Level::from(misread.kind.forbidden_by());
+    format!(
+        "{reader} read {read} from {name}, {story}. That rules out {level} and all stronger levels."
+    )
+}

@@ -1,0 +1,140 @@
+//! Puts anomalies of transactions into words.
+//!
+//! A witness has every transaction that its explanation relies on, so it shows the anomaly by itself.
+
+mod edges;
+mod misreads;
+
+use self::edges::Reason;
+use super::cycle::{Class, Cycle, Shape};
+use super::graph::Link;
+use super::table::{Access, Key, Table, Txn};
+use super::violation::Violation;
+use crate::finding::{Anomaly, Dependency};
+use crate::ledger::Datum;
+use crate::level::Level;
+use crate::operation::Operation;
+use crate::prose::steps::shown;
+use crate::prose::{LabelledOperations, enumerate};
+
+/// The transactions of a witness, with their labels.
+struct Cast<'a> {
+    table: &'a Table<'a>,
+    labelled: LabelledOperations<'a>,
+}
+
+impl Cast<'_> {
+    /// Calls `tell` with the cast of `txns`, and returns the anomaly that it describes. Its explanation
+    /// gets the introduction of the transactions in front.
+    fn tell(
+        table: &Table<'_>,
+        txns: impl IntoIterator<Item = Txn>,
+        name: String,
+        tell: impl FnOnce(&Cast<'_>) -> (String, Vec<Dependency>),
+    ) -> Anomaly {
+        let operation = |txn| table.ledger.operation(table.number(txn));
+        let operations: Vec<Operation> = txns.into_iter().map(operation).collect();
+        let cast = Cast { table, labelled: LabelledOperations::new(&operations) };
+        let (story, cycle) = tell(&cast);
+        let because = format!("{} {story}", cast.labelled.introduction());
+        Anomaly { name, key: None, witness: cast.labelled.witness(), because, cycle }
+    }
+
+    fn label(&self, txn: Txn) -> &str {
+        self.labelled.label_at(self.line(txn))
+    }
+
+    /// Returns the line of the invocation, from zero.
+    fn line(&self, txn: Txn) -> usize {
+        self.table.entry(txn).invoked as usize
+    }
+
+    fn show(&self, value: Datum) -> String {
+        shown(&self.table.ledger.value(value))
+    }
+
+    /// `T1 was acknowledged at 2.000 ms, before T2 began at 3.000 ms`.
+    fn before(&self, first: Txn, second: Txn) -> String {
+        let operation = |txn| self.table.ledger.operation(self.table.number(txn));
+        self.labelled.acknowledged_before(&operation(first), &operation(second))
+    }
+}
+
+/// Returns the name of `key` in sentences: `key 7`.
+pub(super) fn key_name(table: &Table<'_>, key: &Key) -> String {
+    format!("key {}", shown(&table.ledger.value(key.name)))
+}
+
+/// Returns the transactions that show why `link` exists, besides its ends.
+pub(super) fn supporters(table: &Table<'_>, link: Link) -> Vec<Txn> {
+    Reason::of(table, &[link.edge.from, link.to], link).supporters()
+}
+
+/// Explains `violation`, which is one of `table`.
+pub(super) fn explain(table: &Table<'_>, violation: &Violation) -> Anomaly {
+    let name = violation.name();
+    match violation {
+        Violation::Misread(key, misread) => {
+            let key = &table.keys[*key];
+            let txns = misread.others.iter().copied().chain([misread.reader]);
+            let tell = |cast: &Cast<'_>| (misreads::tell(cast, key, misread), Vec::new());
+            let own = shown(&table.ledger.value(key.name));
+            let database = key.database.map(|database| table.ledger.words().str(database));
+            let key = Some(database.map_or_else(|| own.clone(), |name| format!("{name}/{own}")));
+            Anomaly { key, ..Cast::tell(table, txns, name, tell) }
+        }
+        Violation::Cycle(cycle) => {
+            let mut txns: Vec<Txn> = cycle.transactions().collect();
+            let reasons: Vec<Reason<'_>> =
+                cycle.links().iter().map(|link| Reason::of(table, &txns, *link)).collect();
+            txns.extend(reasons.iter().flat_map(Reason::supporters));
+            Cast::tell(table, txns, name, |cast| tell_cycle(cast, cycle, &reasons))
+        }
+        Violation::NoOrder(level, txns) => Cast::tell(table, txns.iter().copied(), name, |cast| {
+            (tell_no_order(cast, *level, txns), Vec::new())
+        }),
+    }
+}
+
+fn tell_cycle(cast: &Cast<'_>, cycle: &Cycle, reasons: &[Reason<'_>]) -> (String, Vec<Dependency>) {
+    let edges: Vec<Dependency> = reasons.iter().map(|reason| reason.tell(cast)).collect();
+    let sentence = |(at, edge): (usize, &Dependency)| {
+        let (from, to) = (cast.labelled.label_at(edge.from), cast.labelled.label_at(edge.to));
+        let (begin, end) = match at {
+            0 => ("Then ", ""),
+            _ if at + 1 == edges.len() => ("However, ", ": a contradiction"),
+            _ => ("", ""),
+        };
+        format!("{begin}{from} < {to}, because {}{end}.", edge.because)
+    };
+    let sentences: Vec<String> = edges.iter().enumerate().map(sentence).collect();
+    (format!("{} {}", sentences.join(" "), meaning(cycle)), edges)
+}
+
+fn meaning(cycle: &Cycle) -> String {
+    let meaning = match (cycle.shape(), cycle.class()) {
+        (Some(Shape::LongFork), _) => "Two readers saw two commits in opposite orders",
+        (Some(Shape::WriteSkew), _) => "Each of two transactions missed a write of the other",
+        (_, Class::G0) => "The writes took effect in no single order",
+        (_, Class::G1c) => "Information flowed in a circle",
+        (_, Class::Single) => "A transaction missed a write that came before it",
+        (_, Class::Nonadjacent) => "The transactions read snapshots of no single order of commits",
+        (_, Class::G2) => "The transactions missed writes of each other",
+    };
+    format!("{meaning}, which {} and all stronger levels forbid.", cycle.forbidden_by())
+}
+
+fn tell_no_order(cast: &Cast<'_>, level: Level, txns: &[Txn]) -> String {
+    let part = cast.table.part(txns);
+    let is_contested = |key: &&Key| {
+        let writes = |steps: &&[Access]| steps.iter().any(Access::is_write);
+        key.by_transaction().filter(writes).count() > 1
+    };
+    let keys: Vec<String> =
+        part.keys.iter().filter(is_contested).map(|key| key_name(&part, key)).collect();
+    format!(
+        "No read shows in which order they wrote {}. Every order was tried, and each leads to a cycle of \
+         dependencies that {level} forbids.",
+        enumerate(&keys)
+    )
+}

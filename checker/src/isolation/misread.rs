@@ -1,0 +1,98 @@
+//! Anomalies that show on one key, without a cycle.
+
+use super::table::Txn;
+use crate::ledger::Datum;
+use crate::level::Isolation;
+
+/// The kinds of anomalies on one key, the worst first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum MisreadKind {
+    /// No transaction wrote the value.
+    Garbage,
+    /// A list has an element twice.
+    Duplicate,
+    /// A read does not show what its transaction wrote before.
+    Internal,
+    /// A read shows what its transaction wrote later.
+    Future,
+    /// A list has an element without the one that its transaction appended before.
+    Reordered,
+    /// Of two lists, neither is a prefix of the other.
+    Incompatible,
+    /// As `Incompatible`, where the lists differ in an element whose transaction may have aborted.
+    IncompatibleOrDirty,
+    /// A failed transaction wrote the value.
+    Aborted,
+    /// A committed element follows one of a failed transaction.
+    DirtyUpdate,
+    /// The writer of the value went on to change the key.
+    Intermediate,
+    /// A transaction read two versions of a key before it wrote any.
+    NonRepeatable,
+    /// Two transactions read one version, and both changed the key.
+    LostUpdate,
+}
+
+impl MisreadKind {
+    /// Returns the name of the anomaly.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            MisreadKind::Garbage => "garbage read",
+            MisreadKind::Duplicate => "duplicate elements",
+            MisreadKind::Internal => "internal read",
+            MisreadKind::Future => "future read",
+            MisreadKind::Reordered => "reordered appends",
+            MisreadKind::Incompatible | MisreadKind::IncompatibleOrDirty => "incompatible order",
+            MisreadKind::Aborted => "G1a (aborted read)",
+            MisreadKind::DirtyUpdate => "dirty update",
+            MisreadKind::Intermediate => "G1b (intermediate read)",
+            MisreadKind::NonRepeatable => "non-repeatable read",
+            MisreadKind::LostUpdate => "lost update",
+        }
+    }
+
+    /// Returns the weakest isolation that forbids the anomaly.
+    pub(super) fn forbidden_by(self) -> Isolation {
+        match self {
+            MisreadKind::Garbage
+            | MisreadKind::Duplicate
+            | MisreadKind::Internal
+            | MisreadKind::Future
+            | MisreadKind::Reordered
+            | MisreadKind::Incompatible => Isolation::ReadUncommitted,
+            MisreadKind::IncompatibleOrDirty
+            | MisreadKind::Aborted
+            | MisreadKind::DirtyUpdate
+            | MisreadKind::Intermediate => Isolation::ReadCommitted,
+            MisreadKind::NonRepeatable | MisreadKind::LostUpdate => Isolation::Snapshot,
+        }
+    }
+}
+
+/// An anomaly on one key.
+#[derive(Clone, Debug)]
+pub(super) struct Misread {
+    pub(super) kind: MisreadKind,
+    pub(super) reader: Txn,
+    /// What the reader got.
+    pub(super) read: Datum,
+    /// The values or elements that the anomaly is about; the explanation of each kind says which.
+    pub(super) values: [Datum; 2],
+    /// The further transactions of the witness. The explanation names the first.
+    pub(super) others: Vec<Txn>,
+}
+
+impl Misread {
+    pub(super) fn new(kind: MisreadKind, reader: Txn, read: Datum) -> Misread {
+        Misread { kind, reader, read, values: [Datum::Nil; 2], others: Vec::new() }
+    }
+
+    pub(super) fn about(self, first: Datum, second: Datum) -> Misread {
+        Misread { values: [first, second], ..self }
+    }
+
+    pub(super) fn with(mut self, others: impl IntoIterator<Item = Txn>) -> Misread {
+        self.others.extend(others);
+        self
+    }
+}

@@ -1,0 +1,48 @@
+//! An anomaly before it is put into words, and how bad it is.
+
+use super::cycle::Cycle;
+use super::misread::Misread;
+use super::table::Txn;
+use crate::level::Level;
+
+/// A reason to rule out some isolation levels.
+pub(super) enum Violation {
+    /// An anomaly on the key with this index.
+    Misread(usize, Misread),
+    Cycle(Cycle),
+    /// These transactions have no execution under this level, whichever order their writes had.
+    NoOrder(Level, Vec<Txn>),
+}
+
+impl Violation {
+    pub(super) fn name(&self) -> String {
+        match self {
+            Violation::Misread(_, misread) => misread.kind.name().to_owned(),
+            Violation::Cycle(cycle) => cycle.name(),
+            Violation::NoOrder(..) => "no version order".to_owned(),
+        }
+    }
+
+    /// Returns the weakest level that forbids the anomaly.
+    pub(super) fn forbidden_by(&self) -> Level {
+        match self {
+            Violation::Misread(_, misread) => misread.kind.forbidden_by().into(),
+            Violation::Cycle(cycle) => cycle.forbidden_by(),
+            Violation::NoOrder(level, _) => *level,
+        }
+    }
+
+    /// Returns a value that sorts the worst anomalies first, then the shortest, then the earliest.
+    pub(super) fn rank(&self) -> impl Ord + use<> {
+        let (variant, kind, length, first) = match self {
+            Violation::Misread(_, misread) => (0, misread.kind as usize, 0, Some(misread.reader)),
+            Violation::Cycle(cycle) => {
+                let kind = 2 * cycle.class() as usize + usize::from(cycle.shape().is_none());
+                (1, kind, cycle.links().len(), cycle.transactions().next())
+            }
+            Violation::NoOrder(_, txns) => (2, 0, txns.len(), txns.first().copied()),
+        };
+        let level = self.forbidden_by();
+        (level.order, level.isolation, variant, kind, length, first)
+    }
+}

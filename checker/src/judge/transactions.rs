@@ -1,0 +1,108 @@
+//! Checks transactions against an isolation level, and says which other levels they allow.
+
+use crate::certificate::Certificate;
+use crate::event::Function;
+use crate::finding::{Checker, Finding, Verdict};
+use crate::history::History;
+use crate::isolation::{Analysis, Unwritten};
+use crate::keyspace::Keyspace;
+use crate::level::Level;
+use crate::promise::Promise;
+use crate::prose::{count, enumerate};
+use crate::search::Budget;
+
+/// Checks that transactions on lists and registers keep an isolation level.
+pub struct Transactions {
+    keyspace: Keyspace,
+    level: Level,
+    budget: Budget,
+    is_initial_unknown: bool,
+}
+
+impl Transactions {
+    /// Checks the transactions of `keyspace` against `level`.
+    pub fn new(keyspace: impl Into<Keyspace>, level: Level) -> Transactions {
+        let (keyspace, budget) = (keyspace.into(), Budget::default());
+        Transactions { keyspace, level, budget, is_initial_unknown: false }
+    }
+
+    /// Sets the budget of each search for an order of writes.
+    #[must_use]
+    pub fn within(self, budget: Budget) -> Transactions {
+        Transactions { budget, ..self }
+    }
+
+    /// Sets whether keys may have held values before the first line.
+    #[must_use]
+    pub fn where_initial_is_unknown(self, is_initial_unknown: bool) -> Transactions {
+        Transactions { is_initial_unknown, ..self }
+    }
+
+    /// Returns a certificate that proves the verdict. *Requires* that all keys are checked.
+    pub(crate) fn certificate(&self, history: &History) -> Certificate {
+        let analysis = self.analyse(history);
+        let finding = self.finding(history, &analysis);
+        let execution = || analysis.ok()?.execution(self.level, &self.budget);
+        let promise = Promise::Isolation(self.level);
+        Certificate::of_all(promise, history, finding, || execution().unwrap_or_default())
+    }
+
+    /// Returns the numbers of the entries that are checked.
+    fn entries<'h>(&self, history: &'h History) -> impl Iterator<Item = u32> + use<'h, '_> {
+        let ledger = history.ledger();
+        (0..ledger.entries().len() as u32).filter(move |number| {
+            let entry = ledger.entry(*number);
+            self.keyspace.covers(ledger.key(entry))
+                && *ledger.function(entry) != Function::ReadReplica
+        })
+    }
+
+    fn analyse<'h>(&self, history: &'h History) -> Result<Analysis<'h>, String> {
+        let entries: Vec<u32> = self.entries(history).collect();
+        if !entries.iter().any(|number| history.ledger().entry(*number).is_ok()) {
+            return Err("no transaction was acknowledged".to_owned());
+        }
+        // Runs of schism begin with an empty store. They are recognised by their phases.
+        let may_hold_values = self.is_initial_unknown && history.phases().is_empty();
+        let unwritten = if may_hold_values { Unwritten::MaybeInitial } else { Unwritten::Garbage };
+        Analysis::of(history.ledger(), entries, unwritten, &self.budget)
+    }
+
+    fn finding(&self, history: &History, analysis: &Result<Analysis<'_>, String>) -> Finding {
+        let finding = |verdict, summary| Finding {
+            checker: self.name().to_owned(),
+            keyspace: self.keyspace.name().map(str::to_owned),
+            verdict,
+            summary,
+            anomalies: Vec::new(),
+            levels: Vec::new(),
+        };
+        let analysis = match analysis {
+            Ok(analysis) => analysis,
+            Err(why) => return finding(Verdict::Unknown, format!("nothing was judged: {why}")),
+        };
+        let (verdict, anomalies) = (analysis.verdict(self.level), analysis.anomalies(self.level));
+        let result = match verdict {
+            Verdict::Valid => "an execution at this level explains every read".to_owned(),
+            Verdict::Unknown => format!("no anomaly found, but {}", analysis.why_undecided()),
+            Verdict::Invalid => {
+                let mut names: Vec<String> = anomalies.iter().map(|it| it.name.clone()).collect();
+                names.dedup();
+                enumerate(&names)
+            }
+        };
+        let transactions = count(self.entries(history).count(), "transaction");
+        let summary = format!("{transactions}, {}: {result}", count(analysis.keys(), "key"));
+        Finding { anomalies, levels: analysis.levels(), ..finding(verdict, summary) }
+    }
+}
+
+impl Checker for Transactions {
+    fn name(&self) -> &'static str {
+        self.level.name()
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        self.finding(history, &self.analyse(history))
+    }
+}

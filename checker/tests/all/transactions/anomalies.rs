@@ -1,0 +1,190 @@
+//! Tests each anomaly on the smallest history that has it, beside a twin that does not.
+
+use std::fmt::Write;
+
+use checker::{Bank, Checker, History, Keyspace, Level, Options, Transactions, Value, Verdict};
+
+use super::{history, judge, level};
+
+/// The name of an anomaly, the weakest level that forbids it, a history with it, and a valid twin.
+type Case = (&'static str, &'static str, &'static [&'static str], &'static [&'static str]);
+
+#[rustfmt::skip]
+const CASES: &[Case] = &[
+    ("garbage read", "read-uncommitted", &["ax1", "rx12"], &["ax1", "rx1"]),
+    ("duplicate elements", "read-uncommitted", &["ax1", "rx11"], &["ax1", "rx1"]),
+    ("internal read", "read-uncommitted", &["ax1 rx"], &["ax1 rx1"]),
+    ("internal read", "read-uncommitted", &["wx1 gx2", "wx2"], &["wx1 gx1", "wx2"]),
+    ("future read", "read-uncommitted", &["rx1 ax1"], &["rx ax1"]),
+    ("reordered appends", "read-uncommitted", &["ax1 ax2", "rx21"], &["ax1 ax2", "rx12"]),
+    ("incompatible order", "read-uncommitted", &["ax1", "ax2", "rx12", "rx21"], &["ax1", "ax2", "rx21", "rx2"]),
+    ("G0", "read-uncommitted", &["ax1 ay1", "ax2 ay2", "rx12", "ry21"], &["ax1 ay1", "ax2 ay2", "rx12", "ry12"]),
+    ("G0", "read-uncommitted", &["wx1@1 wy1@2", "wx2@2 wy2@1"], &["wx1@1 wy1@1", "wx2@2 wy2@2"]),
+    ("G0-process", "strong-session-read-uncommitted", &["p0 ax1", "|", "p0 ax2", "rx21"], &["ax1", "ax2", "rx21"]),
+    ("G0-realtime", "strong-read-uncommitted", &["ax1", "|", "ax2", "rx2"], &["ax1", "ax2", "rx2"]),
+    ("G1a (aborted read)", "read-committed", &["fail ax1", "rx1"], &["info ax1", "rx1"]),
+    ("G1a (aborted read)", "read-committed", &["fail wx1", "gx1"], &["fail wx1", "wx1", "gx1"]),
+    ("dirty update", "read-committed", &["fail ax1", "ax2", "rx12"], &["fail ax1", "ax2", "rx2"]),
+    ("G1b (intermediate read)", "read-committed", &["ax1 ax2", "rx1"], &["ax1 ax2", "rx12"]),
+    ("G1c", "read-committed", &["ax1 ry1", "ay1 rx1"], &["ax1 ry1", "ay1 rx"]),
+    ("non-repeatable read", "snapshot-isolation", &["wx1", "wx2", "gx1 gx2"], &["wx1", "wx2", "gx1 gx1"]),
+    ("lost update", "snapshot-isolation", &["rx ax1", "rx ax2"], &["rx ax1", "rx1 ax2"]),
+    ("G-single", "snapshot-isolation", &["ax1 ay1", "rx1 ry"], &["ax1 ay1", "rx ry"]),
+    ("G-single", "snapshot-isolation", &["info ax1 ay1", "rx1 ry"], &["info ax1 ay1", "|", "rx ry"]),
+    ("G-single", "snapshot-isolation", &["wx1", "gx1 wx2 wy2", "gx1 gy2"], &["wx1", "wx2 wy2", "gx1 gy2"]),
+    ("G-single-process", "strong-session-snapshot-isolation", &["p0 wx1", "|", "p0 wx2", "|", "p0 gx1"], &["wx1", "wx2", "|", "gx1"]),
+    ("G-single-realtime", "strong-snapshot-isolation", &["wx1", "|", "wx2", "|", "gx1"], &["wx1", "|", "wx2", "gx1"]),
+    ("G-nonadjacent (long fork)", "snapshot-isolation", &["ax1", "ay1", "rx1 ry", "ry1 rx"], &["ax1", "ay1", "rx1 ry", "ry1 rx1"]),
+    ("no version order", "snapshot-isolation", &["wx1 wy1", "wx2 wy2", "gx1 gy2"], &["wx1 wy1", "wx2 wy2", "gx2 gy2"]),
+    ("no version order", "snapshot-isolation", &["rx ay1 az1", "ry ax1 az2"], &["rx ay1 az1", "ry1 ax1 az2"]),
+    ("G2-item (write skew)", "serializable", &["rx ay1", "ry ax1"], &["rx ay1", "ry1 ax1"]),
+    ("G2-item", "serializable", &["rx ry ax1", "ay1", "rx ry1"], &["rx ry ax1", "ay1", "rx ry"]),
+];
+
+#[test]
+fn each_anomaly_rules_out_its_level_and_no_weaker_one() {
+    let mut told = String::new();
+    for (name, weakest, broken, twin) in CASES {
+        let finding = judge(&history(broken), level(weakest));
+        let anomaly = finding.anomalies.iter().find(|anomaly| anomaly.name == *name);
+        let anomaly = anomaly.unwrap_or_else(|| panic!("{name}: {finding:#?}"));
+        for own in &finding.levels {
+            let expected =
+                if own.level.implies(level(weakest)) { Verdict::Invalid } else { Verdict::Valid };
+            let is_comparable =
+                own.level.order <= level(weakest).order || expected == Verdict::Invalid;
+            let is_weaker =
+                own.level.isolation <= level(weakest).isolation || expected == Verdict::Invalid;
+            assert!(own.verdict == expected || !is_comparable || !is_weaker, "{name}: {own:?}");
+        }
+        assert_eq!(
+            judge(&history(twin), Level::STRICT_SERIALIZABLE).verdict,
+            Verdict::Valid,
+            "{twin:?}"
+        );
+        writeln!(told, "{name}: {}\n{}\n", broken.join(", "), anomaly.because).unwrap();
+    }
+    insta::assert_snapshot!("explanations", told);
+}
+
+#[test]
+fn a_level_that_allows_the_anomalies_is_valid_and_still_names_them() {
+    let finding = judge(&history(&["rx ay1", "ry ax1"]), level("strong-snapshot-isolation"));
+    assert_eq!((finding.verdict, finding.anomalies.len()), (Verdict::Valid, 0));
+    let named: Vec<_> = finding.levels.iter().filter_map(|it| it.anomaly.as_deref()).collect();
+    assert_eq!(named, ["G2-item (write skew)"; 3]);
+}
+
+#[test]
+fn the_witness_is_the_shortest_cycle() {
+    let long = [
+        "ra ab1",
+        "rb ac1",
+        "rc ad1",
+        "rd ae1",
+        "re af1 rg",
+        "rf ah1",
+        "rh aa1",
+        "ag1 ri",
+        "ai1 rf",
+    ];
+    let anomalies = judge(&history(&long), level("serializable")).anomalies;
+    let cycle: Vec<_> = anomalies[0].cycle.iter().map(|edge| (edge.from, edge.to)).collect();
+    assert_eq!(cycle, [(4, 7), (7, 8), (8, 4)]);
+}
+
+#[test]
+fn transactions_between_two_of_a_process_are_left_out_of_the_witness() {
+    let stale = history(&["p0 ax1", "|", "p0 ay1", "|", "p0 az1", "|", "p0 rx"]);
+    let anomalies = judge(&stale, Level::STRICT_SERIALIZABLE).anomalies;
+    assert_eq!((anomalies.len(), anomalies[0].witness.len()), (1, 2));
+}
+
+#[test]
+fn many_readers_of_one_version_precede_all_later_writers_but_themselves() {
+    let mut all = vec!["rx"; 6];
+    all.extend(["ax1", "ax2", "ax3", "ax4", "ax5", "ax6 ay1", "rx ax7"]);
+    assert_eq!(judge(&history(&all), Level::STRICT_SERIALIZABLE).verdict, Verdict::Valid);
+    for (reader, name) in [("rx ry1", "G-single"), ("rx ry1 ax8", "lost update")] {
+        all[3] = reader;
+        assert_eq!(judge(&history(&all), level("snapshot-isolation")).anomalies[0].name, name);
+    }
+    all[3] = "rx az1";
+    all[12] = "rx rz ax7";
+    assert_eq!(
+        judge(&history(&all), level("serializable")).anomalies[0].name,
+        "G2-item (write skew)"
+    );
+}
+
+#[test]
+fn what_reads_cannot_tell_apart_is_unknown_with_the_reason() {
+    for (transactions, reason) in [
+        (&["ax1", "ax1", "rx11"][..], "key :x: it gets the value 1 twice"),
+        (&["wx1", "|", "wx", "|", "gx"], "it gets the value nil twice"),
+        (&["ax1", "wx2"], "both appended to and overwritten"),
+        (&["ax1", "gx1"], "it is a list, and a read returned 1"),
+        (&["info ax1", "fail ax2"], "no transaction was acknowledged"),
+    ] {
+        let finding = judge(&history(transactions), Level::STRICT_SERIALIZABLE);
+        assert_eq!(finding.verdict, Verdict::Unknown, "{transactions:?}");
+        assert!(finding.summary.contains(reason), "{}", finding.summary);
+    }
+    let elsewhere = history(&["az1", "az1", "rx ay1", "ry ax1"]);
+    assert_eq!(judge(&elsewhere, level("serializable")).verdict, Verdict::Invalid);
+}
+
+#[test]
+fn a_value_from_before_the_history_is_unknown_until_it_is_given() {
+    let unsure =
+        Transactions::new(Keyspace::all(), level("serializable")).where_initial_is_unknown(true);
+    let verdict = |transactions| unsure.check(&history(transactions)).verdict;
+    assert_eq!([verdict(&["gx0 wx1"]), verdict(&["ax1", "rx01"])], [Verdict::Unknown; 2]);
+    let impossible: [&[&str]; 4] =
+        [&["gx0", "gx5"], &["gx0", "gx"], &["gx0 wx1", "gx0 wx2"], &["ax1", "rx10"]];
+    assert_eq!(impossible.map(verdict), [Verdict::Invalid; 4]);
+    let given = history(&["gx0 wx1"]).starting_with(&Value::Int(0));
+    assert_eq!(judge(&given, level("serializable")).verdict, Verdict::Valid);
+}
+
+fn edn(text: &str) -> History {
+    History::read(text.as_bytes(), &Options::default()).unwrap()
+}
+
+#[test]
+fn equal_keys_of_independent_databases_are_different() {
+    let of = |second: u8| {
+        let pair = |value: &str| {
+            format!(
+                "{{:process 0 :type :invoke :f :txn :value {value}}} {{:process 0 :type :ok :f :txn :value {value}}}"
+            )
+        };
+        let history =
+            edn(&(pair("[1 [[:append :x 1]]]") + &pair(&format!("[{second} [[:r :x nil]]]"))));
+        judge(&history, Level::STRICT_SERIALIZABLE).verdict
+    };
+    assert_eq!([of(1), of(2)], [Verdict::Invalid, Verdict::Valid]);
+}
+
+#[test]
+fn a_step_of_another_kind_leaves_all_unjudged() {
+    let history = edn(
+        "{:type :invoke :value [[:r 1 nil]]} {:type :ok :value [[:r 1 5]]} {:type :invoke :value [[:incr 1 5]]}",
+    );
+    let finding = judge(&history, Level::STRICT_SERIALIZABLE);
+    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert!(
+        finding.summary.contains("the txn of line 3 is no list of steps"),
+        "{}",
+        finding.summary
+    );
+}
+
+#[test]
+fn a_bank_whose_reads_agree_is_broken_if_it_began_with_another_total() {
+    let history = edn(
+        "{:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value {0 4, 1 5}}",
+    );
+    let verdict = |total| Bank::new(Keyspace::all()).with_total(total).check(&history).verdict;
+    assert_eq!([verdict(9), verdict(10)], [Verdict::Valid, Verdict::Invalid]);
+}

@@ -1,0 +1,156 @@
+//! Decides isolation levels by trying every order of commits. Shares nothing with the checker.
+
+use checker::{ClientOrder, History, Isolation, Level, Operation, Outcome, Value};
+
+/// A step. The result of a read of a register is a list of at most one value.
+struct Step {
+    key: i64,
+    written: Option<i64>,
+    result: Vec<i64>,
+    version: Option<i64>,
+}
+
+struct Transaction<'h> {
+    operation: &'h Operation,
+    steps: Vec<Step>,
+}
+
+impl Transaction<'_> {
+    fn writes(&self, key: i64) -> impl Iterator<Item = i64> {
+        self.steps.iter().filter(move |step| step.key == key).filter_map(|step| step.written)
+    }
+}
+
+struct Oracle<'h> {
+    all: Vec<Transaction<'h>>,
+    has_lists: bool,
+}
+
+/// Returns whether `history` allows each of [`Level::all`].
+pub(super) fn allowed(history: &History, has_lists: bool) -> Vec<bool> {
+    let oracle = Oracle { all: history.operations().iter().map(parse).collect(), has_lists };
+    let mut allowed = vec![false; Level::all().count()];
+    oracle.extend(&mut Vec::new(), &mut allowed);
+    allowed
+}
+
+fn parse(operation: &Operation) -> Transaction<'_> {
+    let Value::List(steps) = operation.reply().unwrap_or(&operation.argument) else { panic!() };
+    let step = |step: &Value| {
+        let Value::List(parts) = step else { panic!("{step}") };
+        let is_read = parts[0] == Value::Text("r".into());
+        (operation.is_ok() || !is_read).then(|| Step {
+            key: parts[1].number().unwrap(),
+            written: parts[2].number().filter(|_| !is_read),
+            result: parts[2]
+                .elements()
+                .map_or_else(|| vec![parts[2].number().unwrap()], <[i64]>::to_vec),
+            version: parts.get(3).and_then(Value::number),
+        })
+    };
+    Transaction { operation, steps: steps.iter().filter_map(step).collect() }
+}
+
+impl<'h> Oracle<'h> {
+    /// Tries `order` and everything that begins with it.
+    fn extend<'a>(&'a self, order: &mut Vec<&'a Transaction<'h>>, allowed: &mut [bool]) {
+        let is_absent = |it: &&Transaction<'_>| order.iter().all(|own| !std::ptr::eq(*own, *it));
+        let absent: Vec<_> = self.all.iter().filter(is_absent).collect();
+        if !absent.iter().any(|it| it.operation.is_ok()) && self.versions_ascend(order) {
+            for (level, is_allowed) in Level::all().zip(allowed.iter_mut()) {
+                *is_allowed = *is_allowed || (0..order.len()).all(|at| self.fits(order, at, level));
+            }
+        }
+        for next in absent.into_iter().filter(|it| it.operation.outcome != Outcome::Fail) {
+            order.push(next);
+            self.extend(order, allowed);
+            order.pop();
+        }
+    }
+
+    /// Whether `order` has all writes that the store gave versions, in the order of these.
+    fn versions_ascend(&self, order: &[&Transaction<'_>]) -> bool {
+        let steps = || self.all.iter().flat_map(|it| &it.steps);
+        let version = |key: i64, value: i64| {
+            let same = || steps().filter(move |step| step.key == key && step.result == [value]);
+            let own = same().filter(|step| step.written.is_some()).find_map(|step| step.version);
+            own.or_else(|| same().find_map(|step| step.version))
+        };
+        steps().filter(|step| step.version.is_some()).all(|Step { key, .. }| {
+            let of = |it: &Transaction<'_>| version(*key, it.writes(*key).last()?);
+            let given: Vec<i64> = order.iter().filter_map(|it| of(it)).collect();
+            let may_commit = self.all.iter().filter(|it| it.operation.outcome != Outcome::Fail);
+            given.is_sorted() && given.len() == may_commit.filter_map(of).count()
+        })
+    }
+
+    /// Whether the transaction at position `at` of `order` keeps `level`.
+    fn fits(&self, order: &[&Transaction<'_>], at: usize, level: Level) -> bool {
+        let own = order[at];
+        let comes_first = |other: &&Transaction<'_>| match level.order {
+            ClientOrder::Any => false,
+            ClientOrder::Process if other.operation.process != own.operation.process => false,
+            _ => other.operation.precedes(own.operation),
+        };
+        let conflicts = |other: &&Transaction<'_>| {
+            own.steps
+                .iter()
+                .any(|step| step.written.is_some() && other.writes(step.key).count() > 0)
+        };
+        let mut reads = (0..own.steps.len()).filter(|index| own.steps[*index].written.is_none());
+        let sees = |index: usize, commits: usize| self.sees(own, index, &order[..commits]);
+        let has_snapshot = |commits: usize| {
+            !order[commits..at].iter().any(|other| comes_first(other) || conflicts(other))
+                && reads.clone().all(|index| sees(index, commits))
+        };
+        !order[at..].iter().any(comes_first)
+            && match level.isolation {
+                Isolation::Serializable => has_snapshot(at),
+                Isolation::Snapshot => (0..=at).any(has_snapshot),
+                Isolation::ReadCommitted => reads.all(|index| {
+                    let earliest = if own_before(own, index).is_empty() { 0 } else { at };
+                    (earliest..=at).any(|commits| sees(index, commits))
+                }),
+                Isolation::ReadUncommitted => reads.all(|index| self.may_see(own, index, order)),
+            }
+    }
+
+    /// Whether step `index` of `own` returned the state after `commits`, with its own writes.
+    fn sees(&self, own: &Transaction<'_>, index: usize, commits: &[&Transaction<'_>]) -> bool {
+        let Step { key, result, .. } = &own.steps[index];
+        let log = commits.iter().flat_map(|it| it.writes(*key)).chain(own_before(own, index));
+        if self.has_lists {
+            log.eq(result.iter().copied())
+        } else {
+            log.last() == result.first().copied()
+        }
+    }
+
+    /// Whether step `index` of `own` returned something that a dirty read can.
+    fn may_see(&self, own: &Transaction<'_>, index: usize, order: &[&Transaction<'_>]) -> bool {
+        let (Step { key, result, .. }, before) = (&own.steps[index], own_before(own, index));
+        let writer = |value: &i64| self.all.iter().find(|it| it.writes(*key).any(|v| v == *value));
+        let is_known = |value| {
+            writer(value).is_some_and(|it| !std::ptr::eq(it, own) || before.contains(value))
+        };
+        if !result.iter().all(is_known)
+            || (1..result.len()).any(|at| result[..at].contains(&result[at]))
+        {
+            return false;
+        }
+        if !self.has_lists {
+            return before.is_empty() || before.last() == result.first();
+        }
+        let lasts =
+            |value: &&i64| writer(value).is_some_and(|it| it.operation.outcome != Outcome::Fail);
+        let mut log = order.iter().flat_map(|it| it.writes(*key));
+        result.ends_with(&before)
+            && result.iter().filter(lasts).all(|value| log.next() == Some(*value))
+    }
+}
+
+/// Returns what `own` wrote to the key of step `index` before that step.
+fn own_before(own: &Transaction<'_>, index: usize) -> Vec<i64> {
+    let same = own.steps[..index].iter().filter(|step| step.key == own.steps[index].key);
+    same.filter_map(|step| step.written).collect()
+}
