@@ -7,10 +7,13 @@ use std::collections::BTreeMap;
 
 use askama::Template;
 use checker::{FaultWindow, Finding, History, Outcome, Verdict};
+use itertools::Itertools as _;
 
 use crate::anomalies::{Found, ON_A_PAGE, Selection};
-use crate::chart::{self, Run, kind_class};
+use crate::chart::{self, Run, Shape, kind_class};
+use crate::cycle::{self, Cycle};
 use crate::evidence::Evidence;
+use crate::levels::LevelTable;
 use crate::marks::Coverage;
 use crate::operation_row::{OperationRow, fault_rows, operation_rows};
 use crate::series::Series;
@@ -30,6 +33,7 @@ struct Page {
     facts: Vec<(&'static str, String)>,
     configuration: BTreeMap<String, String>,
     findings: Vec<FindingView>,
+    levels: Vec<LevelTable>,
     anomalies: Vec<AnomalyView>,
     more_anomalies: String,
     kinds: Vec<(&'static str, String)>,
@@ -42,6 +46,13 @@ struct Page {
     phases: Vec<PhaseView>,
     load_notes: Vec<String>,
     coverage: Coverage,
+}
+
+impl Page {
+    /// Whether the page needs the style sheet for transactions.
+    fn has_transactions(&self) -> bool {
+        !self.levels.is_empty() || self.anomalies.iter().any(|it| it.has_transactions)
+    }
 }
 
 /// The charts of one workload. Pooled charts would hide how keyspaces differ.
@@ -68,6 +79,9 @@ struct AnomalyView {
     title: String,
     checker: String,
     because: String,
+    cycle: Option<CycleView>,
+    has_transactions: bool,
+    /// The operations in real time; empty for a cycle that does not depend on it.
     diagram: String,
     may: bool,
     never: bool,
@@ -75,6 +89,15 @@ struct AnomalyView {
     unit: &'static str,
     rows: Vec<[String; 6]>,
     left_out: String,
+}
+
+/// A cycle in both shapes. The style sheet shows the one that fits the window.
+struct CycleView {
+    ring: String,
+    column: String,
+    /// Arrow and reason of each edge.
+    edges: Vec<(String, String)>,
+    left_out: Option<String>,
 }
 
 struct FaultView {
@@ -115,6 +138,7 @@ pub(crate) fn html(
         configuration: summary.run.configuration.clone(),
         toothless: summary.faults.iter().any(|fault| !fault.bit),
         findings: findings.iter().map(finding_view).collect(),
+        levels: LevelTable::all(findings),
         anomalies: shown.iter().map(|found| anomaly_view(found, run)).collect(),
         more_anomalies: wording::more_anomalies(&more, "findings.json"),
         kinds: kinds(&summary.faults),
@@ -179,16 +203,39 @@ fn anomaly_view(found: &Found<'_>, run: Run<'_>) -> AnomalyView {
         0 => String::new(),
         more => format!("{} more, in findings.json.", quantity::counted(more as u64, "operation")),
     };
+    let cycle = Cycle::of(anomaly);
+    let because = if cycle.is_some() { cycle::conclusion } else { wording::because };
+    let shows_time = cycle.as_ref().is_none_or(Cycle::has_real_time_edge);
     AnomalyView {
         title: wording::anomaly(anomaly),
         checker: wording::checkers(&found.by),
-        because: wording::because(anomaly, run.faults),
+        because: because(anomaly, run.faults),
+        cycle: cycle.as_ref().map(cycle_view),
+        has_transactions: cycle.is_some() || layout.rows.iter().any(|row| row.words().is_some()),
         may: layout.rows.iter().any(|row| row.operation.outcome == Outcome::Info),
         never: layout.rows.iter().any(|row| row.operation.outcome == Outcome::Fail),
-        diagram: chart::interval_diagram(&layout, run),
+        diagram: if shows_time { chart::interval_diagram(&layout, run) } else { String::new() },
         unit: layout.unit(),
-        rows: layout.rows.iter().map(Row::cells).collect(),
+        rows: layout.rows.iter().map(cells).collect(),
         left_out,
+    }
+}
+
+/// Returns the cells of a row. A transaction has no-break spaces within its steps, so that it wraps between them.
+fn cells(row: &Row<'_>) -> [String; 6] {
+    let [name, process, node, operation, began, ended] = row.cells();
+    let joined =
+        |words: Vec<String>| words.iter().map(|word| word.replace(' ', "\u{a0}")).join(" ");
+    [name, process, node, row.words().map_or(operation, joined), began, ended]
+}
+
+fn cycle_view(cycle: &Cycle<'_>) -> CycleView {
+    let edges = cycle.listed().iter().map(|it| (it.arrow.clone(), it.dependency.because.clone()));
+    CycleView {
+        ring: chart::cycle_diagram(cycle, Shape::Ring),
+        column: chart::cycle_diagram(cycle, Shape::Column),
+        edges: edges.collect(),
+        left_out: cycle.left_out("findings.json"),
     }
 }
 

@@ -14,6 +14,8 @@ use std::time::Duration;
 use checker::{Finding, Verdict};
 use quick_junit::{NonSuccessKind, Property, Report, TestCase, TestCaseStatus, TestSuite};
 
+use crate::levels::LevelTable;
+use crate::plain::Style;
 use crate::summary::Summary;
 use crate::wording;
 
@@ -43,8 +45,14 @@ pub fn junit(summary: &Summary, findings: &[Finding]) -> Result<String, JunitErr
 fn test_case(suite: &str, finding: &Finding) -> TestCase {
     let mut case = TestCase::new(wording::checker(finding), status(finding));
     case.set_classname(format!("schism.{suite}"));
-    case.set_system_out(finding.summary.as_str());
+    case.set_system_out(output(finding));
     case
+}
+
+/// Returns the summary of a finding, and its table of isolation levels if it has one.
+fn output(finding: &Finding) -> String {
+    let tables = LevelTable::all(std::slice::from_ref(finding));
+    tables.iter().fold(finding.summary.clone(), |text, it| text + "\n\n" + &it.text(Style::PLAIN))
 }
 
 fn status(finding: &Finding) -> TestCaseStatus {

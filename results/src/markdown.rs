@@ -8,7 +8,9 @@ use std::fmt::Write as _;
 use checker::{Anomaly, FaultWindow, Finding};
 
 use crate::anomalies::{Found, ON_A_PAGE, Selection};
+use crate::cycle::{self, Cycle};
 use crate::evidence::Evidence;
+use crate::levels::{self, LevelTable};
 use crate::operation_row::{OperationRow, fault_rows, operation_rows};
 use crate::summary::Summary;
 use crate::witness::Layout;
@@ -30,6 +32,7 @@ pub fn markdown(summary: &Summary, findings: &[Finding]) -> String {
         writeln!(text, "| **{word}** | {checker} | {} |", escape(&wording::summary(finding)))
             .expect(IN_MEMORY);
     }
+    text.extend(LevelTable::all(findings).iter().map(levels_section));
     let Selection { shown, more } = Selection::of(findings, &summary.faults, ON_A_PAGE);
     for found in &shown {
         text.push_str(&anomaly_section(found, &summary.faults));
@@ -57,11 +60,35 @@ fn head(summary: &Summary) -> String {
     lines.iter().fold(String::new(), |text, line| text + "- " + &escape(line) + "\n")
 }
 
+fn levels_section(table: &LevelTable) -> String {
+    let (by, legend, table) = (escape(&table.by), levels::LEGEND, table.markdown(escape));
+    format!("\n### Isolation levels\n\nJudged by {by}. {legend}\n\n{table}")
+}
+
 fn anomaly_section(found: &Found<'_>, faults: &[FaultWindow]) -> String {
     let anomaly = found.anomaly;
     let (name, by) = (escape(&wording::anomaly(anomaly)), escape(&wording::checkers(&found.by)));
-    let because = escape(&wording::because(anomaly, faults));
-    format!("\n### {name}\n\nFound by {by}.\n\n{because}\n{}", witness_table(anomaly))
+    let (head, table) = (format!("\n### {name}\n\nFound by {by}.\n"), witness_table(anomaly));
+    match Cycle::of(anomaly) {
+        Some(cycle) => head + &table + &edge_list(&cycle, &cycle::conclusion(anomaly, faults)),
+        None => format!("{head}\n{}\n{table}", escape(&wording::because(anomaly, faults))),
+    }
+}
+
+/// Renders the edges of a cycle as a list after an empty line, and then `conclusion`.
+fn edge_list(cycle: &Cycle<'_>, conclusion: &str) -> String {
+    let mut text = format!("\n{}\n\n", cycle::INTRODUCTION);
+    for edge in cycle.listed() {
+        writeln!(text, "- `{}`: {}", edge.arrow, escape(&edge.dependency.because))
+            .expect(IN_MEMORY);
+    }
+    if let Some(more) = cycle.left_out("`findings.json`") {
+        writeln!(text, "- {more}").expect(IN_MEMORY);
+    }
+    if !conclusion.is_empty() {
+        writeln!(text, "\n{}", escape(conclusion)).expect(IN_MEMORY);
+    }
+    text
 }
 
 /// Renders the witness as a table after an empty line. Returns an empty text if there is no witness.

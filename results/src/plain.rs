@@ -32,6 +32,11 @@ impl Style {
         Style { columns: columns.clamp(COLUMNS_LEAST, COLUMNS_MOST), ..self }
     }
 
+    /// Returns the width at which lines are wrapped.
+    pub(crate) fn columns(self) -> usize {
+        self.columns
+    }
+
     /// Formats `text` in bold.
     pub(crate) fn bold(self, text: &str) -> String {
         self.with("1", text)
@@ -100,6 +105,32 @@ pub(crate) fn table<const N: usize>(indent: &str, rows: &[[String; N]]) -> Strin
         lines.push('\n');
     }
     lines
+}
+
+/// Joins `words` to lines of at most `width` characters. A longer word gets a line of its own.
+pub(crate) fn fill(words: impl IntoIterator<Item = impl AsRef<str>>, width: usize) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in words {
+        let word = word.as_ref();
+        match lines.last_mut() {
+            Some(line) if line.chars().count() + 1 + word.chars().count() <= width => {
+                line.push(' ');
+                line.push_str(word);
+            }
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines
+}
+
+/// Replaces the middle of `text` with `…` if it has more than `most` characters. *Requires* `most > 0`.
+pub(crate) fn shorten(text: &str, most: usize) -> String {
+    let length = text.chars().count();
+    if length <= most {
+        return text.to_owned();
+    }
+    let (head, tail) = ((most - 1) / 2, most / 2);
+    text.chars().take(head).chain(['…']).chain(text.chars().skip(length - tail)).collect()
 }
 
 /// Replaces control characters except line feeds, because replies of the store must not control the terminal.

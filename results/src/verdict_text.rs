@@ -21,12 +21,17 @@ use std::path::Path;
 use checker::{Anomaly, FaultWindow, Finding, Verdict};
 
 use crate::anomalies::{Found, ON_A_TERMINAL, Selection};
-use crate::plain::{Style, replace_control_characters, table};
+use crate::cycle::{self, Cycle, Edge};
+use crate::levels::LevelTable;
+use crate::plain::{Style, fill, replace_control_characters, table};
 use crate::summary::Summary;
-use crate::witness::Layout;
+use crate::witness::{Layout, Row};
 use crate::{load, quantity, wording};
 
 const IN_MEMORY: &str = "writing to a string cannot fail";
+
+/// Smallest number of columns to which a transaction is wrapped to make room for the bars.
+const NARROWEST_TRANSACTION: usize = 24;
 
 /// Renders the result of a run for a terminal. `report_path` is the path of the HTML report, which the text names.
 pub fn verdict_text(
@@ -86,9 +91,14 @@ fn headline(verdict: Verdict, meaning: &str, style: Style) -> String {
     line.replacen(&word, &style.verdict(verdict, &word), 1) + "\n"
 }
 
-/// Renders a line for each finding, then the first anomalies with their witnesses. `place` says where the others are.
+/// Renders a line for each finding, the isolation levels, then the first anomalies with their witnesses. `place` says
+/// where the others are.
 fn in_full(findings: &[Finding], faults: &[FaultWindow], place: &str, style: Style) -> String {
     let mut text = one_line_each(findings, style);
+    for levels in LevelTable::all(findings) {
+        text.push('\n');
+        text.push_str(&levels.text(style));
+    }
     let Selection { shown, more } = Selection::of(findings, faults, ON_A_TERMINAL);
     for found in &shown {
         text.push('\n');
@@ -144,12 +154,32 @@ fn anomaly_text(found: &Found<'_>, faults: &[FaultWindow], place: &str, style: S
     let name = style.bold(&replace_control_characters(&wording::anomaly(anomaly)));
     let by =
         style.dim(&format!("by {}", replace_control_characters(&wording::checkers(&found.by))));
-    let because = style.wrap("  ", &replace_control_characters(&wording::because(anomaly, faults)));
-    format!("{name}, {by}\n\n{}{because}", witness_text(anomaly, place))
+    let because = match Cycle::of(anomaly) {
+        Some(cycle) => edges_text(&cycle, &cycle::conclusion(anomaly, faults), place, style),
+        None => style.wrap("  ", &replace_control_characters(&wording::because(anomaly, faults))),
+    };
+    format!("{name}, {by}\n\n{}{because}", witness_text(anomaly, place, style))
+}
+
+/// Renders a line for each edge of a cycle, and then `conclusion`.
+fn edges_text(cycle: &Cycle<'_>, conclusion: &str, place: &str, style: Style) -> String {
+    let mut text = style.wrap("  ", cycle::INTRODUCTION);
+    let widest = cycle.listed().iter().map(|edge| edge.arrow.chars().count()).max().unwrap_or(0);
+    for Edge { arrow, dependency, .. } in cycle.listed() {
+        let because = replace_control_characters(&dependency.because);
+        let line = style.wrap(&format!("    {arrow:widest$}  "), &because);
+        text.push_str(&line.replacen(arrow, &style.bold(arrow), 1));
+    }
+    text.extend(cycle.left_out(place).map(|more| style.wrap("    ", &more)));
+    if !conclusion.is_empty() {
+        text.push('\n');
+        text.push_str(&style.wrap("  ", &replace_control_characters(conclusion)));
+    }
+    text
 }
 
 /// Renders the witness as a table followed by an empty line. Returns an empty text if there is no witness.
-fn witness_text(anomaly: &Anomaly, place: &str) -> String {
+fn witness_text(anomaly: &Anomaly, place: &str, style: Style) -> String {
     if anomaly.witness.is_empty() {
         return String::new();
     }
@@ -162,6 +192,9 @@ fn witness_text(anomaly: &Anomaly, place: &str) -> String {
             row.cells().map(|cell| replace_control_characters(&cell));
         rows.push([name, process, node, operation, began, ended, row.bar(layout.ranks)]);
     }
+    if layout.rows.iter().any(|row| row.words().is_some()) {
+        rows = with_wrapped_transactions(rows, &layout, style.columns());
+    }
     let mut text = table("  ", &rows);
     if layout.left_out > 0 {
         let more = quantity::counted(layout.left_out as u64, "operation");
@@ -169,4 +202,35 @@ fn witness_text(anomaly: &Anomaly, place: &str) -> String {
     }
     text.push('\n');
     text
+}
+
+/// Continues long transactions in further rows, so that the table fits `columns`. If the bars leave too little room
+/// for that, they are dropped: the times say the same. `rows` are the head and a row for each row of `layout`.
+fn with_wrapped_transactions(
+    mut rows: Vec<[String; 7]>,
+    layout: &Layout<'_>,
+    columns: usize,
+) -> Vec<[String; 7]> {
+    const OPERATION: usize = 3;
+    const BAR: usize = 6;
+    let width =
+        |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let others: usize = (0..BAR).filter(|it| *it != OPERATION).map(|it| width(it) + 2).sum();
+    let mut room = columns.saturating_sub(2 + others);
+    let words = layout.rows.iter().filter_map(Row::words).flatten();
+    let longest_word = words.map(|word| word.chars().count()).max().unwrap_or(0);
+    let needed = width(OPERATION).min(NARROWEST_TRANSACTION).max(longest_word);
+    match room.checked_sub(width(BAR) + 2) {
+        Some(rest) if rest >= needed => room = rest,
+        _ => rows.iter_mut().for_each(|row| row[BAR].clear()),
+    }
+    let mut wrapped = vec![rows.remove(0)];
+    for (mut cells, row) in rows.into_iter().zip(&layout.rows) {
+        let lines = row.words().map_or_else(|| vec![cells[OPERATION].clone()], |it| fill(it, room));
+        for line in lines {
+            cells[OPERATION] = replace_control_characters(&line);
+            wrapped.push(std::mem::take(&mut cells));
+        }
+    }
+    wrapped
 }

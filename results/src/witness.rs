@@ -9,7 +9,7 @@
 
 use checker::{Anomaly, Operation, Outcome};
 
-use crate::{quantity, wording};
+use crate::{quantity, transaction, wording};
 
 /// Largest number of operations of a witness that are shown. The others are only counted.
 pub(crate) const SHOWN: usize = 24;
@@ -25,6 +25,8 @@ pub(crate) struct Row<'a> {
     pub(crate) from: usize,
     /// Rank of its completion; `None` if it may still take effect.
     pub(crate) to: Option<usize>,
+    /// The keys that the anomaly is about. A long transaction keeps its steps on them.
+    keys: Vec<&'a str>,
 }
 
 /// The layout of a witness.
@@ -41,26 +43,25 @@ pub(crate) struct Layout<'a> {
 impl<'a> Layout<'a> {
     /// Lays out the witness of `anomaly`.
     pub(crate) fn of(anomaly: &'a Anomaly) -> Layout<'a> {
-        let mut shown: Vec<&Operation> = anomaly.witness.iter().collect();
-        shown.sort_by_key(|operation| operation.invoked);
+        let mut shown = named(anomaly);
         shown.truncate(SHOWN);
         let mut events: Vec<usize> = Vec::new();
-        for operation in &shown {
+        for (_, operation) in &shown {
             events.push(operation.invoked);
             events.extend(end(operation));
         }
         events.sort_unstable();
         events.dedup();
         let rank = |event: usize| events.partition_point(|earlier| *earlier < event);
-        let mut names = names(&anomaly.because);
-        let mut row = |operation: &'a Operation| Row {
-            name: take_name(&mut names, operation.process),
+        let row = |&(name, operation): &(&'a str, &'a Operation)| Row {
+            name,
             operation,
             from: rank(operation.invoked),
             to: end(operation).map(rank),
+            keys: keys(anomaly, operation.invoked),
         };
         Layout {
-            rows: shown.iter().map(|operation| row(operation)).collect(),
+            rows: shown.iter().map(row).collect(),
             ranks: events.len(),
             left_out: anomaly.witness.len() - shown.len(),
         }
@@ -81,6 +82,25 @@ impl<'a> Layout<'a> {
     pub(crate) fn unit(&self) -> &'static str {
         if self.is_untimed() { "line" } else { "ms" }
     }
+}
+
+/// Returns all operations of the witness by invocation, each with its name in the explanation or an empty one.
+pub(crate) fn named(anomaly: &Anomaly) -> Vec<(&str, &Operation)> {
+    let mut operations: Vec<&Operation> = anomaly.witness.iter().collect();
+    operations.sort_by_key(|operation| operation.invoked);
+    let mut names = names(&anomaly.because);
+    operations.into_iter().map(|it| (take_name(&mut names, it.process), it)).collect()
+}
+
+/// Returns the keys for which the witness has the operation invoked at line `invoked`: those of its edges, or of all
+/// edges if it is not on the cycle. Without a cycle that is the key of the anomaly.
+pub(crate) fn keys(anomaly: &Anomaly, invoked: usize) -> Vec<&str> {
+    if anomaly.cycle.is_empty() {
+        return anomaly.key.as_deref().into_iter().collect();
+    }
+    let is_outside = anomaly.cycle.iter().all(|edge| edge.from != invoked);
+    let edges = anomaly.cycle.iter().filter(|it| is_outside || [it.from, it.to].contains(&invoked));
+    edges.filter_map(|edge| edge.key.as_deref()).collect()
 }
 
 /// Returns the names that the explanation `because` defines, each with the process of its operation, in the order of
@@ -109,6 +129,11 @@ fn end(operation: &Operation) -> Option<usize> {
 }
 
 impl Row<'_> {
+    /// Returns the operation as words between which a line may break, if it is a transaction or belongs to a bank.
+    pub(crate) fn words(&self) -> Option<Vec<String>> {
+        transaction::words(self.operation, &self.keys)
+    }
+
     /// Returns the cells of the operation's row in a table: name, process, node, operation, begin and end in the
     /// [unit](Layout::unit) of the witness.
     pub(crate) fn cells(&self) -> [String; 6] {
@@ -120,7 +145,7 @@ impl Row<'_> {
             self.name.to_owned(),
             operation.process.to_string(),
             operation.node.clone().unwrap_or_default(),
-            wording::operation(operation),
+            self.words().map_or_else(|| wording::operation(operation), |words| words.join(" ")),
             moment(operation.began),
             operation.ended.map_or_else(|| "–".to_owned(), moment),
         ]

@@ -7,8 +7,8 @@
 use checker::{Anomaly, FaultWindow, Finding, Function, Operation, Outcome, Value, Verdict};
 
 use crate::anomalies::{self, Selection};
-use crate::quantity;
 use crate::summary::{Counts, Summary};
+use crate::{quantity, transaction};
 
 /// Largest number of elements of a set that are shown. Of a larger set the middle is left out.
 const ELEMENTS_SHOWN: usize = 6;
@@ -52,7 +52,10 @@ pub(crate) fn reply(operation: &Operation) -> String {
 
 /// Formats an operation with its outcome: `write 42 → ok`.
 pub(crate) fn operation(operation: &Operation) -> String {
-    format!("{} → {}", request(operation), reply(operation))
+    match transaction::words(operation, &[]) {
+        Some(words) => words.join(" "),
+        None => format!("{} → {}", request(operation), reply(operation)),
+    }
 }
 
 /// Returns the verdict as the first word of a report.
@@ -146,8 +149,13 @@ pub(crate) fn more_anomalies(more: &[(&str, usize)], place: &str) -> String {
 }
 
 /// Returns the plural of an anomaly's name: `stale reads`, `reads of a value never written`. Names that are plural
-/// already, and those such as `not linearizable`, stay as they are.
+/// already, and those such as `not linearizable`, stay as they are. Adya's phenomena and names with a bracket have no
+/// plural: `cases of G1c`.
 fn plural(name: &str) -> String {
+    let after_g = name.strip_prefix('G').unwrap_or_default();
+    if after_g.starts_with(|it: char| it == '-' || it.is_ascii_digit()) || name.contains(" (") {
+        return format!("cases of {name}");
+    }
     let ends = [" of ", " from ", " never "].iter().filter_map(|word| name.find(word));
     let (noun, rest) = name.split_at(ends.min().unwrap_or(name.len()));
     match noun {
@@ -286,6 +294,8 @@ mod tests {
             ("divergent replicas", "divergent replicas"),
             ("not linearizable", "not linearizable"),
             ("node crash", "node crashes"),
+            ("G1c", "cases of G1c"),
+            ("G-nonadjacent (long fork)", "cases of G-nonadjacent (long fork)"),
             ("new-old inversion", "new-old inversions"),
             ("read from the future", "reads from the future"),
             ("read of a value never written", "reads of a value never written"),

@@ -13,7 +13,7 @@ use super::{LEFT, WIDTH};
 use crate::quantity;
 use crate::windows::in_force;
 use crate::witness::{Layout, Row};
-use crate::wording;
+use crate::{transaction, wording};
 
 const RIGHT_EDGE: f64 = WIDTH - 16.0;
 const TOP: f64 = 26.0;
@@ -161,7 +161,7 @@ fn draw_operation(svg: &mut Svg, warp: &TimeScale, row: &Row<'_>, top: f64) {
         Outcome::Fail => "never",
         Outcome::Info => "may",
     };
-    let class = format!("op {how} {}", function_class(&operation.f));
+    let class = format!("op {how} {}", function_class(operation));
     let place = Rect { x: left, y: top + 20.0, width: right - left, height: BAR };
     svg.rect(&class, place, Some(&told(operation)));
     svg.text("op-name", (x, top + 15.0), anchor, &words);
@@ -170,7 +170,7 @@ fn draw_operation(svg: &mut Svg, warp: &TimeScale, row: &Row<'_>, top: f64) {
 }
 
 /// Returns the tooltip of an operation.
-fn told(operation: &Operation) -> String {
+pub(super) fn told(operation: &Operation) -> String {
     let mut lines = vec![wording::operation(operation)];
     lines.extend(operation.error.clone());
     lines.push(match &operation.node {
@@ -182,12 +182,10 @@ fn told(operation: &Operation) -> String {
     lines.join("\n")
 }
 
-/// Returns the CSS class for the colour of a function: `read`, or `write` for all others.
-fn function_class(function: &Function) -> &'static str {
-    match function {
-        Function::Read | Function::ReadReplica => "read",
-        _ => "write",
-    }
+/// Returns the CSS class for the colour of an operation: `read` if it only reads, or `write` for all others.
+fn function_class(operation: &Operation) -> &'static str {
+    let is_read = operation.f == Function::ReadReplica || transaction::is_read_only(operation);
+    if is_read { "read" } else { "write" }
 }
 
 fn draw_faults(svg: &mut Svg, warp: &TimeScale, run: Run<'_>, height: f64) {

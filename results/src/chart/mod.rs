@@ -7,6 +7,7 @@
 //! frame     what all charts over time share: axis, fault bands, phases
 //! throughput, latency, faults     charts over the whole run
 //! interval  the operations of one witness
+//! cycle     the transactions of a cycle and their dependencies, placed by `ring`
 //! curves    small charts of sweeps and benchmarks
 //! ```
 //!
@@ -17,11 +18,13 @@
 //! Display of Quantitative Information", 1983 (label the line, erase the box).
 
 mod curves;
+mod cycle;
 mod faults;
 mod frame;
 mod interval;
 mod label_row;
 mod latency;
+mod ring;
 mod scale;
 #[cfg(test)]
 mod snapshot_tests;
@@ -29,10 +32,12 @@ mod svg;
 mod throughput;
 
 pub(crate) use curves::{Axis, Curve, curves};
+pub(crate) use cycle::cycle_diagram;
 pub(crate) use faults::{fault_timeline, kind_class};
 pub(crate) use frame::Run;
 pub(crate) use interval::interval_diagram;
 pub(crate) use latency::latency_over_time;
+pub(crate) use ring::Shape;
 pub(crate) use throughput::throughput_over_time;
 
 /// Width of every chart of a run, in SVG units.

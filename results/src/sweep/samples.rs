@@ -20,7 +20,7 @@ use checker::{Distribution, FaultWindow, Function, History};
 use super::{Clients, Service, Side, Staleness};
 use crate::measured::{due, latency};
 use crate::percentiles::Latencies;
-use crate::{load, windows, wording};
+use crate::{load, transaction, windows, wording};
 
 /// Clients connect in the first third of the time without a fault, but for no more than so many nanoseconds.
 const CONNECTING: u64 = 2_000_000_000;
@@ -75,7 +75,7 @@ impl Samples {
             if operation.f == Function::ReadReplica || wording::workload(operation) != keyspace {
                 continue;
             }
-            let kind = usize::from(operation.f != Function::Read);
+            let kind = usize::from(!transaction::is_read_only(operation));
             counts[kind] += 1.0;
             let node = operation.node.as_deref().unwrap_or_default();
             let Some((side, deadline)) = situation(periods, due(operation), node) else { continue };

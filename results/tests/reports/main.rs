@@ -7,4 +7,8 @@ mod sweeps;
 #[cfg(test)]
 mod texts;
 #[cfg(test)]
+mod transaction_sample;
+#[cfg(test)]
+mod transactions;
+#[cfg(test)]
 mod whole_runs;

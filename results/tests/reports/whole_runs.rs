@@ -19,7 +19,8 @@ fn gallery(name: &str) -> PathBuf {
     path
 }
 
-fn rendered(name: &str, run: &Run) -> (RunDirectory, results::Summary) {
+/// Writes the reports of `run` to the directory `name` of the gallery.
+pub(crate) fn rendered(name: &str, run: &Run) -> (RunDirectory, results::Summary) {
     let root = gallery(name);
     let info = &run.info;
     let dir = RunDirectory::create(&root, &info.suite, info.started, info.seed).unwrap();
