@@ -38,6 +38,11 @@ pub trait Client: Send {
         false
     }
 
+    /// Whether the client stays with a replica, and should be given only reads.
+    fn is_read_only(&self) -> bool {
+        false
+    }
+
     /// Returns why the client itself has failed, so that the run cannot continue.
     fn broken(&self) -> Option<&BrokenClient> {
         None

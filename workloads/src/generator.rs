@@ -2,6 +2,9 @@
 
 use checker::{Event, Function, Value};
 
+use crate::transactions;
+use crate::trouble::is_read;
+
 /// An operation that a client is about to invoke.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Invocation {
@@ -13,6 +16,13 @@ pub struct Invocation {
     pub value: Value,
 }
 
+impl Invocation {
+    /// Whether the operation never has an effect: a read, or a transaction of reads.
+    pub fn is_read_only(&self) -> bool {
+        is_read(&self.f) || self.f == Function::Txn && transactions::is_read_only(&self.value)
+    }
+}
+
 /// Generates the operations of one workload, for all of its workers.
 ///
 /// Deterministic: the same seed, with the same calls in the same order, gives the same operations.
@@ -20,6 +30,10 @@ pub trait Generator: Send {
     /// Returns the next operation for `worker` (a number from zero, stable for the whole run), or
     /// `None` when `worker` has nothing left to do.
     fn next(&mut self, worker: u32) -> Option<Invocation>;
+    /// Returns the next operation for a worker whose client is [read-only](crate::Client::is_read_only).
+    fn next_read(&mut self, worker: u32) -> Option<Invocation> {
+        self.next(worker)
+    }
     /// Receives every event of this generator's own workload, in the order recorded.
     fn observe(&mut self, event: &Event);
 }

@@ -16,6 +16,7 @@
 //! | [`mv_register`] | siblings that are overwritten and deleted with the context of an earlier read |
 //! | [`set`] | a set for each key, which grows by read, merge and write-back |
 //! | [`pipeline`] | many commands in one packet, which must take effect in their order |
+//! | [`transactions`] | transactions on lists, registers and accounts, for servers that have them |
 //! | [`test_template`] | programs of the user that judge the store themselves |
 //! | [`mod@bench`] | operations and pipelined connections of benchmarks, which record no history |
 //! | [`trouble`] | the table of definite errors, which decides between `fail` and `info` |
@@ -41,6 +42,7 @@ mod resp_client;
 pub mod set;
 pub mod spec;
 pub mod test_template;
+pub mod transactions;
 pub mod trouble;
 pub mod workload;
 
@@ -56,5 +58,9 @@ pub use register::RegisterOptions;
 pub use set::{Adds, SetOptions};
 pub use spec::WorkloadSpec;
 pub use test_template::TestTemplateOptions;
+pub use transactions::{
+    AppendOptions, BankOptions, LongForkOptions, RwRegisterOptions, SqlIsolation,
+    TransactionPromise, WriteSkewOptions,
+};
 pub use trouble::{Trouble, classify};
 pub use workload::Workload;

@@ -23,8 +23,18 @@ pub(crate) fn keyspace(found: &str) -> Result<(), OptionsError> {
 
 /// Checks a count, which must be at least one.
 pub(crate) fn count(option: &'static str, found: u64, most: u64) -> Result<(), OptionsError> {
-    let fits = (1..=most).contains(&found);
-    refuse_unless(fits, option, &format!("a number from 1 to {most}"), &found.to_string())
+    between(option, found, 1, most)
+}
+
+/// Checks a number from `least` to `most`.
+pub(crate) fn between(
+    option: &'static str,
+    found: u64,
+    least: u64,
+    most: u64,
+) -> Result<(), OptionsError> {
+    let fits = (least..=most).contains(&found);
+    refuse_unless(fits, option, &format!("a number from {least} to {most}"), &found.to_string())
 }
 
 /// Checks a ratio from 0 to 1.
@@ -50,7 +60,7 @@ pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-fn refuse_unless(
+pub(crate) fn refuse_unless(
     fits: bool,
     option: &'static str,
     expected: &str,

@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 
 /// How long after the last fault clients may go without an answer. Partitioned nodes exchange
 /// messages again well within a second of healing.
-const PROGRESS_WITHIN: Duration = Duration::from_secs(1);
+pub(crate) const PROGRESS_WITHIN: Duration = Duration::from_secs(1);
 
 /// How long clients may go without an answer that are never to be interrupted. Nodes of a busy machine can
 /// be late by a second.
-const OUTAGE_MAX: Duration = Duration::from_secs(2);
+pub(crate) const OUTAGE_MAX: Duration = Duration::from_secs(2);
 
 /// A promise of the store to its clients. In YAML it has the name of its checker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -53,6 +53,8 @@ pub enum Datatype {
     Siblings,
     /// A set.
     Set,
+    /// A database, whose own keys are read and written by transactions.
+    Transactional,
 }
 
 /// Returns the checkers of `promises` for `keyspace`, whose keys have `replicas` copies each.
@@ -104,11 +106,12 @@ impl Promise {
     ) -> Box<dyn Checker> {
         let searched = |judge: Linearizability| Box::new(judge.within(budget.clone()));
         match (self, datatype) {
-            // No workload with siblings accepts this promise. As registers, their lists of values
-            // are unsupported.
-            (Promise::Linearizability, Datatype::Register | Datatype::Siblings) => {
-                searched(Linearizability::register(keyspace))
-            }
+            // No workload with siblings or transactions accepts this promise. As registers, their
+            // lists of values are unsupported.
+            (
+                Promise::Linearizability,
+                Datatype::Register | Datatype::Siblings | Datatype::Transactional,
+            ) => searched(Linearizability::register(keyspace)),
             (Promise::Linearizability, Datatype::Set) => searched(Linearizability::set(keyspace)),
             (Promise::StaleReads, _) => Box::new(StaleReads::new(keyspace)),
             (Promise::LostWrites, _) => Box::new(LostWrites::new(keyspace).with_replicas(replicas)),

@@ -18,6 +18,9 @@ use crate::pipeline::{Pipeline, PipelineOptions};
 use crate::register::{Register, RegisterOptions};
 use crate::set::{Set, SetOptions};
 use crate::test_template::{self, TestTemplate, TestTemplateOptions};
+use crate::transactions::{
+    AppendOptions, BankOptions, LongForkOptions, RwRegisterOptions, WriteSkewOptions,
+};
 use crate::workload::Workload;
 
 /// A workload with its options.
@@ -34,6 +37,16 @@ pub enum WorkloadSpec {
     Pipeline(PipelineOptions),
     /// Programs of the user that test the servers and judge the answers themselves.
     TestTemplate(TestTemplateOptions),
+    /// Transactions that read lists and append to them.
+    Append(AppendOptions),
+    /// Transactions that read and write registers.
+    RwRegister(RwRegisterOptions),
+    /// Single writes, and reads that must agree on their order.
+    LongFork(LongForkOptions),
+    /// Pairs of transactions that read the same two keys, and write one each.
+    WriteSkew(WriteSkewOptions),
+    /// Transfers between accounts, whose total must not change.
+    Bank(BankOptions),
 }
 
 impl WorkloadSpec {
@@ -45,6 +58,11 @@ impl WorkloadSpec {
             WorkloadSpec::Set(options) => options.validate(),
             WorkloadSpec::Pipeline(options) => options.validate(),
             WorkloadSpec::TestTemplate(options) => options.validate(),
+            WorkloadSpec::Append(options) => options.workload().validate(),
+            WorkloadSpec::RwRegister(options) => options.workload().validate(),
+            WorkloadSpec::LongFork(options) => options.workload().validate(),
+            WorkloadSpec::WriteSkew(options) => options.workload().validate(),
+            WorkloadSpec::Bank(options) => options.workload().validate(),
         }
     }
 
@@ -56,6 +74,11 @@ impl WorkloadSpec {
             WorkloadSpec::Set(options) => Arc::new(Set(options)),
             WorkloadSpec::Pipeline(options) => Arc::new(Pipeline(options)),
             WorkloadSpec::TestTemplate(options) => Arc::new(TestTemplate(options)),
+            WorkloadSpec::Append(options) => Arc::new(options.workload()),
+            WorkloadSpec::RwRegister(options) => Arc::new(options.workload()),
+            WorkloadSpec::LongFork(options) => Arc::new(options.workload()),
+            WorkloadSpec::WriteSkew(options) => Arc::new(options.workload()),
+            WorkloadSpec::Bank(options) => Arc::new(options.workload()),
         }
     }
 
@@ -67,6 +90,11 @@ impl WorkloadSpec {
             WorkloadSpec::Set(options) => &options.keyspace,
             WorkloadSpec::Pipeline(options) => &options.keyspace,
             WorkloadSpec::TestTemplate(_) => test_template::KEYSPACE,
+            WorkloadSpec::Append(options) => &options.keyspace,
+            WorkloadSpec::RwRegister(options) => &options.keyspace,
+            WorkloadSpec::LongFork(options) => &options.keyspace,
+            WorkloadSpec::WriteSkew(options) => &options.keyspace,
+            WorkloadSpec::Bank(options) => &options.keyspace,
         }
     }
 }
@@ -168,6 +196,18 @@ mod tests {
             "mv-register: { delete-ratio: -1 }",
             "mv-register: { keyspace: ':' }",
             "mv-register: { checkers: [linearizability] }",
+            "append: { keys: 0 }",
+            "append: { writes-per-key: 0 }",
+            "append: { checkers: [] }",
+            "append: { checkers: [bank] }",
+            "rw-register: { max-length: 101 }",
+            "rw-register: { read-ratio: 2 }",
+            "long-fork: { keys: 1 }",
+            "write-skew: { keyspace: 'a/b' }",
+            "bank: { accounts: 1 }",
+            "bank: { initial-balance: 0 }",
+            "bank: { max-transfer: 0 }",
+            "bank: { checkers: [serializable] }",
         ] {
             let refused = refusal(&format!("workloads:\n  - {options}\n"));
             assert!(refused.contains(": expected "), "{options}: {refused}");

@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use checker::{Budget, Checker, Function, Value};
+use checker::{Budget, Checker, Function, History, Value};
 use rand::rngs::ChaCha8Rng;
 
 use crate::client::Connector;
@@ -32,6 +32,18 @@ pub trait Workload: Send + Sync {
         }
         server.connector(self.datatype())
     }
+    /// Returns the connector for final reads, whose clients read from whichever node they connect to.
+    fn final_connector_to(
+        &self,
+        server: &Speaks,
+        nodes: &[SocketAddr],
+    ) -> Option<Arc<dyn Connector>> {
+        self.connector_to(server, nodes)
+    }
+    /// Whether clients of replicas stay there and only read, so that every node needs clients.
+    fn reads_from_replicas(&self) -> bool {
+        false
+    }
     /// Returns operations that are carried out once, before all others and before any fault.
     fn first(&self) -> Vec<Invocation> {
         Vec::new()
@@ -43,6 +55,11 @@ pub trait Workload: Send + Sync {
     /// Returns the reads that end a run, each of which is sent to every node: one for every key of
     /// this workload among `keys`, which are all keys used in the run.
     fn final_reads(&self, keys: &[String]) -> Vec<Invocation>;
+    /// Returns read-only transactions that cover what `history` has written, each of which is sent to
+    /// every node. Checkers judge them like all others, so they *require* replicas that are at rest.
+    fn final_transactions(&self, _history: &History) -> Vec<Invocation> {
+        Vec::new()
+    }
     /// Returns its checkers, limited to its keyspace. Each key has `replicas` copies, and `budget`
     /// limits the search of each key.
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>>;

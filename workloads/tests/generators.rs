@@ -54,9 +54,7 @@ fn limits(spec: &WorkloadSpec) -> (u64, u64, u64) {
         WorkloadSpec::Register(options) => (options.keys, options.ops_per_key, options.lives),
         WorkloadSpec::MvRegister(options) => (options.keys, options.ops_per_key, options.lives),
         WorkloadSpec::Set(options) => (options.keys, options.ops_per_key, 1),
-        WorkloadSpec::Pipeline(_) | WorkloadSpec::TestTemplate(_) => {
-            panic!("it has no limits on keys")
-        }
+        _ => panic!("it has no such limits on keys"),
     }
 }
 

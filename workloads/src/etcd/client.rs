@@ -6,12 +6,14 @@ use bytes::Bytes;
 
 use super::grpc::{CallError, Grpc};
 use super::messages::{
-    Answered, Compare, DeleteRequest, PutRequest, RangeRequest, RangeResponse, Request,
+    Answered, Compare, DeleteRequest, Pair, PutRequest, RangeRequest, RangeResponse, Request,
     RequestKind, StatusRequest, StatusResponse, TxnRequest, TxnResponse,
 };
 
 /// The operator "greater than" of a condition.
 const GREATER: i32 = 1;
+/// The target "revision of the last change" of a condition.
+const MOD_REVISION: i32 = 2;
 
 /// A connection to one member. Clones share it.
 #[derive(Clone)]
@@ -37,6 +39,12 @@ pub struct Found {
     pub revision: i64,
 }
 
+impl From<Pair> for Found {
+    fn from(pair: Pair) -> Found {
+        Found { key: pair.key, value: pair.value, revision: pair.mod_revision }
+    }
+}
+
 impl EtcdClient {
     /// Connects to the member at `address`.
     pub async fn connect(address: SocketAddr) -> Result<EtcdClient, CallError> {
@@ -58,13 +66,58 @@ impl EtcdClient {
         let serializable = reads == Reads::Serializable;
         let range = RangeRequest { key: first.clone(), range_end: end.clone(), serializable };
         let answer: RangeResponse = self.0.call("/etcdserverpb.KV/Range", &range).await?;
-        let found = answer.pairs.into_iter();
-        let found = found.map(|pair| Found {
-            key: pair.key,
-            value: pair.value,
-            revision: pair.mod_revision,
-        });
-        Ok(found.collect())
+        Ok(answer.pairs.into_iter().map(Found::from).collect())
+    }
+
+    /// Returns each of `keys`, all at one revision.
+    pub async fn get_all(
+        &mut self,
+        keys: &[Bytes],
+        reads: Reads,
+    ) -> Result<Vec<Option<Found>>, CallError> {
+        let serializable = reads == Reads::Serializable;
+        let get = |key: &Bytes| {
+            let range = RangeRequest { key: key.clone(), range_end: Bytes::new(), serializable };
+            Request { kind: Some(RequestKind::Range(range)) }
+        };
+        let txn = TxnRequest { compare: Vec::new(), success: keys.iter().map(get).collect() };
+        let answer: TxnResponse = self.0.call("/etcdserverpb.KV/Txn", &txn).await?;
+        let ranges = answer.responses.into_iter().filter_map(|response| response.range);
+        let found: Vec<_> = ranges.map(|it| it.pairs.into_iter().next().map(Found::from)).collect();
+        if found.len() == keys.len() {
+            return Ok(found);
+        }
+        Err(CallError::Garbled(format!("{} results for {} keys", found.len(), keys.len())))
+    }
+
+    /// Writes `pairs` in one transaction, if each key of `unchanged` was last changed at its revision.
+    /// Conditions that always hold are added until there are `conditions`.
+    ///
+    /// *Returns* the revision of the writes, or `None` if a key has changed.
+    pub async fn set_all_if(
+        &mut self,
+        unchanged: &[(Bytes, i64)],
+        pairs: &[(Bytes, Bytes)],
+        conditions: usize,
+    ) -> Result<Option<i64>, CallError> {
+        let is_unchanged = |(key, revision): &(Bytes, i64)| {
+            let (key, mod_revision) = (key.clone(), Some(*revision));
+            Compare { target: MOD_REVISION, key, mod_revision, ..Compare::default() }
+        };
+        let always = |number: usize| {
+            let key = format!("condition/{number}").into();
+            Compare { result: GREATER, key, version: Some(-1), ..Compare::default() }
+        };
+        let put = |(key, value): &(Bytes, Bytes)| {
+            let put = PutRequest { key: key.clone(), value: value.clone() };
+            Request { kind: Some(RequestKind::Put(put)) }
+        };
+        let padding = (unchanged.len()..conditions).map(always);
+        let compare = unchanged.iter().map(is_unchanged).chain(padding).collect();
+        let txn = TxnRequest { compare, success: pairs.iter().map(put).collect() };
+        let answer: TxnResponse = self.0.call("/etcdserverpb.KV/Txn", &txn).await?;
+        let header = answer.header.ok_or_else(|| CallError::Garbled("no header".to_owned()))?;
+        Ok(answer.succeeded.then_some(header.revision))
     }
 
     /// Writes a key.
@@ -81,17 +134,7 @@ impl EtcdClient {
         value: &Bytes,
         conditions: usize,
     ) -> Result<(), CallError> {
-        let condition = |number: usize| {
-            let key = format!("condition/{number}").into();
-            Compare { result: GREATER, key, version: -1 }
-        };
-        let put = PutRequest { key: key.clone(), value: value.clone() };
-        let txn = TxnRequest {
-            compare: (0..conditions).map(condition).collect(),
-            success: vec![Request { kind: Some(RequestKind::Put(put)) }],
-        };
-        let answer: TxnResponse = self.0.call("/etcdserverpb.KV/Txn", &txn).await?;
-        if answer.succeeded {
+        if self.set_all_if(&[], &[(key.clone(), value.clone())], conditions).await?.is_some() {
             return Ok(());
         }
         Err(CallError::Garbled("a condition did not hold that always does".to_owned()))
@@ -106,13 +149,7 @@ impl EtcdClient {
 
     /// Writes many keys in one transaction.
     pub async fn fill(&mut self, pairs: &[(Bytes, Bytes)]) -> Result<(), CallError> {
-        let put = |(key, value): &(Bytes, Bytes)| {
-            let put = PutRequest { key: key.clone(), value: value.clone() };
-            Request { kind: Some(RequestKind::Put(put)) }
-        };
-        let txn = TxnRequest { compare: Vec::new(), success: pairs.iter().map(put).collect() };
-        let answer: TxnResponse = self.0.call("/etcdserverpb.KV/Txn", &txn).await?;
-        if answer.succeeded {
+        if self.set_all_if(&[], pairs, 0).await?.is_some() {
             return Ok(());
         }
         Err(CallError::Garbled("a transaction without conditions did not succeed".to_owned()))

@@ -56,34 +56,52 @@ pub(super) struct TxnRequest {
     pub(super) success: Vec<Request>,
 }
 
-/// A condition on the version of a key, which is 0 if the key does not exist.
+/// A condition on the version or the revision of a key. Both are 0 if the key does not exist.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Compare {
-    /// 1: greater than `version`.
+    /// 0: equal, 1: greater.
     #[prost(int32, tag = "1")]
     pub(super) result: i32,
+    /// 0: `version` is compared, 2: `mod_revision`.
+    #[prost(int32, tag = "2")]
+    pub(super) target: i32,
     #[prost(bytes = "bytes", tag = "3")]
     pub(super) key: Bytes,
-    #[prost(int64, tag = "4")]
-    pub(super) version: i64,
+    #[prost(int64, optional, tag = "4")]
+    pub(super) version: Option<i64>,
+    #[prost(int64, optional, tag = "6")]
+    pub(super) mod_revision: Option<i64>,
 }
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Request {
-    #[prost(oneof = "RequestKind", tags = "2")]
+    #[prost(oneof = "RequestKind", tags = "1, 2")]
     pub(super) kind: Option<RequestKind>,
 }
 
 #[derive(Clone, PartialEq, Oneof)]
 pub(super) enum RequestKind {
+    #[prost(message, tag = "1")]
+    Range(RangeRequest),
     #[prost(message, tag = "2")]
     Put(PutRequest),
 }
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct TxnResponse {
+    #[prost(message, optional, tag = "1")]
+    pub(super) header: Option<ResponseHeader>,
     #[prost(bool, tag = "2")]
     pub(super) succeeded: bool,
+    #[prost(message, repeated, tag = "3")]
+    pub(super) responses: Vec<Response>,
+}
+
+/// The reply to one request of a transaction.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct Response {
+    #[prost(message, optional, tag = "1")]
+    pub(super) range: Option<RangeResponse>,
 }
 
 #[derive(Clone, PartialEq, Message)]

@@ -64,7 +64,7 @@ pub(super) struct CommandConnector {
     pub(super) words: Vec<String>,
 }
 
-struct CommandClient {
+pub(super) struct CommandClient {
     program: String,
     /// Killed when dropped.
     _child: Child,
@@ -78,7 +78,7 @@ struct CommandClient {
 
 /// A reply of the program. Unknown fields are ignored.
 #[derive(Deserialize)]
-struct Reply {
+pub(super) struct Reply {
     r#type: String,
     in_reply_to: u64,
     /// `None`: the field is missing. `null` is a value.
@@ -90,6 +90,17 @@ struct Reply {
     code: u32,
     #[serde(default)]
     text: String,
+    /// The steps of a transaction, with their results.
+    #[serde(default)]
+    pub(super) txn: Value,
+}
+
+impl Reply {
+    /// Returns the message of an error, and whether the operation certainly had no effect.
+    pub(super) fn error(&self) -> Option<(String, bool)> {
+        let said = || format!("error {}: {}", self.code, self.text);
+        (self.r#type == "error").then(|| (said(), DEFINITE.contains(&self.code)))
+    }
 }
 
 fn given<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
@@ -102,22 +113,29 @@ impl Connector for CommandConnector {
         address: SocketAddr,
         timeout: Duration,
     ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
-        Box::pin(async move {
-            let mut client = self.start(timeout).map_err(io::Error::other)?;
-            let node = address.to_string();
-            let timeout_ms = timeout.as_millis() as u64;
-            let init = json!({"type": "init", "msg_id": 0, "node": node, "timeout_ms": timeout_ms});
-            let reply = client.exchange("init", &init).await.map_err(io::Error::other)?;
-            match reply.r#type.as_str() {
-                "init_ok" => Ok(Box::new(client) as Box<dyn Client>),
-                // The node cannot be reached, so another may be tried.
-                _ => Err(io::Error::new(ErrorKind::ConnectionRefused, reply.text)),
-            }
-        })
+        Box::pin(async move { Ok(Box::new(self.open(address, timeout).await?) as Box<dyn Client>) })
     }
 }
 
 impl CommandConnector {
+    /// Starts the program, and tells it its node.
+    pub(super) async fn open(
+        &self,
+        address: SocketAddr,
+        timeout: Duration,
+    ) -> io::Result<CommandClient> {
+        let mut client = self.start(timeout).map_err(io::Error::other)?;
+        let node = address.to_string();
+        let timeout_ms = timeout.as_millis() as u64;
+        let init = json!({"type": "init", "msg_id": 0, "node": node, "timeout_ms": timeout_ms});
+        let reply = client.exchange("init", &init).await.map_err(io::Error::other)?;
+        match reply.r#type.as_str() {
+            "init_ok" => Ok(client),
+            // The node cannot be reached, so another may be tried.
+            _ => Err(io::Error::new(ErrorKind::ConnectionRefused, reply.text)),
+        }
+    }
+
     fn start(&self, timeout: Duration) -> Result<CommandClient, BrokenClient> {
         let program = self.words.join(" ");
         let broken = |what: String| BrokenClient { program: program.clone(), what };
@@ -146,6 +164,23 @@ impl CommandConnector {
 }
 
 impl CommandClient {
+    /// Sends the next message, of the type `name` and with these fields, and returns the reply.
+    pub(super) async fn request(
+        &mut self,
+        name: &str,
+        mut fields: serde_json::Value,
+    ) -> Result<Reply, BrokenClient> {
+        self.last += 1;
+        fields["type"] = json!(name);
+        fields["msg_id"] = json!(self.last);
+        self.exchange(name, &fields).await
+    }
+
+    /// Returns the error of a program that has done `what`.
+    pub(super) fn blame(&self, what: String) -> BrokenClient {
+        BrokenClient { program: self.program.clone(), what }
+    }
+
     /// Sends a message of the type `name`, and returns the reply: `NAME_ok` or `error`.
     async fn exchange(
         &mut self,
@@ -196,26 +231,23 @@ impl CommandClient {
         let what = format!(
             "replied to `{name}` with {wrong}, where a number, null or a list of numbers was expected"
         );
-        Err(BrokenClient { program: self.program.clone(), what })
+        Err(self.blame(what))
     }
 
     async fn carry_out(&mut self, invocation: &Invocation) -> Result<Completion, BrokenClient> {
         let Invocation { f, key, value } = invocation;
         let name = f.name().replace('-', "_");
-        self.last += 1;
-        let mut message = json!({"type": name, "msg_id": self.last, "key": key});
+        let mut message = json!({"key": key});
         if *value != Value::Nil {
             message["value"] = json!(value);
         }
-        let reply = self.exchange(&name, &message).await?;
-        if reply.r#type != "error" {
+        let reply = self.request(&name, message).await?;
+        let Some((said, is_definite)) = reply.error() else {
             let value = if is_read(f) { self.read(&name, reply.value)? } else { value.clone() };
             let version = (*f == Function::ReadReplica)
                 .then(|| reply.version.unwrap_or_else(|| value.to_string()));
             return Ok(Completion::Ok(value, version));
-        }
-        let said = format!("error {}: {}", reply.code, reply.text);
-        let is_definite = DEFINITE.contains(&reply.code);
+        };
         self.is_usable = is_definite;
         Ok(unanswered(f, said, is_definite))
     }

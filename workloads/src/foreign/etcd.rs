@@ -41,6 +41,8 @@ struct KeyClient {
     is_usable: bool,
 }
 
+/// The number of conditions in each write of `etcd-transactions`.
+pub(super) const CONDITIONS: usize = 120;
 /// Status codes of gRPC after which a write has certainly not happened: not found, already exists,
 /// failed precondition, out of range, unimplemented; resource exhausted, such as `too many
 /// requests` or `database space exceeded`.
@@ -148,7 +150,7 @@ pub(super) async fn standing(member: SocketAddr) -> std::io::Result<Standing> {
 }
 
 /// Whether a write that ended with this error has certainly not happened.
-fn is_definite(error: &CallError) -> bool {
+pub(super) fn is_definite(error: &CallError) -> bool {
     match error {
         CallError::Unsent(_) => true,
         CallError::Refused { code, message } => {

@@ -13,6 +13,7 @@ mod nats;
 pub(crate) mod postgres;
 mod redis;
 mod redis_cluster;
+pub(crate) mod transactions;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -118,6 +119,12 @@ impl Speaks {
         )
     }
 
+    /// Whether these clients can run transactions over any keys. Those of Redis Cluster are limited
+    /// to one hash slot.
+    pub(crate) fn has_transactions(&self) -> bool {
+        !matches!(self, Speaks::Schism | Speaks::RedisCluster | Speaks::Nats)
+    }
+
     /// Returns an error unless a server accepts clients.
     pub async fn greet(&self, server: SocketAddr) -> std::io::Result<()> {
         match self {
@@ -143,7 +150,7 @@ impl Speaks {
         let has_sets = match datatype {
             Datatype::Register => false,
             Datatype::Set => true,
-            Datatype::Siblings => return None,
+            Datatype::Siblings | Datatype::Transactional => return None,
         };
         let etcd = |reads, conditions| -> Arc<dyn Connector> {
             Arc::new(etcd::EtcdConnector { has_sets, reads, conditions })
@@ -157,7 +164,7 @@ impl Speaks {
             Speaks::Nats => Arc::new(nats::NatsConnector),
             Speaks::Etcd => etcd(Reads::Linearizable, 0),
             Speaks::EtcdSerializable => etcd(Reads::Serializable, 0),
-            Speaks::EtcdTransactions => etcd(Reads::Linearizable, 120),
+            Speaks::EtcdTransactions => etcd(Reads::Linearizable, etcd::CONDITIONS),
             Speaks::Postgres => {
                 Arc::new(postgres::PostgresConnector { has_sets, is_impatient: false })
             }

@@ -42,6 +42,8 @@ const DATABASE: &str = "postgres";
 const REPLICA: &str = "it is a replica";
 /// Part of the warning of a commit that was not replicated as asked for.
 const ONLY_LOCAL: &str = "synchronous replication";
+/// The error of an operation that ended with that warning.
+pub(super) const NOT_REPLICATED: &str = "committed, but perhaps not replicated";
 /// Code of the error of a write on a replica.
 const READ_ONLY: &str = "25006";
 
@@ -117,7 +119,7 @@ impl Client for PostgresClient {
                     if !is_local || self.kind.is_impatient {
                         return Completion::Ok(value, version);
                     }
-                    ("committed, but perhaps not replicated".to_owned(), false)
+                    (NOT_REPLICATED.to_owned(), false)
                 }
                 Err(Lack::Unsent(why)) => (why, true),
                 Err(Lack::Refused(error)) => {
@@ -219,7 +221,7 @@ fn lack(error: tokio_postgres::Error) -> Lack {
     }
 }
 
-fn is_undone(severity: &str) -> bool {
+pub(super) fn is_undone(severity: &str) -> bool {
     severity == "ERROR"
 }
 

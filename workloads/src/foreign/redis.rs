@@ -43,8 +43,10 @@ pub(super) const DEFINITE: [&str; 13] = [
 ];
 /// The error of an operation that only the primary takes, if a replica was asked.
 const REPLICA: &str = "READONLY it is a replica";
+/// The error of a write for which `WAIT` has counted no replica.
+pub(super) const UNCONFIRMED: &str = "no replica has confirmed the write";
 /// Errors of a server that will take no writes, or none of this key, for some time.
-const ELSEWHERE: [&str; 4] = ["READONLY", "MOVED", "LOADING", "MASTERDOWN"];
+pub(super) const ELSEWHERE: [&str; 4] = ["READONLY", "MOVED", "LOADING", "MASTERDOWN"];
 
 /// Opens clients of Redis.
 pub(super) struct RedisConnector {
@@ -130,7 +132,7 @@ impl RedisClient {
         };
         match self.connection.request(&["WAIT", "1", &patience.as_millis().to_string()]).await {
             Ok(Reply::Integer(1..)) => Completion::Ok(value, version),
-            Ok(_) => Completion::Info("no replica has confirmed the write".to_owned()),
+            Ok(_) => Completion::Info(UNCONFIRMED.to_owned()),
             Err(trouble) => {
                 self.connection.give_up();
                 Completion::Info(trouble.to_string())
@@ -167,7 +169,7 @@ pub(super) async fn carry_out(
 }
 
 /// Whether a reply to `ROLE` is that of a primary.
-fn is_primary(reply: &Reply) -> bool {
+pub(super) fn is_primary(reply: &Reply) -> bool {
     let Reply::Array(parts) = reply else { return false };
     matches!(parts.first(), Some(Reply::Bulk(role)) if role == "master")
 }

@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 use serde_json::json;
-use workloads::{Adds, Promise, WorkloadSpec};
+use workloads::{Adds, Promise, TransactionPromise, WorkloadSpec};
 
 use super::Choices;
 use crate::plan::suite::{ArrivalProcess, HIGHEST_OPEN, Load, Placement, Rate, Suite};
@@ -22,14 +22,21 @@ const RATE: f64 = 400.0;
 /// Refuses a suite with a workload of whose promises none would be checked.
 pub(super) fn validate(suite: &Suite) -> Result<()> {
     for load in &suite.workloads {
-        let promises = match &load.workload {
-            WorkloadSpec::Register(it) => &it.checkers,
-            WorkloadSpec::MvRegister(it) => &it.checkers,
-            WorkloadSpec::Set(it) => &it.checkers,
+        let of_keys = |all: &[Promise]| all.iter().all(|it| Promise::OF_ANY.contains(it));
+        let of_transactions = |all: &[TransactionPromise]| all.iter().all(|it| it.is_deadline());
+        let has_only_deadlines = match &load.workload {
+            WorkloadSpec::Register(it) => of_keys(&it.checkers),
+            WorkloadSpec::MvRegister(it) => of_keys(&it.checkers),
+            WorkloadSpec::Set(it) => of_keys(&it.checkers),
+            WorkloadSpec::Append(it) => it.checkers.as_deref().is_some_and(of_transactions),
+            WorkloadSpec::RwRegister(it) => it.checkers.as_deref().is_some_and(of_transactions),
+            WorkloadSpec::LongFork(it) => it.checkers.as_deref().is_some_and(of_transactions),
+            WorkloadSpec::WriteSkew(it) => it.checkers.as_deref().is_some_and(of_transactions),
+            WorkloadSpec::Bank(it) => it.checkers.as_deref().is_some_and(of_transactions),
             WorkloadSpec::Pipeline(_) | WorkloadSpec::TestTemplate(_) => continue,
         };
         ensure!(
-            !promises.iter().all(|it| Promise::OF_ANY.contains(it)),
+            !has_only_deadlines,
             "`{}` of {} promises only answers in time, which explorations do not check",
             load.workload.keyspace(),
             suite.suite
@@ -60,6 +67,10 @@ fn vary_load(load: &mut Load, is_bundled: bool, choices: &mut Choices) {
     let deletes = |choices: &mut Choices| {
         let ratio = choices.one_of(&name("share of deletes"), [0.05, 0.4]);
         (ratio, choices.one_of(&name("lives of a key"), [1, 5]))
+    };
+    let shape = |choices: &mut Choices| {
+        let keys = choices.one_of(&name("keys of transactions"), [2, 8, 40]);
+        (keys, choices.one_of(&name("length of transactions"), [2, 4, 10]), reads(choices))
     };
     let mut requests = 1.0;
     match &mut load.workload {
@@ -95,6 +106,24 @@ fn vary_load(load: &mut Load, is_bundled: bool, choices: &mut Choices) {
             it.depth = choices.one_of(&name("pipeline depth"), [4, 16, 100]);
             requests = it.depth as f64 / 2.0;
         }
+        WorkloadSpec::Append(it) => {
+            (it.keys, it.max_length, it.read_ratio) = shape(choices);
+            drop_transaction_deadlines(&mut it.checkers);
+        }
+        WorkloadSpec::RwRegister(it) => {
+            (it.keys, it.max_length, it.read_ratio) = shape(choices);
+            drop_transaction_deadlines(&mut it.checkers);
+        }
+        WorkloadSpec::LongFork(it) => {
+            it.read_ratio = reads(choices);
+            drop_transaction_deadlines(&mut it.checkers);
+        }
+        WorkloadSpec::WriteSkew(it) => drop_transaction_deadlines(&mut it.checkers),
+        WorkloadSpec::Bank(it) => {
+            it.accounts = choices.one_of(&name("accounts"), [2, 8, 40]);
+            it.read_ratio = reads(choices);
+            drop_transaction_deadlines(&mut it.checkers);
+        }
         WorkloadSpec::TestTemplate(_) => return,
     }
     // Few clients soon all wait for a node that is cut off. But a search over 40 on one key would not end.
@@ -117,4 +146,11 @@ fn vary_load(load: &mut Load, is_bundled: bool, choices: &mut Choices) {
 /// Removes the promises of answers in time, which hold only under the faults and the load that they were made for.
 fn drop_deadlines(promises: &mut Vec<Promise>) {
     promises.retain(|promise| !Promise::OF_ANY.contains(promise));
+}
+
+/// Removes the promises of answers in time from those that a workload of transactions names.
+fn drop_transaction_deadlines(promises: &mut Option<Vec<TransactionPromise>>) {
+    if let Some(promises) = promises {
+        promises.retain(|promise| !promise.is_deadline());
+    }
 }

@@ -1,0 +1,167 @@
+//! Transactions of Redis: `MULTI`, one command for each step, `EXEC`.
+//!
+//! | step | register | list |
+//! |---|---|---|
+//! | `r` | `GET` | `LRANGE` |
+//! | `w`, `append` | `SET` | `RPUSH` |
+//!
+//! The writes of a transfer depend on its reads, so it reads after `WATCH`, and `EXEC` is refused if
+//! an account has changed since. A key of a transaction is called `DATABASE/KEY`.
+
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use checker::Value;
+use store::client::resp::Reply;
+
+use super::{Attempt, Failure, OVERDRAWN, Session, TransactionConnector, has_writes};
+use crate::connection::Connection;
+use crate::elements::integer;
+use crate::foreign::Speaks;
+use crate::foreign::redis::{ELSEWHERE, UNCONFIRMED, is_primary};
+use crate::resp_client::garbled;
+use crate::transactions::Transfer;
+use crate::transactions::micro_op::{Action, MicroOp};
+use crate::trouble::Trouble;
+
+pub(super) struct RedisSession {
+    connection: Connection,
+    has_lists: bool,
+    /// How long `WAIT` waits, if a commit does.
+    waits: Option<Duration>,
+    /// Whether the server was a replica when the client connected. Sentinel closes connections when
+    /// that changes.
+    is_replica: bool,
+}
+
+impl RedisSession {
+    pub(super) async fn open(
+        connector: &TransactionConnector,
+        address: SocketAddr,
+        timeout: Duration,
+    ) -> io::Result<RedisSession> {
+        let mut connection = Connection::open(address, timeout).await?;
+        let role = connection.request(&["ROLE"]).await;
+        let is_replica = !is_primary(&role.map_err(|error| io::Error::other(error.to_string()))?);
+        let waits = (connector.server == Speaks::RedisWait).then_some(timeout / 2);
+        Ok(RedisSession { connection, has_lists: connector.pattern.has_lists(), waits, is_replica })
+    }
+
+    fn command(&self, database: &str, op: &MicroOp) -> Vec<String> {
+        let key = name(database, op.key);
+        match op.action {
+            Action::Read if self.has_lists => vec!["LRANGE".into(), key, "0".into(), "-1".into()],
+            Action::Read => vec!["GET".into(), key],
+            Action::Write => vec!["SET".into(), key, op.number().to_string()],
+            Action::Append => vec!["RPUSH".into(), key, op.number().to_string()],
+        }
+    }
+
+    /// Waits until a replica has the commit, if that is asked for.
+    async fn replicate(&mut self) -> Result<(), Failure> {
+        let Some(patience) = self.waits else { return Ok(()) };
+        match self.connection.request(&["WAIT", "1", &patience.as_millis().to_string()]).await {
+            Ok(Reply::Integer(1..)) => Ok(()),
+            Ok(_) => Err(Failure::Unknown(UNCONFIRMED.to_owned())),
+            Err(trouble) => Err(unknown(&trouble)),
+        }
+    }
+
+    /// Sends a request that has no effect on the data.
+    async fn prepare(&mut self, words: &[&str]) -> Result<Reply, Failure> {
+        self.connection.request(words).await.map_err(|trouble| {
+            if trouble.begins_with(&ELSEWHERE) {
+                return Failure::NotPrimary(trouble.to_string());
+            }
+            unknown(&trouble)
+        })
+    }
+}
+
+impl Session for RedisSession {
+    async fn run(&mut self, attempt: &mut Attempt<'_>, ops: &mut [MicroOp]) -> Result<(), Failure> {
+        // Sent alone: behind a refused `MULTI`, the commands would take effect one by one.
+        self.prepare(&["MULTI"]).await?;
+        let commands = ops.iter().map(|op| self.command(attempt.database, op));
+        let commands: Vec<_> = commands.chain([vec!["EXEC".to_owned()]]).collect();
+        attempt.is_commit_sent = has_writes(ops);
+        let replies = self.connection.pipeline(&commands).await.map_err(|it| unknown(&it))?;
+        let results = executed(&replies, ops.len())?;
+        for (op, result) in ops.iter_mut().zip(results) {
+            complete(op, result)?;
+        }
+        if has_writes(ops) { self.replicate().await } else { Ok(()) }
+    }
+
+    async fn transfer(
+        &mut self,
+        attempt: &mut Attempt<'_>,
+        transfer: Transfer,
+    ) -> Result<(), Failure> {
+        let mut reads = transfer.reads();
+        for read in &mut reads {
+            let key = name(attempt.database, read.key);
+            self.prepare(&["WATCH", &key]).await?;
+            complete(read, &self.prepare(&["GET", &key]).await?)?;
+        }
+        let Some(mut writes) = transfer.writes(&reads) else {
+            self.prepare(&["UNWATCH"]).await?;
+            return Err(Failure::Aborted(OVERDRAWN.to_owned()));
+        };
+        self.run(attempt, &mut writes).await
+    }
+
+    fn is_replica(&self) -> bool {
+        self.is_replica
+    }
+}
+
+fn name(database: &str, key: i64) -> String {
+    format!("{database}/{key}")
+}
+
+fn unknown(trouble: &Trouble) -> Failure {
+    Failure::Unknown(trouble.to_string())
+}
+
+/// Returns the results of `steps` commands, from the replies to these and to `EXEC`.
+fn executed(replies: &[Reply], steps: usize) -> Result<&[Reply], Failure> {
+    let first_error = || {
+        replies.iter().find_map(|reply| match reply {
+            Reply::Error(text) => Some(Trouble::Refused(text.clone())),
+            _ => None,
+        })
+    };
+    match replies.last() {
+        Some(Reply::Array(results)) if results.len() == steps => Ok(results),
+        Some(Reply::Nil) => Err(Failure::Aborted("a watched key has changed".to_owned())),
+        Some(Reply::Error(text)) if text.starts_with("EXECABORT") => Err(match first_error() {
+            Some(cause) if cause.begins_with(&ELSEWHERE) => Failure::NotPrimary(cause.to_string()),
+            cause => Failure::Aborted(cause.map_or_else(|| text.clone(), |it| it.to_string())),
+        }),
+        other => Err(unknown(&garbled(other.unwrap_or(&Reply::Nil)))),
+    }
+}
+
+/// Fills in the result of a read. An error of one command does not undo the others, so it leaves the
+/// transaction unknown.
+fn complete(op: &mut MicroOp, result: &Reply) -> Result<(), Failure> {
+    let unexpected = || unknown(&garbled(result));
+    let element = |reply: &Reply| match reply {
+        Reply::Bulk(text) => Ok(integer(text)),
+        _ => Err(unexpected()),
+    };
+    op.value = match (op.is_read(), result) {
+        (false, Reply::Simple(_) | Reply::Integer(_)) => return Ok(()),
+        (false, _) => return Err(unexpected()),
+        (true, Reply::Nil) => Value::Nil,
+        // Redis has no empty lists.
+        (true, Reply::Array(list)) if list.is_empty() => Value::Nil,
+        (true, Reply::Array(list)) => {
+            Value::Set(list.iter().map(element).collect::<Result<_, _>>()?)
+        }
+        (true, one) => Value::Int(element(one)?),
+    };
+    Ok(())
+}

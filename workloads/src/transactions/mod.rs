@@ -1,0 +1,186 @@
+//! Workloads of transactions, for servers that have them.
+//!
+//! | workload | operations | finds |
+//! |---|---|---|
+//! | `append` | random reads of lists and appends to them | every anomaly, because a list shows the order of its writes |
+//! | `rw-register` | random reads and writes of registers | fewer, unless the server reports versions |
+//! | `long-fork` | single writes, and reads of the latest keys | two readers that see two writes in opposite orders |
+//! | `write-skew` | two transactions read a pair of keys, and write one each | both miss the write of the other |
+//! | `bank` | transfers, and reads of all balances | a total that changes, a negative balance |
+//!
+//! The key of an event names a database, `KEYSPACE:all`. The keys inside a transaction are integers
+//! within that database. No value is written to a key twice, and no transaction is retried.
+//!
+//! Source: Kingsbury and Alvaro, "Elle", VLDB 2020, for the form of transactions.
+
+mod bank;
+mod long_fork;
+pub(crate) mod micro_op;
+mod options;
+mod promise;
+mod random;
+mod write_skew;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use checker::{Activity, Budget, Checker, History, Value};
+use rand::rngs::ChaCha8Rng;
+
+pub(crate) use self::bank::{Accounts, Transfer};
+use self::micro_op::{Action, MicroOp};
+pub use self::options::{
+    AppendOptions, BankOptions, LongForkOptions, RwRegisterOptions, SqlIsolation, WriteSkewOptions,
+};
+pub use self::promise::TransactionPromise;
+use crate::client::Connector;
+use crate::foreign::Speaks;
+use crate::foreign::transactions::TransactionConnector;
+use crate::generator::{Generator, Invocation};
+use crate::promise::Datatype;
+use crate::workload::Workload;
+
+/// The number of keys that one final transaction reads. More would make witnesses hard to read.
+const FINAL_READ_KEYS: usize = 8;
+
+/// A workload of transactions.
+pub(crate) struct TransactionWorkload {
+    name: &'static str,
+    keyspace: String,
+    pattern: Pattern,
+    isolation: Option<SqlIsolation>,
+    replica_reads: bool,
+    /// `None`: the default for the pattern and the isolation.
+    promises: Option<Vec<TransactionPromise>>,
+}
+
+/// Which transactions a workload generates.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Pattern {
+    /// Random reads and writes.
+    Random(random::Mix),
+    /// Single writes, and reads of the latest `keys` keys.
+    LongFork { keys: u64, read_ratio: f64 },
+    /// Two transactions for each pair of keys.
+    WriteSkew,
+    /// Transfers of at most `max_transfer`, and reads of all accounts.
+    Bank { accounts: Accounts, max_transfer: u64, read_ratio: f64 },
+}
+
+impl Pattern {
+    /// Whether keys hold lists, and not single values.
+    pub(crate) fn has_lists(self) -> bool {
+        matches!(self, Pattern::Random(mix) if mix.write == Action::Append)
+    }
+
+    /// Returns the accounts, if this is a bank.
+    pub(crate) fn accounts(self) -> Option<Accounts> {
+        if let Pattern::Bank { accounts, .. } = self { Some(accounts) } else { None }
+    }
+}
+
+impl TransactionWorkload {
+    fn connector_for(&self, server: &Speaks, replica_reads: bool) -> Arc<dyn Connector> {
+        let TransactionWorkload { pattern, isolation, .. } = *self;
+        Arc::new(TransactionConnector { server: server.clone(), pattern, isolation, replica_reads })
+    }
+
+    /// Returns the keys that transactions wrote or tried to write, by database.
+    fn written_keys<'h>(&self, history: &'h History) -> BTreeMap<&'h str, BTreeSet<i64>> {
+        let prefix = format!("{}:", self.keyspace);
+        let mut written = BTreeMap::<&str, BTreeSet<i64>>::new();
+        for operation in history.operations() {
+            let Some(database) = operation.key.as_deref().filter(|it| it.starts_with(&prefix))
+            else {
+                continue;
+            };
+            let ops = micro_op::decode(&operation.argument).unwrap_or_default();
+            let keys = ops.iter().filter(|op| !op.is_read()).map(|op| op.key);
+            written.entry(database).or_default().extend(keys);
+        }
+        written
+    }
+}
+
+impl Workload for TransactionWorkload {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn keyspace(&self) -> &str {
+        &self.keyspace
+    }
+
+    fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
+        let database = format!("{}:all", self.keyspace);
+        match self.pattern {
+            Pattern::Random(mix) => Box::new(random::RandomGenerator::new(rng, database, mix)),
+            Pattern::LongFork { keys, read_ratio } => {
+                Box::new(long_fork::LongForkGenerator::new(rng, database, keys, read_ratio))
+            }
+            Pattern::WriteSkew => Box::new(write_skew::WriteSkewGenerator::new(database)),
+            Pattern::Bank { accounts, max_transfer, read_ratio } => {
+                Box::new(bank::BankGenerator { rng, database, accounts, max_transfer, read_ratio })
+            }
+        }
+    }
+
+    fn datatype(&self) -> Datatype {
+        Datatype::Transactional
+    }
+
+    /// The bundled store has no transactions, so these clients never connect.
+    fn connector(&self) -> Arc<dyn Connector> {
+        self.connector_for(&Speaks::Schism, false)
+    }
+
+    fn connector_to(&self, server: &Speaks, _: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
+        server.has_transactions().then(|| self.connector_for(server, self.replica_reads))
+    }
+
+    fn final_connector_to(&self, server: &Speaks, _: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
+        server.has_transactions().then(|| self.connector_for(server, true))
+    }
+
+    fn reads_from_replicas(&self) -> bool {
+        self.replica_reads
+    }
+
+    fn final_reads(&self, _: &[String]) -> Vec<Invocation> {
+        Vec::new()
+    }
+
+    fn final_transactions(&self, history: &History) -> Vec<Invocation> {
+        let reads_of = |(database, keys): (&str, BTreeSet<i64>)| match self.pattern {
+            Pattern::Random(_) => Vec::from_iter(keys)
+                .chunks(FINAL_READ_KEYS)
+                .map(|keys| {
+                    micro_op::transaction(database, keys.iter().copied().map(MicroOp::read))
+                })
+                .collect(),
+            Pattern::Bank { .. } => vec![bank::read(database)],
+            // Their anomalies are among concurrent transactions.
+            Pattern::LongFork { .. } | Pattern::WriteSkew => Vec::new(),
+        };
+        self.written_keys(history).into_iter().flat_map(reads_of).collect()
+    }
+
+    fn checkers(&self, _: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
+        let accounts = self.pattern.accounts();
+        let default = match accounts {
+            Some(_) => TransactionPromise::Bank,
+            None => TransactionPromise::of(self.isolation, self.replica_reads),
+        };
+        let total = accounts.map_or(0, Accounts::total);
+        let promises = self.promises.clone().unwrap_or_else(|| vec![default]);
+        let judges = promises.into_iter().map(|it| it.judge(&self.keyspace, total, budget));
+        let activity: Box<dyn Checker> = Box::new(Activity::new(self.keyspace()).needing_updates());
+        std::iter::once(activity).chain(judges).collect()
+    }
+}
+
+/// Whether `value` is a transaction that only reads.
+pub(crate) fn is_read_only(value: &Value) -> bool {
+    micro_op::decode(value).is_some_and(|ops| ops.iter().all(MicroOp::is_read))
+}

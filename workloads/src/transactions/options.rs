@@ -1,0 +1,183 @@
+//! The options of the workloads of transactions, with their defaults and limits.
+
+use serde::{Deserialize, Serialize};
+
+use super::micro_op::Action;
+use super::random::Mix;
+use super::{Accounts, Pattern, TransactionPromise, TransactionWorkload};
+use crate::options::{self, OptionsError};
+
+/// The most keys in one transaction. By default etcd takes 128 operations in one.
+const KEYS_MAX: u64 = 100;
+/// The largest balance and transfer, with which no sum overflows.
+const AMOUNT_MAX: u64 = 1_000_000_000;
+
+/// An isolation level of SQL, which clients ask their server for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SqlIsolation {
+    /// Each statement sees what was committed before it began.
+    ReadCommitted,
+    /// In PostgreSQL: snapshot isolation.
+    RepeatableRead,
+    /// Transactions behave as if they ran one after the other.
+    Serializable,
+}
+
+/// Defines the options of one workload: those that all have, and its own with their defaults.
+/// `serde(flatten)` would lose the position and the list of known names in the error for a misspelt option.
+macro_rules! workload_options {
+    ($options:ident, $name:literal, { $($(#[$doc:meta])* $field:ident: $type:ty = $default:expr,)* }) => {
+        #[doc = concat!("Options of the `", $name, "` workload.")]
+        #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+        #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+        pub struct $options {
+            /// The keyspace of its database.
+            pub keyspace: String,
+            $($(#[$doc])* pub $field: $type,)*
+            /// The isolation level that SQL clients ask for. `None`: the strongest of the server.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub isolation: Option<SqlIsolation>,
+            /// Whether clients of replicas stay there, and run read-only transactions.
+            pub replica_reads: bool,
+            /// The promises to check. `None`: what follows from the other options.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub checkers: Option<Vec<TransactionPromise>>,
+        }
+
+        impl Default for $options {
+            fn default() -> $options {
+                $options {
+                    keyspace: $name.into(),
+                    $($field: $default,)*
+                    isolation: None,
+                    replica_reads: false,
+                    checkers: None,
+                }
+            }
+        }
+
+        impl $options {
+            pub(crate) fn workload(&self) -> TransactionWorkload {
+                TransactionWorkload {
+                    name: $name,
+                    keyspace: self.keyspace.clone(),
+                    pattern: self.pattern(),
+                    isolation: self.isolation,
+                    replica_reads: self.replica_reads,
+                    promises: self.checkers.clone(),
+                }
+            }
+        }
+    };
+}
+
+/// Defines the options of a workload of random transactions, whose writes are `$write`.
+macro_rules! random_options {
+    ($options:ident, $name:literal, $write:expr) => {
+        workload_options!($options, $name, {
+            /// How many keys are in use at a time.
+            keys: u64 = 8,
+            /// Writes of a key before a new one replaces it.
+            writes_per_key: u64 = 32,
+            /// The most steps in one transaction.
+            max_length: u64 = 4,
+            /// The share of reads among all steps, from 0 to 1.
+            read_ratio: f64 = 0.5,
+        });
+
+        impl $options {
+            fn pattern(&self) -> Pattern {
+                let $options { keys, writes_per_key, max_length, read_ratio, .. } = *self;
+                Pattern::Random(Mix { write: $write, keys, writes_per_key, max_length, read_ratio })
+            }
+        }
+    };
+}
+
+random_options!(AppendOptions, "append", Action::Append);
+random_options!(RwRegisterOptions, "rw-register", Action::Write);
+
+workload_options!(LongForkOptions, "long-fork", {
+    /// How many of the latest keys a read takes.
+    keys: u64 = 8,
+    /// The share of reads among the transactions of a client that can write, from 0 to 1.
+    read_ratio: f64 = 0.5,
+});
+
+impl LongForkOptions {
+    fn pattern(&self) -> Pattern {
+        Pattern::LongFork { keys: self.keys, read_ratio: self.read_ratio }
+    }
+}
+
+workload_options!(WriteSkewOptions, "write-skew", {});
+
+impl WriteSkewOptions {
+    #[expect(clippy::unused_self, reason = "the macro calls it alike for all options")]
+    fn pattern(&self) -> Pattern {
+        Pattern::WriteSkew
+    }
+}
+
+workload_options!(BankOptions, "bank", {
+    /// The number of accounts.
+    accounts: u32 = 8,
+    /// The balance of each account at the start.
+    initial_balance: u32 = 100,
+    /// The largest amount of a transfer.
+    max_transfer: u64 = 20,
+    /// The share of reads among all operations, from 0 to 1.
+    read_ratio: f64 = 0.5,
+});
+
+impl BankOptions {
+    fn pattern(&self) -> Pattern {
+        let BankOptions { accounts, initial_balance, max_transfer, read_ratio, .. } = *self;
+        let accounts = Accounts { count: accounts.into(), initial_balance: initial_balance.into() };
+        Pattern::Bank { accounts, max_transfer, read_ratio }
+    }
+}
+
+impl TransactionWorkload {
+    /// Rejects invalid options.
+    pub(crate) fn validate(&self) -> Result<(), OptionsError> {
+        options::keyspace(&self.keyspace)?;
+        self.pattern.validate()?;
+        let Some(promises) = &self.promises else { return Ok(()) };
+        options::refuse_unless(!promises.is_empty(), "checkers", "one promise at least", "none")?;
+        let is_bank = self.pattern.accounts().is_some();
+        let applies = |it: &TransactionPromise| {
+            it.is_deadline() || (*it == TransactionPromise::Bank) == is_bank
+        };
+        let known: Vec<&str> = TransactionPromise::all().filter(applies).map(Into::into).collect();
+        let other = promises.iter().find(|it| !applies(it)).map_or("", |it| it.name());
+        let expected = format!("any of {}", known.join(", "));
+        options::refuse_unless(other.is_empty(), "checkers", &expected, other)
+    }
+}
+
+impl Pattern {
+    fn validate(self) -> Result<(), OptionsError> {
+        match self {
+            Pattern::Random(mix) => {
+                options::count("keys", mix.keys, 1_000_000)?;
+                options::count("writes-per-key", mix.writes_per_key, 1000)?;
+                options::count("max-length", mix.max_length, KEYS_MAX)?;
+                options::ratio("read-ratio", mix.read_ratio)
+            }
+            Pattern::LongFork { keys, read_ratio } => {
+                options::between("keys", keys, 2, KEYS_MAX)?;
+                options::ratio("read-ratio", read_ratio)
+            }
+            Pattern::WriteSkew => Ok(()),
+            Pattern::Bank { accounts, max_transfer, read_ratio } => {
+                options::between("accounts", accounts.count.cast_unsigned(), 2, KEYS_MAX)?;
+                let balance = accounts.initial_balance.cast_unsigned();
+                options::count("initial-balance", balance, AMOUNT_MAX)?;
+                options::count("max-transfer", max_transfer, AMOUNT_MAX)?;
+                options::ratio("read-ratio", read_ratio)
+            }
+        }
+    }
+}
