@@ -40,6 +40,13 @@ impl Clients {
         connector.expect("the suite was checked for what its target cannot do")
     }
 
+    /// Returns the connector for the final reads of a workload.
+    pub(super) fn final_connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
+        let nodes: Vec<SocketAddr> = self.nodes.values().copied().collect();
+        let connector = workload.final_connector_to(&self.speaks, &nodes);
+        connector.expect("the suite was checked for what its target cannot do")
+    }
+
     /// Prepares the servers for clients, once they can be.
     pub(super) async fn prepare_servers(&self) -> Result<()> {
         let deadline = Instant::now() + JOIN_PATIENCE;

@@ -107,7 +107,7 @@ pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> 
     conductor.work().await?;
     let is_at_rest = conductor.quiesce().await?;
     conductor.alone("checks", |workload| workload.last()).await?;
-    conductor.final_reads().await?;
+    conductor.final_reads(is_at_rest).await?;
     if is_at_rest && plan.suite.must_recover {
         conductor.probe_service().await?;
     }
@@ -332,18 +332,24 @@ impl Conductor<'_> {
     }
 
     /// Reads every key that was used from every node directly.
-    async fn final_reads(&mut self) -> Result<()> {
+    async fn final_reads(&mut self, is_at_rest: bool) -> Result<()> {
         self.phase("final reads")?;
         // The nemesis flushes what it records, and with it everything recorded before, so the file
         // is complete here.
         let history = crate::run::judge::read_history(&self.directory.history())?;
         let nodes = self.members();
         for (workload, load) in self.clients.workloads.iter().zip(&self.plan.suite.workloads) {
+            let mut invocations = workload.final_reads(&owned(&history.keys(workload.keyspace())));
+            // A replica that lags would answer a transaction with stale data, and so cause a false alarm.
+            // Nothing tells whether the replicas behind a program of the user lag.
+            if is_at_rest && !self.clients.are_programs() {
+                invocations.extend(workload.final_transactions(&history));
+            }
             let reads = FinalReads {
                 recorder: self.recorder.clone(),
-                connector: self.clients.connector(&**workload),
+                connector: self.clients.final_connector(&**workload),
                 nodes: nodes.clone(),
-                invocations: workload.final_reads(&owned(&history.keys(load.workload.keyspace()))),
+                invocations,
                 timeout: load.timeout,
                 patience: FINAL_READS_PATIENCE.min(self.plan.suite.phases.quiesce),
             };

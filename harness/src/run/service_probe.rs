@@ -6,7 +6,7 @@
 use std::net::SocketAddr;
 
 use anyhow::Result;
-use checker::{Function, Value};
+use checker::{Function, Operation};
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep};
 use workloads::{Completion, Connector, Invocation};
@@ -25,16 +25,15 @@ impl Conductor<'_> {
         let history = super::judge::read_history(&self.directory.history())?;
         for workload in &self.clients.workloads {
             let prefix = format!("{}:", workload.keyspace());
-            let reads = history.operations().iter().filter(|it| it.f == Function::Read);
-            let keys =
-                reads.filter_map(|it| it.key.as_ref()).filter(|key| key.starts_with(&prefix));
+            let reads = history.operations().iter().filter_map(repeatable);
+            let reads =
+                reads.filter(|it| it.key.starts_with(&prefix)).unique_by(|it| it.key.clone());
             let connector = self.clients.connector(&**workload);
-            for (key, (node, address)) in keys.unique().take(KEYS).cartesian_product(self.members())
-            {
+            for (asked, (node, address)) in reads.take(KEYS).cartesian_product(self.members()) {
                 let deadline = Instant::now() + self.plan.suite.phases.quiesce;
-                while let Err(error) = read(&*connector, address, key).await {
+                while let Err(error) = read(&*connector, address, &asked).await {
                     if Instant::now() > deadline {
-                        return self.nemesis.unserved(&node, key, &error);
+                        return self.nemesis.unserved(&node, &asked.key, &error);
                     }
                     sleep(GLANCE).await;
                 }
@@ -44,10 +43,20 @@ impl Conductor<'_> {
     }
 }
 
-async fn read(connector: &dyn Connector, node: SocketAddr, key: &str) -> Result<(), String> {
+/// Returns the invocation of `operation` if that is a read, or a transaction of reads.
+fn repeatable(operation: &Operation) -> Option<Invocation> {
+    let (f, key, value) = (operation.f.clone(), operation.key.clone()?, operation.argument.clone());
+    Some(Invocation { f, key, value })
+        .filter(|it| it.is_read_only() && it.f != Function::ReadReplica)
+}
+
+async fn read(
+    connector: &dyn Connector,
+    node: SocketAddr,
+    read: &Invocation,
+) -> Result<(), String> {
     let mut client = connector.connect(node, ASK_PATIENCE).await.map_err(|it| it.to_string())?;
-    let read = Invocation { f: Function::Read, key: key.to_owned(), value: Value::Nil };
-    match client.invoke(&read).await {
+    match client.invoke(read).await {
         Completion::Ok(..) => Ok(()),
         Completion::Fail(error) | Completion::Info(error) => Err(error),
     }

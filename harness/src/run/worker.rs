@@ -71,7 +71,8 @@ impl Worker {
                 () = stopped(&mut stop) => break,
             };
             let (node, client) = seat.connected();
-            let Some(invocation) = lock(&generator).next(number) else { break };
+            let next = if client.is_read_only() { Generator::next_read } else { Generator::next };
+            let Some(invocation) = next(&mut **lock(&generator), number) else { break };
             let mut event = invoked(process, node, &invocation);
             event.waited = due.map_or(0, |due| due.elapsed().as_nanos() as u64);
             record(&recorder, &generator, &mut event)?;

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use checker::Budget;
 use store::peer::gossip::GOSSIP_EVERY_MS;
-use workloads::WorkloadSpec;
+use workloads::promise::Datatype;
+use workloads::{Workload, WorkloadSpec};
 
 use super::locate::{Step, display};
 use super::rate::HIGHEST_OPEN;
@@ -111,6 +112,7 @@ fn target(suite: &Suite) -> Result<(), Mistake> {
     for (index, load) in suite.workloads.iter().enumerate() {
         let workload = load.workload.build();
         if workload.connector_to(&client, &[]).is_none() {
+            transactions(&*workload, &name, index)?;
             let message =
                 format!("{name} has no data of the kind that `{}` needs", workload.name());
             return Err(Mistake::at(steps!["workloads", index, "workload"], message)
@@ -126,6 +128,20 @@ fn target(suite: &Suite) -> Result<(), Mistake> {
         }
     }
     Ok(())
+}
+
+/// Refuses a workload of transactions, for a `server` that has none.
+fn transactions(workload: &dyn Workload, server: &str, index: usize) -> Result<(), Mistake> {
+    if workload.datatype() != Datatype::Transactional {
+        return Ok(());
+    }
+    let message = format!(
+        "`{}` needs transactions over several keys, which {server} does not have",
+        workload.name()
+    );
+    Err(Mistake::at(steps!["workloads", index, "workload"], message).help(
+        "set cluster.target to postgres, etcd or redis, or to a server with a client of your own",
+    ))
 }
 
 fn cluster(suite: &Suite) -> Result<(), Mistake> {
@@ -191,6 +207,7 @@ fn workloads(suite: &Suite) -> Result<(), Mistake> {
         let at = steps!["workloads", index, "workload", name];
         let has_keyspace = !matches!(spec, WorkloadSpec::TestTemplate(_));
         if has_keyspace && suite.cluster.definition().is_none() {
+            transactions(&*spec.build(), "the bundled store", index)?;
             known_keyspace(suite, keyspace, at)?;
         }
         if !taken.insert(keyspace) {

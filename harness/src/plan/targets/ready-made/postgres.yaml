@@ -39,6 +39,8 @@ files:
         "$bin/postgres" --single -D "$data" postgres <<'END'
     CREATE TABLE register (key text PRIMARY KEY, value bigint);
     CREATE TABLE element (key text, value bigint, PRIMARY KEY (key, value));
+    CREATE TABLE txn_register (db text, key bigint, value bigint, PRIMARY KEY (db, key));
+    CREATE TABLE txn_list (db text, key bigint, value bigint[], PRIMARY KEY (db, key));
     END
         "$bin/initdb" --pgdata="$data" --sync-only
         touch "$data/ready"
