@@ -246,6 +246,72 @@ fn servers_keep_and_break_what_they_are_known_to() {
     }
 }
 
+/// Runs an embedded suite after `edit`, and returns the exit code and the output.
+fn embedded(name: &str, edit: impl Fn(String) -> String) -> (Option<i32>, String) {
+    let scratch = tempfile::tempdir().expect("a scratch directory");
+    let suite = schism(&["suites", name], scratch.path()).stdout;
+    let suite = edit(String::from_utf8_lossy(&suite).into_owned());
+    fs::write(scratch.path().join("suite.yaml"), suite).expect("a suite");
+    let output = schism(&["run", "suite.yaml", "--seed", "1"], scratch.path());
+    (output.status.code(), said(&output))
+}
+
+#[test]
+fn healthy_replicas_of_postgres_show_long_forks_and_its_primary_alone_does_not() {
+    if !has("postgres") {
+        return;
+    }
+    let (code, said) = embedded("postgres-long-fork", |suite| suite);
+    assert_eq!(code, Some(1), "{said}");
+    assert!(said.contains("(long fork)"), "{said}");
+    let (code, said) =
+        embedded("postgres-long-fork", |suite| replaced(&suite, ", replica-reads: true", ""));
+    assert_eq!(code, Some(0), "{said}");
+}
+
+#[test]
+fn postgres_shows_write_skew_at_repeatable_read_and_none_at_serializable() {
+    if !has("postgres") {
+        return;
+    }
+    let (code, said) = embedded("postgres-write-skew", |suite| suite);
+    assert_eq!(code, Some(1), "{said}");
+    assert!(said.contains("(write skew)"), "{said}");
+    let stronger = |suite: String| replaced(&suite, "repeatable-read", "serializable");
+    let (code, said) = embedded("postgres-write-skew", stronger);
+    assert_eq!(code, Some(0), "{said}");
+}
+
+#[test]
+fn transactions_keep_their_isolation_unless_a_failover_loses_them() {
+    for (program, suite, expected) in [
+        ("postgres", "postgres-isolation", 0),
+        ("etcd", "etcd-isolation", 0),
+        ("redis-server", "redis-append", 1),
+    ] {
+        if has(program) {
+            let (code, said) = embedded(suite, |suite| suite);
+            assert_eq!(code, Some(expected), "{suite}: {said}");
+        }
+    }
+}
+
+#[test]
+fn a_server_without_transactions_is_refused_before_it_starts() {
+    for (target, told) in
+        [("schism", "the bundled store"), ("nats", "nats"), ("redis-cluster", "redis-cluster")]
+    {
+        let other =
+            |suite: String| replaced(&suite, "target: postgres", &format!("target: {target}"));
+        let (code, said) = embedded("postgres-write-skew", other);
+        assert_eq!(code, Some(254), "{said}");
+        assert!(
+            said.contains(&format!("needs transactions over several keys, which {told}")),
+            "{said}"
+        );
+    }
+}
+
 #[test]
 fn etcd_keeps_its_promises_except_for_reads_that_promise_nothing() {
     if !has("etcd") {

@@ -148,8 +148,11 @@ fn clients(suite: &Suite, seed: Seed) -> Vec<PlannedClient> {
     let mut rng = seed.stream("placement");
     let mut seated = Vec::new();
     for (workload, load) in suite.workloads.iter().enumerate() {
+        // By chance all clients could be at replicas, where none would write.
+        let is_spread =
+            load.placement == Placement::Any && load.workload.build().reads_from_replicas();
         for number in 0..load.clients {
-            let nodes = match &load.placement {
+            let nodes = match if is_spread { &Placement::PerNode } else { &load.placement } {
                 Placement::Any => shuffled(&names, &mut rng),
                 Placement::PerNode => vec![names[number as usize % names.len()].clone()],
                 Placement::Nodes(nodes) => vec![nodes[number as usize % nodes.len()].clone()],
@@ -178,7 +181,17 @@ pub(crate) fn around(mean: Duration, rng: &mut ChaCha8Rng) -> Duration {
 mod tests {
     use super::*;
     use crate::plan::fault::FaultSpec;
-    use crate::plan::suite::{EMBEDDED, Suite};
+    use crate::plan::suite::{EMBEDDED, Embedded, Suite};
+
+    #[test]
+    fn clients_that_read_from_replicas_are_spread_over_all_nodes() {
+        let embedded = Embedded::named("postgres-long-fork").expect("it is embedded");
+        let suite =
+            Suite::parse(embedded.name, embedded.text).expect("the embedded suite is valid");
+        let plan = Plan::resolve(suite, 1);
+        let nodes: Vec<String> = plan.clients.iter().map(|it| it.nodes.join(" ")).collect();
+        assert_eq!(nodes[..4], ["n1", "n2", "n3", "n1"]);
+    }
 
     fn smoke() -> Suite {
         Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid")

@@ -66,7 +66,7 @@ fn a_suite_keeps_its_keyspaces_and_gets_no_fault_of_another_kind() {
         space.validate().unwrap();
         let (given, varied) = (&space.suites[0], drawn(&space, seed, None).0.suite);
         assert_eq!(varied.cluster.keyspaces, given.cluster.keyspaces);
-        assert!(!varied.faults.is_empty(), "{}", embedded.name);
+        assert_eq!(varied.faults.is_empty(), given.faults.is_empty(), "{}", embedded.name);
         assert!(
             varied.faults.iter().all(|it| given.faults.iter().any(|own| own.kind() == it.kind()))
         );
