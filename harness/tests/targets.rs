@@ -261,7 +261,9 @@ fn healthy_replicas_of_postgres_show_long_forks_and_its_primary_alone_does_not()
     if !has("postgres") {
         return;
     }
-    let (code, said) = embedded("postgres-long-fork", |suite| suite);
+    // Beside other tests, clients get a tenth of their usual rate.
+    let longer = |suite: String| replaced(&suite, "warm-up: 10s", "warm-up: 25s");
+    let (code, said) = embedded("postgres-long-fork", longer);
     assert_eq!(code, Some(1), "{said}");
     assert!(said.contains("(long fork)"), "{said}");
     let (code, said) =
