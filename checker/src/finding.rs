@@ -109,7 +109,7 @@ pub struct Dependency {
     /// The key that both transactions use; absent for the orders of clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// The reason as a clause: `T2 read x = [1 2], which ends with the 2 that T1 appended`.
+    /// The reason as a clause: `T2 read [1 2] from key x, and T1 appended 2`.
     pub because: String,
 }
 

@@ -6,13 +6,18 @@
 
 use hashbrown::HashSet;
 
+use crate::event::Function;
 use crate::history::History;
-use crate::ledger::{Datum, Entry};
+use crate::ledger::{Datum, Entry, Ledger};
 
 /// Returns a warning with the first such value, or `None` if there is none.
 pub fn mixed_types(history: &History) -> Option<String> {
     let ledger = history.ledger();
-    let written: HashSet<Datum> = ledger.entries().iter().map(|entry| entry.argument).collect();
+    if !ledger.words().texts().any(|text| text.parse::<i64>().is_ok()) {
+        return None;
+    }
+    let written = ledger.entries().iter().flat_map(|entry| values(ledger, entry, entry.argument));
+    let written: HashSet<Datum> = written.collect();
     let told = |read: Datum| match read {
         Datum::Text(text) => {
             let text = ledger.words().str(text);
@@ -28,10 +33,26 @@ pub fn mixed_types(history: &History) -> Option<String> {
         }
         _ => None,
     };
-    let (wrote, read) = ledger.entries().iter().filter_map(Entry::replied).find_map(told)?;
+    let replies =
+        ledger.entries().iter().filter_map(|entry| Some(values(ledger, entry, entry.replied()?)));
+    let (wrote, read) = replies.flatten().find_map(told)?;
     Some(format!(
         "{wrote} was written and {read} read, which differ: record both as numbers, or both as texts"
     ))
+}
+
+/// Returns `datum` of `entry`; of a transaction, the values and elements in its steps.
+fn values(ledger: &Ledger, entry: &Entry, datum: Datum) -> Vec<Datum> {
+    if *ledger.function(entry) != Function::Txn {
+        return vec![datum];
+    }
+    let members = |datum: Datum| ledger.words().members(datum);
+    let steps = members(datum).unwrap_or_default().iter();
+    let values = steps.filter_map(|step| members(*step)?.get(2));
+    values
+        .flat_map(|value| members(*value).unwrap_or(std::slice::from_ref(value)))
+        .copied()
+        .collect()
 }
 
 #[cfg(test)]

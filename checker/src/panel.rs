@@ -102,7 +102,7 @@ fn for_keyspace(keyspace: &Keyspace, history: &History, terms: &Terms) -> Vec<Bo
     let replicas = signs.asks(&Function::ReadReplica);
     let (is_set, is_siblings) = (taken == Taken::For(ModelName::Set), taken == Taken::Siblings);
     let mut activity = Activity::new(keyspace.clone());
-    if terms.model.is_none() {
+    if terms.model.is_none() && of_several_keys(taken, &signs).is_none() {
         activity = activity.taking(taken);
     }
     let mut checkers: Vec<Box<dyn Checker>> = vec![Box::new(activity)];

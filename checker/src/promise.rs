@@ -16,11 +16,10 @@ pub(crate) const PROGRESS_WITHIN: Duration = Duration::from_secs(5);
 
 /// A promise that a history can be checked against.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[serde(into = "&str", try_from = "String")]
 pub enum Promise {
     /// Every operation takes effect at one moment between its invocation and its completion.
     #[default]
-    #[serde(alias = "linearizable")]
     Linearizability,
     /// Each key has one order of its operations that agrees with the order of every process.
     Sequential,
@@ -45,14 +44,12 @@ pub enum Promise {
     /// How many operations were answered under each fault: a measurement, not a verdict.
     Service,
     /// Operations are answered again after the last fault has healed.
-    #[serde(alias = "live")]
     Liveness,
     /// Transfers leave the total of all accounts as it is, and overdraw none.
     Bank,
     /// Transfers leave the total of all accounts as it is.
     ConstantSum,
     /// Transactions keep this isolation level.
-    #[serde(untagged)]
     Isolation(Level),
 }
 
@@ -136,6 +133,20 @@ pub struct NoSuchPromise(String);
 impl Display for Promise {
     fn fmt(&self, f: &mut Formatter<'_>) -> std::fmt::Result {
         f.write_str(self.name())
+    }
+}
+
+impl From<Promise> for &'static str {
+    fn from(promise: Promise) -> &'static str {
+        promise.name()
+    }
+}
+
+impl TryFrom<String> for Promise {
+    type Error = NoSuchPromise;
+
+    fn try_from(name: String) -> Result<Promise, NoSuchPromise> {
+        name.parse()
     }
 }
 

@@ -190,3 +190,27 @@ fn an_export_has_one_key_a_file_and_the_same_verdicts() {
     assert_eq!(told.code, Some(254));
     assert!(told.errors.contains("name a directory"), "{}", told.errors);
 }
+
+const WRITE_SKEW: &str = "\
+{:type :invoke, :f :txn, :value [[:r :x nil] [:append :y 1]], :process 1}
+{:type :invoke, :f :txn, :value [[:r :y nil] [:append :x 1]], :process 2}
+{:type :ok, :f :txn, :value [[:r :x []] [:append :y 1]], :process 1}
+{:type :ok, :f :txn, :value [[:r :y []] [:append :x 1]], :process 2}
+";
+
+#[test]
+fn transactions_are_judged_drawn_and_certified_for_the_level_asked() {
+    let scratch = files(&[("h.edn", WRITE_SKEW)]);
+    for (options, code, proved) in [
+        ("--pictures drawn", 1, "invalid (strict-serializable)"),
+        ("-p snapshot-isolation", 0, "valid (snapshot-isolation)"),
+    ] {
+        let judged = check(scratch.path(), &format!("h.edn --certificate h.cert {options}"));
+        assert_eq!(judged.code, Some(code), "{}{}", judged.told, judged.errors);
+        assert!(judged.told.contains("G2-item (write skew)"), "{}", judged.told);
+        let verified = check(scratch.path(), "h.edn --verify h.cert");
+        assert_eq!(verified.code, Some(code), "{}", verified.errors);
+        assert!(verified.told.contains(proved), "{}", verified.told);
+    }
+    assert_eq!(std::fs::read_dir(scratch.path().join("drawn")).expect("a directory").count(), 1);
+}

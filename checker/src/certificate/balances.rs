@@ -11,6 +11,9 @@ fn disagree(reads: &[&Operation], may_overdraw: bool) -> Result<bool, String> {
     for read in reads.iter().filter(|operation| operation.f == Function::Read) {
         let Some(reply) = read.reply() else { continue };
         let balances = balances(reply).ok_or(format!("line {} reads no balances", read.line()))?;
+        if !read.argument.is_nil() {
+            return Err(format!("line {} may read only some accounts", read.line()));
+        }
         let total: i128 = balances.iter().copied().map(i128::from).sum();
         let is_overdrawn = !may_overdraw && balances.iter().any(|balance| *balance < 0);
         if is_overdrawn || *totals.entry(&read.key).or_insert(total) != total {
@@ -50,6 +53,7 @@ pub(super) fn are_broken(
     may_overdraw: bool,
 ) -> Result<(), String> {
     let is_known = |it: &Operation| match (&it.f, &it.argument) {
+        _ if witness.iter().all(|read| read.key != it.key) => true,
         (Function::Transfer, Value::List(fields)) => fields.len() >= 3,
         (f, _) => matches!(f, Function::Read | Function::ReadReplica) || !it.may_have_happened(),
     };

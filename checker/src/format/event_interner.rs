@@ -20,6 +20,8 @@ pub(super) struct EventInterner {
     recent_names: Recent,
     recent: Recent,
     members: Vec<Datum>,
+    /// Lists of the current event are interned if they leave less than this depth for their members.
+    shared_below: usize,
 }
 
 impl EventInterner {
@@ -48,6 +50,8 @@ impl EventInterner {
         };
         let (key, node) = (word(usual.key)?, word(usual.node)?);
         let aside = Aside { version: word(usual.version)?, error: word(usual.error)? };
+        // A transaction and its steps are the two outer levels of its value.
+        self.shared_below = if usual.f == b"txn" { DEEPEST - 2 } else { DEEPEST };
         let value = self.datum::<S>(usual.value, words, DEEPEST)?;
         let FastEvent { time, process, waited, .. } = *usual;
         Some(Line { time, process, kind: usual.kind?, f, key, node, value, aside, waited })
@@ -105,9 +109,15 @@ impl EventInterner {
         if close == b'}' {
             members.sort_unstable();
         }
-        let list = read.map(|()| Datum::List(words.list(members)));
+        let list = read.map(|()| {
+            if depth < self.shared_below {
+                words.list(members)
+            } else {
+                words.unshared_list(members.iter().copied())
+            }
+        });
         self.members.truncate(begin);
-        list
+        list.map(Datum::List)
     }
 
     /// Pushes members to the stack, and consumes the closing bracket.
@@ -130,6 +140,9 @@ impl EventInterner {
                 plain => self.datum::<S>(plain, words, depth)?,
             };
             self.members.push(member);
+            while let Some(number) = S::further_integer(scan) {
+                self.members.push(Datum::Int(number));
+            }
             is_first = false;
         }
         Some(())

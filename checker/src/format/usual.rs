@@ -98,6 +98,10 @@ pub(super) trait Syntax {
     /// only the opening bracket.
     fn member<'t>(scan: &mut Scan<'t>, close: u8, is_first: bool) -> Option<Member<'t>>;
 
+    /// Consumes the next member if it is an integer behind the usual separator, and nothing otherwise.
+    /// Long lists have integers, and this is several times faster than [`Syntax::member`].
+    fn further_integer(scan: &mut Scan<'_>) -> Option<i64>;
+
     /// Returns the two members after an opening bracket, the first as text; `None` if there are not
     /// exactly two, or if the first has members itself.
     fn pair(scan: Scan<'_>) -> Option<(&[u8], Plain<'_>)>;

@@ -11,7 +11,7 @@
 //! Source: Adya, "Weak Consistency", 1999, §3.2 and §4.1; the names with suffixes are Elle's.
 
 use super::graph::Link;
-use super::table::Txn;
+use super::table::{Table, Txn};
 use crate::finding::DependencyKind::{self, Process, ReadWrite, RealTime, WriteRead};
 use crate::level::{ClientOrder, Isolation, Level};
 
@@ -35,11 +35,14 @@ pub(super) enum Shape {
 /// Edges between transactions, of which each begins where the one before it ends. The first begins at
 /// the earliest transaction, and none is passed twice.
 #[derive(Clone, Debug)]
-pub(super) struct Cycle(Vec<Link>);
+pub(super) struct Cycle {
+    links: Vec<Link>,
+    shape: Option<Shape>,
+}
 
 impl Cycle {
     /// Builds a cycle from a shortest closed walk of a view.
-    pub(super) fn of(mut walk: Vec<Link>) -> Cycle {
+    pub(super) fn of(table: &Table<'_>, mut walk: Vec<Link>) -> Cycle {
         // A walk may pass the commit of a transaction and later its start. The part between is a cycle.
         let mut left = hashbrown::HashMap::new();
         let repeated = walk.iter().enumerate().find_map(|(at, link)| {
@@ -62,23 +65,28 @@ impl Cycle {
         });
         let earliest = (0..walk.len()).min_by_key(|at| walk[*at].edge.from).unwrap_or_default();
         walk.rotate_left(earliest);
-        Cycle(walk)
+        let kinds: Vec<DependencyKind> = walk.iter().map(|link| link.edge.kind).collect();
+        let shape = match kinds[..] {
+            [WriteRead, ReadWrite, WriteRead, ReadWrite]
+            | [ReadWrite, WriteRead, ReadWrite, WriteRead] => Some(Shape::LongFork),
+            [ReadWrite, ReadWrite] if !table.write_one_key([walk[0].to, walk[1].to]) => {
+                Some(Shape::WriteSkew)
+            }
+            _ => None,
+        };
+        Cycle { links: walk, shape }
     }
 
     pub(super) fn links(&self) -> &[Link] {
-        &self.0
+        &self.links
     }
 
     pub(super) fn transactions(&self) -> impl Iterator<Item = Txn> {
-        self.0.iter().map(|link| link.edge.from)
-    }
-
-    fn kinds(&self) -> Vec<DependencyKind> {
-        self.0.iter().map(|link| link.edge.kind).collect()
+        self.links.iter().map(|link| link.edge.from)
     }
 
     pub(super) fn class(&self) -> Class {
-        let kinds = self.kinds();
+        let kinds: Vec<DependencyKind> = self.links.iter().map(|link| link.edge.kind).collect();
         let mut pairs = kinds.iter().zip(kinds.iter().cycle().skip(1));
         match kinds.iter().filter(|kind| **kind == ReadWrite).count() {
             0 if kinds.contains(&WriteRead) => Class::G1c,
@@ -97,17 +105,12 @@ impl Cycle {
             Class::Single | Class::Nonadjacent => Isolation::Snapshot,
             Class::G2 => Isolation::Serializable,
         };
-        let order = self.0.iter().map(|link| link.edge.order).max().unwrap_or(ClientOrder::Any);
+        let order = self.links.iter().map(|link| link.edge.order).max().unwrap_or(ClientOrder::Any);
         Level { isolation, order }
     }
 
     pub(super) fn shape(&self) -> Option<Shape> {
-        match self.kinds()[..] {
-            [WriteRead, ReadWrite, WriteRead, ReadWrite]
-            | [ReadWrite, WriteRead, ReadWrite, WriteRead] => Some(Shape::LongFork),
-            [ReadWrite, ReadWrite] => Some(Shape::WriteSkew),
-            _ => None,
-        }
+        self.shape
     }
 
     /// Returns the name of the anomaly: `G-single-realtime`, `G2-item (write skew)`.

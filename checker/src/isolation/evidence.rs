@@ -21,7 +21,7 @@ const KEYS_AT_A_TIME: usize = 256;
 
 /// A write whose place among the other writes of its key is unknown.
 #[derive(Clone, Debug)]
-pub(super) struct Rival {
+pub(super) struct UnorderedWrite {
     pub(super) writer: Txn,
     pub(super) readers: Vec<Txn>,
 }
@@ -32,7 +32,7 @@ pub(super) struct Evidence {
     /// Anomalies, each with the index of its key.
     pub(super) misreads: Vec<(usize, Misread)>,
     /// For each key with several writes in an unknown order, these writes.
-    pub(super) contests: Vec<Vec<Rival>>,
+    pub(super) unordered: Vec<Vec<UnorderedWrite>>,
     /// Keys that cannot be called valid, by index, with the reason.
     pub(super) doubts: Vec<(usize, String)>,
 }
@@ -43,7 +43,7 @@ struct Part {
     links: Vec<Link>,
     fans: Vec<Fan>,
     misreads: Vec<(usize, Misread)>,
-    contests: Vec<Vec<Rival>>,
+    unordered: Vec<Vec<UnorderedWrite>>,
     doubts: Vec<(usize, String)>,
 }
 
@@ -62,11 +62,11 @@ impl Evidence {
             links.push(part.links);
             all.fans.extend(part.fans);
             all.misreads.extend(part.misreads);
-            all.contests.extend(part.contests);
+            all.unordered.extend(part.unordered);
             all.doubts.extend(part.doubts);
         }
-        let Part { fans, misreads, contests, doubts, .. } = all;
-        Evidence { graph: Graph::of(table, links, &fans), misreads, contests, doubts }
+        let Part { fans, misreads, unordered, doubts, .. } = all;
+        Evidence { graph: Graph::of(table, links, &fans), misreads, unordered, doubts }
     }
 }
 
@@ -86,7 +86,7 @@ impl Part {
             self.add_successions(&versions, successions);
         }
         if versions.unordered.len() > 1 {
-            self.contests.push(rivals(&versions));
+            self.unordered.push(rivals(&versions));
         }
         self.misreads.extend(versions.misreads.into_iter().map(|misread| (key, misread)));
         self.doubts.extend(versions.doubt.map(|doubt| (key, doubt)));
@@ -127,11 +127,11 @@ impl Part {
     }
 }
 
-fn rivals(versions: &Versions) -> Vec<Rival> {
+fn rivals(versions: &Versions) -> Vec<UnorderedWrite> {
     let rival = |index: &usize| {
         let version = &versions.all[*index];
         let writer = version.writer.expect("the initial version comes first");
-        Rival { writer, readers: version.readers.to_vec() }
+        UnorderedWrite { writer, readers: version.readers.to_vec() }
     };
     versions.unordered.iter().map(rival).collect()
 }

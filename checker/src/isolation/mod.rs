@@ -30,8 +30,8 @@ use std::collections::BTreeMap;
 use self::evidence::Evidence;
 use self::misread::MisreadKind;
 use self::schedule::Schedule;
-use self::table::Table;
 pub(crate) use self::table::Unwritten;
+use self::table::{Table, Txn};
 use self::violation::Violation;
 use crate::finding::{Anomaly, LevelVerdict, Verdict};
 use crate::ledger::Ledger;
@@ -63,7 +63,7 @@ impl<'l> Analysis<'l> {
         let evidence = Evidence::of(&table);
         let misreads = evidence.misreads.iter().cloned();
         let misreads = misreads.map(|(key, misread)| Violation::Misread(key, misread));
-        let cycles = shortest::cycles(&evidence.graph).into_iter().map(Violation::Cycle);
+        let cycles = shortest::cycles(&table, &evidence.graph).into_iter().map(Violation::Cycle);
         let violations = misreads.chain(cycles).collect();
         let mut analysis = Analysis { table, evidence, violations, allowed: Vec::new() };
         if analysis.evidence.doubts.is_empty() {
@@ -105,7 +105,7 @@ impl<'l> Analysis<'l> {
 
     /// Whether some order of writes that agrees with the graph would break `level`.
     fn needs_search(&self, level: Level) -> bool {
-        let mut rivals = self.evidence.contests.iter().flatten();
+        let mut rivals = self.evidence.unordered.iter().flatten();
         match level.isolation {
             Isolation::ReadUncommitted | Isolation::ReadCommitted => false,
             Isolation::Snapshot => rivals.next().is_some(),
@@ -137,27 +137,45 @@ impl<'l> Analysis<'l> {
         Level::all().map(of).collect()
     }
 
-    /// Explains the first few anomalies of each name that `level` forbids.
+    /// Explains the first few anomalies of each name that `level` forbids. Those of one name have no
+    /// transaction in common, because they would mostly show the same mistake. A long one is explained
+    /// only if there is no other.
     pub(crate) fn anomalies(&self, level: Level) -> Vec<Anomaly> {
-        let mut counts = BTreeMap::new();
+        let mut explained = BTreeMap::<String, Vec<Vec<Txn>>>::new();
         let is_among_first = |violation: &&Violation| {
-            let count = counts.entry(violation.name()).or_insert(0);
-            *count += 1;
-            *count <= EXPLAINED_OF_A_NAME
+            let (known, own) =
+                (explained.entry(violation.name()).or_default(), violation.transactions());
+            let is_new = known.len() < EXPLAINED_OF_A_NAME
+                && !known.iter().flatten().any(|txn| own.contains(txn));
+            known.extend(is_new.then_some(own));
+            is_new
         };
-        let first = self.violations_of(level).filter(is_among_first);
-        first.map(|violation| explanation::explain(&self.table, violation)).collect()
+        let is_short = |violation: &&Violation| violation.transactions().len() <= shortest::SHORT;
+        let mut first: Vec<_> =
+            self.violations_of(level).filter(is_short).filter(is_among_first).collect();
+        if first.is_empty() {
+            first.extend(self.violations_of(level).min_by_key(|it| it.transactions().len()));
+        }
+        first.into_iter().map(|violation| explanation::explain(&self.table, violation)).collect()
     }
 
     /// Returns why a level without an anomaly is not allowed either.
-    pub(crate) fn why_undecided(&self) -> String {
+    pub(crate) fn why_undecided(&self, budget: &Budget) -> String {
         match &self.evidence.doubts[..] {
             [] if self.has_two_orders() => {
                 "a list was read in two orders, and it is unknown which was rolled back".to_owned()
             }
-            [] => "the search for an order of the writes gave up; \
-                   appends, or versions from the store, would show that order"
-                .to_owned(),
+            [] => {
+                let when = if budget.is_stopped() {
+                    "when its time was up"
+                } else {
+                    "at its limit of steps"
+                };
+                format!(
+                    "the search for an order of the writes gave up {when}; appends, or versions from the \
+                     store, would show that order"
+                )
+            }
             doubts @ [(key, doubt), ..] => {
                 let name = explanation::key_name(&self.table, &self.table.keys[*key]);
                 format!("{} not judged, such as {name}: {doubt}", count(doubts.len(), "key"))
@@ -176,6 +194,11 @@ impl<'l> Analysis<'l> {
             Schedule::Found(txns) => Some(txns.into_iter().map(line).collect()),
             Schedule::Impossible(..) | Schedule::Undecided => None,
         }
+    }
+
+    /// Returns the number of transactions.
+    pub(crate) fn transactions(&self) -> usize {
+        self.table.len() as usize
     }
 
     /// Returns the number of keys.

@@ -28,7 +28,10 @@ pub(super) fn witness(
     let has_none = |txns: &[Txn]| {
         let part = table.part(txns);
         let evidence = Evidence::of(&part);
-        if shortest::cycles(&evidence.graph).iter().any(|it| level.implies(it.forbidden_by())) {
+        if shortest::cycles(&part, &evidence.graph)
+            .iter()
+            .any(|it| level.implies(it.forbidden_by()))
+        {
             return Some(true);
         }
         match schedule::search(&part, &evidence, level, budget) {

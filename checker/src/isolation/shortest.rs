@@ -11,6 +11,7 @@ use hashbrown::{HashMap, HashSet};
 use super::components::cyclic_components;
 use super::cycle::Cycle;
 use super::graph::{Edge, Graph, Node, Vertex, View};
+use super::table::Table;
 use crate::level::Level;
 
 /// How many edges are followed for one level after its first cycle is found.
@@ -20,11 +21,13 @@ const WORK_MOST: usize = 2_000_000;
 /// another anomaly. A long fork has four.
 const ALWAYS_WANTED: u32 = 4;
 
+/// Up to this many transactions are a witness that people can follow.
+pub(super) const SHORT: usize = 12;
+
 /// Returns cycles of `graph`. If the view of a level has a cycle, the level forbids one of them.
-pub(super) fn cycles(graph: &Graph) -> Vec<Cycle> {
-    let transactions = (0..graph.nodes()).take_while(|node| graph.is_transaction(*node));
+pub(super) fn cycles(table: &Table<'_>, graph: &Graph) -> Vec<Cycle> {
     let whole = graph.view(Level::STRICT_SERIALIZABLE);
-    let mut cyclic: Vec<Node> = cyclic_components(whole, transactions, |_| true).concat();
+    let mut cyclic: Vec<Node> = cyclic_components(whole, 0..table.len(), |_| true).concat();
     if cyclic.is_empty() {
         return Vec::new();
     }
@@ -35,16 +38,17 @@ pub(super) fn cycles(graph: &Graph) -> Vec<Cycle> {
     }
     let mut cycles: Vec<Cycle> = Vec::new();
     for level in Level::all() {
-        // An anomaly that needs the order of clients adds nothing to one that does not.
+        // An anomaly that needs the order of clients adds nothing to a short one that does not.
         let is_known = cycles
             .iter()
+            .filter(|cycle| cycle.links().len() <= SHORT)
             .map(Cycle::forbidden_by)
             .any(|known| known.isolation <= level.isolation && known.order < level.order);
         if !is_known {
             let view = graph.view(level);
             let roots = cyclic.iter().copied();
             let components = cyclic_components(view, roots, |node| is_cyclic[node as usize]);
-            cycles.extend(Search { view, work: 0, longest: u32::MAX }.of_all(components));
+            cycles.extend(Search { table, view, work: 0, longest: u32::MAX }.of_all(components));
         }
     }
     let mut seen = HashSet::new();
@@ -53,6 +57,7 @@ pub(super) fn cycles(graph: &Graph) -> Vec<Cycle> {
 }
 
 struct Search<'g> {
+    table: &'g Table<'g>,
     view: View<'g>,
     /// How many edges were followed.
     work: usize,
@@ -119,7 +124,7 @@ impl Search<'_> {
             let (_, next, edge) = reached[&vertex];
             self.view.follow(&mut walk, edge, next);
             if next == origin {
-                return Cycle::of(walk);
+                return Cycle::of(self.table, walk);
             }
             vertex = next;
         }

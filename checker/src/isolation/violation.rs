@@ -23,6 +23,15 @@ impl Violation {
         }
     }
 
+    /// Returns the transactions that the anomaly is about, without those that only show it.
+    pub(super) fn transactions(&self) -> Vec<Txn> {
+        match self {
+            Violation::Misread(_, misread) => vec![misread.reader],
+            Violation::Cycle(cycle) => cycle.transactions().collect(),
+            Violation::NoOrder(_, txns) => txns.clone(),
+        }
+    }
+
     /// Returns the weakest level that forbids the anomaly.
     pub(super) fn forbidden_by(&self) -> Level {
         match self {

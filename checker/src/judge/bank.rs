@@ -13,7 +13,7 @@ use crate::finding::{Anomaly, Checker, Finding};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger, OfKey};
-use crate::prose::{LabelledOperations, count};
+use crate::prose::{LabelledOperations, count, grouped};
 use crate::tally::{Judgement, Tally};
 
 /// What a negative balance means.
@@ -36,7 +36,7 @@ pub struct Bank {
 }
 
 /// An acknowledged read.
-struct Statement {
+struct BalanceRead {
     /// The ledger's number of the read.
     entry: u32,
     total: i128,
@@ -62,18 +62,18 @@ impl Bank {
     }
 
     fn judge(&self, ledger: &Ledger, of: &OfKey) -> Judgement {
-        let statements = match statements(ledger, of) {
-            Ok(statements) if statements.is_empty() => {
+        let reads = match balance_reads(ledger, of) {
+            Ok(reads) if reads.is_empty() => {
                 return Judgement::Open("no read was answered".to_owned());
             }
-            Ok(statements) => statements,
+            Ok(reads) => reads,
             Err(why) => return Judgement::Open(why),
         };
-        let overdrawn = statements.iter().find(|statement| statement.lowest < 0);
+        let overdrawn = reads.iter().find(|read| read.lowest < 0);
         let forbidden = overdrawn.filter(|_| self.overdrafts == Overdrafts::Forbidden);
-        let negative = forbidden.map(|statement| {
-            anomaly(ledger, "negative balance", &[statement], |labels| {
-                let lowest = statement.lowest;
+        let negative = forbidden.map(|read| {
+            anomaly(ledger, "negative balance", &[read], |labels| {
+                let lowest = read.lowest;
                 format!(
                     "{} shows a balance of {lowest}, although no transfer may overdraw an account.",
                     labels[0]
@@ -81,30 +81,30 @@ impl Bank {
             })
         });
         let anomalies: Vec<Anomaly> =
-            self.wrong_total(ledger, &statements).into_iter().chain(negative).collect();
+            self.wrong_total(ledger, &reads).into_iter().chain(negative).collect();
         match overdrawn {
             _ if !anomalies.is_empty() => Judgement::Broken(anomalies),
-            Some(statement) if self.overdrafts == Overdrafts::Unknown => Judgement::Open(format!(
+            Some(read) if self.overdrafts == Overdrafts::Unknown => Judgement::Open(format!(
                 "the total is constant, but a balance is {}: say -p bank if that is forbidden, else -p constant-sum",
-                statement.lowest
+                read.lowest
             )),
             _ => Judgement::Kept,
         }
     }
 
     /// Returns the anomaly for the first read with another total than the expected one.
-    fn wrong_total(&self, ledger: &Ledger, statements: &[Statement]) -> Option<Anomaly> {
+    fn wrong_total(&self, ledger: &Ledger, reads: &[BalanceRead]) -> Option<Anomaly> {
         let mut counts = BTreeMap::<i128, usize>::new();
-        for statement in statements {
-            *counts.entry(statement.total).or_default() += 1;
+        for read in reads {
+            *counts.entry(read.total).or_default() += 1;
         }
-        let usual = statements.iter().rev().max_by_key(|statement| counts[&statement.total])?;
+        let usual = reads.iter().rev().max_by_key(|read| counts[&read.total])?;
         let expected = self.total.map_or(usual.total, i128::from);
-        let position = statements.iter().position(|statement| statement.total != expected)?;
-        let (wrong, before) = (&statements[position], &statements[..position]);
+        let position = reads.iter().position(|read| read.total != expected)?;
+        let (wrong, before) = (&reads[position], &reads[..position]);
         let right = before.last().or(self.total.is_none().then_some(usual));
-        let witness: Vec<&Statement> = [wrong].into_iter().chain(right).collect();
-        let others = statements.len() - counts.get(&expected).copied().unwrap_or_default();
+        let witness: Vec<&BalanceRead> = [wrong].into_iter().chain(right).collect();
+        let others = reads.len() - counts.get(&expected).copied().unwrap_or_default();
         Some(anomaly(ledger, "wrong total", &witness, |labels| {
             let proof = labels
                 .get(1)
@@ -114,8 +114,8 @@ impl Bank {
                  one was seen or applied in part. That shows in {} of {}.",
                 labels[0],
                 wrong.total,
-                others,
-                count(statements.len(), "read")
+                grouped(others),
+                count(reads.len(), "read")
             )
         }))
     }
@@ -128,7 +128,10 @@ impl Checker for Bank {
 
     fn check(&self, history: &History) -> Finding {
         let ledger = history.ledger();
-        let banks = ledger.by_key(&self.keyspace).into_iter().map(|of| {
+        let is_transaction = |it: &u32| *ledger.function(ledger.entry(*it)) == Function::Txn;
+        let mut banks = ledger.by_key(&self.keyspace);
+        banks.retain(|of| !of.entries.iter().all(is_transaction));
+        let banks = banks.into_iter().map(|of| {
             let name = ledger.key(ledger.entry(of.entries[0])).to_owned();
             (name, of.entries.len(), self.judge(ledger, &of))
         });
@@ -137,17 +140,23 @@ impl Checker for Bank {
 }
 
 /// Returns the acknowledged reads of one bank. *Errors* if another operation may change the total.
-fn statements(ledger: &Ledger, of: &OfKey) -> Result<Vec<Statement>, String> {
-    let mut statements = Vec::new();
+fn balance_reads(ledger: &Ledger, of: &OfKey) -> Result<Vec<BalanceRead>, String> {
+    let mut reads = Vec::new();
     for (number, entry) in of.entries.iter().map(|number| (*number, ledger.entry(*number))) {
         let (f, line) = (ledger.function(entry), entry.invoked + 1);
         match f {
+            Function::Read if entry.is_ok() && !entry.argument.is_nil() => {
+                return Err(format!(
+                    "the read of line {line} has an argument, so it may cover only some accounts"
+                ));
+            }
             Function::Read if entry.is_ok() => {
-                let balances = balances(ledger, entry.reply)
-                    .ok_or_else(|| format!("the read of line {line} returned no balances"))?;
+                let balances = balances(ledger, entry.reply).ok_or_else(|| {
+                    format!("the read of line {line} returned no balances in integers")
+                })?;
                 let total = balances.iter().copied().map(i128::from).sum();
                 let lowest = balances.into_iter().min().unwrap_or_default();
-                statements.push(Statement { entry: number, total, lowest });
+                reads.push(BalanceRead { entry: number, total, lowest });
             }
             Function::Read | Function::ReadReplica => {}
             Function::Transfer if is_between_accounts(ledger, entry) => {}
@@ -159,7 +168,7 @@ fn statements(ledger: &Ledger, of: &OfKey) -> Result<Vec<Statement>, String> {
             }
         }
     }
-    Ok(statements)
+    Ok(reads)
 }
 
 /// Returns the balances in a map of accounts, or in a list. An account without one counts as empty.
@@ -187,7 +196,7 @@ fn is_between_accounts(ledger: &Ledger, transfer: &Entry) -> bool {
 fn anomaly(
     ledger: &Ledger,
     name: &str,
-    reads: &[&Statement],
+    reads: &[&BalanceRead],
     tell: impl FnOnce(&[&str]) -> String,
 ) -> Anomaly {
     let reads: Vec<_> = reads.iter().map(|read| ledger.operation(read.entry)).collect();

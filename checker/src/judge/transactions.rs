@@ -6,6 +6,7 @@ use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
 use crate::isolation::{Analysis, Unwritten};
 use crate::keyspace::Keyspace;
+use crate::ledger::{Ledger, OfKey};
 use crate::level::Level;
 use crate::promise::Promise;
 use crate::prose::{count, enumerate};
@@ -41,24 +42,29 @@ impl Transactions {
     /// Returns a certificate that proves the verdict. *Requires* that all keys are checked.
     pub(crate) fn certificate(&self, history: &History) -> Certificate {
         let analysis = self.analyse(history);
-        let finding = self.finding(history, &analysis);
+        let finding = self.finding(&analysis);
         let execution = || analysis.ok()?.execution(self.level, &self.budget);
         let promise = Promise::Isolation(self.level);
         Certificate::of_all(promise, history, finding, || execution().unwrap_or_default())
     }
 
-    /// Returns the numbers of the entries that are checked.
-    fn entries<'h>(&self, history: &'h History) -> impl Iterator<Item = u32> + use<'h, '_> {
-        let ledger = history.ledger();
-        (0..ledger.entries().len() as u32).filter(move |number| {
-            let entry = ledger.entry(*number);
-            self.keyspace.covers(ledger.key(entry))
-                && *ledger.function(entry) != Function::ReadReplica
-        })
+    /// Returns the numbers of the entries that are checked. Beside databases with the function `txn`,
+    /// others are left to other checkers.
+    fn entries(&self, ledger: &Ledger) -> Vec<u32> {
+        let has = |number: &u32, f| *ledger.function(ledger.entry(*number)) == f;
+        let mut databases = ledger.by_key(&self.keyspace);
+        let has_transactions = |of: &OfKey| of.entries.iter().any(|it| has(it, Function::Txn));
+        if databases.iter().any(has_transactions) {
+            databases.retain(has_transactions);
+        }
+        let mut entries: Vec<u32> = databases.into_iter().flat_map(|of| of.entries).collect();
+        entries.retain(|number| !has(number, Function::ReadReplica));
+        entries.sort_unstable();
+        entries
     }
 
     fn analyse<'h>(&self, history: &'h History) -> Result<Analysis<'h>, String> {
-        let entries: Vec<u32> = self.entries(history).collect();
+        let entries = self.entries(history.ledger());
         if !entries.iter().any(|number| history.ledger().entry(*number).is_ok()) {
             return Err("no transaction was acknowledged".to_owned());
         }
@@ -68,7 +74,7 @@ impl Transactions {
         Analysis::of(history.ledger(), entries, unwritten, &self.budget)
     }
 
-    fn finding(&self, history: &History, analysis: &Result<Analysis<'_>, String>) -> Finding {
+    fn finding(&self, analysis: &Result<Analysis<'_>, String>) -> Finding {
         let finding = |verdict, summary| Finding {
             checker: self.name().to_owned(),
             keyspace: self.keyspace.name().map(str::to_owned),
@@ -84,14 +90,16 @@ impl Transactions {
         let (verdict, anomalies) = (analysis.verdict(self.level), analysis.anomalies(self.level));
         let result = match verdict {
             Verdict::Valid => "an execution at this level explains every read".to_owned(),
-            Verdict::Unknown => format!("no anomaly found, but {}", analysis.why_undecided()),
+            Verdict::Unknown => {
+                format!("no anomaly found, but {}", analysis.why_undecided(&self.budget))
+            }
             Verdict::Invalid => {
                 let mut names: Vec<String> = anomalies.iter().map(|it| it.name.clone()).collect();
                 names.dedup();
                 enumerate(&names)
             }
         };
-        let transactions = count(self.entries(history).count(), "transaction");
+        let transactions = count(analysis.transactions(), "transaction");
         let summary = format!("{transactions}, {}: {result}", count(analysis.keys(), "key"));
         Finding { anomalies, levels: analysis.levels(), ..finding(verdict, summary) }
     }
@@ -103,6 +111,6 @@ impl Checker for Transactions {
     }
 
     fn check(&self, history: &History) -> Finding {
-        self.finding(history, &self.analyse(history))
+        self.finding(&self.analyse(history))
     }
 }

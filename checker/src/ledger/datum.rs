@@ -11,10 +11,12 @@
 //! Numbers are assigned by first appearance. Their order says nothing about the values, but it is
 //! the same each time a history is read.
 
+use std::hash::{Hash, Hasher};
 use std::num::NonZeroU32;
 
-/// An argument or a reply. Within one history, two are equal exactly if the values are.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+/// An argument or a reply. Within one history, two are equal exactly if the values are. Transactions and
+/// their steps are the exception: they are [not interned](super::Words::unshared_list).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u64)]
 pub enum Datum {
     /// Nil: the argument of a read, or the value of a key that was never written.
@@ -53,7 +55,26 @@ impl Text {
     }
 }
 
+impl Hash for Datum {
+    #[inline]
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        state.write_u64(self.bits());
+    }
+}
+
 impl Datum {
+    /// Returns one word to hash, which seldom is the same for different values.
+    #[inline]
+    pub(super) fn bits(self) -> u64 {
+        match self {
+            Datum::Int(number) => number.cast_unsigned(),
+            Datum::Nil => 1 << 60,
+            Datum::Bool(truth) => 2 << 60 | u64::from(truth),
+            Datum::Text(text) => 3 << 60 | u64::from(text.0.get()),
+            Datum::List(list) => 4 << 60 | u64::from(list.0),
+        }
+    }
+
     /// Whether this is `Nil`.
     pub fn is_nil(self) -> bool {
         self == Datum::Nil

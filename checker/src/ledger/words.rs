@@ -28,7 +28,10 @@ pub struct Words {
     texts: HashTable<u32>,
     items: Vec<Datum>,
     cuts: Vec<usize>,
-    lists: HashTable<u32>,
+    /// The interned lists, each with its hash, so that the table grows without reading them again.
+    lists: HashTable<(u32, u32)>,
+    /// For each list, whether it is interned.
+    is_shared: Vec<bool>,
     // The tables are only looked up, never iterated, so the hash order cannot affect results.
     hasher: DefaultHashBuilder,
 }
@@ -56,17 +59,30 @@ impl Words {
     ///
     /// *Panics* past 2^32 different lists, which is more than memory holds.
     pub fn list(&mut self, members: &[Datum]) -> List {
-        let Words { items, cuts, lists, hasher, .. } = self;
-        let same = |number: &u32| part(items, cuts, *number as usize) == members;
-        let hash = hasher.hash_one(members);
-        if let Some(known) = lists.find(hash, same) {
+        let hash = hash_of(members);
+        let same = |known: &(u32, u32)| known.1 == hash && self.items(List(known.0)) == members;
+        if let Some((known, _)) = self.lists.find(spread(hash), same) {
             return List(*known);
         }
-        let number = u32::try_from(cuts.len()).expect("fewer than 2^32 lists fit in memory");
-        items.extend_from_slice(members);
-        cuts.push(items.len());
-        let rehash = |number: &u32| hasher.hash_one(part(items, cuts, *number as usize));
-        lists.insert_unique(hash, number, rehash);
+        self.items.extend_from_slice(members);
+        let list = self.close(true);
+        self.lists.insert_unique(spread(hash), (list.0, hash), |known| spread(known.1));
+        list
+    }
+
+    /// Adds the list of `members` under a new number, even if an equal one exists. This is for lists that
+    /// are seldom equal and never compared: interning transactions would take longer than judging them.
+    pub fn unshared_list(&mut self, members: impl IntoIterator<Item = Datum>) -> List {
+        self.items.extend(members);
+        self.close(false)
+    }
+
+    /// Ends the list whose members were added last.
+    #[inline]
+    fn close(&mut self, is_shared: bool) -> List {
+        let number = u32::try_from(self.cuts.len()).expect("fewer than 2^32 lists fit in memory");
+        self.cuts.push(self.items.len());
+        self.is_shared.push(is_shared);
         List(number)
     }
 
@@ -131,10 +147,18 @@ impl Words {
     pub fn adopt(&mut self, other: &Words) -> Translation {
         let texts = (0..other.ends.len()).map(|at| self.text(cut(&other.bytes, &other.ends, at)));
         let mut translation = Translation { texts: texts.collect(), lists: Vec::new() };
-        for at in 0..other.cuts.len() {
+        let mut shared = Vec::new();
+        translation.lists.reserve(other.cuts.len());
+        for (at, is_shared) in other.is_shared.iter().enumerate() {
             let members = part(&other.items, &other.cuts, at).iter();
-            let members: Vec<Datum> = members.map(|datum| translation.datum(*datum)).collect();
-            let list = self.list(&members);
+            let members = members.map(|datum| translation.datum(*datum));
+            let list = if *is_shared {
+                shared.clear();
+                shared.extend(members);
+                self.list(&shared)
+            } else {
+                self.unshared_list(members)
+            };
             translation.lists.push(list);
         }
         translation
@@ -161,6 +185,20 @@ impl Translation {
             Datum::Nil | Datum::Bool(_) | Datum::Int(_) => datum,
         }
     }
+}
+
+/// An odd multiplier whose bits have no pattern: 2^64 divided by the golden ratio.
+const GOLDEN: u64 = 0x9e37_79b9_7f4a_7c15;
+
+/// Hashes a list with one multiplication a member.
+fn hash_of(members: &[Datum]) -> u32 {
+    let mix = |hash: u64, it: &Datum| (hash.rotate_left(26) ^ it.bits()).wrapping_mul(GOLDEN);
+    (members.iter().fold(GOLDEN, mix) >> 32) as u32
+}
+
+/// Widens `hash` for a table, which uses both the highest and the lowest bits.
+fn spread(hash: u32) -> u64 {
+    u64::from(hash) << 32 | u64::from(hash)
 }
 
 fn cut<'w>(bytes: &'w str, ends: &[usize], at: usize) -> &'w str {

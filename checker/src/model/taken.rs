@@ -180,6 +180,9 @@ impl<'l> ModelHints<'l> {
     fn see(&mut self, entry: &Entry) {
         self.asked[usize::from(entry.f)] = true;
         self.has_final_reads |= self.ledger.is_final(entry);
+        if *self.ledger.function(entry) == Function::Txn {
+            return;
+        }
         self.is_group |= self.is_group_of_calls(entry.argument);
         self.see_lock(entry);
         if matches!(self.ledger.function(entry), Function::Add | Function::Enqueue) {

@@ -46,8 +46,8 @@ impl<'h> LabelledOperations<'h> {
 
     /// Returns the label of the operation that was invoked at `line`, from zero.
     pub(crate) fn label_at(&self, line: usize) -> &str {
-        let found = self.members.iter().find(|(member, _)| member.invoked == line);
-        found.map_or("it", |(_, label)| label)
+        let found = self.members.binary_search_by_key(&line, |(member, _)| member.invoked);
+        found.map_or("it", |at| &self.members[at].1)
     }
 
     /// `Let W1 = process 0 writes 1 at n1 (1.000–2.000 ms) and R1 = …. `

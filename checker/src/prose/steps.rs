@@ -2,19 +2,35 @@
 
 use crate::event::Value;
 
-/// A longer list is shown by its last elements, because appends are at the end.
+/// How many elements of a list are shown.
 const ELEMENTS_SHOWN: usize = 8;
 
-/// Formats a key, a value or a list of a transaction.
+/// Formats a value or a list of a transaction.
 pub(crate) fn shown(value: &Value) -> String {
+    shown_around(value, &Value::Nil)
+}
+
+/// Formats a value or a list. Of a long list it shows `element` with its neighbours, or else the end.
+pub(crate) fn shown_around(value: &Value, element: &Value) -> String {
     let words: Vec<String> = match value {
         Value::Text(keyword) if keyword.starts_with(':') => return keyword.clone(),
         Value::Set(numbers) => numbers.iter().map(i64::to_string).collect(),
         Value::List(values) => values.iter().map(shown).collect(),
         other => return other.to_string(),
     };
-    let hidden = words.len().saturating_sub(ELEMENTS_SHOWN);
-    format!("[{}{}]", if hidden > 0 { "… " } else { "" }, words[hidden..].join(" "))
+    let (wanted, last) = (shown(element), words.len().saturating_sub(ELEMENTS_SHOWN));
+    let position = words.iter().position(|word| *word == wanted);
+    let begin = position.map_or(last, |at| at.saturating_sub(ELEMENTS_SHOWN / 2).min(last));
+    let (front, back) = (if begin > 0 { "… " } else { "" }, if begin < last { " …" } else { "" });
+    format!("[{front}{}{back}]", words[begin..words.len().min(begin + ELEMENTS_SHOWN)].join(" "))
+}
+
+/// Formats a key: a text without quotes or colon.
+pub(crate) fn key(value: &Value) -> String {
+    match value {
+        Value::Text(name) => name.trim_start_matches(':').to_owned(),
+        other => shown(other),
+    }
 }
 
 /// Formats `value` if it is a list of steps. `has_results` says whether its reads have values.
@@ -22,7 +38,7 @@ pub(super) fn steps(value: &Value, has_results: bool) -> Option<String> {
     let step = |step: &Value| {
         let Value::List(parts) = step else { return None };
         let [Value::Text(name), key, rest @ ..] = &parts[..] else { return None };
-        let (key, value) = (shown(key), shown(rest.first().unwrap_or(&Value::Nil)));
+        let (key, value) = (self::key(key), shown(rest.first().unwrap_or(&Value::Nil)));
         match name.trim_start_matches(':') {
             "r" | "read" if has_results => Some(format!("r({key})={value}")),
             "r" | "read" => Some(format!("r({key})")),

@@ -53,7 +53,12 @@ impl<'a> Step<'a> {
             [function, key, value, version] => (function, key, value, Some(version)),
             _ => return None,
         };
-        let function = keyword(function).filter(|it| matches!(*it, "r" | "w" | "append"))?;
+        let function = match keyword(function)? {
+            "r" | "read" => "r",
+            "w" | "write" => "w",
+            "append" => "append",
+            _ => return None,
+        };
         let value = (is_reply || function != "r").then_some(value);
         Some(Step { function, key, value, version })
     }

@@ -146,7 +146,7 @@ impl Execution {
     }
 
     /// Whether `transaction` is acknowledged, and no continuation of this execution can explain it.
-    pub(super) fn dooms(&self, all: &Recorded<'_>, transaction: &Transaction<'_>) -> bool {
+    pub(super) fn excludes(&self, all: &Recorded<'_>, transaction: &Transaction<'_>) -> bool {
         let line = transaction.operation.line();
         let is_done = self.committed.contains(&line);
         let must_be_fresh =

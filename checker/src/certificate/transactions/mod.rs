@@ -59,7 +59,7 @@ pub(super) fn are_broken(
             work += few.all.len();
             let mut next = execution.clone();
             if next.step(&few, transaction).is_ok()
-                && !few.all.values().any(|other| next.dooms(&few, other))
+                && !few.all.values().any(|other| next.excludes(&few, other))
                 && seen.insert(next.clone())
             {
                 open.push(next);

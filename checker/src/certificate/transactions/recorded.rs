@@ -79,7 +79,12 @@ impl<'h> Recorded<'h> {
         };
         let (mut recorded, mut parsed) = (Recorded::default(), Vec::new());
         let mut registers = BTreeSet::new();
-        for operation in operations.iter().filter(|it| it.f != Function::ReadReplica) {
+        let databases = operations.iter().filter(|it| it.f == Function::Txn).map(|it| &it.key);
+        let databases: BTreeSet<_> = databases.collect();
+        let counts = |it: &&Operation| {
+            it.f != Function::ReadReplica && (databases.is_empty() || databases.contains(&it.key))
+        };
+        for operation in operations.iter().filter(counts) {
             let steps = match parts(operation) {
                 Some(steps) => steps,
                 None if operation.outcome == Outcome::Fail => Vec::new(),
@@ -176,7 +181,9 @@ fn parts(operation: &Operation) -> Option<Vec<Parts<'_>>> {
     let mut steps = steps.iter().map(step_parts).collect::<Option<Vec<Parts<'_>>>>()?;
     if reply.is_none() {
         steps.retain(|step| step.0 != "r");
-        steps.iter_mut().for_each(|step| step.3 = None);
+        for step in &mut steps {
+            step.3 = None;
+        }
     }
     Some(steps)
 }

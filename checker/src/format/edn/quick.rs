@@ -38,6 +38,15 @@ impl Syntax for Edn {
         plain(scan).map(Member::Plain)
     }
 
+    #[inline]
+    fn further_integer(scan: &mut Scan<'_>) -> Option<i64> {
+        let mut ahead = *scan;
+        let number = ahead.takes(b" ").then(|| ahead.integer())??;
+        ends(&ahead)?;
+        *scan = ahead;
+        Some(number)
+    }
+
     fn pair(mut scan: Scan<'_>) -> Option<(&[u8], Plain<'_>)> {
         blanks(&mut scan);
         let begin = scan;
@@ -203,6 +212,7 @@ fn members(scan: &mut Scan<'_>, close: u8, depth: usize) -> Option<()> {
     let depth = depth.checked_sub(1)?;
     while let Member::Plain(plain) = Edn::member(scan, close, false)? {
         step_over(plain, scan, depth)?;
+        while Edn::further_integer(scan).is_some() {}
     }
     Some(())
 }

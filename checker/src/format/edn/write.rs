@@ -10,7 +10,7 @@
 
 use std::io::{self, Write};
 
-use crate::event::{Event, FINAL, Kind, Process, Value};
+use crate::event::{Event, FINAL, Function, Kind, Process, Value};
 use crate::history::History;
 
 /// Where the key of an operation is written.
@@ -38,7 +38,10 @@ pub(super) fn map(index: usize, event: &Event, keys: Keys, has_times: bool) -> S
         Process::Nemesis => ":nemesis".to_owned(),
     };
     let mut value = String::new();
-    put_value(&event.value, &mut value);
+    match (&event.f, &event.value) {
+        (Function::Txn, Value::List(steps)) => put_all(steps, &mut value, put_step),
+        (_, other) => put_value(other, &mut value),
+    }
     let mut fields = vec![("index", index.to_string())];
     if has_times {
         fields.push(("time", event.time.to_string()));
@@ -85,6 +88,16 @@ fn put_value(value: &Value, out: &mut String) {
         Value::List(values) => put_all(values, out, put_value),
         Value::Note(note) => put_entries(note, out),
     }
+}
+
+/// Writes a step of a transaction with a keyword as its name, as Elle expects it.
+fn put_step(step: &Value, out: &mut String) {
+    let Value::List(parts) = step else { return put_value(step, out) };
+    let parts: Vec<(usize, &Value)> = parts.iter().enumerate().collect();
+    put_all(&parts, out, |part, out| match part {
+        (0, Value::Text(name)) => *out += &keyword_or_string(name.trim_start_matches(':')),
+        (_, other) => put_value(other, out),
+    });
 }
 
 fn put_json(value: &serde_json::Value, out: &mut String) {

@@ -31,6 +31,14 @@ impl Syntax for Json {
         plain(scan).map(Member::Plain)
     }
 
+    #[inline]
+    fn further_integer(scan: &mut Scan<'_>) -> Option<i64> {
+        let mut ahead = *scan;
+        let number = ahead.takes(b",").then(|| ahead.integer())??;
+        *scan = ahead;
+        Some(number)
+    }
+
     fn pair(mut scan: Scan<'_>) -> Option<(&[u8], Plain<'_>)> {
         scan.peek()?;
         let begin = scan;
@@ -167,6 +175,7 @@ fn value<'t>(scan: &mut Scan<'t>) -> Option<Plain<'t>> {
     let value = plain(scan)?;
     let mut open = usize::from(matches!(value, Plain::List(_)));
     while open > 0 {
+        scan.cut(scan.rest().iter().position(|byte| matches!(byte, b'[' | b']' | b'"' | b'\n'))?);
         match scan.peek()? {
             b'"' => {
                 scan.string()?;

@@ -1,21 +1,25 @@
 //! The sentences for anomalies on one key.
 
-use super::{Cast, key_name};
+use super::{Witness, key_name};
 use crate::isolation::misread::{Misread, MisreadKind};
 use crate::isolation::table::Key;
 use crate::level::Level;
 
 /// Explains `misread` of `key`.
-pub(super) fn tell(cast: &Cast<'_>, key: &Key, misread: &Misread) -> String {
-    let (name, read) = (key_name(cast.table, key), cast.show(misread.read));
-    let [first, second] = misread.values.map(|value| cast.show(value));
-    let reader = cast.label(misread.reader);
-    let label = |at: usize| misread.others.get(at).map_or("", |txn| cast.label(*txn));
+pub(super) fn tell(witness: &Witness<'_>, key: &Key, misread: &Misread) -> String {
+    let (name, read) =
+        (key_name(witness.table, key), witness.show_read(misread.read, misread.values[0]));
+    let [first, second] = misread.values.map(|value| witness.show(value));
+    let reader = witness.label(misread.reader);
+    let label = |at: usize| misread.others.get(at).map_or("", |txn| witness.label(*txn));
     let (other, third) = (label(0), label(1));
-    let story = match misread.kind {
+    let reason = match misread.kind {
         MisreadKind::Garbage => format!("but no transaction wrote {first} to that key"),
         MisreadKind::Duplicate => {
             format!("which has {first} twice, although {other} appended it once")
+        }
+        MisreadKind::Internal if key.is_list() => {
+            format!("which does not end with its own appends so far, such as {first}")
         }
         MisreadKind::Internal => format!("although it had just written {first} there itself"),
         MisreadKind::Future => format!("although it wrote {first} there only afterwards"),
@@ -48,6 +52,6 @@ pub(super) fn tell(cast: &Cast<'_>, key: &Key, misread: &Misread) -> String {
     };
     let level = Level::from(misread.kind.forbidden_by());
     format!(
-        "{reader} read {read} from {name}, {story}. That rules out {level} and all stronger levels."
+        "{reader} read {read} from {name}, {reason}. That rules out {level} and all stronger levels."
     )
 }

@@ -14,30 +14,30 @@ use crate::finding::{Anomaly, Dependency};
 use crate::ledger::Datum;
 use crate::level::Level;
 use crate::operation::Operation;
-use crate::prose::steps::shown;
+use crate::prose::steps::{self, shown};
 use crate::prose::{LabelledOperations, enumerate};
 
 /// The transactions of a witness, with their labels.
-struct Cast<'a> {
+struct Witness<'a> {
     table: &'a Table<'a>,
     labelled: LabelledOperations<'a>,
 }
 
-impl Cast<'_> {
-    /// Calls `tell` with the cast of `txns`, and returns the anomaly that it describes. Its explanation
+impl Witness<'_> {
+    /// Calls `tell` with the witness of `txns`, and returns the anomaly that it describes. Its explanation
     /// gets the introduction of the transactions in front.
     fn tell(
         table: &Table<'_>,
         txns: impl IntoIterator<Item = Txn>,
         name: String,
-        tell: impl FnOnce(&Cast<'_>) -> (String, Vec<Dependency>),
+        tell: impl FnOnce(&Witness<'_>) -> (String, Vec<Dependency>),
     ) -> Anomaly {
         let operation = |txn| table.ledger.operation(table.number(txn));
         let operations: Vec<Operation> = txns.into_iter().map(operation).collect();
-        let cast = Cast { table, labelled: LabelledOperations::new(&operations) };
-        let (story, cycle) = tell(&cast);
-        let because = format!("{} {story}", cast.labelled.introduction());
-        Anomaly { name, key: None, witness: cast.labelled.witness(), because, cycle }
+        let witness = Witness { table, labelled: LabelledOperations::new(&operations) };
+        let (reason, cycle) = tell(&witness);
+        let because = format!("{} {reason}", witness.labelled.introduction());
+        Anomaly { name, key: None, witness: witness.labelled.witness(), because, cycle }
     }
 
     fn label(&self, txn: Txn) -> &str {
@@ -53,6 +53,12 @@ impl Cast<'_> {
         shown(&self.table.ledger.value(value))
     }
 
+    /// Formats the result of a read so that `element` is visible in it.
+    fn show_read(&self, result: Datum, element: Datum) -> String {
+        let [result, element] = [result, element].map(|datum| self.table.ledger.value(datum));
+        steps::shown_around(&result, &element)
+    }
+
     /// `T1 was acknowledged at 2.000 ms, before T2 began at 3.000 ms`.
     fn before(&self, first: Txn, second: Txn) -> String {
         let operation = |txn| self.table.ledger.operation(self.table.number(txn));
@@ -62,12 +68,16 @@ impl Cast<'_> {
 
 /// Returns the name of `key` in sentences: `key 7`.
 pub(super) fn key_name(table: &Table<'_>, key: &Key) -> String {
-    format!("key {}", shown(&table.ledger.value(key.name)))
+    format!("key {}", bare_name(table, key))
+}
+
+fn bare_name(table: &Table<'_>, key: &Key) -> String {
+    steps::key(&table.ledger.value(key.name))
 }
 
 /// Returns the transactions that show why `link` exists, besides its ends.
 pub(super) fn supporters(table: &Table<'_>, link: Link) -> Vec<Txn> {
-    Reason::of(table, &[link.edge.from, link.to], link).supporters()
+    Reason::of(table, &[], link).supporters()
 }
 
 /// Explains `violation`, which is one of `table`.
@@ -77,29 +87,36 @@ pub(super) fn explain(table: &Table<'_>, violation: &Violation) -> Anomaly {
         Violation::Misread(key, misread) => {
             let key = &table.keys[*key];
             let txns = misread.others.iter().copied().chain([misread.reader]);
-            let tell = |cast: &Cast<'_>| (misreads::tell(cast, key, misread), Vec::new());
-            let own = shown(&table.ledger.value(key.name));
+            let tell = |witness: &Witness<'_>| (misreads::tell(witness, key, misread), Vec::new());
             let database = key.database.map(|database| table.ledger.words().str(database));
-            let key = Some(database.map_or_else(|| own.clone(), |name| format!("{name}/{own}")));
-            Anomaly { key, ..Cast::tell(table, txns, name, tell) }
+            let prefix = database.map(|database| format!("{database}:")).unwrap_or_default();
+            let key = Some(prefix + &bare_name(table, key));
+            Anomaly { key, ..Witness::tell(table, txns, name, tell) }
         }
         Violation::Cycle(cycle) => {
-            let mut txns: Vec<Txn> = cycle.transactions().collect();
-            let reasons: Vec<Reason<'_>> =
-                cycle.links().iter().map(|link| Reason::of(table, &txns, *link)).collect();
-            txns.extend(reasons.iter().flat_map(Reason::supporters));
-            Cast::tell(table, txns, name, |cast| tell_cycle(cast, cycle, &reasons))
+            let mut members: Vec<Txn> = cycle.transactions().collect();
+            members.sort_unstable();
+            let reasons = Reason::of_all(table, &members, cycle.links());
+            let sources = reasons.iter().map(Reason::source);
+            let txns = sources.chain(reasons.iter().flat_map(Reason::supporters));
+            Witness::tell(table, txns, name, |witness| tell_cycle(witness, cycle, &reasons))
         }
-        Violation::NoOrder(level, txns) => Cast::tell(table, txns.iter().copied(), name, |cast| {
-            (tell_no_order(cast, *level, txns), Vec::new())
-        }),
+        Violation::NoOrder(level, txns) => {
+            Witness::tell(table, txns.iter().copied(), name, |witness| {
+                (tell_no_order(witness, *level, txns), Vec::new())
+            })
+        }
     }
 }
 
-fn tell_cycle(cast: &Cast<'_>, cycle: &Cycle, reasons: &[Reason<'_>]) -> (String, Vec<Dependency>) {
-    let edges: Vec<Dependency> = reasons.iter().map(|reason| reason.tell(cast)).collect();
+fn tell_cycle(
+    witness: &Witness<'_>,
+    cycle: &Cycle,
+    reasons: &[Reason<'_>],
+) -> (String, Vec<Dependency>) {
+    let edges: Vec<Dependency> = reasons.iter().map(|reason| reason.tell(witness)).collect();
     let sentence = |(at, edge): (usize, &Dependency)| {
-        let (from, to) = (cast.labelled.label_at(edge.from), cast.labelled.label_at(edge.to));
+        let (from, to) = (witness.labelled.label_at(edge.from), witness.labelled.label_at(edge.to));
         let (begin, end) = match at {
             0 => ("Then ", ""),
             _ if at + 1 == edges.len() => ("However, ", ": a contradiction"),
@@ -124,8 +141,8 @@ fn meaning(cycle: &Cycle) -> String {
     format!("{meaning}, which {} and all stronger levels forbid.", cycle.forbidden_by())
 }
 
-fn tell_no_order(cast: &Cast<'_>, level: Level, txns: &[Txn]) -> String {
-    let part = cast.table.part(txns);
+fn tell_no_order(witness: &Witness<'_>, level: Level, txns: &[Txn]) -> String {
+    let part = witness.table.part(txns);
     let is_contested = |key: &&Key| {
         let writes = |steps: &&[Access]| steps.iter().any(Access::is_write);
         key.by_transaction().filter(writes).count() > 1

@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use smallvec::SmallVec;
 
 use self::order::{Order, Path};
-use super::evidence::{Evidence, Rival};
+use super::evidence::{Evidence, UnorderedWrite};
 use super::graph::{Link, Vertex, View};
 use super::table::{Table, Txn};
 use crate::level::{Isolation, Level};
@@ -49,14 +49,15 @@ pub(super) fn search(
 ) -> Schedule {
     let view = evidence.graph.view(level);
     let order = Order::of(table, view);
-    let contests = evidence.contests.iter().filter(|_| level.isolation >= Isolation::Snapshot);
-    let contests = contests.map(|all| all.iter().filter(|it| order.contains(it.writer)).collect());
-    let mut contests: Vec<Vec<&Rival>> = contests.collect();
+    let unordered = evidence.unordered.iter().filter(|_| level.isolation >= Isolation::Snapshot);
+    let unordered =
+        unordered.map(|all| all.iter().filter(|it| order.contains(it.writer)).collect());
+    let mut unordered: Vec<Vec<&UnorderedWrite>> = unordered.collect();
     let after = vec![SmallVec::new(); table.len() as usize];
     let mut search = Search { table, view, order, budget, decisions: Vec::new(), after };
     loop {
         let decided = search.decisions.len();
-        if let Err(end) = contests.iter_mut().try_for_each(|rivals| search.settle(rivals)) {
+        if let Err(end) = unordered.iter_mut().try_for_each(|rivals| search.settle(rivals)) {
             return end;
         }
         if search.decisions.len() == decided {
@@ -67,8 +68,8 @@ pub(super) fn search(
 
 /// The decision that one write of a key comes before another.
 struct Decision<'a> {
-    first: &'a Rival,
-    second: &'a Rival,
+    first: &'a UnorderedWrite,
+    second: &'a UnorderedWrite,
     /// `None` for a choice.
     implied_by: Option<Box<Conflict>>,
     /// For a choice, the decisions that are implied by it and others.
@@ -97,7 +98,7 @@ struct Search<'a> {
 impl<'a> Search<'a> {
     /// Decides all neighbours among `rivals` that are in each other's way. *Errors* with the result if the
     /// search is over.
-    fn settle(&mut self, rivals: &mut [&'a Rival]) -> Result<(), Schedule> {
+    fn settle(&mut self, rivals: &mut [&'a UnorderedWrite]) -> Result<(), Schedule> {
         let view = self.view;
         rivals.sort_by_key(|rival| self.order.position(view.commit(rival.writer)));
         self.order.work += rivals.len();
@@ -120,8 +121,12 @@ impl<'a> Search<'a> {
 
     /// Returns two writes in the order that the store more likely gave them: that of real time, or else
     /// the one in which readers are less stale.
-    fn likely_order(&self, one: &'a Rival, other: &'a Rival) -> (&'a Rival, &'a Rival) {
-        let guess = |own: &Rival, rival: &Rival| {
+    fn likely_order(
+        &self,
+        one: &'a UnorderedWrite,
+        other: &'a UnorderedWrite,
+    ) -> (&'a UnorderedWrite, &'a UnorderedWrite) {
+        let guess = |own: &UnorderedWrite, rival: &UnorderedWrite| {
             let (writer, rival) = (self.table.entry(own.writer), self.table.entry(rival.writer));
             let last_use = own.readers.last().map_or(own.writer, |reader| own.writer.max(*reader));
             (rival.precedes(writer), self.table.entry(last_use).invoked)
@@ -220,8 +225,8 @@ impl<'a> Search<'a> {
 /// earlier write.
 fn sources<'a>(
     view: View<'_>,
-    first: &'a Rival,
-    second: &Rival,
+    first: &'a UnorderedWrite,
+    second: &UnorderedWrite,
     target: Vertex,
 ) -> impl Iterator<Item = Vertex> + use<'a> {
     let writer = second.writer;

@@ -22,10 +22,12 @@ struct Read<'a> {
     access: &'a Access,
     /// All steps of its transaction on this key.
     steps: &'a [Access],
-    /// What it returned, without the elements of failed transactions and of those outside the table.
+    /// What it returned, without the elements of failed transactions and those from outside the table.
     elements: Cow<'a, [Datum]>,
     /// Whether it returned an element of a failed transaction.
     is_dirty: bool,
+    /// Whether it is a prefix of the longest read, and has only elements that may be committed.
+    is_sound: bool,
 }
 
 impl Read<'_> {
@@ -53,7 +55,7 @@ pub(super) fn infer(table: &Table<'_>, key: &Key) -> Result<Versions, String> {
     let mut list = List { table, appends: Writes::of(table, key)?, versions: Versions::default() };
     let mut reads = reads(table, key)?;
     reads.retain(|read| list.shows_own_appends(read));
-    let reads = list.vetted(reads)?;
+    let reads = list.vetted(reads);
     let longest = longest(&reads);
     list.add_versions(longest);
     for of_one in reads.chunk_by(|a, b| a.access.txn == b.access.txn) {
@@ -75,7 +77,13 @@ fn reads<'a>(table: &Table<'a>, key: &'a Key) -> Result<Vec<Read<'a>>, String> {
                 let value = shown(&table.ledger.value(access.value));
                 format!("it is a list, and a read returned {value}")
             })?;
-            reads.push(Read { access, steps, elements: elements.into(), is_dirty: false });
+            reads.push(Read {
+                access,
+                steps,
+                elements: elements.into(),
+                is_dirty: false,
+                is_sound: false,
+            });
         }
     }
     Ok(reads)
@@ -99,7 +107,7 @@ impl List<'_> {
     }
 
     /// Checks the elements of `reads` one by one, and returns the reads that still tell an order.
-    fn vetted<'a>(&mut self, reads: Vec<Read<'a>>) -> Result<Vec<Read<'a>>, String> {
+    fn vetted<'a>(&mut self, reads: Vec<Read<'a>>) -> Vec<Read<'a>> {
         // Nearly all reads are prefixes of the longest, whose elements are checked only once.
         let longest = longest(&reads).map(|read| read.elements.clone()).unwrap_or_default();
         let mut seen = HashSet::with_capacity(longest.len());
@@ -108,37 +116,56 @@ impl List<'_> {
                 && seen.insert(**element)
         };
         let sound = &longest[..longest.iter().take_while(is_sound).count()];
+        let may_hold_initial = self.table.unwritten == Unwritten::MaybeInitial
+            && sound.is_empty()
+            && reads
+                .windows(2)
+                .all(|pair| self.unwritten_prefix(&pair[0]) == self.unwritten_prefix(&pair[1]));
         let mut vetted = Vec::with_capacity(reads.len());
         for read in reads {
             let is_sound = sound.starts_with(&read.elements);
-            vetted.extend(if is_sound { Some(read) } else { self.vet(read)? });
+            vetted.extend(if is_sound {
+                Some(Read { is_sound, ..read })
+            } else {
+                self.vet(&read, may_hold_initial)
+            });
         }
-        Ok(vetted)
+        vetted
     }
 
-    fn vet<'a>(&mut self, read: Read<'a>) -> Result<Option<Read<'a>>, String> {
+    fn unwritten_prefix<'r>(&self, read: &'r Read<'_>) -> &'r [Datum] {
+        let unwritten = read.elements.iter().take_while(|it| self.appends.find(**it).is_none());
+        &read.elements[..unwritten.count()]
+    }
+
+    /// Checks the elements of `read`. With `may_hold_initial`, unwritten ones at its begin may be from
+    /// before the history.
+    fn vet<'a>(&mut self, read: &Read<'a>, may_hold_initial: bool) -> Option<Read<'a>> {
         let (mut kept, mut seen, mut aborted) = (Vec::new(), HashSet::new(), None);
-        for (at, &element) in read.elements.iter().enumerate() {
+        for &element in read.elements.iter() {
             let misread = |kind| read.misread(kind).about(element, Datum::Nil);
             let append = match (self.appends.find(element), self.table.unwritten) {
                 (Some(append), _) => *append,
                 (None, Unwritten::Elsewhere) => continue,
-                (None, Unwritten::MaybeInitial) if at == 0 => {
-                    let element = shown(&self.table.ledger.value(element));
-                    return Err(format!(
-                        "it begins with {element}, which no transaction appended; \
-                         say --initial nil if all lists were empty at first"
-                    ));
+                (None, _) if may_hold_initial && seen.is_empty() => {
+                    self.versions.doubt.get_or_insert_with(|| {
+                        let element = shown(&self.table.ledger.value(element));
+                        format!(
+                            "it begins with {element}, which no transaction appended; \
+                             say --initial nil if all lists were empty at first"
+                        )
+                    });
+                    continue;
                 }
                 (None, _) => {
                     self.versions.report(misread(MisreadKind::Garbage));
-                    return Ok(None);
+                    return None;
                 }
             };
             let writer = append.access.txn;
             if !seen.insert(element) {
                 self.versions.report(misread(MisreadKind::Duplicate).with([writer]));
-                return Ok(None);
+                return None;
             }
             if append.has_failed {
                 self.versions.report(misread(MisreadKind::Aborted).with([writer]));
@@ -151,7 +178,7 @@ impl List<'_> {
             }
             kept.push(element);
         }
-        Ok(Some(Read { elements: kept.into(), is_dirty: aborted.is_some(), ..read }))
+        Some(Read { elements: kept.into(), is_dirty: aborted.is_some(), ..*read })
     }
 
     /// Adds a version for each element of `longest`, and one for each transaction that appended
@@ -184,6 +211,9 @@ impl List<'_> {
 
     /// Whether `read` is a prefix of `longest`. Reports it if not.
     fn is_compatible(&mut self, read: &Read<'_>, longest: &Read<'_>) -> bool {
+        if read.is_sound && longest.is_sound {
+            return true;
+        }
         let mut pairs = read.elements.iter().zip(longest.elements.iter());
         let Some((&own, &other)) = pairs.find(|(own, other)| own != other) else { return true };
         let writers =

@@ -7,7 +7,7 @@
 
 use hashbrown::HashMap;
 
-use super::writes::{Writes, written_twice};
+use super::writes::Writes;
 use super::{Basis, Succession, Version, Versions};
 use crate::isolation::misread::{Misread, MisreadKind};
 use crate::isolation::step::Action;
@@ -51,7 +51,10 @@ impl Register<'_> {
     fn add_versions(&mut self, key: &Key) -> Result<(), String> {
         let initial = self.initial(key);
         if self.writes.find(initial).is_some_and(|write| !write.has_failed) {
-            return Err(written_twice(self.table, initial));
+            let value = shown(&self.table.ledger.value(initial));
+            return Err(format!(
+                "it is written with its initial value {value}, so a read does not show which it saw"
+            ));
         }
         let Register { writes, versions, .. } = self;
         versions.all.push(Version::new(None, initial));

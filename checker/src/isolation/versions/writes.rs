@@ -62,7 +62,7 @@ impl Writes {
 }
 
 /// Returns the doubt about a key that can get `value` in two ways.
-pub(super) fn written_twice(table: &Table<'_>, value: Datum) -> String {
+fn written_twice(table: &Table<'_>, value: Datum) -> String {
     let value = shown(&table.ledger.value(value));
     format!("it gets the value {value} twice, so a read does not show which write it saw")
 }

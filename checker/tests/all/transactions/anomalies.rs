@@ -2,7 +2,10 @@
 
 use std::fmt::Write;
 
-use checker::{Bank, Checker, History, Keyspace, Level, Options, Transactions, Value, Verdict};
+use checker::certificate::verify;
+use checker::{
+    Bank, Checker, History, Keyspace, Level, Options, Promise, Terms, Transactions, Value, Verdict,
+};
 
 use super::{history, judge, level};
 
@@ -76,6 +79,48 @@ fn a_level_that_allows_the_anomalies_is_valid_and_still_names_them() {
 }
 
 #[test]
+fn two_writers_of_one_key_are_no_write_skew() {
+    let anomalies = judge(&history(&["rx ax1", "rx ax2"]), level("serializable")).anomalies;
+    let names: Vec<&str> = anomalies.iter().map(|anomaly| anomaly.name.as_str()).collect();
+    assert_eq!(names, ["lost update", "G2-item"]);
+}
+
+#[test]
+fn a_long_list_is_shown_around_the_element_in_question() {
+    let appends = "ax1 ax2 ax3 ax4 ax5 ax6 ax7 ax8 ax9";
+    let anomalies =
+        judge(&history(&["fail ax0", appends, "rx0123456789"]), level("read-committed")).anomalies;
+    assert!(
+        anomalies[0].because.contains("read [0 1 2 3 4 5 6 7 …] from"),
+        "{}",
+        anomalies[0].because
+    );
+}
+
+#[test]
+fn appends_between_two_of_one_list_are_left_out_of_the_witness() {
+    let chain = history(&["ax1", "ax2", "ax3", "ax4 ay1", "rx1234", "rx ry1"]);
+    let anomaly = &judge(&chain, level("serializable")).anomalies[0];
+    let cycle: Vec<_> = anomaly.cycle.iter().map(|edge| (edge.from, edge.to)).collect();
+    assert_eq!((cycle, anomaly.witness.len()), (vec![(0, 3), (3, 5), (5, 0)], 4));
+}
+
+#[test]
+fn a_long_cycle_gives_way_to_a_short_one_that_needs_real_time() {
+    let keys: Vec<char> = ('a'..='o').collect();
+    let chain: Vec<String> =
+        keys.windows(2).map(|pair| format!("r{}1 a{}1", pair[0], pair[1])).collect();
+    let chain = chain.iter().map(String::as_str);
+    let stale =
+        history(&["aa1"].into_iter().chain(chain).chain(["|", "ro1 ra"]).collect::<Vec<_>>());
+    let lengths = |name| {
+        let anomalies = judge(&stale, level(name)).anomalies;
+        anomalies.iter().map(|anomaly| anomaly.cycle.len()).collect::<Vec<_>>()
+    };
+    assert_eq!([lengths("serializable"), lengths("strict-serializable")], [[16], [2]]);
+}
+
+#[test]
 fn the_witness_is_the_shortest_cycle() {
     let long = [
         "ra ab1",
@@ -120,8 +165,8 @@ fn many_readers_of_one_version_precede_all_later_writers_but_themselves() {
 #[test]
 fn what_reads_cannot_tell_apart_is_unknown_with_the_reason() {
     for (transactions, reason) in [
-        (&["ax1", "ax1", "rx11"][..], "key :x: it gets the value 1 twice"),
-        (&["wx1", "|", "wx", "|", "gx"], "it gets the value nil twice"),
+        (&["ax1", "ax1", "rx11"][..], "key x: it gets the value 1 twice"),
+        (&["wx1", "|", "wx", "|", "gx"], "written with its initial value nil"),
         (&["ax1", "wx2"], "both appended to and overwritten"),
         (&["ax1", "gx1"], "it is a list, and a read returned 1"),
         (&["info ax1", "fail ax2"], "no transaction was acknowledged"),
@@ -143,6 +188,8 @@ fn a_value_from_before_the_history_is_unknown_until_it_is_given() {
     let impossible: [&[&str]; 4] =
         [&["gx0", "gx5"], &["gx0", "gx"], &["gx0 wx1", "gx0 wx2"], &["ax1", "rx10"]];
     assert_eq!(impossible.map(verdict), [Verdict::Invalid; 4]);
+    let whatever_it_held: [&[&str]; 3] = [&["rx", "rx9"], &["ax1", "rx011"], &["fail ax1", "rx01"]];
+    assert_eq!(whatever_it_held.map(verdict), [Verdict::Invalid; 3]);
     let given = history(&["gx0 wx1"]).starting_with(&Value::Int(0));
     assert_eq!(judge(&given, level("serializable")).verdict, Verdict::Valid);
 }
@@ -187,4 +234,47 @@ fn a_bank_whose_reads_agree_is_broken_if_it_began_with_another_total() {
     );
     let verdict = |total| Bank::new(Keyspace::all()).with_total(total).check(&history).verdict;
     assert_eq!([verdict(9), verdict(10)], [Verdict::Valid, Verdict::Invalid]);
+}
+
+#[test]
+fn a_reply_that_leaves_out_a_write_accuses_nobody() {
+    let history =
+        edn("{:type :invoke :value [[:append 1 5] [:r 2 nil]]} {:type :ok :value [[:r 2 nil]]}
+        {:type :invoke :value [[:r 1 nil]]} {:type :ok :value [[:r 1 [5]]]}");
+    assert_eq!(judge(&history, Level::STRICT_SERIALIZABLE).verdict, Verdict::Unknown);
+}
+
+#[test]
+fn transactions_and_a_bank_in_one_history_are_judged_apart() {
+    let pair = |fields: &str, reply: &str| {
+        format!("{{:process 0 :type :invoke {fields}}} {{:process 0 :type :ok {fields} {reply}}}")
+    };
+    let history = edn(&[
+        pair(":key \"t\" :f :txn :value [[:append 1 5]]", ""),
+        pair(":key \"t\" :f :txn :value [[:r 1 nil]]", ""),
+        pair(":key \"b\" :f :read", ":value {0 4, 1 5}"),
+    ]
+    .concat());
+    for (promise, verdict) in [("strict-serializable", Verdict::Invalid), ("bank", Verdict::Valid)]
+    {
+        let certificate =
+            promise.parse::<Promise>().unwrap().certificate(&history, &Terms::default());
+        assert_eq!(verify(&history, &certificate.unwrap()), Ok(verdict), "{promise}");
+    }
+}
+
+#[test]
+fn an_export_names_steps_by_keywords() {
+    let mut text = Vec::new();
+    checker::write_subhistory(&history(&["ax1 rx1"]), None, &mut text).unwrap();
+    let text = String::from_utf8(text).unwrap();
+    assert!(text.contains("[[:append \":x\" 1] [:r \":x\" [1]]]"), "{text}");
+}
+
+#[test]
+fn an_element_that_comes_back_as_a_text_is_named() {
+    let history = edn(
+        "{:type :invoke :value [[:append 1 5] [:r 1 nil]]} {:type :ok :value [[:append 1 5] [:r 1 [\"5\"]]]}",
+    );
+    assert!(checker::mixed_types(&history).unwrap().starts_with("5 was written and \"5\" read"));
 }

@@ -21,11 +21,11 @@ fn plans() -> impl Iterator<Item = Plan> {
             Plan {
                 seed,
                 data,
+                transactions,
                 clients,
+                steps,
                 keys,
                 writes_per_key,
-                transactions,
-                steps,
                 aborted,
                 ..Plan::default()
             }

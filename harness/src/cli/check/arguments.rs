@@ -88,7 +88,7 @@ Promises about transactions, and the anomalies that each forbids besides those a
   read-uncommitted    G0 (writes in no single order), reads that miss their own writes
   read-committed      G1a, G1b, G1c (reads of what was aborted, or not yet committed)
   snapshot-isolation  G-single (read skew), G-nonadjacent (long fork), lost update
-  serializable        G2-item (write skew)
+  serializable        G2-item (write skew); Adya's repeatable-read is the same, PostgreSQL's is not
 With strong-session- in front, each also keeps the order of every process; with strong-, real time.
 Transactions are held to strict-serializable (strong-serializable) unless -p names another level.
 

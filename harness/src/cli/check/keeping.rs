@@ -3,8 +3,10 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use checker::certificate::{Certificate, verify};
+use checker::certificate::{Certificate, Claim, OfKey, verify};
 use checker::{Finding, History, Promise, Terms, Verdict};
+
+use crate::cli::print_error;
 
 /// Writes a certificate for the verdict on `promise` to `path`.
 pub(super) fn certify(
@@ -15,6 +17,9 @@ pub(super) fn certify(
 ) -> Result<()> {
     let certificate =
         promise.certificate(history, terms).context("no certificate exists for this promise")?;
+    if let [OfKey { key: None, claim: Claim::Unknown { why }, .. }] = &certificate.keys[..] {
+        print_error(&format!("warning: the certificate proves nothing about {promise}: {why}"));
+    }
     let text = serde_json::to_vec(&certificate).context("failed to write a certificate")?;
     std::fs::write(path, text).with_context(|| format!("failed to write {}", path.display()))
 }
