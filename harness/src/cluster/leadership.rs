@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use futures_util::future::join_all;
 use workloads::Standing;
 
@@ -62,13 +62,9 @@ impl Cluster {
     }
 
     /// Writes into the directory of each node that `name` is the primary, for their next start.
-    pub(crate) fn appoint(&self, name: &str) -> Result<()> {
+    pub(crate) fn appoint(&mut self, name: &str) -> Result<()> {
         let address = self.network.ip(name).to_string();
-        self.nodes.values().try_for_each(|node| {
-            let path = node.directory.join("leader");
-            let written = std::fs::write(&path, &address);
-            written.with_context(|| format!("failed to write {}", path.display()))
-        })
+        self.nodes.values_mut().try_for_each(|node| node.write("leader", address.clone()))
     }
 
     /// Returns the command that makes `name` the primary.

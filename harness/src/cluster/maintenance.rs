@@ -12,14 +12,13 @@ use store::cluster::ring::{NodeId, Site};
 use tokio::time::{Instant, sleep};
 
 use super::Cluster;
-use super::node::{Node, own_program};
+use super::instance::Request;
+use super::node::{Node, Server};
 use crate::cluster::control;
 use crate::cluster::probe::Probe;
 use crate::cluster::process::ExitEvidence;
 use crate::plan::configuration::Configuration;
 
-/// How long a node may take to shut down before it is killed.
-const STOP_DEADLINE: Duration = Duration::from_secs(5);
 /// How long a node may take to accept or refuse a disk. After that the run continues without the
 /// answer.
 const START_DEADLINE: Duration = Duration::from_secs(3);
@@ -48,7 +47,7 @@ impl Cluster {
         names: &[String],
     ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
         let asked = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
-        let stops = asked.map(|(name, node)| async { Ok((name.clone(), stop(node).await?)) });
+        let stops = asked.map(|(name, node)| async { Ok((name.clone(), node.terminate().await?)) });
         join_all(stops).await.into_iter().collect()
     }
 
@@ -56,7 +55,7 @@ impl Cluster {
     pub(crate) fn set_program(&mut self, name: &str, program: Option<&str>) -> Result<()> {
         let node = self.node(name)?;
         if let Probe::Bundled(_) = node.probe {
-            node.start.program = program.map_or_else(own_program, |it| Ok(it.into()))?;
+            return node.runner.ask(Request::SetProgram(program.map(str::to_owned)));
         }
         Ok(())
     }
@@ -65,7 +64,7 @@ impl Cluster {
     pub(crate) fn configuration(&self) -> Result<Configuration> {
         let member = self.nodes.iter().find(|(name, _)| !self.is_spare(name));
         let (_, node) = member.context("the cluster has no members")?;
-        let store::Config { keyspaces, members, .. } = read_config(&config_path(node))?;
+        let store::Config { keyspaces, members, .. } = read_config(node)?;
         let site = |it: &store::Member| {
             let (datacentre, rack) = (it.datacentre.clone(), it.rack.clone());
             Some((NodeId::new(&it.node).ok()?, Site { datacentre, rack }))
@@ -78,16 +77,15 @@ impl Cluster {
 
     /// Writes `configuration` to the configuration file of every node. Nodes read it when they
     /// start.
-    pub(crate) fn configure(&self, configuration: &Configuration) -> Result<()> {
-        self.nodes.values().try_for_each(|node| {
-            let path = config_path(node);
-            let mut config = read_config(&path)?;
+    pub(crate) fn configure(&mut self, configuration: &Configuration) -> Result<()> {
+        self.nodes.values_mut().try_for_each(|node| {
+            let mut config = read_config(node)?;
             config.keyspaces.clone_from(&configuration.keyspaces);
             for member in &mut config.members {
                 let weight = configuration.weights.get(&member.node);
                 member.weight = weight.copied().unwrap_or(member.weight);
             }
-            write_config(&path, &config)
+            write_config(node, &config)
         })
     }
 
@@ -104,7 +102,7 @@ impl Cluster {
     pub(crate) fn swap_disks(&mut self, one: &str, other: &str) -> Result<()> {
         let mut disk_of = |name: &str| -> Result<_> {
             assert!(!self.is_running(name), "{name} must be stopped before its disk is moved");
-            Ok(self.node(name)?.disk())
+            self.node(name)?.runner.local_disk().context("disks cannot be moved between hosts")
         };
         let (one, other) = (disk_of(one)?, disk_of(other)?);
         let aside = one.with_extension("aside");
@@ -127,22 +125,11 @@ impl Cluster {
     }
 }
 
-async fn stop(node: &mut Node) -> Result<Option<ExitEvidence>> {
-    let Some(process) = &mut node.process else { return Ok(None) };
-    if !process.is_running()? {
-        // The node ended by itself, which is reported elsewhere.
-        return Ok(None);
-    }
-    let exit = process.terminate(STOP_DEADLINE).await?;
-    node.process = None;
-    Ok(Some(exit))
-}
-
 async fn watch(node: &mut Node, deadline: Instant) -> Result<FirstSteps> {
     while Instant::now() < deadline {
         match node.ended()? {
             Some(exit) if is_refusal(exit) => {
-                node.process = None;
+                node.is_started = false;
                 return Ok(FirstSteps::Refused(node.end_of_log()));
             }
             Some(_) => return Ok(FirstSteps::Unknown),
@@ -160,20 +147,17 @@ pub(super) fn is_refusal(exit: ExitEvidence) -> bool {
     exit.code.is_some_and(|code| code != 0 && code != PANICKED)
 }
 
-pub(super) fn config_path(node: &Node) -> std::path::PathBuf {
-    node.directory.join("node.yaml")
-}
-
-pub(super) fn read_config(path: &Path) -> Result<store::Config> {
+pub(super) fn read_config(node: &Node) -> Result<store::Config> {
+    let path = node.directory.join(Server::CONFIG);
     let text =
-        fs::read_to_string(path).with_context(|| format!("failed to read {}", path.display()))?;
+        fs::read_to_string(&path).with_context(|| format!("failed to read {}", path.display()))?;
     serde_yaml::from_str(&text).with_context(|| format!("failed to parse {}", path.display()))
 }
 
-pub(super) fn write_config(path: &Path, config: &store::Config) -> Result<()> {
+pub(super) fn write_config(node: &mut Node, config: &store::Config) -> Result<()> {
     let text =
         serde_yaml::to_string(config).context("failed to write a node's configuration as YAML")?;
-    fs::write(path, text).with_context(|| format!("failed to write {}", path.display()))
+    node.write(Server::CONFIG, text)
 }
 
 fn rename(from: &Path, to: &Path) -> Result<()> {

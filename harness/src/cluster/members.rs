@@ -17,7 +17,7 @@ use store::cluster::map::ClusterMap;
 use store::cluster::ring::Site;
 
 use super::Cluster;
-use super::maintenance::{config_path, is_refusal, read_config, write_config};
+use super::maintenance::{is_refusal, read_config, write_config};
 use super::node::Node;
 use crate::cluster::control;
 use crate::cluster::process::ExitEvidence;
@@ -81,7 +81,7 @@ impl Cluster {
                 continue;
             }
             now.weights.insert(name.clone(), weights.get(name).copied().unwrap_or(1));
-            if !node.process.as_mut().is_some_and(|it| it.is_running().unwrap_or(false)) {
+            if !node.is_running() {
                 now.busy.insert(name.clone());
             }
         }
@@ -99,18 +99,19 @@ impl Cluster {
     /// `replaces`, it takes the place of that member, which is lost.
     pub(crate) async fn admit(&mut self, name: &str, replaces: Option<&str>) -> Result<()> {
         self.erase(name)?;
-        let path = config_path(self.node(name)?);
-        let mut config = read_config(&path)?;
+        let node = self.node(name)?;
+        let mut config = read_config(node)?;
         (config.join, config.replaces) = (true, replaces.map(str::to_owned));
-        write_config(&path, &config)?;
+        write_config(node, &config)?;
         self.join_again(name).await
     }
 
     /// Starts a node again that was refused while it joined. It keeps its directory, because the
     /// members may have let it join before one of them refused it.
     pub(crate) async fn join_again(&mut self, name: &str) -> Result<()> {
-        self.node(name)?.role = Role::Joining(None);
-        self.spawn(name).await
+        let node = self.node(name)?;
+        node.role = Role::Joining(None);
+        node.start().await
     }
 
     /// Notes that a member was asked to leave, or is to be taken out. It ends by itself when it is no
@@ -165,10 +166,9 @@ impl Cluster {
             if node.role == Role::Joining(None) {
                 node.role = Role::Member;
             }
-            let path = config_path(node);
             let config =
-                store::Config { members, join: false, replaces: None, ..read_config(&path)? };
-            write_config(&path, &config)?;
+                store::Config { members, join: false, replaces: None, ..read_config(node)? };
+            write_config(node, &config)?;
         }
         Ok(())
     }
@@ -190,7 +190,7 @@ impl Node {
         } else {
             return Ok(());
         }
-        self.process = None;
+        self.is_started = false;
         Ok(())
     }
 }

@@ -31,6 +31,7 @@ use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, raise};
+use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::checked_numbers;
@@ -43,7 +44,7 @@ const LOCK_DEADLINE: Duration = Duration::from_secs(10);
 const TRY_AGAIN: Duration = Duration::from_micros(100);
 
 /// Which operations are to fail, and how often. By default none do.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Orders {
     /// Probability that a change of a file or of names fails with `EIO`.
     pub failing_writes: f64,
@@ -62,7 +63,7 @@ pub struct Orders {
 }
 
 /// How many operations were hit.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hits {
     /// Changes that failed with `EIO`.
     pub failed_writes: u64,

@@ -15,6 +15,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use rand::{Rng, RngExt};
+use serde::{Deserialize, Serialize};
 
 use super::book::{Directory, Fate, FileChange, FileId, Names, UnsyncedChanges, What};
 use super::ledger::Room;
@@ -47,7 +48,7 @@ impl Remains {
 }
 
 /// What a power loss discarded.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lost {
     /// Bytes that had been written.
     pub bytes: u64,

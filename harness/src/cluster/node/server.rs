@@ -1,91 +1,86 @@
 //! What a node runs: the bundled store, or a server that a target describes.
 //!
 //! Both become a [`Server`], and everything after that is the same for them. Only the way in which
-//! orders for clock and disk reach them differs ([`Orders`]).
+//! orders for clock and disk reach them differs ([`Controls`]).
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow};
 
-use super::disk_of;
+use crate::cluster::instance::{Controls, Setup, disk_of};
 use crate::cluster::marks;
 use crate::cluster::probe::{Other, Probe};
 use crate::cluster::process::Start;
-use crate::cluster::skew::find_program;
 use crate::plan::Plan;
+use crate::plan::fault::Act;
 use crate::plan::suite::ClusterSpec;
 use crate::plan::targets::{Definition, Launch, Member, Seat};
 
 /// A server that a node can run.
 pub(in crate::cluster) struct Server {
-    /// The node's directory.
-    pub(super) home: PathBuf,
-    pub(super) start: Start,
-    /// Files to be written into the directory, by name.
-    pub(super) files: BTreeMap<String, String>,
+    pub(in crate::cluster) instance: Setup,
     pub(super) client: SocketAddr,
     pub(super) probe: Probe,
-    pub(super) orders: Orders,
     /// The command that makes one cluster of all nodes, once they are ready.
     pub(super) setup: Vec<String>,
     /// The command that makes the node the primary, if the harness appoints it.
     pub(super) promote: Vec<String>,
 }
 
-/// How orders for the clock and the disk reach a server.
-pub(super) enum Orders {
-    /// It follows them itself, by its options `--clock` and `--disk-faults`.
-    Options,
-    /// It does not know of them: a library is loaded into this program, and its data directory is a
-    /// mounted disk.
-    Outside(OsString),
+/// Where a node runs, in the paths of its machine.
+pub(in crate::cluster) struct Place {
+    /// The node's directory.
+    pub(in crate::cluster) home: PathBuf,
+    /// The `schism` of this run.
+    pub(in crate::cluster) program: PathBuf,
 }
 
 impl Server {
-    /// Returns a node of the bundled store, with its directory `home`.
+    /// The configuration of a node of the bundled store, in its directory.
+    pub(in crate::cluster) const CONFIG: &str = "node.yaml";
+
+    /// Returns a node of the bundled store.
     pub(in crate::cluster) fn bundled(
         plan: &Plan,
         name: &str,
         members: Vec<store::Member>,
         client: SocketAddr,
-        home: PathBuf,
+        Place { home, program, .. }: Place,
     ) -> Result<Server> {
-        let config = home.join("node.yaml");
+        let config = home.join(Server::CONFIG);
         let mut arguments =
             vec!["node".to_owned(), "--config".to_owned(), config.display().to_string()];
         if let Some(bug) = plan.suite.bug {
             arguments.extend(["--bug".to_owned(), bug.to_string()]);
         }
-        let program = own_program()?;
         let environment = marks::environment(&home);
-        let config = configuration(plan, name, members, &home);
-        let config = serde_yaml::to_string(&config);
+        let config = serde_yaml::to_string(&configuration(plan, name, members, &home));
         let config = config.context("failed to write a node's configuration")?;
+        let start = Start { program, arguments, environment, ..Start::default() };
+        let files = BTreeMap::from([(Server::CONFIG.to_owned(), config)]);
         Ok(Server {
-            home,
-            start: Start { program, arguments, environment, ..Start::default() },
-            files: BTreeMap::from([("node.yaml".to_owned(), config)]),
+            instance: Setup { files, ..instance(plan, name, home, start) },
             client,
             probe: Probe::Bundled(client),
-            orders: Orders::Options,
             setup: Vec::new(),
             promote: Vec::new(),
         })
     }
 
-    /// Returns a node of `target`, with its directory `home`. `addresses` are those of all nodes.
+    /// Returns a node of `target`. `addresses` are those of all nodes.
     pub(in crate::cluster) fn of_target(
+        plan: &Plan,
         name: &str,
         target: &Definition,
         addresses: &BTreeMap<String, IpAddr>,
-        home: &Path,
+        place: Place,
     ) -> Result<Server> {
-        let home = std::path::absolute(home).context("failed to find the working directory")?;
+        let home = std::path::absolute(place.home);
+        let home = home.context("failed to find the working directory")?;
         let members =
             addresses.iter().map(|(node, &ip)| Member { node: node.clone(), ip, addresses: None });
         let ip = addresses[name];
@@ -101,40 +96,32 @@ impl Server {
             target.launch(&seat).map_err(|(field, why)| anyhow!("`{field}` of {name}: {why}"))?;
         let mut words = words.into_iter();
         let program: PathBuf = words.next().context("`start` has no program")?.into();
-        for needed in [&program, &PathBuf::from(target.program().unwrap_or("sh"))] {
-            ensure_installed(needed, target)?;
-        }
-        // The program itself counts, not a shell that starts it.
-        let clocked = target.program().map_or_else(|| program.clone().into(), OsString::from);
+        let remedy = target.install();
+        let controls = Controls::Outside {
+            program: target.program().map_or_else(|| program.clone(), PathBuf::from),
+            remedy: remedy.unwrap_or_else(|| "Install it, or name its path in `target`".to_owned()),
+        };
         let client = SocketAddr::new(ip, target.port);
         let other = Other { client, speaks: target.client.clone(), ready, leader, metrics };
         let (arguments, container) = (words.collect(), Some(home.clone()));
-        Ok(Server {
-            home,
-            start: Start { program, arguments, environment, container },
-            files,
-            client,
-            probe: Probe::Other(Arc::new(other)),
-            orders: Orders::Outside(clocked),
-            setup,
-            promote,
-        })
+        let start = Start { program, arguments, environment, container };
+        let instance = Setup { files, controls, ..instance(plan, name, home, start) };
+        Ok(Server { instance, client, probe: Probe::Other(Arc::new(other)), setup, promote })
     }
 }
 
-/// Returns the `schism` that this process runs.
-pub(in crate::cluster) fn own_program() -> Result<PathBuf> {
-    std::env::current_exe().context("failed to find the schism binary")
-}
-
-/// Returns an error with a remedy if a program of `target` is not on this machine.
-fn ensure_installed(program: &Path, target: &Definition) -> Result<()> {
-    if find_program(program.as_os_str()).is_some_and(|path| path.exists()) {
-        return Ok(());
+/// Returns the setup of a node without files, which takes the orders that `plan` needs.
+fn instance(plan: &Plan, name: &str, home: PathBuf, start: Start) -> Setup {
+    let acts = || plan.faults.iter().map(|fault| &fault.act);
+    Setup {
+        name: name.to_owned(),
+        home,
+        start,
+        files: BTreeMap::new(),
+        controls: Controls::Options,
+        has_clock_faults: acts().any(|act| matches!(act, Act::Clock(_))),
+        has_disk_faults: acts().any(Act::orders_disk),
     }
-    let remedy =
-        target.install().unwrap_or_else(|| "Install it, or name its path in `target`".to_owned());
-    bail!("there is no program {}. {remedy}", program.display())
 }
 
 /// Returns the configuration of a node of the bundled store.

@@ -111,7 +111,7 @@ pub struct StateEvidence {
 }
 
 /// Open files of a process and their limit, read while the process can open no more.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FilesEvidence {
     /// Number of open files and connections.
     pub open: usize,

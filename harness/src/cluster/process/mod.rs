@@ -35,6 +35,7 @@ use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 use rustix::process::Rlimit;
+use serde::{Deserialize, Serialize};
 use tokio::process::Child;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -60,7 +61,7 @@ pub struct NodeProcess {
 }
 
 /// How a process is started.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Start {
     /// The program, searched for in `PATH` if it is a name.
     pub program: PathBuf,

@@ -1,0 +1,134 @@
+//! A node on the machine where it runs: its directory, its process, its clock and its disk.
+//!
+//! Everything that the harness does to a node is a [`Request`] or a [`ProcessOrder`], and is answered
+//! by a JSON value. Both are plain data, so that they can be sent to another machine, where the same
+//! code carries them out. What an exit or an answer means for the run is decided elsewhere.
+
+mod request;
+mod setup;
+
+use std::os::fd::{AsFd, OwnedFd};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::cluster::disk::MountedDisk;
+use crate::cluster::process::{ExitEvidence, NodeProcess, ProcessError, Start};
+use crate::cluster::skew::ClockController;
+pub(super) use request::Request;
+pub(super) use setup::{Controls, Setup, write_file};
+
+/// The output of a node, in its directory.
+pub(super) const LOG: &str = "node.log";
+/// How long a node may take to shut down before it is killed.
+const STOP_DEADLINE: Duration = Duration::from_secs(5);
+
+/// A node on this machine. Dropping it kills its process.
+pub(super) struct Instance {
+    name: String,
+    home: PathBuf,
+    start: Start,
+    /// Its network namespace. `None`: that of this process.
+    network: Option<OwnedFd>,
+    clock: Option<ClockController>,
+    /// Directory of the orders for its disk.
+    orders: Option<PathBuf>,
+    /// The process that was started last. It is declared before the disk, so that it ends first.
+    process: Option<NodeProcess>,
+    /// The disk of a server that is not the bundled store, if it takes orders.
+    mounted: Option<MountedDisk>,
+}
+
+/// A change of a node's process. It is answered once the kernel shows its effect.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) enum ProcessOrder {
+    /// Starts the process.
+    Start,
+    /// Sends SIGKILL. Answered by [`Ended`].
+    Kill,
+    /// Sends SIGTERM, and SIGKILL if that does not end it in time. Answered by [`Ended`].
+    Terminate,
+    /// Sends SIGSTOP. Answered by the states of its threads, or `None` if it has ended.
+    Pause,
+    /// Sends SIGCONT. Answered by the states of its threads, or `None` if it has ended.
+    Resume,
+}
+
+/// How a process ended that was ordered to.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct Ended {
+    /// Whether it still ran when the order came.
+    pub(super) was_running: bool,
+    pub(super) exit: ExitEvidence,
+}
+
+impl Instance {
+    /// Carries out `order`. *Requires* a process that was started, unless it is to be started.
+    pub(super) async fn carry_out(&mut self, order: ProcessOrder) -> Result<Value> {
+        if let ProcessOrder::Start = order {
+            let (network, log) = (self.network.as_ref().map(AsFd::as_fd), self.home.join(LOG));
+            self.process = Some(NodeProcess::spawn(&self.name, &self.start, network, &log).await?);
+            return Ok(Value::Null);
+        }
+        let process = self.process()?;
+        let was_running = process.is_running()?;
+        let ended = |exit| json!(Ended { was_running, exit });
+        match order {
+            ProcessOrder::Kill => Ok(ended(process.kill().await?)),
+            ProcessOrder::Terminate => Ok(ended(process.terminate(STOP_DEADLINE).await?)),
+            ProcessOrder::Pause => unless_ended(process.pause().await, process),
+            _ => unless_ended(process.resume().await, process),
+        }
+    }
+
+    /// Returns how the last process ended, or `None` if it runs or none was started.
+    pub(super) fn exit(&mut self) -> Result<Option<ExitEvidence>> {
+        let Some(process) = &mut self.process else { return Ok(None) };
+        process.is_running()?;
+        Ok(process.exit())
+    }
+
+    /// Returns the id of the running process, and how long it has waited for a processor.
+    pub(super) fn waited(&self) -> Option<(i32, Duration)> {
+        let process = self.process.as_ref().filter(|process| process.exit().is_none())?;
+        Some((process.pid(), process.waited().ok()?))
+    }
+
+    /// Kills the process without waiting for its end.
+    pub(super) fn abandon(&mut self) {
+        self.process = None;
+    }
+
+    /// Returns the data directory.
+    pub(super) fn disk(&self) -> PathBuf {
+        disk_of(&self.home)
+    }
+
+    fn process(&mut self) -> Result<&mut NodeProcess> {
+        self.process.as_mut().with_context(|| format!("node {} was never started", self.name))
+    }
+}
+
+/// Returns the evidence of an operation, or `null` if it failed because the process has ended.
+fn unless_ended(
+    evidence: Result<impl Serialize, ProcessError>,
+    process: &mut NodeProcess,
+) -> Result<Value> {
+    match evidence {
+        Err(_) if !process.is_running()? => Ok(Value::Null),
+        evidence => Ok(json!(evidence?)),
+    }
+}
+
+/// Returns the data directory of the node whose directory is `home`.
+pub(super) fn disk_of(home: &Path) -> PathBuf {
+    home.join("data")
+}
+
+/// Returns the `schism` that this process runs.
+pub(super) fn own_program() -> Result<PathBuf> {
+    std::env::current_exe().context("failed to find the schism binary")
+}

@@ -1,0 +1,148 @@
+//! Requests to a node's machine that need no waiting for its process: files, clock and disk.
+
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{Instance, own_program, unless_ended, write_file};
+use crate::cluster::disk::{self, Damage, Erased, Hits, Lost, Orders, Remains};
+use crate::cluster::skew::ClockController;
+use crate::plan::fault::{Decay, Rot};
+use crate::plan::seed::Seed;
+use crate::plan::skew::Skew;
+
+/// A request to the machine of a node. Those that name no answer are answered by `()`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(in crate::cluster) enum Request {
+    /// Writes a file into the node's directory.
+    Write { file: String, text: String },
+    /// Answered by a file of the node's directory, or `None` if there is none.
+    Read { file: String },
+    /// Sets the `schism` for the next start; `None`: the one of this run.
+    SetProgram(Option<String>),
+    /// Answered by whether the process is prevented from opening files.
+    LacksFiles,
+    /// Lowers the limit of open files. Answered by the evidence, or `None` if the process has ended.
+    DenyFiles,
+    /// Restores the limit of open files. Answered by whether the process still runs.
+    AllowFiles,
+    /// Makes the clock wrong, or right again with `None`.
+    Skew(Option<Skew>),
+    /// Answered by how often a wrong time was shown, or `None` if the clock takes no orders.
+    TimesWrong,
+    /// Orders which operations of the disk fail from now on.
+    OrderDisk(Orders),
+    /// Answered by the [`Hits`] of the disk since the start of the run.
+    Hits,
+    /// Deletes all data. Answered by [`Erased`].
+    Erase,
+    /// Discards what was not synced, except for a part drawn from the stream. Answered by [`Lost`].
+    LosePower { seed: Seed, stream: String },
+    /// Damages a file drawn from the stream. Answered by a description, or `None` if there is none.
+    Damage { rot: Rot, seed: Seed, stream: String },
+    /// Answered by the number of entries in the data directory.
+    CountOnDisk,
+    /// Ends a mounted disk, and leaves its files in the data directory.
+    Unmount,
+}
+
+impl Instance {
+    /// Carries out `request`, and returns its answer.
+    pub(in crate::cluster) fn answer(&mut self, request: Request) -> Result<Value> {
+        Ok(match request {
+            Request::Write { file, text } => json!(write_file(&self.home.join(file), &text)?),
+            Request::Read { file } => json!(std::fs::read_to_string(self.home.join(file)).ok()),
+            Request::SetProgram(program) => {
+                self.start.program = program.map_or_else(own_program, |it| Ok(it.into()))?;
+                Value::Null
+            }
+            Request::LacksFiles => json!(self.process()?.lacks_files()),
+            Request::DenyFiles => {
+                let process = self.process()?;
+                unless_ended(process.deny_files(), process)?
+            }
+            Request::AllowFiles => {
+                let process = self.process()?;
+                json!(!unless_ended(process.allow_files().map(|()| true), process)?.is_null())
+            }
+            Request::Skew(skew) => json!(self.skew(skew.as_ref())?),
+            Request::TimesWrong => json!(self.times_wrong()?),
+            Request::OrderDisk(orders) => json!(self.order_disk(&orders)?),
+            Request::Hits => json!(self.hits()?),
+            Request::Erase => json!(self.erase()?),
+            Request::LosePower { seed, stream } => json!(self.lose_power(seed, &stream)?),
+            Request::Damage { rot, seed, stream } => json!(self.damage(&rot, seed, &stream)?),
+            Request::CountOnDisk => json!(self.on_disk("read", disk::count_entries)?),
+            Request::Unmount => json!(self.unmount()?),
+        })
+    }
+
+    fn skew(&self, skew: Option<&Skew>) -> Result<()> {
+        let name = &self.name;
+        let clock = self.clock.as_ref();
+        let clock = clock.with_context(|| format!("the clock of {name} cannot be changed"))?;
+        let turned = skew.map_or_else(|| clock.heal(), |skew| clock.set(skew).map(drop));
+        turned.with_context(|| format!("failed to change the clock of {name}"))
+    }
+
+    fn times_wrong(&self) -> Result<Option<u64>> {
+        let counted = self.clock.as_ref().map(ClockController::times_wrong).transpose();
+        counted.with_context(|| format!("failed to read the clock of {}", self.name))
+    }
+
+    fn order_disk(&self, orders: &Orders) -> Result<()> {
+        let directory = self.orders.as_deref();
+        let directory = directory
+            .context("the plan has no disk faults, so the node runs without the fault layer")?;
+        let given = orders.give(directory);
+        given.with_context(|| format!("failed to give orders to the disk of {}", self.name))
+    }
+
+    fn hits(&self) -> Result<Hits> {
+        let Some(orders) = &self.orders else { return Ok(Hits::default()) };
+        Hits::read(orders).with_context(|| {
+            format!("failed to read what the disk counted in {}", orders.display())
+        })
+    }
+
+    /// Leaves the file `wiped`, so that the command that starts the node can tell this from a first
+    /// start.
+    fn erase(&self) -> Result<Erased> {
+        let erased = self.on_disk("erase", disk::erase)?;
+        write_file(&self.home.join("wiped"), "")?;
+        Ok(erased)
+    }
+
+    fn lose_power(&self, seed: Seed, stream: &str) -> Result<Lost> {
+        let mut rng = seed.stream(stream);
+        self.on_disk("discard unsynced writes in", |data| match &self.mounted {
+            Some(mounted) => mounted.lose_power(Remains::Some, &mut rng),
+            None => disk::lose_power(data, Remains::Some, &mut rng),
+        })
+    }
+
+    fn damage(&self, rot: &Rot, seed: Seed, stream: &str) -> Result<Option<String>> {
+        let mut rng = seed.stream(stream);
+        let damage = |data: &Path| disk::damage(data, &rot.files, rot.decay, &mut rng);
+        Ok(self.on_disk("damage", damage)?.map(|Damage { file, offset, bytes }| {
+            let file = file.strip_prefix(self.disk()).unwrap_or(&file).display();
+            match rot.decay {
+                Decay::BitFlip => format!("{file}: a bit at byte {offset}"),
+                Decay::Truncation => format!("{file}: cut at byte {offset}, {bytes} bytes gone"),
+            }
+        }))
+    }
+
+    fn unmount(&mut self) -> Result<()> {
+        let unmounted = self.mounted.as_mut().map_or(Ok(()), disk::MountedDisk::unmount);
+        unmounted.with_context(|| format!("failed to unmount the disk of {}", self.name))
+    }
+
+    /// Calls `work` with the data directory. Its error says what failed to be done there.
+    fn on_disk<T>(&self, doing: &str, work: impl FnOnce(&Path) -> std::io::Result<T>) -> Result<T> {
+        let data = self.disk();
+        work(&data).with_context(|| format!("failed to {doing} {}", data.display()))
+    }
+}

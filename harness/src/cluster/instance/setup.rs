@@ -1,0 +1,105 @@
+//! Prepares a node on its machine: directories, files, and the controls of its clock and disk.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::fd::OwnedFd;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+use serde::{Deserialize, Serialize};
+
+use super::{Instance, disk_of};
+use crate::cluster::disk::MountedDisk;
+use crate::cluster::process::Start;
+use crate::cluster::skew::{ClockController, find_program, preloaded_environment};
+
+/// What a machine must know to run a node. All paths are those of that machine.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(in crate::cluster) struct Setup {
+    pub(in crate::cluster) name: String,
+    /// The node's directory.
+    pub(in crate::cluster) home: PathBuf,
+    pub(in crate::cluster) start: Start,
+    /// Files to be written into the directory, by name.
+    pub(in crate::cluster) files: BTreeMap<String, String>,
+    pub(in crate::cluster) controls: Controls,
+    /// Whether its clock takes orders. Reading them costs more than reading the system clock.
+    pub(in crate::cluster) has_clock_faults: bool,
+    /// Whether its disk takes orders, which costs some speed.
+    pub(in crate::cluster) has_disk_faults: bool,
+}
+
+/// How orders for the clock and the disk reach a server.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(in crate::cluster) enum Controls {
+    /// It follows them itself, by its options `--clock` and `--disk-faults`.
+    Options,
+    /// It does not know of them: a library is loaded into it, and its data directory is a mounted disk.
+    Outside {
+        /// The server itself, not a shell that starts it.
+        program: PathBuf,
+        /// What to do if the machine lacks it.
+        remedy: String,
+    },
+}
+
+impl Instance {
+    /// Writes the files of a node without starting it. It will run in the namespace `network`.
+    pub(in crate::cluster) fn create(setup: Setup, network: Option<OwnedFd>) -> Result<Instance> {
+        let Setup { name, home, start, files, controls, has_clock_faults, has_disk_faults } = setup;
+        if let Controls::Outside { program, remedy } = &controls {
+            [&start.program, program]
+                .into_iter()
+                .try_for_each(|it| ensure_installed(it, remedy))?;
+        }
+        let disk = disk_of(&home);
+        fs::create_dir_all(&disk)
+            .with_context(|| format!("failed to create {}", disk.display()))?;
+        files.iter().try_for_each(|(file, text)| write_file(&home.join(file), text))?;
+        let clock = has_clock_faults.then(|| create_clock(&home)).transpose()?;
+        let orders = has_disk_faults.then(|| home.join("disk-faults"));
+        let mut instance =
+            Instance { name, home, start, network, clock, orders, process: None, mounted: None };
+        match controls {
+            Controls::Options => instance.pass_options(),
+            Controls::Outside { program, .. } => instance.control_from_outside(&program)?,
+        }
+        Ok(instance)
+    }
+
+    fn pass_options(&mut self) {
+        let option = |name: &str, path: &Path| [name.to_owned(), path.display().to_string()];
+        let arguments = &mut self.start.arguments;
+        arguments.extend(self.clock.iter().flat_map(|it| option("--clock", it.path())));
+        arguments.extend(self.orders.iter().flat_map(|it| option("--disk-faults", it)));
+    }
+
+    fn control_from_outside(&mut self, program: &Path) -> Result<()> {
+        if let Some(clock) = &self.clock {
+            self.start.environment.extend(preloaded_environment(program.as_ref(), clock.path())?);
+        }
+        let disk = self.orders.as_deref().map(|orders| MountedDisk::mount(&self.disk(), orders));
+        self.mounted = disk.transpose().context(
+            "faults of a disk need /dev/fuse, for a file system that knows what was synced",
+        )?;
+        Ok(())
+    }
+}
+
+fn ensure_installed(program: &Path, remedy: &str) -> Result<()> {
+    let is_installed = find_program(program.as_os_str()).is_some_and(|path| path.exists());
+    ensure!(is_installed, "there is no program {}. {remedy}", program.display());
+    Ok(())
+}
+
+fn create_clock(home: &Path) -> Result<ClockController> {
+    let path = home.join("clock");
+    ClockController::create(&path).with_context(|| format!("failed to create {}", path.display()))
+}
+
+/// Writes a file, and creates the directories above it.
+pub(in crate::cluster) fn write_file(path: &Path, text: &str) -> Result<()> {
+    let directory = path.parent().map_or(Ok(()), fs::create_dir_all);
+    let written = directory.and_then(|()| fs::write(path, text));
+    written.with_context(|| format!("failed to write {}", path.display()))
+}

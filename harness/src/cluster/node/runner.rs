@@ -1,0 +1,65 @@
+//! The way from the harness to the [`Instance`] of a node.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::Result;
+use serde::de::DeserializeOwned;
+
+use crate::cluster::instance::{Instance, ProcessOrder, Request};
+use crate::cluster::process::ExitEvidence;
+
+/// Where requests for a node are carried out.
+pub(in crate::cluster) enum Runner {
+    /// In this process.
+    Local(Box<Instance>),
+}
+
+impl Runner {
+    /// Carries out `request`. `T` is the answer that its documentation names.
+    pub(in crate::cluster) fn ask<T: DeserializeOwned>(&mut self, request: Request) -> Result<T> {
+        let answer = match self {
+            Runner::Local(instance) => instance.answer(request),
+        };
+        Ok(serde_json::from_value(answer?)?)
+    }
+
+    /// Carries out `order`. `T` is the answer that its documentation names.
+    pub(in crate::cluster) async fn order<T: DeserializeOwned>(
+        &mut self,
+        order: ProcessOrder,
+    ) -> Result<T> {
+        let answer = match self {
+            Runner::Local(instance) => instance.carry_out(order).await,
+        };
+        Ok(serde_json::from_value(answer?)?)
+    }
+
+    /// Returns how the last process ended, or `None` if it runs or none was started.
+    pub(super) fn exit(&mut self) -> Result<Option<ExitEvidence>> {
+        match self {
+            Runner::Local(instance) => instance.exit(),
+        }
+    }
+
+    /// Returns the id of the running process, and how long it has waited for a processor.
+    pub(in crate::cluster) fn waited(&self) -> Option<(i32, Duration)> {
+        match self {
+            Runner::Local(instance) => instance.waited(),
+        }
+    }
+
+    /// Returns the data directory, if it is on this machine.
+    pub(in crate::cluster) fn local_disk(&self) -> Option<PathBuf> {
+        match self {
+            Runner::Local(instance) => Some(instance.disk()),
+        }
+    }
+
+    /// Kills a process on this machine without waiting for its end.
+    pub(in crate::cluster) fn abandon(&mut self) {
+        match self {
+            Runner::Local(instance) => instance.abandon(),
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Starts a cluster: builds its network, prepares and starts its nodes, and waits for their answers.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, bail};
+use results::RunDirectory;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::instance::{Instance, LOG, own_program};
+use super::members::Role;
+use super::network::Network;
+use super::network::network_faults::NetworkFaults;
+use super::node::{Node, Place, Runner, Server};
+use super::{Cluster, GREETING_PATIENCE, catch_up, probe};
+use crate::plan::Plan;
+use crate::plan::seed::Seed;
+
+/// How long a node may take from its start to its first answer.
+const START_DEADLINE: Duration = Duration::from_secs(20);
+/// How long a node whose data directory is a mounted disk may take to its first answer. Creating
+/// many files takes longer there.
+const START_DEADLINE_MOUNTED: Duration = Duration::from_mins(1);
+/// How long the nodes of a new cluster may then take to catch up, and how much longer for each pair of them.
+const CATCH_UP_DEADLINE: Duration = Duration::from_secs(20);
+const CATCH_UP_PAIR: Duration = Duration::from_millis(40);
+
+impl Cluster {
+    /// Builds the network and starts every node of `plan`. Returns when all of them answer.
+    pub async fn start(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
+        let (names, members) = (plan.suite.node_names(), plan.suite.member_names());
+        let network = Network::build(plan).await.context("failed to build the network")?;
+        let network_faults = NetworkFaults { wan: plan.suite.wan(), ..NetworkFaults::default() };
+        let sites = names.iter().map(|name| (name.clone(), plan.suite.site(name))).collect();
+        let (seed, nodes) = (Seed(plan.seed), BTreeMap::new());
+        let mut cluster = Cluster { network, network_faults, seed, sites, nodes };
+        cluster.apply_impairments()?;
+        for name in &names {
+            let node = cluster.prepare(plan, name, directory)?;
+            let node = cluster.nodes.entry(name.clone()).or_insert(node);
+            if members.contains(name) {
+                node.start().await?;
+            } else {
+                node.role = Role::Spare(None);
+            }
+        }
+        for name in &members {
+            if let Some(why) = silence(cluster.node(name)?).await? {
+                let log = directory.node(name).join(LOG);
+                bail!("node {name} did not start: {why} (see {})", log.display());
+            }
+        }
+        cluster.set_up().await.context("`setup` did not make a cluster of the nodes")?;
+        Ok(cluster)
+    }
+
+    /// Waits until all nodes have caught up with each other. Before that they refuse reads.
+    pub async fn ready(&self) -> Result<()> {
+        let (probes, pairs) = (self.probes(), self.nodes.len() * self.nodes.len() / 2);
+        let deadline = CATCH_UP_DEADLINE + CATCH_UP_PAIR * pairs as u32;
+        let ready = catch_up::wait(&probes, deadline).await;
+        ready.map_err(|why| anyhow!("the cluster did not get ready: {why}"))
+    }
+
+    /// Writes the files of a node, without starting it.
+    fn prepare(&self, plan: &Plan, name: &str, run: &RunDirectory) -> Result<Node> {
+        let directory = run.node(name);
+        let place = Place { home: directory.clone(), program: own_program()? };
+        let server = self.server(plan, name, place)?;
+        let network = self.network.namespace(name).map(|it| it.try_clone_to_owned()).transpose()?;
+        let instance = Instance::create(server.instance.clone(), network)?;
+        Ok(Node::new(server, Runner::Local(Box::new(instance)), directory))
+    }
+
+    fn server(&self, plan: &Plan, name: &str, place: Place) -> Result<Server> {
+        let (names, members) = (plan.suite.node_names(), plan.suite.member_names());
+        if let Some(target) = plan.suite.cluster.definition() {
+            let addresses = names.iter().map(|it| (it.clone(), self.network.ip(it)));
+            return Server::of_target(plan, name, &target, &addresses.collect(), place);
+        }
+        // A spare node may ask any other when it joins.
+        let known = if members.iter().any(|it| it == name) { &members } else { &names };
+        let known = known.iter().map(|it| self.member(it, name, plan.suite.weight(it)));
+        Server::bundled(plan, name, known.collect(), self.network.client(name), place)
+    }
+
+    /// Runs the command that makes one cluster of the nodes, if the target has one.
+    async fn set_up(&self) -> Result<()> {
+        let first = self.nodes.values().next();
+        let Some(node) = first.filter(|node| !node.setup.is_empty()) else { return Ok(()) };
+        let done = timeout(START_DEADLINE, probe::run(&node.setup)).await;
+        done.with_context(|| format!("not done within {START_DEADLINE:?}"))?
+    }
+}
+
+/// Waits for the first answer of a node. Returns `None` when it came, else why it did not.
+async fn silence(node: &mut Node) -> Result<Option<String>> {
+    let patience = if node.is_mounted { START_DEADLINE_MOUNTED } else { START_DEADLINE };
+    let deadline = Instant::now() + patience;
+    loop {
+        if let Some(exit) = node.ended()? {
+            return Ok(Some(format!("it {exit}; end of its log: {}", node.end_of_log())));
+        }
+        match node.probe.answers(GREETING_PATIENCE).await {
+            Ok(()) => return Ok(None),
+            Err(error) if Instant::now() > deadline => {
+                let log = node.end_of_log();
+                return Ok(Some(format!(
+                    "not ready within {patience:?}: {error:#}; end of its log: {log}"
+                )));
+            }
+            Err(_) => sleep(Duration::from_millis(5)).await,
+        }
+    }
+}
