@@ -5,6 +5,7 @@
 
 pub mod fabric;
 pub(super) mod network_faults;
+mod nftables;
 pub mod relays;
 
 use std::collections::BTreeMap;

@@ -26,8 +26,8 @@ use nix::sys::time::TimeSpec;
 use super::fate::Passage;
 use super::link::{Carried, Link, Route};
 use super::packet::{Frame, OFFLOAD_BYTES};
-use super::rule::Pair;
 use super::tap::{Outlet, Tap, close_in_background};
+use crate::cluster::network::nftables::Pair;
 use crate::plan::impairment::Impairment;
 
 /// The largest frame: 64 KiB of IP, and the headers before it.

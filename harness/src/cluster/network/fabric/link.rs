@@ -7,8 +7,8 @@ use rand::rngs::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
 use super::fate::{Fate, Line, Passage};
-use super::rule::Pair;
 use super::tap::Tap;
+use crate::cluster::network::nftables::Pair;
 use crate::plan::impairment::Impairment;
 
 /// What the detour did with the packets of a directed pair of nodes since the fabric was built.

@@ -46,8 +46,6 @@ mod fate;
 mod filter;
 mod link;
 mod packet;
-mod rule;
-mod set;
 mod tap;
 
 use std::collections::BTreeMap;
@@ -62,6 +60,7 @@ use tokio::time::Instant;
 pub use error::FabricError;
 pub use link::Carried;
 
+use crate::cluster::network::nftables::Pair;
 use crate::cluster::sandbox;
 use crate::cluster::sandbox::namespaces::new_network;
 use crate::plan::grudge::Grudge;
@@ -73,7 +72,6 @@ use detour::{Carrier, Detour};
 use filter::Filter;
 pub(crate) use filter::try_filter;
 use link::Route;
-use rule::Pair;
 
 /// Address from which the harness's clients connect.
 pub const HARNESS_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 66, 0, 254);

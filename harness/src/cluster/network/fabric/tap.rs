@@ -20,7 +20,7 @@ use nix::sys::socket::{
     AddressFamily, MsgFlags, SockFlag, SockType, recv, setsockopt, socket, sockopt,
 };
 
-use super::rule::Pair;
+use crate::cluster::network::nftables::Pair;
 
 /// Receive buffer of a tap, for a reader that is late. Without privileges the kernel grants less.
 const BUFFER_BYTES: usize = 16 << 20;

@@ -24,7 +24,7 @@ use netlink_packet_netfilter::nftables::{
     SetDescription, SetElementAttribute, SetElementList, SetElementMessage, SetMessage,
 };
 
-use super::rule::{Pair, TABLE};
+use super::{Pair, TABLE};
 use crate::plan::suite::NODES_MAX;
 
 /// Number of directed pairs between the largest number of nodes.

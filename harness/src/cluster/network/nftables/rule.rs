@@ -1,0 +1,81 @@
+//! The chain of the packet filter, and the expressions of which its rules are made.
+
+use netlink_packet_netfilter::nftables::{
+    ChainAttribute, ChainMessage, Cmp, DataAttribute, Expressions, Hook, Immediate, InetHookNumber,
+    Lookup, Meta, MetaKey, NfTablesMessage, Operator, Payload, Register, RuleAttribute,
+    RuleMessage, Verdict, VerdictAttribute,
+};
+
+use super::TABLE;
+use super::set::Set;
+
+const CHAIN: &str = "cuts";
+pub(super) const ACCEPT: u32 = 1;
+pub(super) const DROP: u32 = 0;
+/// `NFT_PAYLOAD_NETWORK_HEADER`.
+const NETWORK_HEADER: u32 = 1;
+const ADDRESSES_OFFSET: u32 = 12;
+
+/// Returns the message that creates the chain at `hook`. It accepts what no rule drops.
+pub(super) fn chain(hook: InetHookNumber) -> NfTablesMessage {
+    let attributes = vec![
+        ChainAttribute::Table(TABLE.into()),
+        ChainAttribute::Name(CHAIN.into()),
+        ChainAttribute::Hook(vec![Hook::Number(hook.into()), Hook::Priority(0)]),
+        ChainAttribute::Policy(ACCEPT),
+        ChainAttribute::Type("filter".into()),
+    ];
+    NfTablesMessage::NewChain(ChainMessage { attributes })
+}
+
+/// Returns the message that adds a rule to the chain.
+pub(super) fn add(rule: Vec<Expressions>) -> NfTablesMessage {
+    let expressions = rule.into_iter().map(Into::into).collect();
+    let attributes = vec![
+        RuleAttribute::Table(TABLE.into()),
+        RuleAttribute::Chain(CHAIN.into()),
+        RuleAttribute::Expressions(expressions),
+    ];
+    NfTablesMessage::NewRule(RuleMessage { attributes })
+}
+
+/// Drops packets whose pair is in all of these sets.
+pub(super) fn drop_pairs(sets: &[Set]) -> Vec<Expressions> {
+    let look_up = |set: &Set| {
+        Expressions::Lookup(vec![Lookup::Set(set.name()), Lookup::SourceRegister(Register::Reg1)])
+    };
+    let mut rule = vec![load_bytes(NETWORK_HEADER, ADDRESSES_OFFSET, 8)];
+    rule.extend(sets.iter().map(look_up));
+    rule.push(conclude(DROP));
+    rule
+}
+
+pub(super) fn load_bytes(header: u32, offset: u32, bytes: u32) -> Expressions {
+    Expressions::Payload(vec![
+        Payload::DestinationRegister(Register::Reg1),
+        Payload::Base(header),
+        Payload::Offset(offset),
+        Payload::Len(bytes),
+    ])
+}
+
+pub(super) fn load_meta(key: MetaKey) -> Expressions {
+    Expressions::Meta(vec![Meta::Key(key), Meta::DestinationRegister(Register::Reg1)])
+}
+
+/// Goes on with the rule only if what was loaded last compares so with `bytes`.
+pub(super) fn compare(how: Operator, bytes: Vec<u8>) -> Expressions {
+    Expressions::Cmp(vec![
+        Cmp::SourceRegister(Register::Reg1),
+        Cmp::Op(how),
+        Cmp::Data(DataAttribute::Value(bytes)),
+    ])
+}
+
+pub(super) fn conclude(verdict: u32) -> Expressions {
+    let code = VerdictAttribute::Code(Verdict::Other(verdict));
+    Expressions::Immediate(vec![
+        Immediate::DestinationRegister(Register::Verdict),
+        Immediate::Data(DataAttribute::Verdict(vec![code])),
+    ])
+}
