@@ -77,7 +77,8 @@ pub(super) fn copy(root: &Path, mutants: &[Mutant]) -> Result<Copy> {
             content = woven(&source, &file, mutants)?.into_bytes();
         }
         if roots.contains(&file) {
-            content.extend_from_slice(IS_LOST.as_bytes());
+            // A warning for each condition would hide the errors, and blame all conditions for them.
+            content = [b"#![allow(warnings)] ", &content[..], IS_LOST.as_bytes()].concat();
         }
         let to = copy.tree.join(&file);
         if std::fs::read(&to).ok().as_ref() != Some(&content) {
