@@ -80,6 +80,7 @@ impl Definition {
         let mut environment = Environment::new();
         environment.set_undefined_behavior(UndefinedBehavior::Strict);
         environment.set_keep_trailing_newline(true);
+        environment.add_filter("quote", quote);
         let program = self.description.program.as_deref().unwrap_or_default();
         let values = Values { seat, port: self.port, program };
         let fill = |field: &'static str, text: &str| {
@@ -133,6 +134,14 @@ impl Definition {
         };
         self.launch(&seat).map(drop)
     }
+}
+
+/// Returns `text` as one word for a shell.
+fn quote(text: &str) -> Result<String, minijinja::Error> {
+    let refused = |why: shlex::QuoteError| {
+        minijinja::Error::new(minijinja::ErrorKind::InvalidOperation, why.to_string())
+    };
+    shlex::try_quote(text).map(String::from).map_err(refused)
 }
 
 /// The names of all values.

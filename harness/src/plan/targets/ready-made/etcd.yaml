@@ -19,8 +19,8 @@ files:
     }
     state=new
     # Killed early enough, it has files, but not the log that knows who it is.
-    if [ -e '{{home}}/wiped' ] && [ ! -e '{{data}}/member/wal' ]; then
-      rm -rf '{{data}}'/*
+    if [ -e {{home|quote}}/wiped ] && [ ! -e {{data|quote}}/member/wal ]; then
+      rm -rf {{data|quote}}/*
       state=existing
       until join; do sleep 0.2; done
     fi

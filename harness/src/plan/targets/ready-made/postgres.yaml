@@ -10,7 +10,7 @@ files:
     listen_addresses = '{{ip}}'
     port = {{port}}
     unix_socket_directories = ''
-    hba_file = '{{home}}/pg_hba.conf'
+    hba_file = '{{home|replace("'", "''")}}/pg_hba.conf'
     max_connections = 200
     shared_buffers = 32MB
     wal_level = replica
@@ -19,18 +19,18 @@ files:
     wal_keep_size = 1GB
     # By default a replica that has lost its primary looks for it every five seconds.
     wal_retrieve_retry_interval = 200ms
-    include '{{home}}/more.conf'
+    include 'more.conf'
   pg_hba.conf: |
     host all,replication all 0.0.0.0/0 trust
   start.sh: |
     set -eu
-    bin=$(dirname "$(readlink -f "$(command -v '{{program}}')")")
-    data='{{data}}'
+    bin=$(dirname "$(readlink -f "$(command -v {{program|quote}})")")
+    data={{data|quote}}
     # A primary that has lost its data must not begin anew: it waits until another has taken its place.
-    while [ -e '{{home}}/wiped' ] && [ ! -e "$data/ready" ] && [ "$(cat '{{home}}/leader')" = '{{ip}}' ]; do
+    while [ -e {{home|quote}}/wiped ] && [ ! -e "$data/ready" ] && [ "$(cat {{home|quote}}/leader)" = '{{ip}}' ]; do
       sleep 0.2
     done
-    leader=$(cat '{{home}}/leader')
+    leader=$(cat {{home|quote}}/leader)
     chmod 700 "$data"
     if [ "$leader" = '{{ip}}' ]; then
       if [ ! -e "$data/ready" ]; then
@@ -53,12 +53,12 @@ files:
       echo "$leader" > "$data/follows"
       sync "$data/follows"
     fi
-    exec "$bin/postgres" -D "$data" -c config_file='{{home}}/postgresql.conf' \
+    exec "$bin/postgres" -D "$data" -c config_file={{home|quote}}/postgresql.conf \
       -c primary_conninfo="host=$leader port={{port}} user=schism application_name={{node}}"
   promote.sh: |
     # Should it follow the same node again, its own history is to be dropped.
-    rm -f '{{data}}/follows'
-    bin=$(dirname "$(readlink -f "$(command -v '{{program}}')")")
+    rm -f {{data|quote}}/follows
+    bin=$(dirname "$(readlink -f "$(command -v {{program|quote}})")")
     exec "$bin/psql" "host={{ip}} port={{port}} user=schism dbname=postgres" --command="SELECT pg_promote(false)"
 start: [sh, "{{home}}/start.sh"]
 promote: [sh, "{{home}}/promote.sh"]

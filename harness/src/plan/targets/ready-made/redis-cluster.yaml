@@ -6,13 +6,13 @@ files:
     bind {{ip}}
     port {{port}}
     protected-mode no
-    dir {{data}}
+    dir "{{data}}"
     save ""
     appendonly yes
     appendfsync always
     repl-diskless-sync-delay 0
     cluster-enabled yes
-    cluster-config-file {{home}}/nodes.conf
+    cluster-config-file "{{home}}/nodes.conf"
     cluster-node-timeout 2000
     cluster-announce-ip {{ip}}
 start: ["{{program}}", "{{home}}/redis.conf"]

@@ -6,7 +6,7 @@ files:
     bind {{ip}}
     port {{port}}
     protected-mode no
-    dir {{data}}
+    dir "{{data}}"
     save ""
     appendonly yes
     appendfsync always
@@ -18,7 +18,7 @@ files:
     bind {{ip}}
     port 26379
     protected-mode no
-    dir {{home}}
+    dir "{{home}}"
     sentinel myid 00000000000000000000000000000000000000{{number + 10}}
     sentinel announce-ip {{ip}}
     sentinel monitor main {{members[0].ip}} {{port}} {{members|length // 2 + 1}}
@@ -32,7 +32,7 @@ files:
 start:
   - sh
   - -c
-  - "{{program}} '{{home}}/sentinel.conf' --sentinel & exec {{program}} '{{home}}/redis.conf'"
+  - "{{program|quote}} {{home|quote}}/sentinel.conf --sentinel & exec {{program|quote}} {{home|quote}}/redis.conf"
 client: redis
 marks:
   full-resync: { log: Full resync from }
