@@ -13,7 +13,9 @@ use results::{RunDirectory, RunInfo};
 use workloads::bench::Protocol;
 
 use super::run::{seed, until_signal};
-use super::{Failure, command_line, exit_code, print_error, say, settings, style, text_file};
+use super::{
+    Failure, command_line, exit_code, ground, print_error, say, settings, style, text_file,
+};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::plan::bench::{Benchmark, Intervals, Options};
@@ -63,6 +65,7 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     let benchmark =
         Benchmark::parse(&arguments.suite, &text, &arguments.options).map_err(Failure::usage)?;
     let plan = Plan::resolve(benchmark.suite.clone(), seed(arguments.seed)?);
+    ground::check(&plan, arguments.tier)?;
     let (mut info, origin) = (info(arguments, &benchmark, &plan), tokio::time::Instant::now());
     let directory = RunDirectory::create(&arguments.runs, &info.suite, info.started, plan.seed);
     let directory = directory.map_err(Failure::usage)?;
@@ -70,7 +73,7 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     let (steps, measured) = mpsc::channel();
     let session = Session { benchmark, seed: Seed(plan.seed), origin, report: print_error, steps };
     let checks = if arguments.address.is_empty() {
-        info.tier = arguments.tier.enter().map_err(Failure::harness)?.tier;
+        info.tier = ground::enter(&plan, arguments.tier)?;
         until_signal(session.on_cluster(&plan, &directory))
     } else {
         until_signal(session.on_servers(arguments.address.clone()))

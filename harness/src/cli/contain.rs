@@ -14,6 +14,9 @@ use crate::cluster::sandbox::{RUN_VARIABLE, container};
 pub(crate) struct ContainArguments {
     /// Directory for files of the sandbox
     home: PathBuf,
+    /// The network is the node's own, so that its settings may be changed
+    #[arg(long)]
+    own_network: bool,
     /// The server: a program with its arguments
     #[arg(required = true, last = true)]
     words: Vec<OsString>,
@@ -24,6 +27,7 @@ pub(crate) fn contain(arguments: &ContainArguments) -> Result<u8, Failure> {
     if std::env::var_os(RUN_VARIABLE).is_none() {
         return Err(Failure::usage(anyhow!("only runs start servers with this command")));
     }
-    container::run(&arguments.home, &arguments.words).map_err(Failure::harness)?;
+    container::run(&arguments.home, arguments.own_network, &arguments.words)
+        .map_err(Failure::harness)?;
     Ok(0)
 }

@@ -4,6 +4,7 @@
 //! harness failed. If several histories are judged, the worst verdict decides.
 
 mod adapter;
+mod agent;
 mod allocator;
 mod bench;
 mod bisect;
@@ -14,6 +15,7 @@ mod contain;
 mod doctor;
 mod explore;
 mod faults;
+mod ground;
 mod manual;
 mod marks;
 mod matrix;
@@ -131,6 +133,9 @@ enum Command {
     Completions(manual::CompletionsArguments),
     /// Write man pages to a directory
     Man(manual::ManArguments),
+    /// Run a node on this host for a run on another machine; runs do that themselves
+    #[command(hide = true)]
+    Agent(agent::AgentArguments),
     /// Start a server in a sandbox of its own; runs do that themselves
     #[command(name = container::COMMAND, hide = true)]
     Contain(contain::ContainArguments),
@@ -216,6 +221,7 @@ fn run_command_line() -> u8 {
         Some(Command::Scale(arguments)) => scale::scale(&arguments),
         Some(Command::Completions(arguments)) => manual::completions(&arguments),
         Some(Command::Man(arguments)) => manual::man(&arguments),
+        Some(Command::Agent(arguments)) => agent::agent(&arguments),
         Some(Command::Contain(arguments)) => contain::contain(&arguments),
     };
     done.unwrap_or_else(|failure| {

@@ -14,7 +14,7 @@ use results::{RunDirectory, RunInfo};
 use super::check::JudgeArguments;
 use super::replays::{Replays, replays};
 use super::settings::configuration;
-use super::{Failure, default_runs, exit_code, faults, print_error, say, text_file};
+use super::{Failure, default_runs, exit_code, faults, ground, print_error, say, text_file};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::plan::bench::Benchmark;
@@ -230,6 +230,7 @@ fn carry_out(
     repeat: &str,
     judge: JudgeArguments,
 ) -> Result<u8, Failure> {
+    ground::check(plan, tier)?;
     let suite = &plan.suite.suite;
     let started = jiff::Timestamp::now();
     let directory = RunDirectory::create(runs, suite, started, plan.seed).map_err(|error| {
@@ -243,15 +244,10 @@ fn carry_out(
     print_error(&format!("repeat  {repeat}"));
     print_error(&format!("plan    {}", directory.plan().display()));
 
-    let ground = tier.enter().map_err(Failure::harness)?;
-    if let Some(why) = &ground.wanting {
-        let tier = &ground.tier;
-        print_error(&format!("tier    {tier}, not namespaces: {why}; see `schism doctor`"));
-    }
     let info = RunInfo {
         suite: suite.clone(),
         seed: plan.seed,
-        tier: ground.tier,
+        tier: ground::enter(plan, tier)?,
         started,
         repeat: repeat.to_owned(),
         nodes: plan.suite.node_names(),

@@ -67,8 +67,14 @@ impl Cluster {
         self.nodes.values_mut().try_for_each(|node| node.write("leader", address.clone()))
     }
 
-    /// Returns the command that makes `name` the primary.
-    pub(crate) fn promotion(&self, name: &str) -> Vec<String> {
-        self.nodes.get(name).map(|node| node.promote.clone()).unwrap_or_default()
+    /// Returns the work that makes `name` the primary within `patience`, for a background task.
+    pub(crate) fn promotion(
+        &mut self,
+        name: &str,
+        patience: Duration,
+    ) -> Result<impl Future<Output = Result<()>> + use<>> {
+        let node = self.node(name)?;
+        let (machine, words) = (node.runner.machine(), node.promote.clone());
+        Ok(async move { machine.run(&words, patience).await })
     }
 }

@@ -24,7 +24,7 @@ use crate::plan::targets::Sign;
 
 /// Names the file for the marks of a node. A node of an earlier release ignores it, and would refuse an option.
 pub(crate) const VARIABLE: &str = "SCHISM_MARKS";
-const FILE: &str = "marks";
+pub(super) const FILE: &str = "marks";
 const SCRAPE_EVERY: Duration = Duration::from_secs(1);
 const METRICS_BYTES_MAX: u64 = 16 << 20;
 

@@ -1,4 +1,5 @@
-//! The nodes under test: one child process each, in its own network namespace or behind relays.
+//! The nodes under test: one child process each, in its own network namespace, behind relays, or on a
+//! host of the user.
 //!
 //! [`Cluster`] starts nodes, and injects and heals faults. The nemesis decides when and on which
 //! nodes. Each node leaves its configuration, log and data in `nodes/<id>/` of the run directory.
@@ -8,8 +9,10 @@ pub mod control;
 pub mod disk;
 mod disks;
 pub mod doctor;
+pub mod hosts;
 mod instance;
 pub(crate) mod leadership;
+mod machine;
 mod maintenance;
 pub(crate) mod marks;
 pub(crate) mod members;
@@ -177,8 +180,9 @@ impl Cluster {
 
     /// Asks a node for its time in a background task, which returns how wrong the clock is.
     pub(crate) fn read_clock(&mut self, name: &str) -> Result<JoinHandle<Result<Reading>>> {
-        let client = self.node(name)?.client;
-        Ok(tokio::spawn(async move { control::clock(client, CLOCK_PATIENCE).await }))
+        let node = self.node(name)?;
+        let (machine, client) = (node.runner.machine(), node.client);
+        Ok(tokio::spawn(async move { machine.read_clock(client, CLOCK_PATIENCE).await }))
     }
 
     /// Cuts links on behalf of `fault`, in addition to the cuts in force.
@@ -261,7 +265,8 @@ impl Cluster {
             node.stop().await.with_context(|| format!("failed to stop node {name}"))
         });
         join_all(stops).await.into_iter().collect::<Result<()>>()?;
-        self.nodes.values_mut().try_for_each(|node| node.runner.ask(Request::Unmount))
+        self.nodes.values_mut().try_for_each(|node| node.runner.ask(Request::Unmount))?;
+        self.network.close().await
     }
 }
 

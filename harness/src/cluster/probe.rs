@@ -5,11 +5,10 @@
 //! are at rest.
 
 use std::net::SocketAddr;
-use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -17,6 +16,7 @@ use workloads::{Speaks, Standing};
 
 use crate::cluster::control;
 use crate::cluster::control::BackgroundWork;
+use crate::cluster::machine::Machine;
 use crate::plan::targets::Check;
 
 /// How long a command may take that shows whether a node is ready.
@@ -36,6 +36,8 @@ pub(crate) enum Probe {
 pub(crate) struct Other {
     pub(crate) client: SocketAddr,
     pub(crate) speaks: Speaks,
+    /// Where the commands of its checks run.
+    pub(crate) machine: Machine,
     pub(crate) ready: Option<Check>,
     /// How it shows that it leads, if its protocol does not tell.
     pub(crate) leader: Option<Check>,
@@ -94,7 +96,7 @@ impl Other {
         let failed = || format!("failed to connect to {}", self.client);
         match &self.ready {
             None => self.speaks.greet(self.client).await.with_context(failed),
-            Some(check) => shows(check).await,
+            Some(check) => shows(check, &self.machine).await,
         }
     }
 
@@ -102,33 +104,22 @@ impl Other {
     pub(crate) async fn standing(&self, patience: Duration) -> Result<Standing> {
         let standing = self.speaks.standing(self.client, patience).await?.unwrap_or_default();
         let Some(check) = &self.leader else { return Ok(standing) };
-        let leads = timeout(patience.max(COMMAND_PATIENCE), shows(check)).await?.is_ok();
+        let leads =
+            timeout(patience.max(COMMAND_PATIENCE), shows(check, &self.machine)).await?.is_ok();
         Ok(Standing { leads, ..standing })
     }
 }
 
 /// Returns an error unless a node shows what `check` asks for.
-async fn shows(check: &Check) -> Result<()> {
+async fn shows(check: &Check, machine: &Machine) -> Result<()> {
     match check {
         Check::Tcp(address) => {
             let failed = || format!("failed to connect to {address}");
             TcpStream::connect(address.as_str()).await.map(drop).with_context(failed)
         }
         Check::Http(url) => get(url, 1024).await.map(drop),
-        Check::Command(words) => run(words).await,
+        Check::Command(words) => machine.run(words, COMMAND_PATIENCE).await,
     }
-}
-
-/// Runs a command of a target. An error if it does not end with exit code 0.
-pub(crate) async fn run(words: &[String]) -> Result<()> {
-    let [program, arguments @ ..] = words else { bail!("there is no command") };
-    let mut command = tokio::process::Command::new(program);
-    command.args(arguments).kill_on_drop(true).stdin(Stdio::null());
-    let done = command.output().await;
-    let done = done.with_context(|| format!("failed to start {program}"))?;
-    let said = String::from_utf8_lossy(&done.stderr);
-    ensure!(done.status.success(), "{program}: {}: {}", done.status, said.trim());
-    Ok(())
 }
 
 /// Returns the first `bytes` of the answer to `GET` of `url`, or an error unless its status is 200.
@@ -185,6 +176,7 @@ mod tests {
             Probe::Other(Arc::new(Other {
                 client,
                 speaks: Speaks::Redis,
+                machine: Machine::Local,
                 ready,
                 leader,
                 metrics: None,

@@ -1,18 +1,21 @@
 //! Starts a cluster: builds its network, prepares and starts its nodes, and waits for their answers.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use results::RunDirectory;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
-use super::instance::{Instance, LOG, own_program};
+use super::hosts::NodeCall;
+use super::instance::{Instance, LOG, own_program, write_file};
+use super::machine::Machine;
 use super::members::Role;
 use super::network::Network;
 use super::network::network_faults::NetworkFaults;
 use super::node::{Node, Place, Runner, Server};
-use super::{Cluster, GREETING_PATIENCE, catch_up, probe};
+use super::{Cluster, GREETING_PATIENCE, catch_up};
 use crate::plan::Plan;
 use crate::plan::seed::Seed;
 
@@ -29,14 +32,14 @@ impl Cluster {
     /// Builds the network and starts every node of `plan`. Returns when all of them answer.
     pub async fn start(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
         let (names, members) = (plan.suite.node_names(), plan.suite.member_names());
-        let network = Network::build(plan).await.context("failed to build the network")?;
+        let network = Network::build(plan, directory).await?;
         let network_faults = NetworkFaults { wan: plan.suite.wan(), ..NetworkFaults::default() };
         let sites = names.iter().map(|name| (name.clone(), plan.suite.site(name))).collect();
         let (seed, nodes) = (Seed(plan.seed), BTreeMap::new());
         let mut cluster = Cluster { network, network_faults, seed, sites, nodes };
         cluster.apply_impairments()?;
         for name in &names {
-            let node = cluster.prepare(plan, name, directory)?;
+            let node = cluster.prepare(plan, name, directory.node(name)).await?;
             let node = cluster.nodes.entry(name.clone()).or_insert(node);
             if members.contains(name) {
                 node.start().await?;
@@ -63,10 +66,23 @@ impl Cluster {
     }
 
     /// Writes the files of a node, without starting it.
-    fn prepare(&self, plan: &Plan, name: &str, run: &RunDirectory) -> Result<Node> {
-        let directory = run.node(name);
-        let place = Place { home: directory.clone(), program: own_program()? };
+    async fn prepare(&self, plan: &Plan, name: &str, directory: PathBuf) -> Result<Node> {
+        let Network::Hosts(hosts) = &self.network else {
+            return self.prepare_locally(plan, name, directory);
+        };
+        let (agent, (home, program)) = (hosts.agent(name).clone(), hosts.paths(name));
+        let machine = Machine::Host(agent.clone());
+        let place = Place { machine, home: home.to_owned(), program: program.to_owned() };
         let server = self.server(plan, name, place)?;
+        let mut files = server.instance.files.iter();
+        files.try_for_each(|(file, text)| write_file(&directory.join(file), text))?;
+        agent.ask::<()>(NodeCall::Create(Box::new(server.instance.clone()))).await?;
+        Ok(Node::new(server, Runner::Remote(agent), directory))
+    }
+
+    fn prepare_locally(&self, plan: &Plan, name: &str, directory: PathBuf) -> Result<Node> {
+        let (home, program) = (directory.clone(), own_program()?);
+        let server = self.server(plan, name, Place { machine: Machine::Local, home, program })?;
         let network = self.network.namespace(name).map(|it| it.try_clone_to_owned()).transpose()?;
         let instance = Instance::create(server.instance.clone(), network)?;
         Ok(Node::new(server, Runner::Local(Box::new(instance)), directory))
@@ -88,8 +104,7 @@ impl Cluster {
     async fn set_up(&self) -> Result<()> {
         let first = self.nodes.values().next();
         let Some(node) = first.filter(|node| !node.setup.is_empty()) else { return Ok(()) };
-        let done = timeout(START_DEADLINE, probe::run(&node.setup)).await;
-        done.with_context(|| format!("not done within {START_DEADLINE:?}"))?
+        node.runner.machine().run(&node.setup, START_DEADLINE).await
     }
 }
 
@@ -104,9 +119,13 @@ async fn silence(node: &mut Node) -> Result<Option<String>> {
         match node.probe.answers(GREETING_PATIENCE).await {
             Ok(()) => return Ok(None),
             Err(error) if Instant::now() > deadline => {
-                let log = node.end_of_log();
+                let (client, log) = (node.client, node.end_of_log());
+                let hint = match node.runner.machine() {
+                    Machine::Local => String::new(),
+                    Machine::Host(_) => format!(" (this machine must reach {client} directly)"),
+                };
                 return Ok(Some(format!(
-                    "not ready within {patience:?}: {error:#}; end of its log: {log}"
+                    "not ready within {patience:?}: {error:#}{hint}; end of its log: {log}"
                 )));
             }
             Err(_) => sleep(Duration::from_millis(5)).await,

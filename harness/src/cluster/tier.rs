@@ -8,7 +8,8 @@
 use anyhow::{Result, anyhow};
 use clap::ValueEnum;
 
-use crate::cluster::{doctor, sandbox};
+use crate::cluster::{doctor, hosts, sandbox};
+use crate::plan::suite::{Host, Hosts};
 
 /// Name of the relay tier in reports.
 pub(crate) const ON_RELAYS: &str = "relays (loopback)";
@@ -32,6 +33,18 @@ pub struct Ground {
     pub tier: String,
     /// Why relays are used instead of namespaces, unless the user asked for relays.
     pub wanting: Option<String>,
+}
+
+impl Ground {
+    /// Waits until no other run of this machine uses `hosts`, and calls `waiting` for each that is in
+    /// use. The harness stays outside any namespace, because it needs the machine's network.
+    ///
+    /// *Requires*: a single-threaded process.
+    pub(crate) fn on_hosts(hosts: &Hosts, waiting: impl Fn(&Host)) -> Result<Ground> {
+        hosts::turn::take(hosts, waiting)?;
+        sandbox::stay_outside()?;
+        Ok(Ground { tier: "hosts".to_owned(), wanting: None })
+    }
 }
 
 impl Tier {

@@ -11,7 +11,7 @@ use crate::plan::configuration;
 use crate::plan::configuration::validate_weights;
 use crate::plan::fault::Act;
 use crate::plan::schedule::PlannedFault;
-use crate::plan::suite::{Mistake, known_keyspace, known_nodes, steps};
+use crate::plan::suite::{Mistake, known_keyspace, known_nodes, possible_fault, steps};
 
 /// Limits the number of connections, because each copy has its own.
 const COPIES_MAX: u32 = 1000;
@@ -26,6 +26,7 @@ pub(super) fn validate(plan: &Plan) -> Result<(), Mistake> {
             let message = format!("there are two faults {}", fault.fault);
             return Err(Mistake::at(steps!["faults", index, "fault"], message));
         }
+        possible_fault(&plan.suite, fault.act.kind(), steps!["faults", index, "act"])?;
         whom(plan, index, fault)?;
         when(plan, index, fault)?;
     }

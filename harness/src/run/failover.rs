@@ -13,14 +13,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use checker::Note;
 use serde_json::json;
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
+use crate::cluster::Cluster;
 use crate::cluster::leadership::{Standings, ask};
-use crate::cluster::{Cluster, probe};
 use crate::run::nemesis::Nemesis;
 
 /// How long the primary may be missing.
@@ -111,11 +111,7 @@ impl Failover {
                 return cluster.fence(&self.fenced);
             }
             cluster.appoint(&next)?;
-            let command = cluster.promotion(&next);
-            let promotion = async move {
-                let done = timeout(PROMOTION_DEADLINE, probe::run(&command)).await;
-                done.context("no answer in time")?
-            };
+            let promotion = cluster.promotion(&next, PROMOTION_DEADLINE)?;
             self.promoted = Some((next, tokio::spawn(promotion)));
         }
         Ok(())

@@ -178,7 +178,9 @@ impl Conductor<'_> {
             ended.context("a worker panicked")??;
         }
         self.nemesis.arrivals(open.finish(self.plan, end).await)?;
-        self.starvation.slowest_sync = disk.await?;
+        // The disk of this machine does not delay nodes on hosts.
+        let is_local = self.plan.suite.cluster.hosts.is_empty();
+        self.starvation.slowest_sync = disk.await?.filter(|_| is_local);
         self.nemesis.starved(&self.starvation)?;
         let wan = self.plan.suite.wan();
         wan.map_or(Ok(()), |wan| {

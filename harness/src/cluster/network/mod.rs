@@ -1,19 +1,21 @@
-//! The network between the nodes of a run, on either tier.
+//! The network between the nodes of a run, wherever they run.
 //!
-//! In namespaces it is a [`Fabric`], otherwise [`Relays`]. Both offer the cluster the same:
-//! addresses for nodes, links that can be cut or impaired, and evidence of what was dropped.
+//! In namespaces it is a [`Fabric`], on loopback [`Relays`], and between the user's machines their own
+//! ([`Hosts`]). All offer the cluster the same: addresses for nodes, links that can be cut or impaired, and evidence of what was dropped.
 
 pub mod fabric;
 pub(super) mod network_faults;
-mod nftables;
+pub(super) mod nftables;
 pub mod relays;
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::os::fd::BorrowedFd;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
+use results::RunDirectory;
 
+use crate::cluster::hosts::Hosts;
 use crate::cluster::network::fabric::{Carried, Fabric};
 use crate::cluster::network::relays::Relays;
 use crate::cluster::sandbox;
@@ -39,12 +41,29 @@ pub enum Network {
     Namespaces(Fabric),
     /// Bytes that relays forward between processes on loopback.
     Relays(Relays),
+    /// The network between the user's hosts, whose links cannot be impaired.
+    Hosts(Hosts),
 }
 
 impl Network {
+    /// Connects to the hosts of `plan`, or builds a network on this machine if it has none.
+    pub async fn build(plan: &Plan, run: &RunDirectory) -> Result<Network> {
+        if plan.suite.cluster.hosts.is_empty() {
+            return Network::build_locally(plan).await.context("failed to build the network");
+        }
+        let target = plan.suite.cluster.definition();
+        let ports = target.map_or_else(|| vec![CLIENT_PORT, PEER_PORT], |it| vec![it.port]);
+        Hosts::connect(plan, &ports, run).await.map(Network::Hosts)
+    }
+
+    /// Ends the agents of hosts in order. A network on this machine ends when it is dropped.
+    pub async fn close(&mut self) -> Result<()> {
+        if let Network::Hosts(hosts) = self { hosts.close().await } else { Ok(()) }
+    }
+
     /// Builds the network for the tier that this process has entered. Refuses a plan with faults
     /// that the tier cannot produce.
-    pub async fn build(plan: &Plan) -> Result<Network> {
+    async fn build_locally(plan: &Plan) -> Result<Network> {
         let (nodes, seed) = (plan.suite.node_names(), Seed(plan.seed));
         if sandbox::inside().is_some() {
             return Ok(Network::Namespaces(Fabric::build(&nodes, seed).await?));
@@ -78,6 +97,7 @@ impl Network {
         match self {
             Network::Namespaces(fabric) => (fabric.address(node), CLIENT_PORT).into(),
             Network::Relays(relays) => relays.client(node),
+            Network::Hosts(hosts) => (hosts.address(node), CLIENT_PORT).into(),
         }
     }
 
@@ -87,6 +107,7 @@ impl Network {
         match self {
             Network::Namespaces(fabric) => (fabric.address(node), PEER_PORT).into(),
             Network::Relays(relays) => relays.peer(node, seen_by),
+            Network::Hosts(hosts) => (hosts.address(node), PEER_PORT).into(),
         }
     }
 
@@ -95,15 +116,16 @@ impl Network {
     pub fn namespace(&self, node: &str) -> Option<BorrowedFd<'_>> {
         match self {
             Network::Namespaces(fabric) => Some(fabric.namespace(node)),
-            Network::Relays(_) => None,
+            Network::Relays(_) | Network::Hosts(_) => None,
         }
     }
 
-    /// Replaces all cuts by those of `grudge` atomically. An empty one heals.
+    /// Replaces all cuts by those of `grudge`, on this machine atomically. An empty one heals.
     pub fn set_cut(&mut self, grudge: &Grudge) -> Result<()> {
         match self {
             Network::Namespaces(fabric) => fabric.set_cut(grudge)?,
             Network::Relays(relays) => relays.set_cut(grudge)?,
+            Network::Hosts(hosts) => hosts.set_cut(grudge)?,
         }
         Ok(())
     }
@@ -116,6 +138,7 @@ impl Network {
         match self {
             Network::Namespaces(fabric) => fabric.set_impairments(impairments)?,
             Network::Relays(relays) => relays.set_impairments(impairments)?,
+            Network::Hosts(_) => ensure!(impairments.is_empty(), "hosts cannot be impaired"),
         }
         Ok(())
     }
@@ -126,6 +149,7 @@ impl Network {
         match self {
             Network::Namespaces(fabric) => fabric.carried(),
             Network::Relays(relays) => relays.carried(),
+            Network::Hosts(_) => BTreeMap::new(),
         }
     }
 
@@ -135,6 +159,7 @@ impl Network {
         Ok(match self {
             Network::Namespaces(fabric) => fabric.dropped()?,
             Network::Relays(relays) => relays.dropped(),
+            Network::Hosts(hosts) => hosts.dropped()?,
         })
     }
 }

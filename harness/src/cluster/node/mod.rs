@@ -11,7 +11,8 @@ use anyhow::{Context, Result};
 use nix::sys::signal::Signal;
 
 use crate::cluster::disk::Hits;
-use crate::cluster::instance::{Ended, LOG, ProcessOrder, Request};
+use crate::cluster::instance::{Ended, LOG, ProcessOrder, Request, write_file};
+use crate::cluster::marks;
 use crate::cluster::members::Role;
 use crate::cluster::probe::Probe;
 use crate::cluster::process::ExitEvidence;
@@ -155,17 +156,20 @@ impl Node {
             let noted = std::fs::write(self.directory.join("exit"), format!("{exit}\n"));
             noted.context("failed to write how the node ended")?;
         }
+        if self.runner.is_remote() {
+            let file = marks::FILE.to_owned();
+            let marks: Option<String> = self.runner.ask(Request::Read { file })?;
+            marks.map_or(Ok(()), |text| write_file(&self.directory.join(marks::FILE), &text))?;
+        }
         Ok(())
     }
 
-    /// Writes a file into the node's directory.
+    /// Writes a file into the node's directory. The run directory keeps a copy of what is on a host.
     pub(super) fn write(&mut self, file: &str, text: String) -> Result<()> {
+        if self.runner.is_remote() {
+            write_file(&self.directory.join(file), &text)?;
+        }
         self.runner.ask(Request::Write { file: file.to_owned(), text })
-    }
-
-    /// Returns a file of the node's directory, if it has one of this name.
-    pub(super) fn read(&mut self, file: &str) -> Result<Option<String>> {
-        self.runner.ask(Request::Read { file: file.to_owned() })
     }
 
     /// Returns how the process ended, if it did so by itself.

@@ -6,13 +6,17 @@ use std::time::Duration;
 use anyhow::Result;
 use serde::de::DeserializeOwned;
 
+use crate::cluster::hosts::{Agent, NodeCall, blocking};
 use crate::cluster::instance::{Instance, ProcessOrder, Request};
+use crate::cluster::machine::Machine;
 use crate::cluster::process::ExitEvidence;
 
 /// Where requests for a node are carried out.
 pub(in crate::cluster) enum Runner {
     /// In this process.
     Local(Box<Instance>),
+    /// By the agent on a host.
+    Remote(Agent),
 }
 
 impl Runner {
@@ -20,6 +24,7 @@ impl Runner {
     pub(in crate::cluster) fn ask<T: DeserializeOwned>(&mut self, request: Request) -> Result<T> {
         let answer = match self {
             Runner::Local(instance) => instance.answer(request),
+            Runner::Remote(agent) => blocking(agent.ask(NodeCall::Request(request))),
         };
         Ok(serde_json::from_value(answer?)?)
     }
@@ -31,6 +36,7 @@ impl Runner {
     ) -> Result<T> {
         let answer = match self {
             Runner::Local(instance) => instance.carry_out(order).await,
+            Runner::Remote(agent) => agent.ask(NodeCall::Order(order)).await,
         };
         Ok(serde_json::from_value(answer?)?)
     }
@@ -39,6 +45,7 @@ impl Runner {
     pub(super) fn exit(&mut self) -> Result<Option<ExitEvidence>> {
         match self {
             Runner::Local(instance) => instance.exit(),
+            Runner::Remote(agent) => Ok(agent.status()?.exit),
         }
     }
 
@@ -46,6 +53,7 @@ impl Runner {
     pub(in crate::cluster) fn waited(&self) -> Option<(i32, Duration)> {
         match self {
             Runner::Local(instance) => instance.waited(),
+            Runner::Remote(agent) => agent.status().ok()?.waited,
         }
     }
 
@@ -53,13 +61,25 @@ impl Runner {
     pub(in crate::cluster) fn local_disk(&self) -> Option<PathBuf> {
         match self {
             Runner::Local(instance) => Some(instance.disk()),
+            Runner::Remote(_) => None,
         }
     }
 
     /// Kills a process on this machine without waiting for its end.
     pub(in crate::cluster) fn abandon(&mut self) {
-        match self {
-            Runner::Local(instance) => instance.abandon(),
+        if let Runner::Local(instance) = self {
+            instance.abandon();
         }
+    }
+
+    pub(in crate::cluster) fn machine(&self) -> Machine {
+        match self {
+            Runner::Local(_) => Machine::Local,
+            Runner::Remote(agent) => Machine::Host(agent.clone()),
+        }
+    }
+
+    pub(super) fn is_remote(&self) -> bool {
+        matches!(self, Runner::Remote(_))
     }
 }

@@ -12,6 +12,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow};
 
 use crate::cluster::instance::{Controls, Setup, disk_of};
+use crate::cluster::machine::Machine;
 use crate::cluster::marks;
 use crate::cluster::probe::{Other, Probe};
 use crate::cluster::process::Start;
@@ -33,6 +34,7 @@ pub(in crate::cluster) struct Server {
 
 /// Where a node runs, in the paths of its machine.
 pub(in crate::cluster) struct Place {
+    pub(in crate::cluster) machine: Machine,
     /// The node's directory.
     pub(in crate::cluster) home: PathBuf,
     /// The `schism` of this run.
@@ -102,7 +104,8 @@ impl Server {
             remedy: remedy.unwrap_or_else(|| "Install it, or name its path in `target`".to_owned()),
         };
         let client = SocketAddr::new(ip, target.port);
-        let other = Other { client, speaks: target.client.clone(), ready, leader, metrics };
+        let (speaks, machine) = (target.client.clone(), place.machine);
+        let other = Other { client, speaks, machine, ready, leader, metrics };
         let (arguments, container) = (words.collect(), Some(home.clone()));
         let start = Start { program, arguments, environment, container };
         let instance = Setup { files, controls, ..instance(plan, name, home, start) };

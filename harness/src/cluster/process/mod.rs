@@ -17,10 +17,11 @@
 //!
 //! Source: proc_pid_stat(5), prctl(2).
 
+pub(super) mod command;
 mod evidence;
 mod files;
 mod proc_stat;
-mod spawner;
+pub(super) mod spawner;
 mod tree;
 
 use std::collections::BTreeMap;

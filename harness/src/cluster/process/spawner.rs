@@ -17,7 +17,7 @@ struct Order {
 }
 
 /// Spawns `command` from the spawner thread, for the runtime of the caller.
-pub(super) async fn spawn(command: Command) -> io::Result<Child> {
+pub(in crate::cluster) async fn spawn(command: Command) -> io::Result<Child> {
     let (answer, born) = oneshot::channel();
     let order = Order { command, runtime: Handle::current(), answer };
     desk()?.send(order).map_err(|_| gone())?;

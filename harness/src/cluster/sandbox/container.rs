@@ -12,7 +12,7 @@
 //! Some servers, such as PostgreSQL, refuse to run as root, which the harness is, at least in its
 //! user namespace. So the server gets a user namespace in which the same user has another number,
 //! and `/etc/passwd` a line for it. Its files belong to whoever runs the harness. Ports below 1024
-//! are free for all, as the network is the node's own.
+//! are free for all if the network is the node's own, which it is not on a user's host.
 
 use std::ffi::OsString;
 use std::fs::{self, File};
@@ -42,18 +42,21 @@ const NAME: &str = "schism";
 /// container.
 pub(crate) fn command(home: &Path, program: &Path, arguments: &[String]) -> io::Result<Command> {
     let mut command = Command::new(std::env::current_exe()?);
-    command.arg(COMMAND).arg(home).arg("--").arg(program).args(arguments);
+    command.arg(COMMAND).args(super::inside().map(|_| "--own-network"));
+    command.arg(home).arg("--").arg(program).args(arguments);
     Ok(command)
 }
 
 /// Starts the program `words` in a container, and ends as it ends. Returns only after an error.
 ///
 /// *Requires* a single-threaded process with the rights of a run's sandbox.
-pub(crate) fn run(home: &Path, words: &[OsString]) -> Result<()> {
+pub(crate) fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Result<()> {
     let [program, arguments @ ..] = words else { bail!("no program to start") };
     assert_single_threaded()?;
-    // Fails where `/proc/sys` cannot be written. Then low ports are root's, as everywhere.
-    let _ = fs::write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
+    if has_own_network {
+        // Fails where `/proc/sys` cannot be written. Then low ports are root's, as everywhere.
+        let _ = fs::write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
+    }
     unshare(CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWIPC)
         .context("failed to make namespaces for the server")?;
     mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE, None::<&str>)

@@ -36,6 +36,8 @@ mod warden;
 use std::sync::OnceLock;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use nix::sched::CloneFlags;
+
 pub(crate) use refusal::remedy;
 pub use refusal::{Host, SandboxError, Step};
 pub(crate) use warden::in_child;
@@ -78,6 +80,17 @@ pub fn enter() -> Result<Inside, SandboxError> {
     )?;
     let inside = Inside { tier: format!("namespaces ({privilege})"), run, own_proc };
     Ok(INSIDE.get_or_init(|| inside).clone())
+}
+
+/// Enters the sandbox of an agent: processes and mounts end with it, but the network stays that of the
+/// host, so [`inside`] stays `None`. Returns two forks below the caller, as [`enter`] does.
+///
+/// *Requires*: a single-threaded process.
+pub(crate) fn enter_on_host() -> Result<(), SandboxError> {
+    stay_outside()?;
+    namespaces::unshare_with(namespaces::Privilege::of_this_process(), CloneFlags::empty())?;
+    let exit_code = |status| warden::exit_code(status, "the agent");
+    warden::descend(exit_code, exit_code).map(drop)
 }
 
 /// Prepares this process for a run without namespaces. Its processes are marked with

@@ -65,8 +65,18 @@ fn effective_capabilities(status: &str) -> Option<u64> {
 ///
 /// *Requires*: a single-threaded process.
 pub fn unshare_run(privilege: Privilege) -> Result<(), SandboxError> {
+    unshare_with(privilege, CloneFlags::CLONE_NEWNET)
+}
+
+/// Leaves the machine's namespaces of mounts and processes, and those in `flags`.
+///
+/// *Requires*: a single-threaded process.
+pub(super) fn unshare_with(
+    privilege: Privilege,
+    mut flags: CloneFlags,
+) -> Result<(), SandboxError> {
     let (uid, gid) = (geteuid().as_raw(), getegid().as_raw());
-    let mut flags = CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID;
+    flags |= CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID;
     if privilege == Privilege::User {
         flags |= CloneFlags::CLONE_NEWUSER;
     }

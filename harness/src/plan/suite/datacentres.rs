@@ -59,6 +59,7 @@ impl ClusterSpec {
     pub(crate) fn remove_last_node(&mut self) {
         let last = format!("n{}", self.nodes);
         self.nodes -= 1;
+        self.hosts.remove(&last);
         for places in [&mut self.datacentres, &mut self.racks] {
             places.retain(|_, nodes| {
                 nodes.retain(|node| *node != last);

@@ -24,6 +24,7 @@
 mod datacentres;
 mod diagnose;
 mod embedded;
+mod hosts;
 mod locate;
 mod rate;
 mod validate;
@@ -47,6 +48,8 @@ pub use diagnose::SuiteError;
 #[cfg(test)]
 pub(crate) use embedded::smoke_with;
 pub use embedded::{EMBEDDED, Embedded, OF_BUGS, OF_TARGETS};
+pub(crate) use hosts::possible_fault;
+pub use hosts::{Host, Hosts, Via};
 pub(crate) use locate::Step;
 #[cfg(test)]
 pub(crate) use locate::display;
@@ -114,6 +117,9 @@ pub struct ClusterSpec {
     /// The servers to test. `None`: the bundled store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<Target>,
+    /// The machine of each node. Empty: all run on this one.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub hosts: Hosts,
     /// When a write is durable: `always`, or with an fsync at an interval such as `100ms`.
     #[serde(default)]
     pub sync: store::Sync,

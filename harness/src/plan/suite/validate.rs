@@ -11,7 +11,7 @@ use workloads::{Workload, WorkloadSpec};
 
 use super::locate::{Step, display};
 use super::rate::HIGHEST_OPEN;
-use super::{ArrivalProcess, Placement, Rate, Suite, datacentres};
+use super::{ArrivalProcess, Placement, Rate, Suite, datacentres, hosts};
 use crate::plan::configuration::{Configuration, validate_weights};
 use crate::plan::suite::{NODES_MAX, known_datacentre};
 use crate::plan::targets::Definition;
@@ -175,6 +175,7 @@ fn cluster(suite: &Suite) -> Result<(), Mistake> {
     }
     validate_weights(suite, &cluster.weights, steps!["cluster", "weights"])?;
     datacentres::validate(suite)?;
+    hosts::validate(suite)?;
     for (name, keyspace) in &cluster.keyspaces {
         let at = |field: &str| {
             vec!["cluster".into(), "keyspaces".into(), name.as_str().into(), field.into()]

@@ -3,17 +3,22 @@
 //! Source: linux/netfilter/nf_tables.h.
 
 pub(super) mod bridge;
+mod firewall;
 mod message;
 mod rule;
 mod set;
 mod socket;
 
 use std::net::Ipv4Addr;
+use std::time::Duration;
 
+pub(in crate::cluster) use firewall::Firewall;
 pub(super) use socket::Netfilter;
 
 /// The name of the only table that schism creates or changes.
 const TABLE: &str = "schism";
+/// How long a cut on a host lasts unless it is renewed.
+pub(in crate::cluster) const LEASE: Duration = Duration::from_secs(10);
 
 /// A directed pair: packets from one node to another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -21,10 +21,10 @@
 
 use netlink_packet_netfilter::nftables::{
     DataAttribute, ExpressionAttribute, ListAttribute, NfTablesMessage, SetAttribute,
-    SetDescription, SetElementAttribute, SetElementList, SetElementMessage, SetMessage,
+    SetDescription, SetElementAttribute, SetElementList, SetElementMessage, SetFlags, SetMessage,
 };
 
-use super::{Pair, TABLE};
+use super::{LEASE, Pair, TABLE};
 use crate::plan::suite::NODES_MAX;
 
 /// Number of directed pairs between the largest number of nodes.
@@ -53,6 +53,8 @@ pub(super) enum Set {
     Cut,
     /// Pairs whose packets are dropped in the kernel, and delivered by the detour.
     Detoured,
+    /// Pairs that are cut on a host, each for a [`LEASE`] from when it was added.
+    Leased,
     /// All pairs, each with the number of packets it lost to cuts.
     Dropped,
 }
@@ -62,6 +64,7 @@ impl Set {
         let name = match self {
             Set::Cut => "cut",
             Set::Detoured => "detoured",
+            Set::Leased => "leased",
             Set::Dropped => "dropped",
         };
         name.to_owned()
@@ -82,6 +85,11 @@ impl Set {
             // Each element gets a counter of its own, which starts at zero.
             let counter = ExpressionAttribute::Name("counter".into());
             attributes.push(SetAttribute::Expression(counter));
+        }
+        if self == Set::Leased {
+            let lease_ms = LEASE.as_millis() as u64;
+            attributes
+                .extend([SetAttribute::Flags(SetFlags::Timeout), SetAttribute::Timeout(lease_ms)]);
         }
         NfTablesMessage::NewSet(SetMessage { attributes })
     }

@@ -1,0 +1,33 @@
+//! `schism agent`: runs a node on a host, for a run on another machine.
+
+use std::path::PathBuf;
+
+use anyhow::anyhow;
+use clap::Args;
+
+use super::Failure;
+use crate::cluster::hosts::agent;
+
+/// Arguments of `schism agent`
+#[derive(Debug, Args)]
+pub(crate) struct AgentArguments {
+    /// Empty directory for the node, which is removed at the end
+    #[arg(long, value_name = "DIR")]
+    home: PathBuf,
+    /// The variable SSH_CONNECTION, if SSH leads here
+    #[arg(long, value_name = "TEXT", default_value = "")]
+    ssh_connection: String,
+}
+
+/// Serves a run on standard input and output, until it leaves.
+pub(crate) fn agent(
+    AgentArguments { home, ssh_connection }: &AgentArguments,
+) -> Result<u8, Failure> {
+    if !std::fs::read_dir(home).is_ok_and(|mut entries| entries.next().is_none()) {
+        let home = home.display();
+        return Err(Failure::usage(anyhow!(
+            "--home must be an empty directory, but {home} is not"
+        )));
+    }
+    agent::serve(home, ssh_connection).map(|()| 0).map_err(Failure::harness)
+}

@@ -1,0 +1,122 @@
+//! Decides whether a host can take a node, before anything on it is changed.
+
+use std::io::ErrorKind;
+use std::net::{Ipv4Addr, TcpListener};
+use std::os::unix::net::UnixDatagram;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail};
+use itertools::Itertools as _;
+
+use crate::cluster::hosts::protocol::{Hello, Welcome};
+use crate::cluster::hosts::turn::try_lock;
+use crate::cluster::instance::own_program;
+use crate::cluster::sandbox;
+
+/// How long the agent of an earlier run may take to end, and the interval between two looks.
+const HANDOVER: Duration = Duration::from_secs(3);
+const LOOK_AGAIN: Duration = Duration::from_millis(20);
+
+/// A host that has taken a node.
+pub(super) struct Admitted {
+    pub(super) welcome: Welcome,
+    /// Keeps other agents off the host.
+    pub(super) _lock: UnixDatagram,
+}
+
+/// Reserves the host, checks its ports, and enters the sandbox if the server needs one.
+///
+/// *Requires* a single-threaded process.
+pub(super) fn admit(hello: &Hello, home: &Path, ssh_connection: &str) -> Result<Admitted> {
+    let lock = reserve()?;
+    let (ssh_address, ssh_port) = server_side(ssh_connection);
+    let address = choose(hello.address, ssh_address, &own_addresses()?)?;
+    hello.ports.iter().try_for_each(|&port| ensure_free(address, port))?;
+    if hello.needs_sandbox {
+        sandbox::enter_on_host().context(
+            "servers other than the bundled store need namespaces, so that their children end with them",
+        )?;
+    } else {
+        sandbox::stay_outside()?;
+    }
+    let (home, program) = (std::path::absolute(home)?, own_program()?);
+    Ok(Admitted { welcome: Welcome { address, home, program, ssh_port }, _lock: lock })
+}
+
+fn reserve() -> Result<UnixDatagram> {
+    let deadline = Instant::now() + HANDOVER;
+    while Instant::now() < deadline {
+        if let Some(lock) = try_lock("schism-agent").context("failed to reserve the host")? {
+            return Ok(lock);
+        }
+        std::thread::sleep(LOOK_AGAIN);
+    }
+    bail!("the host is in use by another run, or by another node of this one")
+}
+
+/// Returns the IPv4 addresses of this machine.
+pub(in crate::cluster::hosts) fn own_addresses() -> Result<Vec<Ipv4Addr>> {
+    let all = nix::ifaddrs::getifaddrs().context("failed to list the addresses of the machine")?;
+    Ok(all.filter_map(|it| Some(it.address?.as_sockaddr_in()?.ip())).collect())
+}
+
+/// Parses the server's address and port from `CLIENT PORT SERVER PORT`.
+fn server_side(ssh_connection: &str) -> (Option<Ipv4Addr>, Option<u16>) {
+    let word = |index| ssh_connection.split(' ').nth(index).unwrap_or_default();
+    (word(2).parse().ok(), word(3).parse().ok())
+}
+
+/// Returns the address of the node: the given one, that which SSH has reached, or the only one.
+fn choose(given: Option<Ipv4Addr>, ssh: Option<Ipv4Addr>, own: &[Ipv4Addr]) -> Result<Ipv4Addr> {
+    let own: Vec<Ipv4Addr> = own.iter().copied().filter(|it| !it.is_loopback()).unique().collect();
+    let listed = own.iter().join(", ");
+    match (given, ssh.filter(|it| own.contains(it)), &own[..]) {
+        (_, _, []) => bail!("the host has no IPv4 address but loopback"),
+        (Some(given), ..) if !own.contains(&given) => {
+            bail!("`address` is {given}, but the host has only {listed}")
+        }
+        (Some(address), ..) | (None, Some(address), _) | (None, None, &[address]) => Ok(address),
+        (None, None, _) => bail!("the host has the addresses {listed}; name one as its `address`"),
+    }
+}
+
+fn ensure_free(address: Ipv4Addr, port: u16) -> Result<()> {
+    match TcpListener::bind((address, port)) {
+        Err(error) if error.kind() == ErrorKind::AddrInUse => bail!(
+            "port {port} of {address} is taken by a process that schism did not start, and will not \
+             touch; stop it, or use another host"
+        ),
+        bound => bound.map(drop).with_context(|| format!("failed to listen on {address}:{port}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_is_guessed_only_where_there_is_no_choice() {
+        let [a, b, other] = [1, 2, 3].map(|last| Ipv4Addr::new(10, 0, 0, last));
+        let local = Ipv4Addr::LOCALHOST;
+        let chosen = |given, ssh, own: &[Ipv4Addr]| {
+            choose(given, ssh, own).map_or_else(|error| error.to_string(), |it| it.to_string())
+        };
+        assert_eq!(chosen(Some(b), Some(a), &[a, b]), "10.0.0.2");
+        assert_eq!(chosen(None, Some(b), &[a, b]), "10.0.0.2");
+        assert_eq!(chosen(None, Some(local), &[local, a]), "10.0.0.1", "a tunnel ends on loopback");
+        assert!(chosen(None, None, &[local, a, b]).contains("addresses 10.0.0.1, 10.0.0.2; name"));
+        assert!(chosen(Some(other), None, &[a]).contains("has only 10.0.0.1"));
+        assert!(chosen(None, None, &[local]).contains("no IPv4 address"));
+    }
+
+    #[test]
+    fn the_port_of_ssh_is_known_also_if_it_came_by_ipv6() {
+        assert_eq!(
+            server_side("10.0.0.9 5000 10.0.0.1 22"),
+            (Some([10, 0, 0, 1].into()), Some(22))
+        );
+        assert_eq!(server_side("fd00::9 5000 fd00::1 2222"), (None, Some(2222)));
+        assert_eq!(server_side(""), (None, None));
+    }
+}

@@ -1,0 +1,133 @@
+//! The thread of an agent that keeps its node: it carries out calls, and reports status and log.
+
+use std::fs::{File, OpenOptions};
+use std::io::Read;
+use std::path::Path;
+use std::sync::mpsc::Sender;
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use serde::Serialize;
+use serde_json::{Value, json};
+use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::time::{MissedTickBehavior, interval};
+
+use crate::cluster::control;
+use crate::cluster::hosts::protocol::{FromAgent, NodeCall, Status};
+use crate::cluster::instance::{Instance, LOG};
+use crate::cluster::process::command;
+
+/// The interval between two statuses: that at which the harness looks at nodes.
+const STATUS_EVERY: Duration = Duration::from_millis(50);
+
+struct Keeper {
+    instance: Option<Instance>,
+    /// The node's log, positioned after what was read.
+    log: File,
+    /// The beginning of a character whose other bytes were not written yet.
+    unsent: Vec<u8>,
+    outbox: Sender<FromAgent>,
+}
+
+/// Starts the thread. It kills the node and ends when `calls` is closed.
+pub(super) fn spawn(
+    home: &Path,
+    calls: UnboundedReceiver<(u64, NodeCall)>,
+    outbox: Sender<FromAgent>,
+) -> Result<JoinHandle<()>> {
+    let log = OpenOptions::new().read(true).append(true).create(true).open(home.join(LOG));
+    let log = log.with_context(|| format!("failed to create the log in {}", home.display()))?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let keeper = Keeper { instance: None, log, unsent: Vec::new(), outbox };
+    Ok(std::thread::spawn(move || runtime.block_on(keeper.run(calls))))
+}
+
+impl Keeper {
+    async fn run(mut self, mut calls: UnboundedReceiver<(u64, NodeCall)>) {
+        let mut ticks = interval(STATUS_EVERY);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            tokio::select! {
+                call = calls.recv() => match call {
+                    Some((number, call)) => self.take(number, call).await,
+                    None => return,
+                },
+                _ = ticks.tick() => self.report(),
+            }
+        }
+    }
+
+    async fn take(&mut self, number: u64, call: NodeCall) {
+        let instance = self.instance.as_mut().context("the node was not created");
+        let answer = match call {
+            NodeCall::Create(setup) => Instance::create(*setup, None).map(|instance| {
+                self.instance = Some(instance);
+                Value::Null
+            }),
+            NodeCall::Request(request) => instance.and_then(|it| it.answer(request)),
+            NodeCall::Order(order) => async { instance?.carry_out(order).await }.await,
+            NodeCall::Run { words, patience } => {
+                return self
+                    .reply_later(number, async move { command::run(&words, patience).await });
+            }
+            NodeCall::ReadClock { client, patience } => {
+                return self.reply_later(number, control::clock(client, patience));
+            }
+        };
+        self.report();
+        self.send(FromAgent::reply(number, answer));
+    }
+
+    fn reply_later<T: Serialize>(
+        &self,
+        number: u64,
+        work: impl Future<Output = Result<T>> + Send + 'static,
+    ) {
+        let outbox = self.outbox.clone();
+        tokio::spawn(async move {
+            let answer = work.await.map(|answer| json!(answer));
+            outbox.send(FromAgent::reply(number, answer))
+        });
+    }
+
+    /// Sends the status. The log is read after it, so that an exit comes with the last lines.
+    fn report(&mut self) {
+        let Some(instance) = &mut self.instance else { return };
+        // If the process cannot be looked at, the next order for it fails with the cause.
+        let status =
+            Status { exit: instance.exit().unwrap_or_default(), waited: instance.waited() };
+        // What cannot be read now is sent later.
+        let _ = self.log.read_to_end(&mut self.unsent);
+        let output = take_text(&mut self.unsent);
+        self.send(FromAgent::Status(status, output));
+    }
+
+    fn send(&self, message: FromAgent) {
+        // If the harness is gone, the main thread ends the agent.
+        let _ = self.outbox.send(message);
+    }
+}
+
+/// Takes the text out of `bytes`, but for an end that may become a character. Other invalid bytes are
+/// replaced.
+fn take_text(bytes: &mut Vec<u8>) -> String {
+    let open = bytes.utf8_chunks().last().map_or(0, |chunk| chunk.invalid().len());
+    let whole: Vec<u8> = bytes.drain(..bytes.len() - open).collect();
+    String::from_utf8_lossy(&whole).into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_character_that_is_written_in_two_parts_arrives_whole() {
+        let (first, second) = "n1 → n2".as_bytes().split_at(4);
+        let mut bytes = first.to_vec();
+        assert_eq!(take_text(&mut bytes), "n1 ");
+        bytes.extend(second);
+        assert_eq!(take_text(&mut bytes), "→ n2");
+        assert!(bytes.is_empty());
+    }
+}

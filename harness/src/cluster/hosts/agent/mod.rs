@@ -1,0 +1,144 @@
+//! `schism agent`: runs one node on a host for a harness that speaks to it on standard input and output.
+//!
+//! ```text
+//! stdin ─▶ main thread: heartbeats, cuts ─▶ keeper: the node ─▶ writer ─▶ stdout
+//! ```
+//!
+//! So cuts are renewed while the node's disk is slow, and nothing waits for a stalled connection.
+//!
+//! *Invariant*: when the agent ends, the kernel kills its node and deletes its cuts. It ends with its
+//! input. If the input only falls silent, SIGALRM ends it after a lease, whatever its threads wait for.
+
+mod admission;
+mod keeper;
+
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind, Write};
+use std::net::Ipv4Addr;
+use std::path::Path;
+use std::sync::mpsc::{Sender, channel};
+
+use anyhow::{Context, Result, anyhow, bail};
+use nix::unistd::alarm;
+use serde_json::{Value, json};
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+
+use super::protocol::{Call, FirewallCall, FromAgent, Hello, NodeCall, READY, ToAgent, line};
+use crate::cluster::network::nftables::{Firewall, LEASE};
+use admission::Admitted;
+pub(super) use admission::own_addresses;
+
+/// Serves a harness until it leaves. `home` is an empty directory for the node, which is removed at the
+/// end. `ssh_connection` is the variable `SSH_CONNECTION`, or empty.
+///
+/// *Requires* a single-threaded process.
+pub(crate) fn serve(home: &Path, ssh_connection: &str) -> Result<()> {
+    writeln!(io::stdout(), "{READY}")?;
+    let Some((number, hello)) = await_hello()? else { return Ok(()) };
+    // The sandbox forks, and the parent would keep the alarm.
+    alarm::cancel();
+    let Admitted { welcome, _lock } = match admission::admit(&hello, home, ssh_connection) {
+        Ok(admitted) => admitted,
+        Err(refusal) => return Ok(print(&FromAgent::reply(number, Err(refusal)))?),
+    };
+    print(&FromAgent::reply(number, Ok(serde_json::to_value(&welcome)?)))?;
+    let (outbox, messages) = channel();
+    std::thread::spawn(move || messages.iter().try_for_each(|message| print(&message)));
+    let (node, calls) = unbounded_channel();
+    let keeper = keeper::spawn(&welcome.home, calls, outbox.clone())?;
+    let served = Dispatcher { address: welcome.address, firewall: None, node, outbox }.run();
+    let kept = keeper.join().map_err(|_| anyhow!("the thread of the node panicked"));
+    // If this fails, the script that started the agent tries again.
+    let _ = std::fs::remove_dir_all(home);
+    served.and(kept)
+}
+
+/// Returns the first call with its number, or `None` if the harness has left before it.
+fn await_hello() -> Result<Option<(u64, Hello)>> {
+    loop {
+        match receive()? {
+            ToAgent::Heartbeat => {}
+            ToAgent::Leave => return Ok(None),
+            ToAgent::Call(number, Call::Hello(hello)) => return Ok(Some((number, hello))),
+            ToAgent::Call(..) => bail!("the first call must be `Hello`"),
+        }
+    }
+}
+
+/// Waits for the next message, for one lease at most. The end of the input counts as `Leave`.
+fn receive() -> Result<ToAgent> {
+    alarm::set(LEASE.as_secs() as u32);
+    let mut line = String::new();
+    io::stdin().read_line(&mut line).context("failed to read from the harness")?;
+    if !line.ends_with('\n') {
+        return Ok(ToAgent::Leave);
+    }
+    serde_json::from_str(&line).context("this is no message of a harness; only runs start agents")
+}
+
+fn print(message: &FromAgent) -> io::Result<()> {
+    io::stdout().write_all(&line(message))
+}
+
+/// Answers heartbeats and calls about cuts, and passes on those about the node.
+struct Dispatcher {
+    address: Ipv4Addr,
+    firewall: Option<Firewall>,
+    node: UnboundedSender<(u64, NodeCall)>,
+    outbox: Sender<FromAgent>,
+}
+
+impl Dispatcher {
+    fn run(mut self) -> Result<()> {
+        loop {
+            let message = match receive()? {
+                ToAgent::Leave => return Ok(()),
+                ToAgent::Heartbeat => {
+                    let renewed = self.firewall.as_mut().map_or(Ok(()), Firewall::renew);
+                    renewed.context("failed to renew the cuts").map(|()| FromAgent::Alive)?
+                }
+                ToAgent::Call(number, Call::Firewall(call)) => {
+                    FromAgent::reply(number, self.answer(call))
+                }
+                ToAgent::Call(number, Call::Node(call)) => {
+                    self.node.send((number, call)).context("the thread of the node has ended")?;
+                    continue;
+                }
+                ToAgent::Call(_, Call::Hello(_)) => bail!("`Hello` must come only once"),
+            };
+            if self.outbox.send(message).is_err() {
+                // Standard output is closed, so the harness is gone.
+                return Ok(());
+            }
+        }
+    }
+
+    fn answer(&mut self, call: FirewallCall) -> Result<Value> {
+        match (call, &mut self.firewall) {
+            (FirewallCall::Install { peers, open_ports }, firewall) => {
+                let installed = Firewall::install(self.address, &peers, &open_ports);
+                *firewall = Some(installed.map_err(|error| refusal(&error))?);
+                Ok(Value::Null)
+            }
+            (FirewallCall::Cut(peers), Some(firewall)) => Ok(json!(firewall.cut(&peers)?)),
+            (FirewallCall::Dropped, Some(firewall)) => {
+                Ok(json!(BTreeMap::from_iter(firewall.dropped()?)))
+            }
+            (_, None) => bail!("the table for cuts was not created"),
+        }
+    }
+}
+
+/// Explains why the table for cuts could not be created.
+fn refusal(error: &io::Error) -> anyhow::Error {
+    let remedy = match error.kind() {
+        ErrorKind::PermissionDenied => {
+            "log in as root or set `sudo: true` for the host; give a container the capability \
+             NET_ADMIN, and SYS_ADMIN too for servers other than the bundled store; or leave out \
+             partitions"
+        }
+        ErrorKind::AlreadyExists => "rename the nftables table `ip schism`, which exists already",
+        _ => "use a host with Linux 5.13 or later, and the module nf_tables",
+    };
+    anyhow!("the plan cuts links, but nftables refused: {error}\n  remedy: {remedy}")
+}

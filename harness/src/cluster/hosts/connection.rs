@@ -1,0 +1,201 @@
+//! The harness's end of the connection to an agent: calls, their replies, and signs of life.
+//!
+//! One task writes, and sends a heartbeat each second. Another reads, appends the node's output to
+//! its log in the run directory, and keeps its latest status. So asking whether a node runs costs no
+//! round trip, and the log outlives a host that is lost.
+//!
+//! A connection that ends or falls silent is lost for good: all calls fail, which ends the run
+//! without a verdict.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, bail};
+use itertools::Itertools as _;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::process::{Child, ChildStdin, ChildStdout};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+use tokio::time::{MissedTickBehavior, interval, timeout};
+
+use super::protocol::{Call, FromAgent, NodeCall, Status, ToAgent, line};
+use super::transport::{Build, Transport};
+use crate::cluster::instance::LOG;
+use crate::cluster::network::nftables::LEASE;
+use crate::plan::suite::Host;
+
+const HEARTBEAT_EVERY: Duration = Duration::from_secs(1);
+/// After this silence a connection is lost. It is shorter than a lease, so that no run goes on with a
+/// cut that has expired.
+const SILENCE: Duration = LEASE.saturating_sub(Duration::from_secs(2));
+/// Standard error of the transport and the agent, in the node's part of the run directory.
+const TRANSPORT_LOG: &str = "host.log";
+
+/// The connection to an agent. Dropping it ends the agent, and with it the node and all cuts.
+#[derive(Debug)]
+pub(super) struct Connection {
+    pub(super) agent: Agent,
+    child: Child,
+    _tasks: JoinSet<()>,
+}
+
+/// Makes calls to an agent.
+#[derive(Clone, Debug)]
+pub(crate) struct Agent {
+    /// Node and host, for messages: `n1 on ssh://db1`.
+    name: Arc<str>,
+    outbox: UnboundedSender<ToAgent>,
+    state: Arc<Mutex<State>>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    calls: u64,
+    pending: BTreeMap<u64, oneshot::Sender<Result<Value, String>>>,
+    status: Status,
+    /// Why the connection was lost.
+    lost: Option<String>,
+}
+
+impl Connection {
+    /// Starts the agent for `node` on `host`. `directory` is the node's part of the run directory.
+    pub(super) async fn open(
+        node: &str,
+        host: &Host,
+        build: &Build,
+        directory: PathBuf,
+    ) -> Result<Connection> {
+        let name: Arc<str> = format!("{node} on {}", host.via).into();
+        let log =
+            std::fs::create_dir_all(&directory).and_then(|()| File::create(directory.join(LOG)));
+        let log = log.with_context(|| format!("failed to write into {}", directory.display()))?;
+        let errors = directory.join(TRANSPORT_LOG);
+        let Transport { child, input, output } =
+            Transport::open(host, build, &errors).await.map_err(|why| {
+                anyhow!("{name}: failed to start the agent: {}", explain(&why, &errors))
+            })?;
+        let (outbox, messages) = unbounded_channel();
+        let agent = Agent { name, outbox, state: Arc::default() };
+        let mut tasks = JoinSet::new();
+        tasks.spawn(write(input, messages));
+        tasks.spawn(agent.clone().read(output, log, errors));
+        Ok(Connection { agent, child, _tasks: tasks })
+    }
+
+    /// Ends the agent, and waits until it has removed what it has made.
+    pub(super) async fn close(&mut self) -> Result<()> {
+        self.agent.status()?;
+        // If this fails, the connection has ended already.
+        let _ = self.agent.outbox.send(ToAgent::Leave);
+        // The run is complete. An agent that is slow to remove its files does so without the harness.
+        let _ = timeout(LEASE, self.child.wait()).await;
+        Ok(())
+    }
+}
+
+impl Agent {
+    /// Makes a call about the node. `T` is the answer that its documentation names.
+    pub(in crate::cluster) async fn ask<T: DeserializeOwned>(&self, call: NodeCall) -> Result<T> {
+        self.call(Call::Node(call)).await
+    }
+
+    pub(super) async fn call<T: DeserializeOwned>(&self, call: Call) -> Result<T> {
+        let (sender, reply) = oneshot::channel();
+        {
+            let mut state = self.state();
+            self.ensure_connected(&state)?;
+            state.calls += 1;
+            let number = state.calls;
+            state.pending.insert(number, sender);
+            let sent = self.outbox.send(ToAgent::Call(number, call));
+            sent.map_err(|_| anyhow!("{}: the connection was closed", self.name))?;
+        }
+        let answer = reply.await?.map_err(|why| anyhow!("{}: {why}", self.name))?;
+        Ok(serde_json::from_value(answer)?)
+    }
+
+    /// Returns the latest state of the node's process. *Errors*: the connection is lost.
+    pub(in crate::cluster) fn status(&self) -> Result<Status> {
+        let state = self.state();
+        self.ensure_connected(&state).map(|()| state.status)
+    }
+
+    fn ensure_connected(&self, state: &State) -> Result<()> {
+        state.lost.as_ref().map_or(Ok(()), |why| Err(anyhow!("{}: {why}", self.name)))
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Reads messages until the connection is lost, and then fails all calls.
+    async fn read(self, mut output: BufReader<ChildStdout>, mut log: File, errors: PathBuf) {
+        let why = loop {
+            if let Err(why) = self.receive(&mut output, &mut log).await {
+                break format!("lost the agent: {}", explain(&why, &errors));
+            }
+        };
+        let mut state = self.state();
+        for (_, caller) in std::mem::take(&mut state.pending) {
+            // The caller may have given up.
+            let _ = caller.send(Err(why.clone()));
+        }
+        state.lost = Some(why);
+    }
+
+    async fn receive(&self, output: &mut BufReader<ChildStdout>, log: &mut File) -> Result<()> {
+        let mut line = String::new();
+        let read = timeout(SILENCE, output.read_line(&mut line)).await;
+        read.map_err(|_| anyhow!("it was silent for {SILENCE:?}"))??;
+        if !line.ends_with('\n') {
+            bail!("the connection has ended");
+        }
+        match serde_json::from_str(&line).with_context(|| format!("it sent {line:?}"))? {
+            FromAgent::Reply(number, answer) => {
+                // The caller may have given up.
+                let _ = self.state().pending.remove(&number).map(|caller| caller.send(answer));
+            }
+            FromAgent::Status(status, output) => {
+                log.write_all(output.as_bytes()).context("failed to write the node's log")?;
+                self.state().status = status;
+            }
+            FromAgent::Alive => {}
+        }
+        Ok(())
+    }
+}
+
+/// Sends `messages`, and heartbeats between them.
+async fn write(mut input: ChildStdin, mut messages: UnboundedReceiver<ToAgent>) {
+    let mut beats = interval(HEARTBEAT_EVERY);
+    beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        let message = tokio::select! {
+            Some(message) = messages.recv() => message,
+            _ = beats.tick() => ToAgent::Heartbeat,
+        };
+        // If this fails, the reader notices the end of the connection, and knows its cause.
+        let _ = input.write_all(&line(&message)).await;
+    }
+}
+
+/// Returns `error` with the last lines that transport or agent have printed to `errors`.
+fn explain(error: &anyhow::Error, errors: &Path) -> String {
+    let printed = std::fs::read(errors).unwrap_or_default();
+    let printed = String::from_utf8_lossy(&printed);
+    let last = printed.lines().map(str::trim).filter(|line| !line.is_empty()).tail(3).join(" / ");
+    if last.is_empty() { format!("{error:#}") } else { format!("{error:#}; it printed: {last}") }
+}
+
+/// Waits for a call in code that is not async, as that code waits for the files of a local node.
+/// Clients go on meanwhile. *Requires* a runtime with worker threads.
+pub(in crate::cluster) fn blocking<T>(call: impl Future<Output = T>) -> T {
+    tokio::task::block_in_place(|| tokio::runtime::Handle::current().block_on(call))
+}

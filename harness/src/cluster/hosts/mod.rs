@@ -1,0 +1,156 @@
+//! Nodes on the user's machines: an agent on each, and the network between them.
+//!
+//! ```text
+//! this machine                                    each host
+//! harness ── ssh, docker or kubectl ── stdin ───▶ schism agent ── starts ──▶ the node
+//!    │                                                 └─ cuts: table `ip schism`
+//!    └─ clients ───────────────────────── TCP ─────────────────────────────▶ the node
+//! ```
+//!
+//! Clients and recorder stay in the harness, so that one clock orders the history. An agent opens no
+//! port, and lives as long as its connection. No node starts before every host was accepted.
+
+pub(crate) mod agent;
+mod connection;
+mod protocol;
+mod transport;
+pub(super) mod turn;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use std::path::Path;
+
+use anyhow::{Result, bail, ensure};
+use futures_util::future::try_join_all;
+use itertools::Itertools as _;
+use results::RunDirectory;
+use serde::de::DeserializeOwned;
+
+use crate::plan::Plan;
+use crate::plan::grudge::Grudge;
+pub(crate) use connection::Agent;
+use connection::Connection;
+pub(super) use connection::blocking;
+pub(super) use protocol::NodeCall;
+use protocol::{Call, FirewallCall, Hello, Welcome};
+use transport::Build;
+
+const SSH_PORT: u16 = 22;
+
+/// The hosts of a run, by node. Dropping them ends all agents.
+#[derive(Debug)]
+pub struct Hosts {
+    all: BTreeMap<String, (Connection, Welcome)>,
+    has_firewalls: bool,
+}
+
+impl Hosts {
+    /// Starts an agent on each host of `plan`. Refuses hosts on which one of `ports` is taken, or that
+    /// cannot be cut although the plan needs that.
+    pub(super) async fn connect(plan: &Plan, ports: &[u16], run: &RunDirectory) -> Result<Hosts> {
+        let build = Build::of_this_process()?;
+        let needs_sandbox = plan.suite.cluster.definition().is_some();
+        let connected = plan.suite.cluster.hosts.iter().map(async |(node, host)| {
+            let connection = Connection::open(node, host, &build, run.node(node)).await?;
+            let hello = Hello { address: host.address, ports: ports.to_vec(), needs_sandbox };
+            let welcome = connection.agent.call(Call::Hello(hello)).await?;
+            anyhow::Ok((node.clone(), (connection, welcome)))
+        });
+        let all = try_join_all(connected).await?.into_iter().collect();
+        let hosts = Hosts { all, has_firewalls: plan.cuts_links() };
+        hosts.ensure_distinct()?;
+        if hosts.has_firewalls {
+            hosts.ensure_none_is_local()?;
+            hosts.install_firewalls().await?;
+        }
+        Ok(hosts)
+    }
+
+    /// Returns the address of a node.
+    ///
+    /// *Panics* if the plan has no such node, as do all methods that take a node.
+    pub(super) fn address(&self, node: &str) -> Ipv4Addr {
+        self.all[node].1.address
+    }
+
+    pub(super) fn agent(&self, node: &str) -> &Agent {
+        &self.all[node].0.agent
+    }
+
+    /// Returns the directory of a node and the path of `schism`, both on its host.
+    pub(super) fn paths(&self, node: &str) -> (&Path, &Path) {
+        let (_, Welcome { home, program, .. }) = &self.all[node];
+        (home, program)
+    }
+
+    /// Replaces all cuts by those of `grudge`. Each host does so atomically, and all at about the same
+    /// time.
+    pub(super) fn set_cut(&self, grudge: &Grudge) -> Result<()> {
+        ensure!(self.has_firewalls, "the plan did not announce cuts, so the hosts cannot be cut");
+        let silenced = |node: &str| {
+            let into = grudge.pairs().filter(|(_, to)| *to == node);
+            FirewallCall::Cut(into.map(|(from, _)| self.address(from)).collect())
+        };
+        blocking(self.call_all::<()>(silenced)).map(drop)
+    }
+
+    /// Returns the number of packets dropped since the start, for each pair `(from, to)`.
+    pub(super) fn dropped(&self) -> Result<BTreeMap<(String, String), u64>> {
+        let counts: Vec<BTreeMap<Ipv4Addr, u64>> =
+            blocking(self.call_all(|_| FirewallCall::Dropped))?;
+        let pairs = self.all.keys().zip(&counts).cartesian_product(self.all.keys());
+        let counted = pairs.filter_map(|((to, counts), from)| {
+            Some(((from.clone(), to.clone()), *counts.get(&self.address(from))?))
+        });
+        Ok(counted.collect())
+    }
+
+    /// Ends all agents, and waits until they have removed what they have made.
+    pub(super) async fn close(&mut self) -> Result<()> {
+        try_join_all(self.all.values_mut().map(|(connection, _)| connection.close()))
+            .await
+            .map(drop)
+    }
+
+    fn ensure_distinct(&self) -> Result<()> {
+        let mut pairs = self.all.keys().array_combinations();
+        let same = pairs.find(|[one, other]| self.address(one) == self.address(other));
+        let Some([one, other]) = same else { return Ok(()) };
+        bail!(
+            "{one} and {other} both have the address {}; give each its `address`",
+            self.address(one)
+        )
+    }
+
+    /// Refuses a host that is this machine, because its cuts would also cut off the clients.
+    fn ensure_none_is_local(&self) -> Result<()> {
+        let own = agent::own_addresses()?;
+        let local = self.all.keys().find(|node| own.contains(&self.address(node)));
+        let Some(node) = local else { return Ok(()) };
+        bail!(
+            "the host of {node} is this machine ({}), so its cuts would cut off the clients too; run \
+             schism on a machine that is no host",
+            self.address(node)
+        )
+    }
+
+    async fn install_firewalls(&self) -> Result<()> {
+        let ports = self.all.values().filter_map(|(_, welcome)| welcome.ssh_port);
+        let open_ports: BTreeSet<u16> = ports.chain([SSH_PORT]).collect();
+        let install = |node: &str| {
+            let peers = self.all.keys().filter(|it| *it != node).map(|it| self.address(it));
+            FirewallCall::Install { peers: peers.collect(), open_ports: open_ports.clone() }
+        };
+        self.call_all::<()>(install).await.map(drop)
+    }
+
+    /// Makes a call to each host, all before waiting for any. Returns the answers in the order of the
+    /// nodes.
+    async fn call_all<T: DeserializeOwned>(
+        &self,
+        call: impl Fn(&str) -> FirewallCall,
+    ) -> Result<Vec<T>> {
+        let calls = self.all.keys().map(|node| self.agent(node).call(Call::Firewall(call(node))));
+        try_join_all(calls).await
+    }
+}

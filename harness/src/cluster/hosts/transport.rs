@@ -1,0 +1,175 @@
+//! Starts the agent on a host through the user's `ssh`, `docker` or `kubectl`, and copies this program
+//! there if the host lacks it.
+//!
+//! ```text
+//! harness                              host: bootstrap.sh
+//!   build, size, directory ──────────▶
+//!                          ◀────────── "schism: send the program"    only if it is not in the cache
+//!   the program ─────────────────────▶
+//!                          ◀────────── "schism: ready"               from the agent
+//! ```
+//!
+//! SSH can only pass a line for a shell. That line is constant, so nothing of a suite is ever
+//! interpreted by a shell.
+
+use std::fs::File;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use itertools::Itertools as _;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::process::{Child, ChildStdin, ChildStdout};
+use tokio::time::timeout;
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::protocol::READY;
+use crate::cluster::process::spawner;
+use crate::cluster::sandbox::fork_setup;
+use crate::plan::suite::{Host, Via};
+
+/// The line by which the script asks for the program.
+const SEND: &str = "schism: send the program";
+/// How long a host may take for its next line, or to take the next part of the program.
+const STEP_DEADLINE: Duration = Duration::from_mins(1);
+const PART_BYTES: usize = 256 << 10;
+
+/// The program that this process runs.
+pub(super) struct Build {
+    /// Version and hash, which name its directory in the cache of a host.
+    name: String,
+    bytes: Vec<u8>,
+}
+
+impl Build {
+    pub(super) fn of_this_process() -> Result<Build> {
+        let bytes = std::fs::read("/proc/self/exe").context("failed to read the schism binary")?;
+        Ok(Build {
+            name: format!("{}-{:032x}", env!("CARGO_PKG_VERSION"), xxh3_128(&bytes)),
+            bytes,
+        })
+    }
+}
+
+/// The local process that reaches a host. It is killed when it is dropped, or when the harness dies.
+pub(super) struct Transport {
+    pub(super) child: Child,
+    pub(super) input: ChildStdin,
+    pub(super) output: BufReader<ChildStdout>,
+}
+
+impl Transport {
+    /// Starts the agent on `host`, and returns when it is ready. Standard error is written to `log`.
+    pub(super) async fn open(host: &Host, build: &Build, log: &Path) -> Result<Transport> {
+        let words = words(host);
+        let log =
+            File::create(log).with_context(|| format!("failed to create {}", log.display()))?;
+        let mut command = Command::new(&words[0]);
+        command.args(&words[1..]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log);
+        fork_setup::prepare(&mut command, None);
+        let child = spawner::spawn(command).await;
+        let mut child = child.with_context(|| format!("failed to start {}", words[0]))?;
+        let input = child.stdin.take().expect("it was piped");
+        let output = BufReader::new(child.stdout.take().expect("it was piped"));
+        let mut transport = Transport { child, input, output };
+        transport.bootstrap(host, build).await?;
+        Ok(transport)
+    }
+
+    async fn bootstrap(&mut self, host: &Host, Build { name, bytes }: &Build) -> Result<()> {
+        let directory = host.directory.as_deref().unwrap_or_default();
+        self.send(format!("{name}\n{}\n{directory}\n", bytes.len()).as_bytes()).await?;
+        let mut line = Vec::new();
+        loop {
+            line.clear();
+            let read = timeout(STEP_DEADLINE, self.output.read_until(b'\n', &mut line)).await;
+            if read.with_context(|| format!("no answer within {STEP_DEADLINE:?}"))?? == 0 {
+                bail!("the connection ended with {}", self.child.wait().await?);
+            }
+            // All else is what the files of the login shell print, perhaps without a line break.
+            let says = |text: &str| line.trim_ascii_end().ends_with(text.as_bytes());
+            if says(READY) {
+                return Ok(());
+            } else if says(SEND) {
+                self.send(bytes).await?;
+            }
+        }
+    }
+
+    /// Sends `bytes`, unless the connection has ended, which the next read shows with its cause.
+    async fn send(&mut self, bytes: &[u8]) -> Result<()> {
+        for part in bytes.chunks(PART_BYTES) {
+            let sent = timeout(STEP_DEADLINE, self.input.write_all(part)).await;
+            if sent.with_context(|| format!("it took no data for {STEP_DEADLINE:?}"))?.is_err() {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the local command that runs the script on `host`.
+fn words(host: &Host) -> Vec<String> {
+    let script = script();
+    let sudo: &[&str] = if host.sudo { &["sudo", "-n"] } else { &[] };
+    let shell = [sudo, &["sh", "-c", &script]].concat();
+    let quoted = format!("sh -c '{script}' schism \"$SSH_CONNECTION\"");
+    let (line, name) = ([sudo, &[&quoted]].concat().join(" "), host.via.to_string());
+    let options: Vec<&str> = host.options.iter().map(String::as_str).collect();
+    let words = match &host.via {
+        // Of two values for an option, `ssh` takes the first. It cannot ask for a password, because
+        // it does not run in the foreground.
+        Via::Ssh(_) => {
+            let ours = ["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20", "--", &name, &line];
+            [&["ssh"], &options[..], &ours].concat()
+        }
+        Via::Docker(it) => [&["docker", "exec", "-i"], &options[..], &[it], &shell].concat(),
+        Via::Kubectl(it) => {
+            [&["kubectl", "exec", "-i"], &options[..], &[it, "--"], &shell].concat()
+        }
+        Via::Command(words) => words.iter().map(String::as_str).chain(shell).collect(),
+    };
+    words.into_iter().map(str::to_owned).collect()
+}
+
+/// Returns `bootstrap.sh` as one line.
+fn script() -> String {
+    let lines = include_str!("bootstrap.sh").lines().map(str::trim);
+    lines.filter(|line| !line.starts_with('#')).join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn command(host: &str) -> String {
+        words(&serde_yaml::from_str(host).unwrap()).join("|").replace(&script(), "SCRIPT")
+    }
+
+    #[test]
+    fn the_script_means_the_same_in_the_single_quotes_of_every_shell() {
+        assert!(!script().contains(['\'', '\\', '!', '\n']), "{}", script());
+        assert!(script().contains(SEND));
+    }
+
+    #[test]
+    fn values_of_a_suite_are_arguments_of_their_own() {
+        assert_eq!(
+            command(
+                "{ via: ssh://me@db:22, options: [-F, my config], sudo: true, directory: /a b }"
+            ),
+            "ssh|-F|my config|-T|-o|BatchMode=yes|-o|ConnectTimeout=20|--|ssh://me@db:22|\
+             sudo -n sh -c 'SCRIPT' schism \"$SSH_CONNECTION\""
+        );
+        assert_eq!(command("docker:web-3"), "docker|exec|-i|web-3|sh|-c|SCRIPT");
+        assert_eq!(
+            command("{ via: kubectl:pod/db, options: [-n, test] }"),
+            "kubectl|exec|-i|-n|test|pod/db|--|sh|-c|SCRIPT"
+        );
+        assert_eq!(
+            command("{ via: [lxc, exec, db, --], sudo: true }"),
+            "lxc|exec|db|--|sudo|-n|sh|-c|SCRIPT"
+        );
+    }
+}

@@ -1,0 +1,50 @@
+//! Lets runs of this machine take turns on a host, because a host carries one node at a time.
+//!
+//! So commands that do several runs at once need not know of hosts. The lock is the name of a socket
+//! in the abstract namespace, which the kernel frees when its process ends. A run of another machine
+//! is not waited for: the agent refuses the host.
+
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind};
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use xxhash_rust::xxh3::xxh3_128;
+
+use crate::plan::suite::{Host, Hosts};
+
+const TRY_AGAIN: Duration = Duration::from_millis(50);
+
+/// Waits until no other run of this machine uses one of `hosts`, and keeps them until this process
+/// ends. Calls `waiting` for each host that it has to wait for.
+pub(in crate::cluster) fn take(hosts: &Hosts, waiting: impl Fn(&Host)) -> Result<()> {
+    let name = |host: &Host| {
+        let reached = format!("{} {:?}", host.via, host.options);
+        format!("schism-host-{:032x}", xxh3_128(reached.as_bytes()))
+    };
+    // All runs lock in the same order, so that no two wait for each other.
+    let locks: BTreeMap<String, &Host> = hosts.values().map(|host| (name(host), host)).collect();
+    for (name, host) in locks {
+        let try_it = || try_lock(&name).context("failed to reserve the hosts");
+        let mut lock = try_it()?;
+        if lock.is_none() {
+            waiting(host);
+        }
+        while lock.is_none() {
+            std::thread::sleep(TRY_AGAIN);
+            lock = try_it()?;
+        }
+        std::mem::forget(lock);
+    }
+    Ok(())
+}
+
+/// Takes the lock `name` of this network namespace. Returns `None` if another process has it.
+pub(super) fn try_lock(name: &str) -> io::Result<Option<UnixDatagram>> {
+    match UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(name)?) {
+        Err(error) if error.kind() == ErrorKind::AddrInUse => Ok(None),
+        bound => bound.map(Some),
+    }
+}

@@ -1,0 +1,254 @@
+//! The machines on which the nodes of a cluster run, if they do not run on this one.
+//!
+//! ```yaml
+//! cluster:
+//!   nodes: 3
+//!   hosts:
+//!     n1: ssh://me@10.0.0.11
+//!     n2: docker:web-3
+//!     n3: { via: ssh://db3, sudo: true, address: 10.0.0.13 }
+//! ```
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::Ipv4Addr;
+use std::str::FromStr;
+
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
+use serde::de::{Error, MapAccess, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::{Mistake, Step, Suite, known_nodes, steps};
+
+/// The forms of a host's name, for messages.
+const FORMS: &str = "ssh://[USER@]HOST[:PORT], docker:CONTAINER or kubectl:POD";
+
+/// The host of each node.
+pub type Hosts = BTreeMap<String, Host>;
+
+/// A machine of the user.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self", deny_unknown_fields)]
+pub struct Host {
+    /// How it is reached.
+    pub via: Via,
+    /// More options for `ssh`, `docker` or `kubectl`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub options: Vec<String>,
+    /// Where clients and other nodes reach its node. `None`: where SSH reaches it, or its only address.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub address: Option<Ipv4Addr>,
+    /// Whether schism runs there as root, through `sudo -n`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sudo: bool,
+    /// The directory below which its node keeps its data. `None`: the cache directory of schism.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<String>,
+}
+
+/// The way to a host.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Via {
+    /// `ssh`, to `[USER@]HOST[:PORT]`.
+    Ssh(String),
+    /// `docker exec`, in this container.
+    Docker(String),
+    /// `kubectl exec`, in this pod.
+    Kubectl(String),
+    /// A command that runs its further arguments on the host, with its own input and output.
+    Command(Vec<String>),
+}
+
+impl FromStr for Via {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Via, String> {
+        // The program would take a name that begins with `-` for an option.
+        let is_name = |name: &&str| {
+            let is_word = |word: &str| !word.is_empty() && !word.starts_with('-');
+            name.split('@').all(is_word) && !name.contains(char::is_whitespace)
+        };
+        let after = |scheme| text.strip_prefix(scheme).filter(is_name).map(str::to_owned);
+        let via = after("ssh://").map(Via::Ssh).or_else(|| after("docker:").map(Via::Docker));
+        let via = via.or_else(|| after("kubectl:").map(Via::Kubectl));
+        via.ok_or_else(|| format!("`{text}` names no host; expected {FORMS}"))
+    }
+}
+
+impl fmt::Display for Via {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Via::Ssh(destination) => write!(f, "ssh://{destination}"),
+            Via::Docker(container) => write!(f, "docker:{container}"),
+            Via::Kubectl(pod) => write!(f, "kubectl:{pod}"),
+            Via::Command(words) => f.write_str(&words.join(" ")),
+        }
+    }
+}
+
+impl Serialize for Via {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Via::Command(words) => words.serialize(serializer),
+            named => serializer.collect_str(named),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Via {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Via, D::Error> {
+        struct NameOrCommand;
+        impl<'de> Visitor<'de> for NameOrCommand {
+            type Value = Via;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                write!(f, "{FORMS}, or a command as a list")
+            }
+
+            fn visit_str<E: Error>(self, name: &str) -> Result<Via, E> {
+                name.parse().map_err(E::custom)
+            }
+
+            fn visit_seq<A: SeqAccess<'de>>(self, words: A) -> Result<Via, A::Error> {
+                Vec::deserialize(SeqAccessDeserializer::new(words)).map(Via::Command)
+            }
+        }
+        deserializer.deserialize_any(NameOrCommand)
+    }
+}
+
+impl Serialize for Host {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Host::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Host {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Host, D::Error> {
+        struct NameOrMap;
+        impl<'de> Visitor<'de> for NameOrMap {
+            type Value = Host;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                write!(f, "{FORMS}, or a map with `via`")
+            }
+
+            fn visit_str<E: Error>(self, name: &str) -> Result<Host, E> {
+                let via = name.parse().map_err(E::custom)?;
+                Ok(Host { via, options: Vec::new(), address: None, sudo: false, directory: None })
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Host, A::Error> {
+                Host::deserialize(MapAccessDeserializer::new(map))
+            }
+        }
+        deserializer.deserialize_any(NameOrMap)
+    }
+}
+
+/// Requires a host of its own for each node or for none, and no faults that need one machine.
+pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
+    let hosts = &suite.cluster.hosts;
+    if hosts.is_empty() {
+        return Ok(());
+    }
+    for (node, host) in hosts {
+        let at = steps!["cluster", "hosts", node.as_str()];
+        known_nodes(suite, std::slice::from_ref(node), at).map_err(|it| it.up_to(at))?;
+        validate_host(host, at)?;
+        let is_same = |other: &Host| (&other.via, &other.options) == (&host.via, &host.options);
+        if let Some((other, _)) = hosts.iter().find(|(name, it)| *name < node && is_same(it)) {
+            let mistake = Mistake::at(at, format!("is the host of {other} already"));
+            return Err(mistake.help("each node needs a host of its own, because hosts are cut"));
+        }
+    }
+    if let Some(node) = suite.node_names().iter().find(|node| !hosts.contains_key(*node)) {
+        let mistake = Mistake::at(steps!["cluster", "hosts"], format!("names no host for {node}"));
+        return Err(mistake.help("either all nodes run on hosts, or none"));
+    }
+    if suite.cluster.wan.is_some() {
+        return Err(Mistake::at(
+            steps!["cluster", "wan"],
+            "links between hosts cannot be impaired",
+        ));
+    }
+    let mut faults = suite.faults.iter().enumerate();
+    faults
+        .try_for_each(|(index, fault)| possible_fault(suite, fault.kind(), steps!["faults", index]))
+}
+
+fn validate_host(host: &Host, at: &[Step]) -> Result<(), Mistake> {
+    let below = |key: &str| [at, &[key.into()]].concat();
+    if let Via::Command(words) = &host.via {
+        if words.is_empty() {
+            return Err(Mistake::at(&below("via"), "names no command"));
+        }
+        if !host.options.is_empty() {
+            return Err(Mistake::at(&below("options"), "belong into the command of `via`"));
+        }
+    }
+    if host.directory.as_ref().is_some_and(|it| !it.starts_with('/') || it.contains('\n')) {
+        return Err(Mistake::at(&below("directory"), "must be an absolute path on one line"));
+    }
+    Ok(())
+}
+
+/// Refuses a fault of this `kind` if the nodes run on hosts and it needs them on one machine.
+pub(crate) fn possible_fault(suite: &Suite, kind: &str, at: &[Step]) -> Result<(), Mistake> {
+    if suite.cluster.hosts.is_empty() || !["impair", "swap-disks"].contains(&kind) {
+        return Ok(());
+    }
+    let mistake = Mistake::at(at, format!("`{kind}` needs all nodes on this machine"));
+    Err(mistake.help("leave out this fault, or `cluster.hosts`"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::suite::Embedded;
+
+    /// Parses the suite `stale-reads`, which has three nodes, with these hosts and one more fault.
+    fn parse(hosts: &str, fault: &str) -> Result<Suite, String> {
+        let text = Embedded::named("stale-reads").unwrap().text;
+        let text = text.replace("  nodes: 3\n", &format!("  nodes: 3\n  hosts: {{ {hosts} }}\n"));
+        Suite::parse("suite.yaml", &(text + fault)).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn hosts_survive_the_plan_file() {
+        let hosts = "n1: ssh://me@10.0.0.11:2222, n2: { via: kubectl:pod/db, options: [-n, test] }, \
+                     n3: { via: [podman, exec, -i, db], sudo: true, address: 10.0.0.3 }";
+        let suite = parse(hosts, "").unwrap();
+        assert_eq!(suite.cluster.hosts["n1"].via, Via::Ssh("me@10.0.0.11:2222".to_owned()));
+        assert_eq!(suite.cluster.hosts["n3"].via.to_string(), "podman exec -i db");
+        let written = serde_yaml::to_string(&suite).unwrap();
+        assert_eq!(Suite::parse("plan.yaml", &written).unwrap(), suite);
+    }
+
+    #[test]
+    fn each_mistake_of_a_list_of_hosts_is_named() {
+        for (third, expected) in [
+            ("n3: db3", "`db3` names no host; expected ssh://"),
+            ("n3: ssh://-oPort=1", "names no host"),
+            ("n3: ssh://me@-x", "names no host"),
+            ("n3: 'docker:'", "names no host"),
+            ("n3: docker:a", "is the host of n1 already"),
+            ("n4: docker:d", "there is no node `n4`"),
+            ("", "names no host for n3"),
+            ("n3: { via: [] }", "names no command"),
+            ("n3: { via: [x], options: [y] }", "belong into the command"),
+            ("n3: { via: docker:c, directory: data }", "must be an absolute path"),
+            ("n3: { via: docker:c, root: true }", "root"),
+        ] {
+            let error = parse(&format!("n1: docker:a, n2: docker:b, {third}"), "").unwrap_err();
+            assert!(error.contains(expected), "{third}: {error}");
+        }
+    }
+
+    #[test]
+    fn a_fault_that_needs_one_machine_is_refused() {
+        let hosts = "n1: docker:a, n2: docker:b, n3: docker:c";
+        let error = parse(hosts, "  - swap-disks: { at: 1s, lasting: 1s }\n").unwrap_err();
+        assert!(error.contains("`swap-disks` needs all nodes on this machine"), "{error}");
+    }
+}

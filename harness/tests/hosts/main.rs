@@ -1,0 +1,11 @@
+//! Tests runs whose nodes are on other machines. Each machine is a network namespace with an `sshd`.
+//!
+//! The tests need root, `sshd`, `ssh`, `ip` and `nft` (Debian: openssh-server, iproute2, nftables).
+//! Without these they say so and pass.
+
+#![cfg(test)]
+
+mod deaths;
+mod lab;
+mod refusals;
+mod verdicts;
