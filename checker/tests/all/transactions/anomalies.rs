@@ -188,10 +188,22 @@ fn a_value_from_before_the_history_is_unknown_until_it_is_given() {
     let impossible: [&[&str]; 4] =
         [&["gx0", "gx5"], &["gx0", "gx"], &["gx0 wx1", "gx0 wx2"], &["ax1", "rx10"]];
     assert_eq!(impossible.map(verdict), [Verdict::Invalid; 4]);
-    let whatever_it_held: [&[&str]; 3] = [&["rx", "rx9"], &["ax1", "rx011"], &["fail ax1", "rx01"]];
-    assert_eq!(whatever_it_held.map(verdict), [Verdict::Invalid; 3]);
+    let whatever_it_held: [&[&str]; 4] =
+        [&["rx", "rx9"], &["ax1", "rx011"], &["ax1", "rx019"], &["fail ax1", "rx01"]];
+    assert_eq!(whatever_it_held.map(verdict), [Verdict::Invalid; 4]);
+    let once_empty = unsure.check(&history(&["gx0", "gx"]));
+    assert_eq!(once_empty.anomalies[0].witness[0].line(), 1, "the value is garbage, not the nil");
     let given = history(&["gx0 wx1"]).starting_with(&Value::Int(0));
     assert_eq!(judge(&given, level("serializable")).verdict, Verdict::Valid);
+}
+
+#[test]
+fn an_unanswered_append_that_was_read_is_part_of_the_execution_at_every_level() {
+    let history = history(&["info ax1", "rx1"]);
+    for name in ["read-uncommitted", "read-committed", "snapshot-isolation", "serializable"] {
+        let certificate = Promise::Isolation(level(name)).certificate(&history, &Terms::default());
+        assert_eq!(verify(&history, &certificate.unwrap()), Ok(Verdict::Valid), "{name}");
+    }
 }
 
 fn edn(text: &str) -> History {
@@ -234,6 +246,19 @@ fn a_bank_whose_reads_agree_is_broken_if_it_began_with_another_total() {
     );
     let verdict = |total| Bank::new(Keyspace::all()).with_total(total).check(&history).verdict;
     assert_eq!([verdict(9), verdict(10)], [Verdict::Valid, Verdict::Invalid]);
+}
+
+#[test]
+fn a_bank_is_unknown_if_a_transfer_may_be_a_deposit() {
+    let verdict = |transfer: &str| {
+        let history = edn(&format!(
+            "{{:process 0 :type :invoke :f :transfer :value {transfer}}} {{:process 0 :type :ok :f :transfer}}
+             {{:process 0 :type :invoke :f :read}} {{:process 0 :type :ok :f :read :value {{0 4, 1 6}}}}"
+        ));
+        Bank::new(Keyspace::all()).with_total(9).check(&history).verdict
+    };
+    assert_eq!(verdict("{:to 1 :amount 1}"), Verdict::Unknown);
+    assert_eq!(verdict("{:from 0 :to 1 :amount 1}"), Verdict::Invalid);
 }
 
 #[test]

@@ -43,6 +43,8 @@ fn a_value_that_two_transactions_write_proves_nothing() {
     let twice = history(&["wx1", "|", "wx2", "|", "wx1", "|", "gx1"]);
     assert!(verified(&twice, Level::STRICT_SERIALIZABLE, invalid(&[1, 3, 7])).is_err());
     assert!(verified(&twice, Level::STRICT_SERIALIZABLE, invalid(&[1, 3, 5, 7])).is_err());
+    let read_between = history(&["wx1", "|", "gx1", "|", "wx1"]);
+    assert!(verified(&read_between, Level::STRICT_SERIALIZABLE, invalid(&[3, 5])).is_err());
     let deleted = history(&["wx1", "|", "wx", "|", "gx"]);
     assert!(verified(&deleted, Level::STRICT_SERIALIZABLE, invalid(&[1, 5])).is_err());
 }
