@@ -19,6 +19,15 @@ const MOST: f64 = 0.8;
 /// A sample of all running nodes: process id, and how long that process has waited so far.
 pub(crate) type Counts = BTreeMap<String, (i32, Duration)>;
 
+/// Returns the longest time that any process has waited between two samples.
+pub(crate) fn longest_wait(before: &Counts, after: &Counts) -> Duration {
+    let waits = after.iter().map(|(node, (process, waited))| {
+        let same = before.get(node).filter(|(earlier, _)| earlier == process);
+        waited.saturating_sub(same.map_or(Duration::ZERO, |(_, until)| *until))
+    });
+    waits.max().unwrap_or_default()
+}
+
 /// How long each node has waited for a processor.
 #[derive(Debug, Default)]
 pub(crate) struct Starvation {

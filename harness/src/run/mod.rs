@@ -27,6 +27,7 @@ mod precise_timer;
 pub mod progress;
 pub mod quiesce;
 pub mod recorder;
+mod rest;
 mod scaling;
 pub mod seat;
 mod service_probe;
@@ -41,7 +42,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow};
 use results::RunDirectory;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep_until};
 use workloads::{Invocation, Workload};
 
 use crate::cluster::starvation::Starvation;
@@ -69,8 +70,6 @@ const GLANCE: Duration = Duration::from_millis(50);
 const QUICK_GLANCE: Duration = Duration::from_millis(5);
 /// How long servers may take to become one cluster.
 const JOIN_PATIENCE: Duration = Duration::from_secs(20);
-/// How long the replicas must be at rest before the final reads.
-const SETTLE: Duration = Duration::from_millis(500);
 /// How long a node may take to accept a client, or to report its number of removed tombstones.
 const ASK_PATIENCE: Duration = Duration::from_secs(1);
 /// The longest time for the final reads of one workload, with all retries. It is shortened to the
@@ -289,31 +288,6 @@ impl Conductor<'_> {
             }
         }
         Ok(())
-    }
-
-    /// Waits for the replicas to agree, and returns whether they do. If not, the reason is recorded and judged later.
-    async fn quiesce(&mut self) -> Result<bool> {
-        let patience = self.plan.suite.phases.quiesce;
-        let deadline = Instant::now() + patience;
-        while self.failover.as_ref().is_some_and(|it| !it.is_settled()) && Instant::now() < deadline
-        {
-            self.fail_over().await?;
-            sleep(GLANCE).await;
-        }
-        let mut unrest = self.settle_members(deadline).await?;
-        if unrest.is_none() {
-            unrest = quiesce(&self.cluster.probes(), patience, SETTLE).await.err();
-        }
-        if unrest.is_none() && self.clients.are_programs() {
-            let history = crate::run::judge::read_history(&self.directory.history())?;
-            unrest = self.clients.differing_copies(&history, Instant::now() + patience).await;
-        }
-        if let Some(why) = &unrest {
-            self.progress.note(&format!("not at rest after {patience:?}: {why}"));
-        }
-        self.nemesis.quiesced(unrest.as_deref())?;
-        self.record_reaped().await?;
-        Ok(unrest.is_none())
     }
 
     /// Records how many tombstones were removed, if the plan requires it. Nodes that do not answer

@@ -1,0 +1,86 @@
+//! The phase `quiesce`: waits until the replicas are at rest, and records whether they are.
+//!
+//! Its time is a deadline for the store, and a miss can be a violation. So the time that nodes have
+//! waited for a processor is given back to them, up to a limit. A store that is stuck is idle and
+//! gets nothing; one that spins on a busy machine runs into the limit.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use tokio::time::{Instant, sleep};
+
+use super::quiesce::quiesce;
+use super::{Conductor, GLANCE};
+use crate::cluster::starvation::longest_wait;
+
+/// How long the replicas must be at rest before the final reads.
+const SETTLE: Duration = Duration::from_millis(500);
+/// All extensions together are at most this many times as long as the phase.
+const EXTENSIONS_MAX: u32 = 3;
+
+impl Conductor<'_> {
+    /// Waits for the replicas to agree, and returns whether they do. If not, the reason is recorded and judged later.
+    pub(super) async fn quiesce(&mut self) -> Result<bool> {
+        let phase = self.plan.suite.phases.quiesce;
+        let (mut patience, mut granted) = (phase, Duration::ZERO);
+        let unrest = loop {
+            let before = self.cluster.waits();
+            let Some(why) = self.await_rest(patience).await? else { break None };
+            let waited = longest_wait(&before, &self.cluster.waits());
+            let Some(more) = extension(phase, granted, waited) else { break Some(why) };
+            self.progress
+                .note(&format!("the machine is busy, so the replicas get {more:.0?} more"));
+            (patience, granted) = (more, granted + more);
+        };
+        if let Some(why) = &unrest {
+            self.progress.note(&format!("not at rest after {:.1?}: {why}", phase + granted));
+        }
+        self.nemesis.quiesced(unrest.as_deref())?;
+        self.record_reaped().await?;
+        Ok(unrest.is_none())
+    }
+
+    /// Returns why the replicas are not at rest after `patience`, or `None` as soon as they are.
+    async fn await_rest(&mut self, patience: Duration) -> Result<Option<String>> {
+        let deadline = Instant::now() + patience;
+        while self.failover.as_ref().is_some_and(|it| !it.is_settled()) && Instant::now() < deadline
+        {
+            self.fail_over().await?;
+            sleep(GLANCE).await;
+        }
+        let mut unrest = self.settle_members(deadline).await?;
+        if unrest.is_none() {
+            unrest = quiesce(&self.cluster.probes(), patience, SETTLE).await.err();
+        }
+        if unrest.is_none() && self.clients.are_programs() {
+            let history = super::judge::read_history(&self.directory.history())?;
+            unrest = self.clients.differing_copies(&history, Instant::now() + patience).await;
+        }
+        Ok(unrest)
+    }
+}
+
+/// Returns the time to add to `phase` after a node has `waited` for a processor, if it is worth it.
+/// `granted` was added before.
+fn extension(phase: Duration, granted: Duration, waited: Duration) -> Option<Duration> {
+    let more = waited.min((phase * EXTENSIONS_MAX).saturating_sub(granted));
+    (more >= (phase / 10).max(SETTLE * 2)).then_some(more)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn time_without_a_processor_is_given_back_up_to_three_phases() {
+        let more = |phase, granted, waited| {
+            let [phase, granted, waited] = [phase, granted, waited].map(Duration::from_millis);
+            extension(phase, granted, waited).map(|more| more.as_millis())
+        };
+        assert_eq!(more(60_000, 0, 47_000), Some(47_000));
+        assert_eq!(more(60_000, 0, 5_000), None, "the nodes were idle");
+        assert_eq!(more(60_000, 170_000, 47_000), Some(10_000));
+        assert_eq!(more(60_000, 180_000, 47_000), None);
+        assert_eq!(more(2_000, 0, 600), None, "too short to be seen at rest");
+    }
+}
