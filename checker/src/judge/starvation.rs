@@ -10,6 +10,8 @@
 //!               "slowest sync ms":7}
 //! ```
 //!
+//! With nodes on other machines, `"latest host ms"` says how late any of them answered a heartbeat.
+//!
 //! Promises must hold on slow machines too. So this changes no verdict, except that of
 //! [`Availability`](super::Availability) about requests without an answer. It helps to interpret
 //! delays and outages in a report. It does not say what made the machine slow, which can be the
@@ -75,7 +77,9 @@ pub(crate) fn starved(history: &History) -> Option<String> {
     });
     let disk = slowest_sync_ms(note).filter(|&took| took >= LONG_MS);
     let disk = disk.map(|took| format!("the disk took {took} ms for a sync"));
-    let why: Vec<String> = processor.into_iter().chain(disk).collect();
+    let link = note.get("latest host ms").and_then(Json::as_u64).filter(|&late| late >= LONG_MS);
+    let link = link.map(|late| format!("a host answered the harness {late} ms late"));
+    let why: Vec<String> = processor.into_iter().chain(disk).chain(link).collect();
     (!why.is_empty()).then(|| why.join(", and "))
 }
 
@@ -165,6 +169,12 @@ mod tests {
             "{}",
             of(700)
         );
+    }
+
+    #[test]
+    fn a_stalled_link_to_a_host_counts_like_a_busy_machine() {
+        assert!(told(r#"{"latest host ms":3500}"#).contains("answered the harness 3500 ms late"));
+        assert!(told(r#"{"latest host ms":20}"#).starts_with("not measured"));
     }
 
     #[test]

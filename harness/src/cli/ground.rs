@@ -1,8 +1,10 @@
 //! Enters the place where the nodes of a plan run, and tells the user what that means.
 
 use anyhow::anyhow;
+use itertools::Itertools as _;
 
 use super::{Failure, print_error};
+use crate::cluster::network::ports;
 use crate::cluster::tier::{Ground, Tier};
 use crate::plan::Plan;
 
@@ -25,7 +27,7 @@ pub(super) fn enter(plan: &Plan, tier: Tier) -> Result<String, Failure> {
     let ground = if hosts.is_empty() {
         tier.enter()
     } else {
-        print_error(&announcement(plan).join("\n"));
+        announce(plan);
         Ground::on_hosts(hosts, |host| {
             print_error(&format!("waiting for another run on {}", host.via));
         })
@@ -37,16 +39,19 @@ pub(super) fn enter(plan: &Plan, tier: Tier) -> Result<String, Failure> {
     Ok(tier)
 }
 
-/// Returns the lines that say what will be done to each host, before any is contacted.
-fn announcement(plan: &Plan) -> Vec<String> {
-    let mut lines = Vec::new();
-    for node in plan.suite.node_names() {
-        let host = &plan.suite.cluster.hosts[&node];
-        let sudo = if host.sudo { " with sudo" } else { "" };
-        lines.push(format!("host    {node} on {}{sudo}: {}", host.via, plan.faults_of(&node)));
+/// Says what will be done to the hosts of `plan`, if it has any.
+pub(super) fn announce(plan: &Plan) {
+    let hosts = &plan.suite.cluster.hosts;
+    if hosts.is_empty() {
+        return;
     }
-    lines.push("stops   only the nodes that this run starts".to_owned());
+    for node in plan.suite.node_names() {
+        let sudo = if hosts[&node].sudo { " with sudo" } else { "" };
+        print_error(&format!("host    {node} on {}{sudo}", hosts[&node].via));
+    }
+    let ports = ports(plan).iter().join(", ");
+    print_error(&format!("opens   ports {ports} there, to everyone who reaches them"));
+    print_error("stops   the nodes that this run starts there, and no other process");
     let cuts = "all IPv4 traffic between these hosts but SSH, in the nftables table `ip schism`";
-    lines.push(format!("cuts    {}", if plan.cuts_links() { cuts } else { "nothing" }));
-    lines
+    print_error(&format!("cuts    {}", if plan.cuts_links() { cuts } else { "nothing" }));
 }

@@ -109,6 +109,7 @@ pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
     let seed = seed(arguments.seed)?;
     let plan = Plan::resolve(suite, seed);
     if arguments.plan_only {
+        ground::announce(&plan);
         say(plan_text(&plan)?.trim_end())?;
         return Ok(0);
     }

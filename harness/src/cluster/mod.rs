@@ -6,6 +6,7 @@
 
 pub(crate) mod catch_up;
 pub mod control;
+pub(crate) mod delays;
 pub mod disk;
 mod disks;
 pub mod doctor;
@@ -25,6 +26,7 @@ pub mod skew;
 mod startup;
 pub(crate) mod starvation;
 pub(crate) mod survey;
+mod sync_watch;
 pub mod tier;
 
 use std::collections::BTreeMap;

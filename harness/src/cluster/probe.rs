@@ -118,7 +118,8 @@ async fn shows(check: &Check, machine: &Machine) -> Result<()> {
             TcpStream::connect(address.as_str()).await.map(drop).with_context(failed)
         }
         Check::Http(url) => get(url, 1024).await.map(drop),
-        Check::Command(words) => machine.run(words, COMMAND_PATIENCE).await,
+        // The deadline of the caller comes first, and means that the node has not answered.
+        Check::Command(words) => machine.run(words, COMMAND_PATIENCE * 2).await,
     }
 }
 

@@ -48,7 +48,7 @@ impl Cluster {
             }
         }
         for name in &members {
-            if let Some(why) = silence(cluster.node(name)?).await? {
+            if let Some(why) = await_answer(cluster.node(name)?).await? {
                 let log = directory.node(name).join(LOG);
                 bail!("node {name} did not start: {why} (see {})", log.display());
             }
@@ -62,7 +62,9 @@ impl Cluster {
         let (probes, pairs) = (self.probes(), self.nodes.len() * self.nodes.len() / 2);
         let deadline = CATCH_UP_DEADLINE + CATCH_UP_PAIR * pairs as u32;
         let ready = catch_up::wait(&probes, deadline).await;
-        ready.map_err(|why| anyhow!("the cluster did not get ready: {why}"))
+        let is_on_hosts = matches!(self.network, Network::Hosts(_));
+        let hint = if is_on_hosts { " (the hosts must reach the ports of each other)" } else { "" };
+        ready.map_err(|why| anyhow!("the cluster did not get ready: {why}{hint}"))
     }
 
     /// Writes the files of a node, without starting it.
@@ -109,7 +111,7 @@ impl Cluster {
 }
 
 /// Waits for the first answer of a node. Returns `None` when it came, else why it did not.
-async fn silence(node: &mut Node) -> Result<Option<String>> {
+async fn await_answer(node: &mut Node) -> Result<Option<String>> {
     let patience = if node.is_mounted { START_DEADLINE_MOUNTED } else { START_DEADLINE };
     let deadline = Instant::now() + patience;
     loop {

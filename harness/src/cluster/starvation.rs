@@ -12,6 +12,8 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::delays::Delays;
+
 /// Share of the time between two samples that a node must have waited for them to belong to one
 /// stretch.
 const MOST: f64 = 0.8;
@@ -35,8 +37,8 @@ pub(crate) struct Starvation {
     of: Duration,
     last: Option<(Duration, Counts)>,
     nodes: BTreeMap<String, Wait>,
-    /// The slowest fsync of the machine's disk, if it was measured.
-    pub(crate) slowest_sync: Option<Duration>,
+    /// The other delays of machines.
+    pub(crate) delays: Delays,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -77,7 +79,9 @@ impl Starvation {
             self.nodes.iter().map(|(node, wait)| (node.as_str(), told(wait))).collect();
         let mut note: checker::Note =
             [("of ms".to_owned(), millis(self.of)), ("nodes".to_owned(), json!(nodes))].into();
-        note.extend(self.slowest_sync.map(|took| ("slowest sync ms".to_owned(), millis(took))));
+        let Delays { sync, link } = self.delays;
+        note.extend(sync.map(|took| ("slowest sync ms".to_owned(), millis(took))));
+        note.extend(link.map(|late| ("latest host ms".to_owned(), millis(late))));
         note
     }
 }

@@ -5,11 +5,13 @@
 //! they work. That is tried, not guessed, and in a child process: a process that was refused
 //! halfway could use neither tier.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Result, anyhow};
 use clap::ValueEnum;
 
 use crate::cluster::{doctor, hosts, sandbox};
-use crate::plan::suite::{Host, Hosts};
+use crate::plan::suite::Host;
 
 /// Name of the relay tier in reports.
 pub(crate) const ON_RELAYS: &str = "relays (loopback)";
@@ -40,7 +42,10 @@ impl Ground {
     /// use. The harness stays outside any namespace, because it needs the machine's network.
     ///
     /// *Requires*: a single-threaded process.
-    pub(crate) fn on_hosts(hosts: &Hosts, waiting: impl Fn(&Host)) -> Result<Ground> {
+    pub(crate) fn on_hosts(
+        hosts: &BTreeMap<String, Host>,
+        waiting: impl Fn(&Host),
+    ) -> Result<Ground> {
         hosts::turn::take(hosts, waiting)?;
         sandbox::stay_outside()?;
         Ok(Ground { tier: "hosts".to_owned(), wanting: None })

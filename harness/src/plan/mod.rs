@@ -25,7 +25,6 @@ pub(crate) mod words;
 
 use std::time::Duration;
 
-use itertools::Itertools as _;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
@@ -86,16 +85,6 @@ pub struct PlannedClient {
     pub nodes: Vec<String>,
 }
 
-/// Returns the number of faults of each kind, for messages.
-fn counted<'f>(faults: impl Iterator<Item = &'f PlannedFault>) -> String {
-    let kinds = faults.map(|fault| fault.act.kind()).sorted().dedup_with_count();
-    let mut told = kinds.map(|(count, kind)| {
-        // Plural: `2 kills`, but `2 swap-disks`, which ends in `s` already.
-        format!("{count} {kind}{}", if count == 1 || kind.ends_with('s') { "" } else { "s" })
-    });
-    Some(told.join(", ")).filter(|it| !it.is_empty()).unwrap_or_else(|| "no faults".to_owned())
-}
-
 impl Plan {
     /// Draws the plan that follows from `suite` and `seed`.
     pub fn resolve(suite: Suite, seed: u64) -> Plan {
@@ -133,14 +122,24 @@ impl Plan {
         is_appointed || self.faults.iter().any(cuts)
     }
 
-    /// Returns the faults that affect `node`, by kind: `2 kills, 1 pause`.
-    pub(crate) fn faults_of(&self, node: &str) -> String {
-        counted(self.faults.iter().filter(|fault| fault.act.nodes().iter().any(|it| it == node)))
-    }
-
     /// Returns a one-line summary: numbers of nodes and clients, working time, faults by kind.
     pub fn headline(&self) -> String {
-        let faults = counted(self.faults.iter());
+        let mut kinds = std::collections::BTreeMap::<&str, usize>::new();
+        for fault in &self.faults {
+            *kinds.entry(fault.act.kind()).or_default() += 1;
+        }
+        let faults = match kinds.len() {
+            0 => "no faults".to_owned(),
+            _ => kinds
+                .iter()
+                .map(|(kind, count)| {
+                    // Plural: `2 kills`, but `2 swap-disks`, which ends in `s` already.
+                    let is_as_it_is = *count == 1 || kind.ends_with('s');
+                    format!("{count} {kind}{}", if is_as_it_is { "" } else { "s" })
+                })
+                .collect::<Vec<_>>()
+                .join(", "),
+        };
         let nodes = self.suite.cluster.nodes;
         format!(
             "{nodes} node{}, {} clients, {:?} of work, {faults}",

@@ -32,7 +32,6 @@ mod scaling;
 pub mod seat;
 mod service_probe;
 pub(crate) mod signals;
-mod sync_watch;
 pub mod worker;
 mod workers;
 
@@ -60,7 +59,6 @@ use crate::run::progress::Progress;
 use crate::run::quiesce::quiesce;
 use crate::run::recorder::Recorder;
 use crate::run::scaling::Scaling;
-use crate::run::sync_watch::slowest_sync;
 use crate::run::worker::{complete, invoked};
 use crate::run::workers::Workers;
 
@@ -160,12 +158,11 @@ struct Conductor<'p> {
 impl Conductor<'_> {
     /// Runs the clients while the timeline is executed.
     async fn work(&mut self) -> Result<()> {
+        let delays = self.cluster.watch_delays(self.directory.path()).await?;
         let start = Instant::now();
         let (stop, stopped) = watch::channel(false);
         let open = OpenLoops::new(self.plan, start, self.recorder.clock())?;
         let mut workers = self.start_workers(start, &open, &stopped);
-        let directory = self.directory.path().to_owned();
-        let disk = tokio::task::spawn_blocking(move || slowest_sync(&directory, &stopped));
         let followed = self.follow(start, &mut workers).await;
         // Every fault has ended already, unless a step failed. This heals what is left in that
         // case.
@@ -177,9 +174,7 @@ impl Conductor<'_> {
             ended.context("a worker panicked")??;
         }
         self.nemesis.arrivals(open.finish(self.plan, end).await)?;
-        // The disk of this machine does not delay nodes on hosts.
-        let is_local = self.plan.suite.cluster.hosts.is_empty();
-        self.starvation.slowest_sync = disk.await?.filter(|_| is_local);
+        self.starvation.delays = delays.finish().await?;
         self.nemesis.starved(&self.starvation)?;
         let wan = self.plan.suite.wan();
         wan.map_or(Ok(()), |wan| {

@@ -2,8 +2,6 @@
 //!
 //! `SCHISM_TEST_KILLS=100 cargo test --test hosts any_moment -- --nocapture` kills a hundred runs.
 
-use std::fs::File;
-use std::process::Child;
 use std::time::Duration;
 
 use harness::plan::seed::Seed;
@@ -58,19 +56,6 @@ impl Victim {
     }
 }
 
-fn start(lab: &Lab, suite: &str) -> Child {
-    let printed = File::create(lab.path("printed")).unwrap();
-    let mut command = lab.command(suite, &lab.all_by_ssh());
-    command.stdout(printed.try_clone().unwrap()).stderr(printed).spawn().unwrap()
-}
-
-/// Waits for the end of a run. Returns its exit code and its output.
-fn finish(lab: &Lab, mut run: Child) -> (Option<i32>, String) {
-    let printed = || std::fs::read_to_string(lab.path("printed")).unwrap();
-    let status = eventually(|| run.try_wait().unwrap().ok_or_else(printed));
-    (status.code(), printed())
-}
-
 /// Returns whether the host of n1 drops the packets of n2.
 fn is_cut(lab: &Lab) -> bool {
     let mut list = lab.hosts[0].machine.command("nft");
@@ -91,7 +76,7 @@ fn nothing_is_left_whoever_is_killed_at_any_moment() {
     let mut rng = Seed(1).stream("moments");
     for round in 0..kills {
         let (victim, suite) = (Victim::ALL[round % 4], &suites[round / 4 % 2]);
-        let run = start(&lab, suite);
+        let run = lab.start(suite, &lab.all_by_ssh());
         // A third of the moments are counted from the start, the others from the cut.
         if round % 3 == 0 {
             victim.find(&lab);
@@ -102,32 +87,30 @@ fn nothing_is_left_whoever_is_killed_at_any_moment() {
         std::thread::sleep(delay);
         let (processes, was_cut) = (victim.find(&lab), is_cut(&lab));
         kill(processes[rng.random_range(0..processes.len())], Signal::SIGKILL).unwrap();
-        let (code, printed) = finish(&lab, run);
+        let (code, printed) = lab.finish(run);
         eprintln!("{round}: {victim:?} after {delay:?}, cut: {was_cut}, exit code {code:?}");
         if victim != Victim::Harness {
             assert_eq!(code, Some(255), "a lost host is no verdict: {printed}");
             assert!(printed.contains("n1 on ssh://10.77.0.1: "), "{printed}");
         }
-        lab.await_nothing_left();
     }
 }
 
 #[test]
 fn a_host_whose_connection_falls_silent_cleans_up_by_itself() {
     let Some(lab) = Lab::with_hosts(2) else { return };
-    let run = start(&lab, RESTLESS);
+    let run = lab.start(RESTLESS, &lab.all_by_ssh());
     await_cut(&lab, true);
     lab.control.ip("link set cable1 down");
-    let (code, printed) = finish(&lab, run);
+    let (code, printed) = lab.finish(run);
     assert_eq!(code, Some(255), "{printed}");
     assert!(printed.contains("n1 on ssh://10.77.0.1: lost the agent: it was silent"), "{printed}");
-    lab.await_nothing_left();
 }
 
 #[test]
 fn a_cut_lasts_while_its_agent_works_and_expires_when_it_hangs() {
     let Some(lab) = Lab::with_hosts(2) else { return };
-    let run = start(&lab, RESTLESS);
+    let run = lab.start(RESTLESS, &lab.all_by_ssh());
     await_cut(&lab, true);
     // The time left of the lease rises only by a renewal.
     let mut least = f64::MAX;
@@ -144,6 +127,16 @@ fn a_cut_lasts_while_its_agent_works_and_expires_when_it_hangs() {
     await_cut(&lab, false);
     assert!(lab.hosts[0].machine.run(&["nft", "list", "tables"]).contains("schism"));
     kill(agent, Signal::SIGCONT).unwrap();
-    assert_eq!(finish(&lab, run).0, Some(255));
-    lab.await_nothing_left();
+    assert_eq!(lab.finish(run).0, Some(255));
+}
+
+#[test]
+fn an_interrupted_run_leaves_its_report_and_nothing_else() {
+    let Some(lab) = Lab::with_hosts(2) else { return };
+    let run = lab.start(RESTLESS, &lab.all_by_ssh());
+    await_cut(&lab, true);
+    kill(Victim::Harness.find(&lab)[0], Signal::SIGINT).unwrap();
+    let (code, printed) = lab.finish(run);
+    assert_eq!(code, Some(255), "{printed}");
+    assert!(lab.path("runs/restless/latest/report.html").exists(), "{printed}");
 }

@@ -23,7 +23,7 @@ use tempfile::TempDir;
 
 pub(crate) const SCHISM: &str = env!("CARGO_BIN_EXE_schism");
 const SSHD: &str = "/usr/sbin/sshd";
-const DEADLINE: Duration = Duration::from_mins(1);
+const DEADLINE: Duration = Duration::from_mins(3);
 
 /// The directory of this build in the cache of a host.
 pub(crate) static BUILD: LazyLock<String> = LazyLock::new(|| {
@@ -130,27 +130,37 @@ impl Lab {
         (1..=self.hosts.len()).map(|number| self.via_ssh(number, "")).collect()
     }
 
-    /// Returns the command that runs `suite` with its nodes on `hosts`.
-    pub(crate) fn command(&self, suite: &str, hosts: &[String]) -> Command {
+    /// Starts a run of `suite` with its nodes on `hosts`.
+    pub(crate) fn start(&self, suite: &str, hosts: &[String]) -> Child {
         let hosts = (1..).zip(hosts).map(|(number, host)| format!("n{number}: {host}"));
         let hosts =
             format!("\ncluster:\n  hosts: {{ {} }}\n", hosts.collect::<Vec<_>>().join(", "));
         fs::write(self.path("suite.yaml"), suite.replace("\ncluster:\n", &hosts)).unwrap();
         let mut command = self.control.command(SCHISM);
         command.args(["run", "suite.yaml", "--seed", "1"]).current_dir(self.scratch.path());
-        command
+        let printed = File::create(self.path("printed")).unwrap();
+        command.stdout(printed.try_clone().unwrap()).stderr(printed).spawn().unwrap()
     }
 
     /// Runs `suite` on `hosts`. Returns exit code and output, once nothing is left on any host.
     pub(crate) fn run(&self, suite: &str, hosts: &[String]) -> (Option<i32>, String) {
-        let output = self.command(suite, hosts).output().unwrap();
+        self.finish(self.start(suite, hosts))
+    }
+
+    /// Waits for the end of a run. Returns exit code and output, once nothing is left on any host.
+    pub(crate) fn finish(&self, mut run: Child) -> (Option<i32>, String) {
+        let status = eventually(|| run.try_wait().unwrap().ok_or_else(|| self.printed()));
         self.await_nothing_left();
-        let printed = [output.stderr, output.stdout].concat();
-        (output.status.code(), String::from_utf8_lossy(&printed).into_owned())
+        (status.code(), self.printed())
+    }
+
+    /// Returns what the last run has printed so far.
+    pub(crate) fn printed(&self) -> String {
+        fs::read_to_string(self.path("printed")).unwrap()
     }
 
     /// Waits until no host has a process, a table or a file of a run, and no `ssh` is left.
-    pub(crate) fn await_nothing_left(&self) {
+    fn await_nothing_left(&self) {
         eventually(|| {
             let local = self.control.processes().into_iter().map(|(_, command)| command);
             let left: Vec<String> =

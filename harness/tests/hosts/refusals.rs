@@ -43,6 +43,15 @@ fn a_host_that_does_not_answer_is_refused_with_the_words_of_ssh() {
 }
 
 #[test]
+fn a_host_that_sends_from_another_address_is_refused_because_its_cuts_would_leak() {
+    let Some(lab) = Lab::with_hosts(3) else { return };
+    lab.hosts[1].machine.ip("address add 10.77.0.22/24 dev eth0");
+    let mut hosts = lab.all_by_ssh();
+    hosts[1] = hosts[1].replace("{ via", "{ address: 10.77.0.22, via");
+    assert_refused(&lab, &hosts, "a cut of 10.77.0.22 would leak; set `address: 10.77.0.2`");
+}
+
+#[test]
 fn one_host_under_two_names_is_refused() {
     let Some(lab) = Lab::with_hosts(2) else { return };
     let hosts = [lab.via_ssh(1, ""), lab.via_ssh(2, ""), lab.via_ssh(2, "-4")];

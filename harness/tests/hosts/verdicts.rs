@@ -7,7 +7,7 @@ use std::os::unix::fs::MetadataExt;
 use checker::History;
 use harness::plan::suite::Embedded;
 
-use crate::lab::{BUILD, Lab, SCHISM, entries, has};
+use crate::lab::{BUILD, Lab, SCHISM, entries, eventually, has};
 
 /// One node, and no faults.
 pub(crate) const SHORT: &str = "
@@ -63,7 +63,7 @@ fn stale_reads_are_found_on_hosts_of_which_one_is_the_jump_host_of_another() {
     hosts[1] = lab.via_ssh(2, "-J, 10.77.0.1");
     let (code, printed) = lab.run(Embedded::named("stale-reads").unwrap().text, &hosts);
     assert_eq!(code, Some(1), "{printed}");
-    for expected in ["host    n1 on ssh://10.77.0.1: ", "cuts    all IPv4 traffic", "stale read"] {
+    for expected in ["host    n1 on ssh://10.77.0.1\n", "cuts    all IPv4 traffic", "stale read"] {
         assert!(printed.contains(expected), "{expected} is not in {printed}");
     }
     assert_eq!(rules(), before);
@@ -113,10 +113,25 @@ fn the_program_is_copied_once_also_past_a_login_shell_that_prints() {
 #[test]
 fn runs_of_one_machine_take_turns_on_a_host() {
     let Some(lab) = Lab::with_hosts(1) else { return };
-    let (code, printed) = lab.run(&SHORT.replace("300ms", "4s"), &lab.all_by_ssh());
+    let mut first = lab.start(&SHORT.replace("300ms", "10m"), &lab.all_by_ssh());
+    await_printed(&lab, "warm-up");
+    let second = lab.start(SHORT, &lab.all_by_ssh());
+    await_printed(&lab, "waiting for another run on ssh://10.77.0.1");
+    first.kill().and_then(|()| first.wait()).unwrap();
+    let (code, printed) = lab.finish(second);
     assert_eq!(code, Some(0), "{printed}");
-    let mut replay = lab.control.command(SCHISM);
-    replay.args(["replay", "runs/short/latest", "--times", "2", "--jobs", "2"]);
-    let output = replay.current_dir(lab.path("")).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+/// Nodes stop at the same time, so that answers of some hosts arrive while the harness waits for others.
+#[test]
+fn runs_of_several_hosts_come_to_their_end() {
+    let Some(lab) = Lab::with_hosts(3) else { return };
+    for _ in 0..4 {
+        let (code, printed) = lab.run(&SHORT.replace("nodes: 1", "nodes: 3"), &lab.all_by_ssh());
+        assert_eq!(code, Some(0), "{printed}");
+    }
+}
+
+fn await_printed(lab: &Lab, text: &str) {
+    eventually(|| lab.printed().contains(text).then_some(()).ok_or_else(|| lab.printed()));
 }

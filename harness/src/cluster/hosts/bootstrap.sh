@@ -5,20 +5,27 @@
 # lines are joined, and for SSH put in single quotes for any login shell. So commands end with
 # semicolons, and there are no single quotes, backslashes or exclamation marks.
 # shellcheck shell=sh disable=SC2015
-read -r build && read -r bytes && IFS= read -r directory || exit;
+read -r build && read -r bytes && IFS= read -r directory ||
+    { echo "schism: standard input does not reach the host" >&2; exit 1; };
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/schism";
 program="$cache/$build/schism";
+# The shell may write to a connection that has ended, and must still remove its files.
+trap : PIPE HUP;
+unusable() {
+    rm -f "$program.$$";
+    echo "schism: cannot keep and run a program in $cache; XDG_CACHE_HOME names another place" >&2;
+    exit 1;
+};
 test -x "$program" || {
-    mkdir -p "$cache/$build" || exit;
+    mkdir -p "$cache/$build" || unusable;
     echo "schism: send the program";
     head -c "$bytes" > "$program.$$" &&
         test "$(wc -c < "$program.$$")" -eq "$bytes" &&
         chmod 755 "$program.$$" &&
+        test -x "$program.$$" &&
         mv -f "$program.$$" "$program" ||
-        { rm -f "$program.$$"; exit 1; };
+        unusable;
 };
-# If the agent is killed, the shell says so, perhaps to a connection that has ended.
-trap : PIPE HUP;
 home=$(mktemp -d "${directory:-$cache}/node.XXXXXXXX") || exit;
 "$program" agent --home "$home" --ssh-connection "${1-}";
 code=$?;

@@ -1,6 +1,6 @@
 //! The harness's end of the connection to an agent: calls, their replies, and signs of life.
 //!
-//! One task writes, and sends a heartbeat each second. Another reads, appends the node's output to
+//! One task writes, and sends heartbeats. Another reads, appends the node's output to
 //! its log in the run directory, and keeps its latest status. So asking whether a node runs costs no
 //! round trip, and the log outlives a host that is lost.
 //!
@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
 use itertools::Itertools as _;
@@ -21,8 +21,7 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
-use tokio::sync::oneshot;
-use tokio::task::JoinSet;
+use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use super::protocol::{Call, FromAgent, NodeCall, Status, ToAgent, line};
@@ -31,7 +30,9 @@ use crate::cluster::instance::LOG;
 use crate::cluster::network::nftables::LEASE;
 use crate::plan::suite::Host;
 
-const HEARTBEAT_EVERY: Duration = Duration::from_secs(1);
+const HEARTBEAT_EVERY: Duration = Duration::from_millis(100);
+/// How long a call may take. One that takes longer hangs on the host's disk.
+const CALL_DEADLINE: Duration = Duration::from_mins(1);
 /// After this silence a connection is lost. It is shorter than a lease, so that no run goes on with a
 /// cut that has expired.
 const SILENCE: Duration = LEASE.saturating_sub(Duration::from_secs(2));
@@ -58,10 +59,30 @@ pub(crate) struct Agent {
 #[derive(Debug, Default)]
 struct State {
     calls: u64,
-    pending: BTreeMap<u64, oneshot::Sender<Result<Value, String>>>,
+    pending: BTreeMap<u64, mpsc::Sender<Result<Value, String>>>,
     status: Status,
+    /// When the last heartbeat was answered, and the longest time by which an answer was late.
+    answered: Option<Instant>,
+    longest_delay: Duration,
     /// Why the connection was lost.
     lost: Option<String>,
+}
+
+/// A call that was sent.
+pub(super) struct Pending {
+    name: Arc<str>,
+    reply: mpsc::Receiver<Result<Value, String>>,
+}
+
+impl Pending {
+    /// Blocks the thread until the answer is there.
+    ///
+    /// This is no nested `block_on`, which would consume the wake-ups of the thread's other futures.
+    pub(super) fn wait<T: DeserializeOwned>(self) -> Result<T> {
+        let reply = self.reply.recv_timeout(CALL_DEADLINE);
+        let answer = reply.unwrap_or_else(|_| Err(format!("no answer within {CALL_DEADLINE:?}")));
+        Ok(serde_json::from_value(answer.map_err(|why| anyhow!("{}: {why}", self.name))?)?)
+    }
 }
 
 impl Connection {
@@ -106,19 +127,36 @@ impl Agent {
         self.call(Call::Node(call)).await
     }
 
+    /// Makes a call about the node in code that is not async, which waits for the files of a local node
+    /// too. Clients go on meanwhile. *Requires* a runtime with worker threads, and a caller outside them.
+    pub(in crate::cluster) fn ask_blocking<T: DeserializeOwned>(
+        &self,
+        call: NodeCall,
+    ) -> Result<T> {
+        self.send(Call::Node(call))?.wait()
+    }
+
     pub(super) async fn call<T: DeserializeOwned>(&self, call: Call) -> Result<T> {
-        let (sender, reply) = oneshot::channel();
-        {
-            let mut state = self.state();
-            self.ensure_connected(&state)?;
-            state.calls += 1;
-            let number = state.calls;
-            state.pending.insert(number, sender);
-            let sent = self.outbox.send(ToAgent::Call(number, call));
-            sent.map_err(|_| anyhow!("{}: the connection was closed", self.name))?;
-        }
-        let answer = reply.await?.map_err(|why| anyhow!("{}: {why}", self.name))?;
-        Ok(serde_json::from_value(answer)?)
+        let pending = self.send(call)?;
+        Ok(serde_json::from_value(spawn_blocking(|| pending.wait()).await??)?)
+    }
+
+    /// Sends a call without waiting for its answer.
+    pub(super) fn send(&self, call: Call) -> Result<Pending> {
+        let (sender, reply) = mpsc::channel();
+        let mut state = self.state();
+        self.ensure_connected(&state)?;
+        state.calls += 1;
+        let number = state.calls;
+        state.pending.insert(number, sender);
+        let sent = self.outbox.send(ToAgent::Call(number, call));
+        sent.map_err(|_| anyhow!("{}: the connection was closed", self.name))?;
+        Ok(Pending { name: Arc::clone(&self.name), reply })
+    }
+
+    /// Returns the longest time by which the answer to a heartbeat was late, since this was last asked.
+    pub(in crate::cluster) fn take_longest_delay(&self) -> Duration {
+        std::mem::take(&mut self.state().longest_delay)
     }
 
     /// Returns the latest state of the node's process. *Errors*: the connection is lost.
@@ -166,7 +204,12 @@ impl Agent {
                 log.write_all(output.as_bytes()).context("failed to write the node's log")?;
                 self.state().status = status;
             }
-            FromAgent::Alive => {}
+            FromAgent::Alive => {
+                let mut state = self.state();
+                let gap = state.answered.replace(Instant::now()).map(|last| last.elapsed());
+                let late = gap.unwrap_or_default().saturating_sub(HEARTBEAT_EVERY);
+                state.longest_delay = state.longest_delay.max(late);
+            }
         }
         Ok(())
     }
@@ -192,10 +235,4 @@ fn explain(error: &anyhow::Error, errors: &Path) -> String {
     let printed = String::from_utf8_lossy(&printed);
     let last = printed.lines().map(str::trim).filter(|line| !line.is_empty()).tail(3).join(" / ");
     if last.is_empty() { format!("{error:#}") } else { format!("{error:#}; it printed: {last}") }
-}
-
-/// Waits for a call in code that is not async, as that code waits for the files of a local node.
-/// Clients go on meanwhile. *Requires* a runtime with worker threads.
-pub(in crate::cluster) fn blocking<T>(call: impl Future<Output = T>) -> T {
-    tokio::task::block_in_place(|| tokio::runtime::Handle::current().block_on(call))
 }

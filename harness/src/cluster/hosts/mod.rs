@@ -12,6 +12,7 @@
 
 pub(crate) mod agent;
 mod connection;
+mod distance;
 mod protocol;
 mod transport;
 pub(super) mod turn;
@@ -25,12 +26,12 @@ use futures_util::future::try_join_all;
 use itertools::Itertools as _;
 use results::RunDirectory;
 use serde::de::DeserializeOwned;
+use tokio::task::spawn_blocking;
 
 use crate::plan::Plan;
 use crate::plan::grudge::Grudge;
 pub(crate) use connection::Agent;
-use connection::Connection;
-pub(super) use connection::blocking;
+use connection::{Connection, Pending};
 pub(super) use protocol::NodeCall;
 use protocol::{Call, FirewallCall, Hello, Welcome};
 use transport::Build;
@@ -45,15 +46,17 @@ pub struct Hosts {
 }
 
 impl Hosts {
-    /// Starts an agent on each host of `plan`. Refuses hosts on which one of `ports` is taken, or that
-    /// cannot be cut although the plan needs that.
+    /// Starts an agent on each host of `plan`. Refuses hosts on which one of `ports` is taken, that are
+    /// far away, or that cannot be cut although the plan needs that.
     pub(super) async fn connect(plan: &Plan, ports: &[u16], run: &RunDirectory) -> Result<Hosts> {
         let build = Build::of_this_process()?;
         let needs_sandbox = plan.suite.cluster.definition().is_some();
         let connected = plan.suite.cluster.hosts.iter().map(async |(node, host)| {
             let connection = Connection::open(node, host, &build, run.node(node)).await?;
             let hello = Hello { address: host.address, ports: ports.to_vec(), needs_sandbox };
-            let welcome = connection.agent.call(Call::Hello(hello)).await?;
+            let welcome: Welcome = connection.agent.call(Call::Hello(hello)).await?;
+            let (name, client) = (node.clone(), (welcome.address, ports[0]).into());
+            spawn_blocking(move || distance::ensure_near(&name, client)).await??;
             anyhow::Ok((node.clone(), (connection, welcome)))
         });
         let all = try_join_all(connected).await?.into_iter().collect();
@@ -61,7 +64,7 @@ impl Hosts {
         hosts.ensure_distinct()?;
         if hosts.has_firewalls {
             hosts.ensure_none_is_local()?;
-            hosts.install_firewalls().await?;
+            hosts.install_firewalls()?;
         }
         Ok(hosts)
     }
@@ -91,13 +94,12 @@ impl Hosts {
             let into = grudge.pairs().filter(|(_, to)| *to == node);
             FirewallCall::Cut(into.map(|(from, _)| self.address(from)).collect())
         };
-        blocking(self.call_all::<()>(silenced)).map(drop)
+        self.call_all::<()>(silenced).map(drop)
     }
 
     /// Returns the number of packets dropped since the start, for each pair `(from, to)`.
     pub(super) fn dropped(&self) -> Result<BTreeMap<(String, String), u64>> {
-        let counts: Vec<BTreeMap<Ipv4Addr, u64>> =
-            blocking(self.call_all(|_| FirewallCall::Dropped))?;
+        let counts: Vec<BTreeMap<Ipv4Addr, u64>> = self.call_all(|_| FirewallCall::Dropped)?;
         let pairs = self.all.keys().zip(&counts).cartesian_product(self.all.keys());
         let counted = pairs.filter_map(|((to, counts), from)| {
             Some(((from.clone(), to.clone()), *counts.get(&self.address(from))?))
@@ -134,23 +136,20 @@ impl Hosts {
         )
     }
 
-    async fn install_firewalls(&self) -> Result<()> {
+    fn install_firewalls(&self) -> Result<()> {
         let ports = self.all.values().filter_map(|(_, welcome)| welcome.ssh_port);
         let open_ports: BTreeSet<u16> = ports.chain([SSH_PORT]).collect();
         let install = |node: &str| {
             let peers = self.all.keys().filter(|it| *it != node).map(|it| self.address(it));
             FirewallCall::Install { peers: peers.collect(), open_ports: open_ports.clone() }
         };
-        self.call_all::<()>(install).await.map(drop)
+        self.call_all::<()>(install).map(drop)
     }
 
     /// Makes a call to each host, all before waiting for any. Returns the answers in the order of the
     /// nodes.
-    async fn call_all<T: DeserializeOwned>(
-        &self,
-        call: impl Fn(&str) -> FirewallCall,
-    ) -> Result<Vec<T>> {
-        let calls = self.all.keys().map(|node| self.agent(node).call(Call::Firewall(call(node))));
-        try_join_all(calls).await
+    fn call_all<T: DeserializeOwned>(&self, call: impl Fn(&str) -> FirewallCall) -> Result<Vec<T>> {
+        let sent = self.all.keys().map(|node| self.agent(node).send(Call::Firewall(call(node))));
+        sent.collect::<Result<Vec<Pending>>>()?.into_iter().map(Pending::wait).collect()
     }
 }

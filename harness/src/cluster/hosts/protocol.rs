@@ -89,6 +89,10 @@ pub(in crate::cluster) enum NodeCall {
         words: Vec<String>,
         patience: Duration,
     },
+    /// Begins to measure how long the host's disk takes for an fsync.
+    WatchDisk,
+    /// Ends that measurement. Answered by the slowest fsync, or `None`.
+    SlowestSync,
     /// Compares the node's time with that of its host, while other calls go on.
     ReadClock {
         client: SocketAddr,

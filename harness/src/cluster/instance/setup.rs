@@ -88,7 +88,10 @@ impl Instance {
 
 fn ensure_installed(program: &Path, remedy: &str) -> Result<()> {
     let is_installed = find_program(program.as_os_str()).is_some_and(|path| path.exists());
-    ensure!(is_installed, "there is no program {}. {remedy}", program.display());
+    let is_searched = program.components().count() == 1;
+    let path = std::env::var("PATH").ok().filter(|_| is_searched);
+    let path = path.map(|path| format!(" (PATH is {path})")).unwrap_or_default();
+    ensure!(is_installed, "there is no program {}. {remedy}{path}", program.display());
     Ok(())
 }
 

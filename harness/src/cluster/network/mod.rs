@@ -1,7 +1,7 @@
 //! The network between the nodes of a run, wherever they run.
 //!
 //! In namespaces it is a [`Fabric`], on loopback [`Relays`], and between the user's machines their own
-//! ([`Hosts`]). All offer the cluster the same: addresses for nodes, links that can be cut or impaired, and evidence of what was dropped.
+//! network ([`Hosts`]). Each gives nodes their addresses, cuts links, and counts what was dropped.
 
 pub mod fabric;
 pub(super) mod network_faults;
@@ -34,6 +34,12 @@ pub(crate) type Carriage = BTreeMap<(String, String), Carried>;
 const CLIENT_PORT: u16 = 7000;
 const PEER_PORT: u16 = 7001;
 
+/// Returns the ports on which a node with an address of its own listens, that for clients first.
+pub(crate) fn ports(plan: &Plan) -> Vec<u16> {
+    let target = plan.suite.cluster.definition();
+    target.map_or_else(|| vec![CLIENT_PORT, PEER_PORT], |target| target.ports())
+}
+
 /// The network between the nodes of a run.
 #[derive(Debug)]
 pub enum Network {
@@ -51,9 +57,7 @@ impl Network {
         if plan.suite.cluster.hosts.is_empty() {
             return Network::build_locally(plan).await.context("failed to build the network");
         }
-        let target = plan.suite.cluster.definition();
-        let ports = target.map_or_else(|| vec![CLIENT_PORT, PEER_PORT], |it| vec![it.port]);
-        Hosts::connect(plan, &ports, run).await.map(Network::Hosts)
+        Hosts::connect(plan, &ports(plan), run).await.map(Network::Hosts)
     }
 
     /// Ends the agents of hosts in order. A network on this machine ends when it is dropped.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use serde::de::DeserializeOwned;
 
-use crate::cluster::hosts::{Agent, NodeCall, blocking};
+use crate::cluster::hosts::{Agent, NodeCall};
 use crate::cluster::instance::{Instance, ProcessOrder, Request};
 use crate::cluster::machine::Machine;
 use crate::cluster::process::ExitEvidence;
@@ -24,7 +24,7 @@ impl Runner {
     pub(in crate::cluster) fn ask<T: DeserializeOwned>(&mut self, request: Request) -> Result<T> {
         let answer = match self {
             Runner::Local(instance) => instance.answer(request),
-            Runner::Remote(agent) => blocking(agent.ask(NodeCall::Request(request))),
+            Runner::Remote(agent) => agent.ask_blocking(NodeCall::Request(request)),
         };
         Ok(serde_json::from_value(answer?)?)
     }

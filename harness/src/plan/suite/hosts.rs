@@ -9,7 +9,6 @@
 //!     n3: { via: ssh://db3, sudo: true, address: 10.0.0.13 }
 //! ```
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::str::FromStr;
@@ -22,9 +21,6 @@ use super::{Mistake, Step, Suite, known_nodes, steps};
 
 /// The forms of a host's name, for messages.
 const FORMS: &str = "ssh://[USER@]HOST[:PORT], docker:CONTAINER or kubectl:POD";
-
-/// The host of each node.
-pub type Hosts = BTreeMap<String, Host>;
 
 /// A machine of the user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,16 +59,27 @@ impl FromStr for Via {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Via, String> {
-        // The program would take a name that begins with `-` for an option.
-        let is_name = |name: &&str| {
-            let is_word = |word: &str| !word.is_empty() && !word.starts_with('-');
-            name.split('@').all(is_word) && !name.contains(char::is_whitespace)
+        let after = |scheme, is_valid: fn(&str) -> bool| {
+            text.strip_prefix(scheme).filter(|name| is_valid(name)).map(str::to_owned)
         };
-        let after = |scheme| text.strip_prefix(scheme).filter(is_name).map(str::to_owned);
-        let via = after("ssh://").map(Via::Ssh).or_else(|| after("docker:").map(Via::Docker));
-        let via = via.or_else(|| after("kubectl:").map(Via::Kubectl));
+        let via = after("ssh://", is_destination).map(Via::Ssh);
+        let via = via.or_else(|| after("docker:", is_name).map(Via::Docker));
+        let via = via.or_else(|| after("kubectl:", is_name).map(Via::Kubectl));
         via.ok_or_else(|| format!("`{text}` names no host; expected {FORMS}"))
     }
+}
+
+/// Whether `name` is one word that no program takes for an option or a path.
+fn is_name(name: &str) -> bool {
+    !name.is_empty() && !name.starts_with(['-', '/']) && !name.contains(char::is_whitespace)
+}
+
+/// Whether `text` is `[USER@]HOST[:PORT]`. A host in brackets is an IPv6 address.
+fn is_destination(text: &str) -> bool {
+    let host = text.rsplit('@').next().unwrap_or_default();
+    let port = host.rsplit(']').next().and_then(|rest| rest.split_once(':'));
+    let is_port = port.is_none_or(|(_, port)| port.parse::<u16>().is_ok());
+    text.split('@').all(is_name) && !host.contains('/') && is_port
 }
 
 impl fmt::Display for Via {
@@ -184,7 +191,7 @@ fn validate_host(host: &Host, at: &[Step]) -> Result<(), Mistake> {
             return Err(Mistake::at(&below("via"), "names no command"));
         }
         if !host.options.is_empty() {
-            return Err(Mistake::at(&below("options"), "belong into the command of `via`"));
+            return Err(Mistake::at(&below("options"), "belong in the command of `via`"));
         }
     }
     if host.directory.as_ref().is_some_and(|it| !it.starts_with('/') || it.contains('\n')) {
@@ -231,12 +238,15 @@ mod tests {
             ("n3: db3", "`db3` names no host; expected ssh://"),
             ("n3: ssh://-oPort=1", "names no host"),
             ("n3: ssh://me@-x", "names no host"),
+            ("n3: ssh://db/data", "names no host"),
+            ("n3: ssh://db:abc", "names no host"),
+            ("n3: docker://web", "names no host"),
             ("n3: 'docker:'", "names no host"),
             ("n3: docker:a", "is the host of n1 already"),
             ("n4: docker:d", "there is no node `n4`"),
             ("", "names no host for n3"),
             ("n3: { via: [] }", "names no command"),
-            ("n3: { via: [x], options: [y] }", "belong into the command"),
+            ("n3: { via: [x], options: [y] }", "belong in the command"),
             ("n3: { via: docker:c, directory: data }", "must be an absolute path"),
             ("n3: { via: docker:c, root: true }", "root"),
         ] {

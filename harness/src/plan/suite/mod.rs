@@ -49,7 +49,7 @@ pub use diagnose::SuiteError;
 pub(crate) use embedded::smoke_with;
 pub use embedded::{EMBEDDED, Embedded, OF_BUGS, OF_TARGETS};
 pub(crate) use hosts::possible_fault;
-pub use hosts::{Host, Hosts, Via};
+pub use hosts::{Host, Via};
 pub(crate) use locate::Step;
 #[cfg(test)]
 pub(crate) use locate::display;
@@ -119,7 +119,7 @@ pub struct ClusterSpec {
     pub target: Option<Target>,
     /// The machine of each node. Empty: all run on this one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub hosts: Hosts,
+    pub hosts: BTreeMap<String, Host>,
     /// When a write is durable: `always`, or with an fsync at an interval such as `100ms`.
     #[serde(default)]
     pub sync: store::Sync,

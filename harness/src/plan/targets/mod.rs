@@ -95,6 +95,9 @@ pub struct Description {
     /// The port for clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
+    /// Its other ports. A host on which one of them is taken is refused.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_ports: Vec<u16>,
     /// How a node shows that it serves clients. `None`: by accepting them.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
     pub ready: Option<Check>,
@@ -144,6 +147,11 @@ impl Definition {
     /// Returns the same servers with another port for clients.
     pub(crate) fn at_port(&self, port: u16) -> Definition {
         Definition { port, ..self.clone() }
+    }
+
+    /// Returns the ports on which a node listens, that for clients first.
+    pub(crate) fn ports(&self) -> Vec<u16> {
+        [&[self.port], &self.description.other_ports[..]].concat()
     }
 
     /// Returns the program of the server, if the target names one.
@@ -240,6 +248,11 @@ impl Description {
             files: base.files.into_iter().chain(own.files).collect(),
             environment: base.environment.into_iter().chain(own.environment).collect(),
             port: own.port.or(base.port),
+            other_ports: if own.other_ports.is_empty() {
+                base.other_ports
+            } else {
+                own.other_ports
+            },
             ready: own.ready.or(base.ready),
             leader: own.leader.or(base.leader),
             setup: if own.setup.is_empty() { base.setup } else { own.setup },

@@ -1,12 +1,12 @@
 //! Decides whether a host can take a node, before anything on it is changed.
 
 use std::io::ErrorKind;
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools as _;
 
 use crate::cluster::hosts::protocol::{Hello, Welcome};
@@ -84,11 +84,24 @@ fn choose(given: Option<Ipv4Addr>, ssh: Option<Ipv4Addr>, own: &[Ipv4Addr]) -> R
 fn ensure_free(address: Ipv4Addr, port: u16) -> Result<()> {
     match TcpListener::bind((address, port)) {
         Err(error) if error.kind() == ErrorKind::AddrInUse => bail!(
-            "port {port} of {address} is taken by a process that schism did not start, and will not \
-             touch; stop it, or use another host"
+            "port {port} of {address} is taken; stop the program that has it, or use another host"
         ),
         bound => bound.map(drop).with_context(|| format!("failed to listen on {address}:{port}")),
     }
+}
+
+/// Requires that connections to `peer` come from `address`. Others would pass a cut, and the store
+/// would be blamed for answering through it.
+pub(super) fn ensure_source(address: Ipv4Addr, peer: Ipv4Addr) -> Result<()> {
+    // This only looks up the route, and sends nothing.
+    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
+    socket.connect((peer, 1)).with_context(|| format!("the host has no route to {peer}"))?;
+    let source = socket.local_addr()?.ip();
+    ensure!(
+        source == address,
+        "the host reaches {peer} from {source}, so a cut of {address} would leak; set `address: {source}`"
+    );
+    Ok(())
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! `schism agent`: runs one node on a host for a harness that speaks to it on standard input and output.
 //!
 //! ```text
-//! stdin ─▶ main thread: heartbeats, cuts ─▶ keeper: the node ─▶ writer ─▶ stdout
+//! stdin ─▶ main thread: heartbeats, cuts ─▶ supervisor: the node ─▶ writer ─▶ stdout
 //! ```
 //!
 //! So cuts are renewed while the node's disk is slow, and nothing waits for a stalled connection.
@@ -10,7 +10,7 @@
 //! input. If the input only falls silent, SIGALRM ends it after a lease, whatever its threads wait for.
 
 mod admission;
-mod keeper;
+mod supervisor;
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Write};
@@ -45,9 +45,9 @@ pub(crate) fn serve(home: &Path, ssh_connection: &str) -> Result<()> {
     let (outbox, messages) = channel();
     std::thread::spawn(move || messages.iter().try_for_each(|message| print(&message)));
     let (node, calls) = unbounded_channel();
-    let keeper = keeper::spawn(&welcome.home, calls, outbox.clone())?;
+    let supervisor = supervisor::spawn(&welcome.home, calls, outbox.clone())?;
     let served = Dispatcher { address: welcome.address, firewall: None, node, outbox }.run();
-    let kept = keeper.join().map_err(|_| anyhow!("the thread of the node panicked"));
+    let kept = supervisor.join().map_err(|_| anyhow!("the thread of the node panicked"));
     // If this fails, the script that started the agent tries again.
     let _ = std::fs::remove_dir_all(home);
     served.and(kept)
@@ -116,6 +116,7 @@ impl Dispatcher {
     fn answer(&mut self, call: FirewallCall) -> Result<Value> {
         match (call, &mut self.firewall) {
             (FirewallCall::Install { peers, open_ports }, firewall) => {
+                peers.iter().try_for_each(|&peer| admission::ensure_source(self.address, peer))?;
                 let installed = Firewall::install(self.address, &peers, &open_ports);
                 *firewall = Some(installed.map_err(|error| refusal(&error))?);
                 Ok(Value::Null)

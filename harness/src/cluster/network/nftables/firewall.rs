@@ -19,6 +19,7 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::net::Ipv4Addr;
+use std::time::{Duration, Instant};
 
 use netlink_packet_core::{NLM_F_APPEND, NLM_F_CREATE, NLM_F_EXCL};
 use netlink_packet_netfilter::NetfilterProtoFamily::IPv4;
@@ -36,6 +37,7 @@ use super::{Netfilter, Pair, TABLE};
 const TRANSPORT_HEADER: u32 = 2;
 const PORT_OFFSETS: [u32; 2] = [0, 2];
 const PROTOCOL_TCP: u8 = 6;
+const RENEW_EVERY: Duration = Duration::from_secs(1);
 
 /// The table of schism on this host. Dropping it deletes the table.
 #[derive(Debug)]
@@ -43,6 +45,8 @@ pub(in crate::cluster) struct Firewall {
     netfilter: Netfilter,
     own: Ipv4Addr,
     cut: Vec<Pair>,
+    /// When the lease of the cuts began.
+    leased: Instant,
 }
 
 impl Firewall {
@@ -67,7 +71,7 @@ impl Firewall {
         changes.extend(rules.map(|rule| (add(rule), NLM_F_CREATE | NLM_F_APPEND)));
         let mut netfilter = Netfilter::open()?;
         netfilter.commit(batch(IPv4, changes))?;
-        Ok(Firewall { netfilter, own, cut: Vec::new() })
+        Ok(Firewall { netfilter, own, cut: Vec::new(), leased: Instant::now() })
     }
 
     /// Drops packets from these peers, and from no others, until the lease ends.
@@ -76,9 +80,13 @@ impl Firewall {
         self.apply()
     }
 
-    /// Begins the lease of the cuts in force anew.
+    /// Begins the lease of the cuts in force anew, unless that was just done.
     pub(in crate::cluster) fn renew(&mut self) -> io::Result<()> {
-        if self.cut.is_empty() { Ok(()) } else { self.apply() }
+        if self.cut.is_empty() || self.leased.elapsed() < RENEW_EVERY {
+            Ok(())
+        } else {
+            self.apply()
+        }
     }
 
     /// Returns how many packets from each peer were dropped.
@@ -88,6 +96,7 @@ impl Firewall {
     }
 
     fn apply(&mut self) -> io::Result<()> {
+        self.leased = Instant::now();
         let changes = vec![(Set::Leased.clear(), 0), (Set::Leased.add(&self.cut), NLM_F_CREATE)];
         self.netfilter.commit(batch(IPv4, changes))
     }

@@ -1,6 +1,7 @@
 # etcd: one member a node. Debian: etcd-server.
 program: etcd
 port: 2379
+other-ports: [2380]
 files:
   join.sh: |
     # A member that has lost its data joins as a new one, once the others have removed the old one.

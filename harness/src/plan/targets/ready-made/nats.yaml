@@ -1,6 +1,7 @@
 # NATS JetStream: a stream with a copy on each server. Debian: nats-server.
 program: nats-server
 port: 4222
+other-ports: [6222]
 files:
   # Settings of JetStream of a suite's own, such as `sync_interval: always`, from release 2.10 on.
   more.conf: ""

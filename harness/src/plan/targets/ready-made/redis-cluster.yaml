@@ -1,6 +1,7 @@
 # Redis Cluster: primaries with a replica each, for an even number of nodes from 6 on. Debian: redis-server.
 program: redis-server
 port: 6379
+other-ports: [16379]
 files:
   redis.conf: |
     bind {{ip}}

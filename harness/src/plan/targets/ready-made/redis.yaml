@@ -1,6 +1,7 @@
 # Redis with a Sentinel beside each server, which elect a new primary. Debian: redis-server.
 program: redis-server
 port: 6379
+other-ports: [26379]
 files:
   redis.conf: |
     bind {{ip}}

@@ -1,8 +1,8 @@
-//! The thread of an agent that keeps its node: it carries out calls, and reports status and log.
+//! The thread of an agent that supervises its node: it carries out calls, and reports status and log.
 
 use std::fs::{File, OpenOptions};
 use std::io::Read;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::Sender;
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -17,12 +17,15 @@ use crate::cluster::control;
 use crate::cluster::hosts::protocol::{FromAgent, NodeCall, Status};
 use crate::cluster::instance::{Instance, LOG};
 use crate::cluster::process::command;
+use crate::cluster::sync_watch::SyncWatch;
 
 /// The interval between two statuses: that at which the harness looks at nodes.
 const STATUS_EVERY: Duration = Duration::from_millis(50);
 
-struct Keeper {
+struct Supervisor {
+    home: PathBuf,
     instance: Option<Instance>,
+    disk: Option<SyncWatch>,
     /// The node's log, positioned after what was read.
     log: File,
     /// The beginning of a character whose other bytes were not written yet.
@@ -39,11 +42,18 @@ pub(super) fn spawn(
     let log = OpenOptions::new().read(true).append(true).create(true).open(home.join(LOG));
     let log = log.with_context(|| format!("failed to create the log in {}", home.display()))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let keeper = Keeper { instance: None, log, unsent: Vec::new(), outbox };
-    Ok(std::thread::spawn(move || runtime.block_on(keeper.run(calls))))
+    let supervisor = Supervisor {
+        home: home.to_owned(),
+        instance: None,
+        disk: None,
+        log,
+        unsent: Vec::new(),
+        outbox,
+    };
+    Ok(std::thread::spawn(move || runtime.block_on(supervisor.run(calls))))
 }
 
-impl Keeper {
+impl Supervisor {
     async fn run(mut self, mut calls: UnboundedReceiver<(u64, NodeCall)>) {
         let mut ticks = interval(STATUS_EVERY);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -70,6 +80,14 @@ impl Keeper {
             NodeCall::Run { words, patience } => {
                 return self
                     .reply_later(number, async move { command::run(&words, patience).await });
+            }
+            NodeCall::WatchDisk => {
+                self.disk = Some(SyncWatch::start(&self.home));
+                Ok(Value::Null)
+            }
+            NodeCall::SlowestSync => {
+                let watch = self.disk.take().context("the disk is not watched");
+                return self.reply_later(number, async { watch?.finish().await });
             }
             NodeCall::ReadClock { client, patience } => {
                 return self.reply_later(number, control::clock(client, patience));

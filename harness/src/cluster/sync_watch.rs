@@ -10,14 +10,36 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use anyhow::Result;
 use tokio::sync::watch;
+use tokio::task::{JoinHandle, spawn_blocking};
 
 /// Pause between two fsyncs, long enough not to disturb the nodes.
 const PAUSE: Duration = Duration::from_millis(100);
 
+/// A measurement in progress. Dropping it ends the measurement.
+pub(crate) struct SyncWatch {
+    running: watch::Sender<bool>,
+    thread: JoinHandle<Option<Duration>>,
+}
+
+impl SyncWatch {
+    /// Begins to measure the disk of `directory`.
+    pub(super) fn start(directory: &Path) -> SyncWatch {
+        let (directory, (running, stopped)) = (directory.to_owned(), watch::channel(false));
+        SyncWatch { running, thread: spawn_blocking(move || slowest_sync(&directory, &stopped)) }
+    }
+
+    /// Returns the duration of the slowest fsync, or `None` if none succeeded.
+    pub(super) async fn finish(self) -> Result<Option<Duration>> {
+        drop(self.running);
+        Ok(self.thread.await?)
+    }
+}
+
 /// Returns the duration of the slowest fsync in `directory` until `stopped` changes or its sender
 /// is dropped, or `None` if none succeeded. Blocks its thread.
-pub(crate) fn slowest_sync(directory: &Path, stopped: &watch::Receiver<bool>) -> Option<Duration> {
+fn slowest_sync(directory: &Path, stopped: &watch::Receiver<bool>) -> Option<Duration> {
     let path = directory.join("sync-watch");
     let mut file = File::create(&path).ok()?;
     // Removed at once, so that an interrupted run leaves no file. The open handle stays usable.

@@ -1,0 +1,56 @@
+//! Measures the delays that machines cause while clients work, besides waits for a processor.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::Result;
+use futures_util::future::try_join_all;
+
+use super::Cluster;
+use super::hosts::{Agent, NodeCall};
+use super::network::Network;
+use super::sync_watch::SyncWatch;
+
+/// The longest delays of machines. `None`: not measured.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Delays {
+    /// The slowest fsync on the disk of any node.
+    pub(crate) sync: Option<Duration>,
+    /// The longest time by which a host's answer to a heartbeat was late. Clients take the same way.
+    pub(crate) link: Option<Duration>,
+}
+
+/// A measurement in progress.
+pub(crate) enum DelayWatch {
+    Local(SyncWatch),
+    Hosts(Vec<Agent>),
+}
+
+impl Cluster {
+    /// Begins to measure delays. Nodes on this machine share the disk of the directory `run`.
+    pub(crate) async fn watch_delays(&self, run: &Path) -> Result<DelayWatch> {
+        let Network::Hosts(hosts) = &self.network else {
+            return Ok(DelayWatch::Local(SyncWatch::start(run)));
+        };
+        let agents: Vec<Agent> = self.nodes.keys().map(|node| hosts.agent(node).clone()).collect();
+        for agent in &agents {
+            agent.ask::<()>(NodeCall::WatchDisk).await?;
+            agent.take_longest_delay();
+        }
+        Ok(DelayWatch::Hosts(agents))
+    }
+}
+
+impl DelayWatch {
+    pub(crate) async fn finish(self) -> Result<Delays> {
+        match self {
+            DelayWatch::Local(watch) => Ok(Delays { sync: watch.finish().await?, link: None }),
+            DelayWatch::Hosts(agents) => {
+                let syncs = agents.iter().map(|agent| agent.ask(NodeCall::SlowestSync));
+                let syncs: Vec<Option<Duration>> = try_join_all(syncs).await?;
+                let link = agents.iter().map(Agent::take_longest_delay).max();
+                Ok(Delays { sync: syncs.into_iter().flatten().max(), link })
+            }
+        }
+    }
+}
