@@ -24,6 +24,7 @@ mod node;
 mod replays;
 mod run;
 mod scale;
+mod schema;
 mod selftest;
 mod settings;
 mod shrink;
@@ -109,6 +110,9 @@ enum Command {
     Report(check::ReportArguments),
     /// List the embedded suites, or print one as a template
     Suites(SuitesArguments),
+    /// Print the JSON schema of suites, for completion and checks in an editor
+    #[command(after_help = schema::EXAMPLE)]
+    Schema,
     /// List the servers that schism can test besides its own, and say which are installed
     Targets,
     /// Test a client of your own, in any language, before a suite uses it
@@ -209,6 +213,7 @@ fn run_command_line() -> u8 {
         Some(Command::Check(arguments)) => check::check(&arguments),
         Some(Command::Report(arguments)) => check::report(&arguments),
         Some(Command::Suites(arguments)) => suites(&arguments),
+        Some(Command::Schema) => schema::schema(),
         Some(Command::Targets) => targets::targets(),
         Some(Command::Adapter(arguments)) => adapter::adapter(&arguments),
         Some(Command::Faults(arguments)) => faults::faults(&arguments),

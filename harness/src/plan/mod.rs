@@ -14,6 +14,7 @@ pub mod impairment;
 mod promises;
 pub mod scale;
 pub mod schedule;
+pub(crate) mod schema;
 pub mod script;
 pub mod seed;
 pub mod skew;

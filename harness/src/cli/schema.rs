@@ -1,0 +1,16 @@
+//! `schism schema`: prints the JSON schema of suites.
+
+use super::{Failure, say};
+
+/// The end of `schism schema --help`.
+pub(super) const EXAMPLE: &str = "\
+Example:
+  schism schema > suite.schema.json
+
+Editors with yaml-language-server use it for a suite beside that file whose first line is:
+  # yaml-language-server: $schema=suite.schema.json";
+
+/// Prints the schema.
+pub(crate) fn schema() -> Result<u8, Failure> {
+    say(&format!("{:#}", crate::plan::schema::schema())).map(|()| 0)
+}
