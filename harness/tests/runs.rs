@@ -64,6 +64,7 @@ fn a_healthy_cluster_under_every_fault_is_valid_and_leaves_a_whole_run_behind() 
         "findings.json",
         "summary.json",
         "report.html",
+        "timeline.html",
         "report.md",
         "junit.xml",
         "latency.hlog",

@@ -6,7 +6,7 @@
 //!   history.jsonl                     events of clients and nemesis, appended as they happen
 //!   nodes/<id>/                       log, data, exit status
 //!   findings.json                     a finding for each checker
-//!   summary.json  report.html  report.md  junit.xml  latency.hlog  latency.hgrm
+//!   summary.json  report.html  timeline.html  report.md  junit.xml  latency.hlog  latency.hgrm
 //! runs/<suite>/latest                 symbolic link to the newest
 //! ```
 //!
@@ -117,6 +117,11 @@ impl RunDirectory {
     /// Returns the path of the report for a browser.
     pub fn report_html(&self) -> PathBuf {
         self.path.join("report.html")
+    }
+
+    /// Returns the path of the page with the operations of each process.
+    pub fn timeline(&self) -> PathBuf {
+        self.path.join("timeline.html")
     }
 
     /// Returns the path of the Markdown report, for the summary page of a CI job.

@@ -89,6 +89,8 @@ struct AnomalyView {
     unit: &'static str,
     rows: Vec<[String; 6]>,
     left_out: String,
+    /// The line of the last operation in the rows, to which the link to the timeline leads.
+    line: usize,
 }
 
 /// A cycle in both shapes. The style sheet shows the one that fits the window.
@@ -218,6 +220,7 @@ fn anomaly_view(found: &Found<'_>, run: Run<'_>) -> AnomalyView {
         unit: layout.unit(),
         rows: layout.rows.iter().map(cells).collect(),
         left_out,
+        line: layout.rows.last().map_or(0, |row| row.operation.line()),
     }
 }
 

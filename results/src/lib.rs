@@ -10,6 +10,7 @@
 //!                                        ├─► junit.xml      a CI server
 //!                                        ├─► report.html    a browser, offline
 //!                                        └─► summary.json   programs
+//!        History + Findings ─► timeline.html   a browser, offline
 //!                   History ─► LatencyLog ─► latency.hlog   HdrHistogram's tools
 //! ```
 //!
@@ -45,6 +46,7 @@ mod series;
 mod summary;
 pub mod sweep;
 mod table;
+mod timeline;
 mod transaction;
 mod under_faults;
 mod verdict_text;
@@ -64,4 +66,5 @@ pub use quantiles::Quantiles;
 pub use render::{RenderError, load_history, load_info, render_again, render_all};
 pub use run_info::RunInfo;
 pub use summary::{Counts, FunctionSummary, PhaseSummary, Summary, WorkloadSummary};
+pub use timeline::{View, timeline};
 pub use verdict_text::{findings_text, verdict_text};

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! history.jsonl + findings + RunInfo ──► findings.json  summary.json  report.html  report.md
-//!                                        junit.xml  latency.hlog  latency.hgrm
+//!                                        timeline.html  junit.xml  latency.hlog  latency.hgrm
 //! ```
 //!
 //! `summary.json` contains the [`RunInfo`], so that [`render_again`] needs only the run directory.
@@ -21,6 +21,7 @@ use crate::measured::latency;
 use crate::percentile_distribution::percentile_distribution;
 use crate::run_info::RunInfo;
 use crate::summary::Summary;
+use crate::timeline::timeline;
 
 /// An error while reading or writing the files of a run. The message continues "failed to …".
 #[derive(Debug, thiserror::Error)]
@@ -44,8 +45,8 @@ pub enum RenderError {
         /// The error of the parser.
         source: serde_json::Error,
     },
-    /// The HTML report could not be rendered.
-    #[error("fill in report.html: {0}")]
+    /// An HTML page could not be rendered.
+    #[error("fill in a page: {0}")]
     Page(#[from] askama::Error),
     /// The JUnit report could not be encoded.
     #[error(transparent)]
@@ -72,6 +73,8 @@ pub fn render_all(
     let latencies = history.operations().iter().filter_map(latency).collect();
     write_atomically(&dir.latency_distribution(), percentile_distribution(&latencies).as_bytes())?;
     write_atomically(&dir.report_html(), html(&summary, history, findings)?.as_bytes())?;
+    let name = format!("{}, seed {}", info.suite, info.seed);
+    write_atomically(&dir.timeline(), timeline(&name, history, findings, None)?.as_bytes())?;
     Ok(summary)
 }
 

@@ -7,6 +7,8 @@ mod sweeps;
 #[cfg(test)]
 mod texts;
 #[cfg(test)]
+mod timelines;
+#[cfg(test)]
 mod transaction_sample;
 #[cfg(test)]
 mod transactions;

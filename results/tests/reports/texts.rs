@@ -9,7 +9,7 @@ use crate::sample::{self, finding, info};
 use checker::{Anomaly, Finding, History, Operation, Verdict};
 use results::{Style, Summary, findings_text, junit, markdown, verdict_text};
 
-fn recorded(name: &str) -> History {
+pub(crate) fn recorded(name: &str) -> History {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata").join(name);
     History::parse(BufReader::new(std::fs::File::open(path).unwrap())).unwrap()
 }

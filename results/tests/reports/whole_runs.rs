@@ -43,6 +43,7 @@ fn a_valid_run_of_twelve_faults_is_rendered_and_rendered_again_alike() {
         dir.findings(),
         dir.summary(),
         dir.report_html(),
+        dir.timeline(),
         dir.report_md(),
         dir.junit(),
         dir.latency_log(),
@@ -60,9 +61,14 @@ fn a_valid_run_of_twelve_faults_is_rendered_and_rendered_again_alike() {
 #[test]
 fn a_page_fetches_nothing_and_runs_nothing() {
     let (dir, _) = rendered("offline", &sample::invalid(3, 10, 200));
-    let page = fs::read_to_string(dir.report_html()).unwrap();
-    for outside in ["http:", "https:", "src=", "href=", "url(", "@import", "<script", "<link"] {
-        assert!(!page.contains(outside), "{outside}");
+    for file in [dir.report_html(), dir.timeline()] {
+        // The two pages link to each other, and to places within themselves.
+        let links = ["href=\"timeline.html", "href=\"report.html", "href=\"#"];
+        let page = fs::read_to_string(file).unwrap();
+        let page = links.iter().fold(page, |page, link| page.replace(link, ""));
+        for outside in ["http:", "https:", "src=", "href=", "url(", "@import", "<script", "<link"] {
+            assert!(!page.contains(outside), "{outside}");
+        }
     }
 }
 
