@@ -20,6 +20,7 @@
 
 mod anomalies;
 pub mod bench;
+pub mod browse;
 mod chart;
 mod cycle;
 mod directory;

@@ -135,7 +135,8 @@ fn text(comparison: &Comparison) -> String {
 
 const IN_MEMORY: &str = "writing to a string cannot fail";
 
-fn headline(comparison: &Comparison) -> String {
+/// Formats the result in a sentence, followed by a line for each thing that was not compared.
+pub(super) fn headline(comparison: &Comparison) -> String {
     let result = match comparison.worst() {
         Change::None => "No difference found",
         Change::Better => "Better",
@@ -173,13 +174,19 @@ fn of_promise(change: Change) -> &'static str {
     }
 }
 
-fn of_figure(of: &FigureChange, width: usize) -> String {
+/// Formats the name of a figure, and its medians before and after.
+pub(super) fn figure_cells(of: &FigureChange) -> [String; 3] {
     let name = format!("{} {}", of.figure.of, of.figure.quantity);
     let [before, after] = of.medians.map(|value| match of.figure.quantity {
         Quantity::Throughput => format!("{value:.0}"),
         Quantity::Answered => format!("{value:.1} %"),
         Quantity::Median | Quantity::P99 => format!("{:.2} ms", value / 1e3),
     });
+    [name, before, after]
+}
+
+fn of_figure(of: &FigureChange, width: usize) -> String {
+    let [name, before, after] = figure_cells(of);
     let ratio = of.ratio.map_or_else(String::new, |ratio| {
         format!("{:.2} ({:.2} to {:.2})", ratio.value, ratio.low, ratio.high)
     });

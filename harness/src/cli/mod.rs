@@ -26,6 +26,7 @@ mod run;
 mod scale;
 mod schema;
 mod selftest;
+mod serve;
 mod settings;
 mod shrink;
 mod store;
@@ -108,6 +109,8 @@ enum Command {
     Check(check::CheckArguments),
     /// Judge a finished run again, and rewrite its reports
     Report(check::ReportArguments),
+    /// List, filter and compare runs in a browser, on 127.0.0.1
+    Serve(serve::ServeArguments),
     /// List the embedded suites, or print one as a template
     Suites(SuitesArguments),
     /// Print the JSON schema of suites, for completion and checks in an editor
@@ -212,6 +215,7 @@ fn run_command_line() -> u8 {
         Some(Command::Compare(arguments)) => compare::compare(&arguments),
         Some(Command::Check(arguments)) => check::check(&arguments),
         Some(Command::Report(arguments)) => check::report(&arguments),
+        Some(Command::Serve(arguments)) => serve::serve(&arguments),
         Some(Command::Suites(arguments)) => suites(&arguments),
         Some(Command::Schema) => schema::schema(),
         Some(Command::Targets) => targets::targets(),

@@ -1,4 +1,4 @@
-//! Tests `schism bench`, `sweep` and `explore` as users call them, and looks at their pages in a browser.
+//! Tests `schism bench`, `sweep`, `explore` and `serve` as users call them, and looks at their pages in a browser.
 
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
@@ -7,6 +7,7 @@ mod browser;
 #[path = "../../benches/generator/echo.rs"]
 mod echo;
 mod explore;
+mod serve;
 mod sweep;
 
 use std::path::PathBuf;

@@ -1,0 +1,91 @@
+//! Compares two runs for the page of their difference: as `schism compare` does, and by the keys of their suites.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use results::browse::{Catalogue, Difference, ListedRun, Query, State};
+use serde_json::Value;
+
+use super::listed_run::{PLAN, plan};
+use super::reply::Refusal;
+use super::root::Root;
+use crate::cli::compare::{figure_cells, headline};
+use crate::trials::compare::{Comparison, FigureChange, PromiseChange};
+
+/// Renders the difference of the two runs that `query` has chosen.
+pub(super) fn difference(root: &Root, all: &Catalogue, query: &Query) -> Result<String, Refusal> {
+    let runs = query.pair(&all.runs).map_err(Refusal::mistake)?;
+    let [before, after] = runs.map(|run| suite(root, run));
+    let settings = before.zip(after).map(|(before, after)| changed(&before, &after));
+    let (headline, promises, figures) = match comparison(root, runs) {
+        Ok(it) => {
+            let promises = it.promises.iter().map(promise_row).collect();
+            (headline(&it), promises, it.figures.iter().map(figure_row).collect())
+        }
+        Err(why) => (format!("Promises and figures were not compared: {why:#}."), vec![], vec![]),
+    };
+    Ok(Difference { runs, headline, promises, figures, settings }.page()?)
+}
+
+fn comparison(root: &Root, runs: [&ListedRun; 2]) -> Result<Comparison> {
+    for ListedRun { path, state, .. } in runs {
+        ensure!(matches!(state, State::Judged(_)), "{path} has no verdict");
+        let findings = root.resolve(Path::new(path).join("findings.json"));
+        findings.ok().with_context(|| format!("{path} has no findings"))?;
+    }
+    let [before, after] = runs.map(|run| root.path.join(&run.path));
+    Comparison::of_directories(&before, &after)
+}
+
+fn promise_row(of: &PromiseChange) -> [String; 3] {
+    let [before, after] = of.broken.map(|runs| if runs > 0 { "broken" } else { "not broken" });
+    [of.promise.as_str(), before, after].map(str::to_owned)
+}
+
+fn figure_row(of: &FigureChange) -> [String; 4] {
+    let [name, before, after] = figure_cells(of);
+    [name, before, after, format!("{:.2}", of.medians[1] / of.medians[0])]
+}
+
+/// Returns the values in the suite of `run` by their paths, such as `cluster.nodes`.
+fn suite(root: &Root, run: &ListedRun) -> Option<BTreeMap<String, String>> {
+    let plan = plan(&root.resolve(Path::new(&run.path).join(PLAN)).ok()?)?;
+    let mut values = BTreeMap::new();
+    for (key, value) in plan["suite"].as_object()? {
+        flatten(key, value, &mut values);
+    }
+    values.remove("about");
+    Some(values)
+}
+
+fn flatten(path: &str, value: &Value, values: &mut BTreeMap<String, String>) {
+    match value {
+        Value::Object(members) => {
+            for (key, inner) in members {
+                flatten(&format!("{path}.{key}"), inner, values);
+            }
+        }
+        Value::Array(items) if items.iter().any(Value::is_object) => {
+            for (index, inner) in items.iter().enumerate() {
+                flatten(&format!("{path}[{index}]"), inner, values);
+            }
+        }
+        _ => {
+            values.insert(path.to_owned(), value.to_string().replace('"', "").replace(',', ", "));
+        }
+    }
+}
+
+/// Returns each path whose value differs, with both values.
+fn changed(
+    before: &BTreeMap<String, String>,
+    after: &BTreeMap<String, String>,
+) -> Vec<[String; 3]> {
+    let paths: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
+    let row = |path: &String| {
+        let [old, new] = [before, after].map(|side| side.get(path).map_or("–", String::as_str));
+        (old != new).then(|| [path.as_str(), old, new].map(str::to_owned))
+    };
+    paths.into_iter().filter_map(row).collect()
+}

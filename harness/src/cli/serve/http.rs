@@ -1,0 +1,131 @@
+//! Speaks HTTP/1 for a [`Site`].
+//!
+//! Listening on 127.0.0.1 does not keep out other web sites: one that points its own name at this address can make a
+//! browser read from it (DNS rebinding). Such a request names that site as its `Host`, and is refused.
+
+use std::convert::Infallible;
+use std::fs::File;
+use std::io::{self, Read as _};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::stream;
+use http_body_util::combinators::UnsyncBoxBody;
+use http_body_util::{BodyExt as _, Full, StreamBody};
+use hyper::body::{Bytes, Frame, Incoming};
+use hyper::header::{self, HeaderValue};
+use hyper::http::uri::Authority;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Method, Request, Response, StatusCode};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use tokio::net::TcpListener;
+use tokio::task::spawn_blocking;
+
+use super::reply::{Refusal, Reply};
+use super::site::{HTML, Site};
+use crate::cli::print_error;
+
+/// The names of this machine. Any port may follow, because a tunnel can change it.
+const LOCAL: [&str; 3] = ["127.0.0.1", "localhost", "[::1]"];
+
+/// Pages run no script and load nothing, not even those that a server under test or another machine has written.
+const POLICY: &str =
+    "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'self'";
+
+/// The size of the pieces in which a file is sent.
+const PIECE_BYTES: u64 = 256 << 10;
+
+/// The pause after a failed `accept`, which would fail again at once while file descriptors are lacking.
+const ACCEPT_PAUSE: Duration = Duration::from_secs(1);
+
+type Body = UnsyncBoxBody<Bytes, io::Error>;
+
+/// Answers requests until the task is dropped.
+pub(super) async fn serve(listener: TcpListener, site: Site) {
+    let site = Arc::new(site);
+    loop {
+        match listener.accept().await {
+            Ok((stream, _)) => {
+                let site = site.clone();
+                let service = service_fn(move |request| answer(site.clone(), request));
+                // With a timer, hyper closes connections on which no request arrives.
+                let mut builder = http1::Builder::new();
+                let builder = builder.timer(TokioTimer::new());
+                tokio::spawn(builder.serve_connection(TokioIo::new(stream), service));
+            }
+            Err(error) => {
+                print_error(&format!("failed to accept a connection: {error}"));
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+            }
+        }
+    }
+}
+
+async fn answer(site: Arc<Site>, request: Request<Incoming>) -> Result<Response<Body>, Infallible> {
+    let uri = request.uri().clone();
+    let reply = async {
+        admit(&request)?;
+        let reply = spawn_blocking(move || site.get(uri.path(), uri.query().unwrap_or_default()));
+        reply.await.map_err(|error| Refusal::failure(format!("answer: {error}")))?
+    };
+    Ok(match reply.await {
+        Ok(Reply::Page(page)) => response(StatusCode::OK, HTML, whole(page)),
+        Ok(Reply::File(file, kind)) => response(StatusCode::OK, kind, in_pieces(file)),
+        Ok(Reply::Redirect(url)) => {
+            let mut response = response(StatusCode::SEE_OTHER, HTML, whole(String::new()));
+            let url = HeaderValue::try_from(url).expect("the URL is percent-encoded");
+            response.headers_mut().insert(header::LOCATION, url);
+            response
+        }
+        Err(Refusal { status, message }) => {
+            let page =
+                results::browse::refusal(status.canonical_reason().unwrap_or("Error"), &message);
+            response(status, HTML, whole(page.unwrap_or_default()))
+        }
+    })
+}
+
+/// Refuses requests for other hosts, and those that would change something.
+fn admit(request: &Request<Incoming>) -> Result<(), Refusal> {
+    let host = request.headers().get(header::HOST);
+    let host = host.and_then(|host| Authority::try_from(host.as_bytes()).ok());
+    if !host.is_some_and(|it| LOCAL.iter().any(|local| it.host().eq_ignore_ascii_case(local))) {
+        let message = "This server answers only as 127.0.0.1 or localhost.".to_owned();
+        return Err(Refusal { status: StatusCode::FORBIDDEN, message });
+    }
+    if ![Method::GET, Method::HEAD].contains(request.method()) {
+        let message = "Runs can only be read.".to_owned();
+        return Err(Refusal { status: StatusCode::METHOD_NOT_ALLOWED, message });
+    }
+    Ok(())
+}
+
+fn response(status: StatusCode, kind: &'static str, body: Body) -> Response<Body> {
+    let response = Response::builder()
+        .status(status)
+        .header(header::CONTENT_TYPE, kind)
+        .header(header::CONTENT_SECURITY_POLICY, POLICY)
+        .header(header::X_CONTENT_TYPE_OPTIONS, "nosniff")
+        .header(header::CACHE_CONTROL, "no-cache")
+        .header(header::ALLOW, "GET, HEAD");
+    response.body(body).expect("all headers are constants")
+}
+
+fn whole(text: String) -> Body {
+    Full::from(text).map_err(|never| match never {}).boxed_unsync()
+}
+
+fn in_pieces(file: File) -> Body {
+    let next = |file: File| {
+        let mut piece = Vec::new();
+        (&file).take(PIECE_BYTES).read_to_end(&mut piece)?;
+        Ok((!piece.is_empty()).then(|| (Frame::data(Bytes::from(piece)), file)))
+    };
+    let pieces =
+        stream::try_unfold(
+            file,
+            move |file| async move { spawn_blocking(move || next(file)).await? },
+        );
+    StreamBody::new(pieces).boxed_unsync()
+}

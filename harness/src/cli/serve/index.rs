@@ -1,0 +1,74 @@
+//! Finds the runs below the served directory.
+//!
+//! The directory is searched for every list, so that new runs appear and removed ones vanish. A run is read again only
+//! if one of its files has changed. Links are not followed: `latest` would list a run twice, and others may lead out of
+//! the directory or in a circle.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use results::browse::{Catalogue, ListedRun};
+
+use super::listed_run::{self, Files, REPORT};
+use super::root::Root;
+
+/// The runs that the last search found.
+#[derive(Debug, Default)]
+pub(super) struct Index {
+    runs: BTreeMap<PathBuf, (Files, ListedRun)>,
+}
+
+impl Index {
+    /// Searches `root`, and returns all that is there now.
+    pub(super) fn catalogue(&mut self, root: &Root) -> Catalogue {
+        let mut catalogue = Catalogue { name: root.name.clone(), ..Catalogue::default() };
+        let mut earlier = std::mem::take(&mut self.runs);
+        let mut open = vec![root.path.clone()];
+        while let Some(directory) = open.pop() {
+            let name = relative(root, &directory);
+            let (files, mut below) = entries(&directory).unwrap_or_else(|error| {
+                // Explorations remove their runs all the time.
+                if error.kind() != io::ErrorKind::NotFound {
+                    catalogue.problems.push(format!("Failed to read {name}: {error}"));
+                }
+                Default::default()
+            });
+            let known = earlier.remove(&directory).filter(|(before, _)| *before == files);
+            let run = known.map(|it| it.1).or_else(|| listed_run::read(&directory, &name, &files));
+            if let Some(run) = run {
+                // The data of servers has many directories, and no runs.
+                below.retain(|it| !it.ends_with("nodes"));
+                catalogue.runs.push(run.clone());
+                self.runs.insert(directory, (files, run));
+            } else if files.has(REPORT) {
+                catalogue.reports.push(name);
+            }
+            open.append(&mut below);
+        }
+        catalogue.reports.sort();
+        catalogue
+    }
+}
+
+/// Returns the path of `directory` below `root`, or `.` for the root itself.
+fn relative(root: &Root, directory: &Path) -> String {
+    match directory.strip_prefix(&root.path) {
+        Ok(below) if !below.as_os_str().is_empty() => below.to_string_lossy().into_owned(),
+        _ => ".".to_owned(),
+    }
+}
+
+/// Returns the files of a run that are in `directory`, and the directories in it.
+fn entries(directory: &Path) -> io::Result<(Files, Vec<PathBuf>)> {
+    let (mut files, mut below) = (Files::default(), Vec::new());
+    for entry in fs::read_dir(directory)?.flatten() {
+        match entry.file_type() {
+            Ok(kind) if kind.is_dir() => below.push(entry.path()),
+            Ok(kind) if kind.is_file() => files.add(&entry),
+            _ => {}
+        }
+    }
+    Ok((files, below))
+}

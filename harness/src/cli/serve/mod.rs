@@ -1,0 +1,74 @@
+//! `schism serve`: shows the runs below a directory in a browser on this machine.
+//!
+//! ```text
+//! http    accepts connections on 127.0.0.1, and refuses requests for other hosts
+//! site    answers a path and a query: the list, a difference, a timeline, a file
+//! index   finds the runs; `listed_run` reads one
+//! root    keeps every path within the directory
+//! ```
+//!
+//! The server only reads. Its pages are rendered by [`results::browse`].
+
+mod difference;
+mod http;
+mod index;
+mod listed_run;
+mod reply;
+mod root;
+mod site;
+
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+
+use anyhow::Context;
+use clap::Args;
+use tokio::net::TcpListener;
+
+use self::root::Root;
+use self::site::Site;
+use super::{Failure, default_runs, say};
+use crate::run::signals::{Interrupted, interrupted};
+
+const EXAMPLES: &str = "\
+Examples:
+  schism serve                          all runs below ./runs
+  schism serve artifacts --port 0       on any free port
+  ssh -L 8080:127.0.0.1:8080 HOST       reach it from another machine";
+
+/// Arguments of `schism serve`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct ServeArguments {
+    /// Directory with runs, at any depth
+    #[arg(value_name = "DIR", default_value_os_t = default_runs())]
+    directory: PathBuf,
+    /// Port on 127.0.0.1; 0 chooses a free one
+    #[arg(long, default_value_t = 8080)]
+    port: u16,
+}
+
+/// Serves the directory until SIGINT or SIGTERM.
+pub(crate) fn serve(arguments: &ServeArguments) -> Result<u8, Failure> {
+    let root = Root::open(&arguments.directory).map_err(Failure::usage)?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.map_err(Failure::harness)?;
+    let ended = runtime.block_on(listen(Site::new(root), arguments));
+    // A page of a long history may still be in the making, and nobody waits for it.
+    runtime.shutdown_background();
+    ended
+}
+
+async fn listen(site: Site, arguments: &ServeArguments) -> Result<u8, Failure> {
+    let ServeArguments { directory, port } = arguments;
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).await;
+    let advice =
+        || format!("failed to listen on 127.0.0.1:{port} (choose another one with --port)");
+    let listener = listener.with_context(advice).map_err(Failure::usage)?;
+    let address = listener.local_addr().map_err(Failure::harness)?;
+    say(&format!("The runs in {} are at http://{address}/ until Ctrl-C.", directory.display()))?;
+    tokio::spawn(http::serve(listener, site));
+    match interrupted().await {
+        signal if signal.is::<Interrupted>() => Ok(0),
+        error => Err(Failure::harness(error)),
+    }
+}

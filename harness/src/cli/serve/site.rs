@@ -1,0 +1,115 @@
+//! Answers the path and query of a request from the files below the served directory.
+
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::FileExt as _;
+use std::path::Path;
+use std::sync::{Mutex, PoisonError};
+
+use checker::Finding;
+use percent_encoding::percent_decode_str;
+use results::View;
+use results::browse::{self, Catalogue, FILES, FileEntry, Query};
+
+use super::difference::difference;
+use super::index::Index;
+use super::reply::{Refusal, Reply};
+use super::root::Root;
+use crate::trials::read;
+
+/// The media type of pages.
+pub(super) const HTML: &str = "text/html; charset=utf-8";
+
+/// All pages and files of one directory.
+#[derive(Debug)]
+pub(super) struct Site {
+    root: Root,
+    index: Mutex<Index>,
+}
+
+impl Site {
+    pub(super) fn new(root: Root) -> Site {
+        Site { root, index: Mutex::default() }
+    }
+
+    /// Answers a request. `path` and `query` are still percent-encoded.
+    pub(super) fn get(&self, path: &str, query: &str) -> Result<Reply, Refusal> {
+        let asked = || Query::parse(query).map_err(Refusal::mistake);
+        match (path, path.strip_prefix(FILES)) {
+            ("/", _) => Ok(Reply::Page(browse::list(&self.catalogue(), &asked()?)?)),
+            ("/compare", _) => {
+                difference(&self.root, &self.catalogue(), &asked()?).map(Reply::Page)
+            }
+            (_, Some(file)) => self.file(&percent_decode_str(file).decode_utf8_lossy(), query),
+            _ => Err(Refusal::missing(format!("There is no page {path}."))),
+        }
+    }
+
+    fn catalogue(&self) -> Catalogue {
+        // The index is only a cache, so it is of use even after a panic.
+        self.index.lock().unwrap_or_else(PoisonError::into_inner).catalogue(&self.root)
+    }
+
+    fn file(&self, path: &str, query: &str) -> Result<Reply, Refusal> {
+        let relative = Path::new(path);
+        if relative.ends_with("timeline.html")
+            && let Ok(history) = self.root.resolve(relative.with_file_name("history.jsonl"))
+        {
+            return self.timeline(relative, &history, query).map(Reply::Page);
+        }
+        let missing =
+            |_| Refusal::missing(format!("There is no file {path} in {}.", self.root.name));
+        let unreadable = |error| Refusal::failure(format!("read {path}: {error}"));
+        let real = self.root.resolve(relative).map_err(missing)?;
+        if !real.is_dir() {
+            return open(&real).map_err(unreadable);
+        }
+        // Links on the page of a directory are relative to it.
+        if !path.is_empty() && !path.ends_with('/') {
+            return Ok(Reply::Redirect(browse::directory_url(path)));
+        }
+        Ok(Reply::Page(browse::files(path, &self.entries(&real).map_err(unreadable)?)?))
+    }
+
+    /// Draws the timeline anew instead of sending the file: so it can show other windows, and unfinished runs and those
+    /// of earlier releases have one too.
+    fn timeline(&self, page: &Path, history: &Path, query: &str) -> Result<String, Refusal> {
+        let view = View::parse(query).map_err(Refusal::mistake)?;
+        let findings = self.root.resolve(page.with_file_name("findings.json")).ok();
+        // The list says so if the findings are damaged. The operations can be shown without them.
+        let findings: Vec<Finding> = findings.and_then(|it| read(&it).ok()).unwrap_or_default();
+        let name = page.parent().and_then(Path::to_str).filter(|it| !it.is_empty());
+        let history = results::load_history(history)?;
+        Ok(results::timeline(name.unwrap_or(&self.root.name), &history, &findings, Some(&view))?)
+    }
+
+    /// Returns the entries of `directory` that can be served, in order.
+    fn entries(&self, directory: &Path) -> io::Result<Vec<FileEntry>> {
+        let entry = |entry: fs::DirEntry| {
+            let found = self.root.resolve(entry.path()).and_then(fs::metadata).ok()?;
+            let name = entry.file_name().to_string_lossy().into_owned();
+            Some(if found.is_dir() {
+                FileEntry::Directory(name)
+            } else {
+                FileEntry::File(name, found.len())
+            })
+        };
+        let mut entries: Vec<_> = directory.read_dir()?.flatten().filter_map(entry).collect();
+        entries.sort();
+        Ok(entries)
+    }
+}
+
+/// Opens a file. All text but pages and pictures is plain, so that a browser shows it instead of saving it.
+fn open(path: &Path) -> io::Result<Reply> {
+    let (file, mut head) = (File::open(path)?, [0; 512]);
+    let length = file.read_at(&mut head, 0)?;
+    let kind = match path.extension().and_then(|it| it.to_str()) {
+        Some("html") => HTML,
+        Some("svg") => "image/svg+xml",
+        Some("json") => "application/json",
+        _ if head[..length].contains(&0) => "application/octet-stream",
+        _ => "text/plain; charset=utf-8",
+    };
+    Ok(Reply::File(file, kind))
+}
