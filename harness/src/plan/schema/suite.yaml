@@ -80,6 +80,11 @@ definitions:
         description: How many of the nodes, the last ones, are no members at first.
       scale: { $ref: "#/definitions/scale" }
       target: { $ref: "#/definitions/target" }
+      hosts:
+        description: The machine of each node. Without it all nodes run on this one.
+        type: object
+        propertyNames: { $ref: "#/definitions/node" }
+        additionalProperties: { $ref: "#/definitions/host" }
       keyspaces:
         description: Replication of each keyspace of the bundled store. A key belongs to the keyspace before its first `:`.
         type: object
@@ -110,6 +115,29 @@ definitions:
       wan:
         $ref: "#/definitions/impairment"
         description: How bad all links between data centres are during the whole run.
+
+  host:
+    anyOf:
+      - $ref: "#/definitions/host-name"
+      - type: object
+        required: [via]
+        properties:
+          via:
+            description: How the host is reached, or a command that runs its further arguments there.
+            anyOf: [{ $ref: "#/definitions/host-name" }, { $ref: "#/definitions/command" }]
+          options: { $ref: "#/definitions/command", description: "More options for ssh, docker or kubectl." }
+          address:
+            description: The IPv4 address of the host at which clients and other nodes reach its node.
+            type: string
+            pattern: '^[0-9]{1,3}(\.[0-9]{1,3}){3}$'
+            examples: [10.0.0.11]
+          sudo: { type: boolean, description: "Whether schism runs there as root, through `sudo -n`." }
+          directory: { type: string, description: The directory below which the node keeps its data. }
+  host-name:
+    type: string
+    pattern: '^(ssh://|docker:|kubectl:)[^-/ ][^ ]*$'
+    patternErrorMessage: Expected ssh://[USER@]HOST[:PORT], docker:CONTAINER or kubectl:POD.
+    examples: ["ssh://me@10.0.0.11", "docker:db1", "kubectl:pod/db-0"]
 
   keyspace:
     type: object
@@ -186,6 +214,10 @@ definitions:
             type: object
             additionalProperties: { $ref: "#/definitions/text" }
           port: { type: integer, minimum: 0, maximum: 65535, description: The port for clients. }
+          other-ports:
+            description: The other ports of the server, which must be free on hosts.
+            type: array
+            items: { type: integer, minimum: 0, maximum: 65535 }
           ready: { $ref: "#/definitions/check", description: How a node shows that it serves clients. }
           leader: { $ref: "#/definitions/check", description: How a node shows that it leads the others. }
           setup:
