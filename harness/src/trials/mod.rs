@@ -6,6 +6,7 @@
 //! for it ends.
 
 pub(crate) mod bisect;
+mod capacity;
 mod children;
 pub(crate) mod compare;
 pub(crate) mod explore;

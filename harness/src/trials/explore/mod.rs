@@ -8,7 +8,6 @@
 //! One thread owns the state. Each run and each follow-up has a thread that waits for its processes.
 
 mod attempt;
-mod capacity;
 mod corpus;
 mod follow_up;
 mod state;
@@ -26,9 +25,9 @@ use itertools::Itertools as _;
 pub(crate) use state::{State, lock};
 
 use crate::run::signals::Interrupted;
+use crate::trials::capacity::Capacity;
 use crate::trials::{Outcome, children};
 use attempt::Attempt;
-use capacity::Capacity;
 use follow_up::FollowUp;
 
 /// How often the time and the load of the machine are checked.
