@@ -18,7 +18,9 @@
 //! that directory alone, and writes the same bytes. Sweeps, benchmarks and explorations have reports of their own:
 //! [`sweep`], [`mod@bench`], [`explore`].
 
+mod annotation;
 mod anomalies;
+pub mod batch;
 pub mod bench;
 pub mod browse;
 mod chart;
@@ -55,6 +57,7 @@ mod windows;
 mod witness;
 mod wording;
 
+pub use annotation::{Annotation, Severity};
 pub use directory::{DirectoryError, RunDirectory, mark_as_latest, write_atomically};
 pub use junit::{JunitError, junit};
 pub use latency_log::{LatencyLog, LatencyLogError};

@@ -160,11 +160,17 @@ fn folded(title: &str, body: &str) -> String {
     format!("\n<details><summary>{title}</summary>\n\n{body}\n</details>\n")
 }
 
-/// Formats `code` as a code block, whose fence is longer than any sequence of backticks in `code`.
+/// Formats a command as a code block.
 pub(crate) fn fenced(code: &str) -> String {
+    fenced_as("sh", code)
+}
+
+/// Formats `code` as a code block that is highlighted as `language`. Its fence is longer than any sequence of backticks
+/// in `code`.
+pub(crate) fn fenced_as(language: &str, code: &str) -> String {
     let longest = code.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
     let fence = "`".repeat(longest.max(2) + 1);
-    format!("{fence}sh\n{code}\n{fence}")
+    format!("{fence}{language}\n{code}\n{fence}")
 }
 
 /// Escapes `text` for Markdown and HTML, on one line.

@@ -1,0 +1,161 @@
+//! The reports of a batch: many runs of one `schism run`, or of several that `schism merge` has joined.
+//!
+//! ```text
+//! Report ─► junit.xml     a CI server
+//!        ├► report.md     a job's summary page
+//!        ├► text          a terminal
+//!        └► annotations   GitHub
+//! ```
+//!
+//! The harness decides the status of each run and the conclusion. Each form has a largest size, however many runs
+//! there are and whatever they hold, and says what it leaves out.
+
+mod annotations;
+mod junit;
+mod markdown;
+mod run;
+mod text;
+mod totals;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use serde::Serialize;
+
+pub use run::{Run, Status};
+pub use totals::Totals;
+
+use crate::directory::write_atomically;
+use crate::plain::shorten;
+use crate::quantity::{count, counted};
+use crate::render::RenderError;
+use crate::table::Table;
+
+/// Size of the failed runs in a file. With the most suites and remarks, a file stays below 1 MiB, the limit of a job
+/// summary on GitHub.
+const FAILURES_BYTES: usize = 600_000;
+/// Largest number of suites in a table.
+const SUITES_MAX: usize = 100;
+/// Largest number of problems, and of notes, in a report.
+const REMARKS_MAX: usize = 20;
+/// Largest number of characters of a name, and of a message.
+const NAME_CHARS: usize = 100;
+const MESSAGE_CHARS: usize = 600;
+
+/// What the runs of a batch show together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Conclusion {
+    /// Every run is valid.
+    Valid,
+    /// No run is invalid, but one is unknown, or the time limit left no time for it.
+    Unknown,
+    /// No run is invalid, but results are lacking: the harness failed, a signal arrived, or a shard is missing.
+    Incomplete,
+    /// A run is invalid.
+    Invalid,
+}
+
+/// All that the reports of a batch show.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Report {
+    /// What the runs show together.
+    pub conclusion: Conclusion,
+    /// The shard, such as `2/4`, if the batch is one of several.
+    pub shard: Option<String>,
+    /// The numbers of runs of each suite.
+    pub suites: BTreeMap<String, Totals>,
+    /// The runs that were started, the worst first.
+    pub runs: Vec<Run>,
+    /// Sentences on results that are lacking, such as those of a missing shard.
+    pub problems: Vec<String>,
+    /// Other sentences for the reader, such as why the batch stopped early.
+    pub notes: Vec<String>,
+}
+
+impl Conclusion {
+    fn word(self) -> &'static str {
+        match self {
+            Conclusion::Valid => "Valid",
+            Conclusion::Unknown => "Unknown",
+            Conclusion::Incomplete => "Incomplete",
+            Conclusion::Invalid => "Invalid",
+        }
+    }
+}
+
+impl Report {
+    /// Name of the JUnit file.
+    pub const JUNIT: &str = "junit.xml";
+    /// Name of the Markdown summary.
+    pub const MARKDOWN: &str = "report.md";
+
+    /// Writes the JUnit file and the Markdown summary to `directory`, and replaces existing ones.
+    pub fn write(&self, directory: &Path) -> Result<(), RenderError> {
+        write_atomically(&directory.join(Report::JUNIT), self.junit()?.as_bytes())?;
+        Ok(write_atomically(&directory.join(Report::MARKDOWN), self.markdown().as_bytes())?)
+    }
+
+    /// Returns the numbers of runs of all suites.
+    pub fn totals(&self) -> Totals {
+        self.suites.values().sum()
+    }
+
+    /// Returns the result in a line: `Invalid. 20 runs: 3 invalid, 17 valid.`
+    pub fn headline(&self) -> String {
+        format!("{}. {}", self.conclusion.word(), self.numbers())
+    }
+
+    fn numbers(&self) -> String {
+        let shard = self.shard.as_ref().map(|shard| format!("Shard {shard}, ")).unwrap_or_default();
+        format!("{shard}{}.", self.totals())
+    }
+
+    /// Returns the runs that were started and are not valid.
+    fn failures(&self) -> Vec<&Run> {
+        self.runs.iter().filter(|run| run.status != Status::Valid).collect()
+    }
+
+    /// Returns the problems, and then the notes.
+    fn remarks(&self) -> Vec<String> {
+        [abridged(&self.problems), abridged(&self.notes)].concat()
+    }
+
+    /// Returns a table of the suites, those with failures first, and a sentence if it leaves some out.
+    fn table(&self) -> (Table, Option<String>) {
+        let totals = self.totals();
+        let statuses: Vec<Status> = totals.occurring().map(|(status, _)| status).collect();
+        let mut suites: Vec<_> = self.suites.iter().collect();
+        suites.sort_by_key(|(_, totals)| totals.of(Status::Valid) == totals.runs());
+        let row = |(name, totals): &(&String, &Totals)| {
+            let numbers = statuses.iter().map(|&status| count(totals.of(status)));
+            [shorten(name, NAME_CHARS), count(totals.runs())].into_iter().chain(numbers).collect()
+        };
+        let rows = suites.iter().take(SUITES_MAX).map(row).collect();
+        let head: Vec<&str> =
+            ["runs"].into_iter().chain(statuses.iter().map(|it| it.word())).collect();
+        (Table::new(&["suite"], &head, rows), left_out(suites.len(), SUITES_MAX, "suite"))
+    }
+}
+
+/// Returns the first remarks, each of a limited length, and a sentence on the others.
+fn abridged(remarks: &[String]) -> Vec<String> {
+    let shown = remarks.iter().take(REMARKS_MAX).map(|remark| shorten(remark, MESSAGE_CHARS));
+    shown.chain(left_out(remarks.len(), REMARKS_MAX, "remark")).collect()
+}
+
+/// Returns a sentence on those of `all` things that are not among the `shown`, if there are any.
+fn left_out(all: usize, shown: usize, noun: &str) -> Option<String> {
+    let more = all.checked_sub(shown).filter(|&more| more > 0)?;
+    Some(format!("Left out for lack of room: {}. See batch.json.", counted(more as u64, noun)))
+}
+
+/// Renders the first of `runs`, as many as fit into `room` bytes. `render` returns a form of a run and its size.
+fn fitting<T>(runs: &[&Run], mut room: usize, render: impl Fn(&Run) -> (T, usize)) -> Vec<T> {
+    let fit = |run: &&Run| {
+        let (rendered, bytes) = render(run);
+        room = room.checked_sub(bytes)?;
+        Some(rendered)
+    };
+    runs.iter().map_while(fit).collect()
+}

@@ -1,0 +1,104 @@
+//! Tests the reports of batches: what they say, and that no batch makes them too large.
+
+use std::collections::BTreeMap;
+
+use quick_junit::TestCaseStatus;
+use results::batch::{Conclusion, Report, Run, Status, Totals};
+use results::{Style, Summary};
+
+use crate::sample;
+
+const MEBIBYTE: usize = 1024 * 1024;
+
+fn run(suite: &str, seed: u64, status: Status, message: &str) -> Run {
+    let repeat = format!("schism run {suite}.yaml --seed {seed}");
+    let (message, file) = (message.to_owned(), Some(format!("{suite}.yaml")));
+    Run { message, file, duration_ms: 1500, ..Run::new(suite, seed, status, &repeat) }
+}
+
+fn report(conclusion: Conclusion, runs: Vec<Run>) -> Report {
+    let mut suites = BTreeMap::<String, Totals>::new();
+    for run in &runs {
+        suites.entry(run.suite.clone()).or_default().add(run.status);
+    }
+    Report { conclusion, shard: None, suites, runs, problems: Vec::new(), notes: Vec::new() }
+}
+
+/// Returns a batch with a run of each status.
+fn mixed() -> Report {
+    let explained = |seed, status, it: sample::Run| {
+        let mut run = run("accounts", seed, status, "");
+        run.explain(&Summary::new(&it.info, &it.history, &it.findings), &it.findings);
+        Run { directory: Some(format!("out/accounts/seed-{seed}").into()), ..run }
+    };
+    let runs = vec![
+        explained(1, Status::Invalid, sample::invalid(1, 6, 200)),
+        run("queue", 1, Status::Error, "The harness failed: n1 said <no licence> & \"ended\""),
+        explained(2, Status::Unknown, sample::unknown(2, 6, 200)),
+        run("queue", 2, Status::CutShort, "The run was interrupted."),
+        run("accounts", 3, Status::Valid, ""),
+    ];
+    let mut report = report(Conclusion::Invalid, runs);
+    report.suites.get_mut("queue").unwrap().add(Status::NotStarted);
+    report.suites.get_mut("queue").unwrap().add(Status::Missing);
+    report.problems.push("Shard 2/2 is missing.".to_owned());
+    report.notes.push("Shard 1/2 reached its time limit.".to_owned());
+    report
+}
+
+fn parsed_junit(report: &Report) -> quick_junit::Report {
+    quick_junit::Report::deserialize_from_str(&report.junit().unwrap()).unwrap()
+}
+
+#[test]
+fn every_form_names_each_failure_with_the_command_that_repeats_it() {
+    let report = mixed();
+    insta::assert_snapshot!("text", report.text(Style::PLAIN));
+    insta::assert_snapshot!("markdown", report.markdown());
+    insta::assert_snapshot!("junit", report.junit().unwrap());
+    insta::assert_snapshot!("annotations", itertools::join(report.annotations(), "\n"));
+}
+
+#[test]
+fn a_ci_server_counts_only_valid_runs_as_passed_and_skips_none() {
+    let junit = parsed_junit(&mixed());
+    assert_eq!((junit.tests, junit.failures, junit.errors, junit.skipped), (8, 1, 6, 0));
+    for suite in &junit.test_suites {
+        assert_eq!(suite.tests, suite.test_cases.len());
+        for case in &suite.test_cases {
+            assert!(case.classname.is_some(), "{case:?}");
+            let is_passed = matches!(case.status, TestCaseStatus::Success { .. });
+            assert_eq!(is_passed, case.name.as_str() == "seed 3", "{case:?}");
+        }
+    }
+}
+
+#[test]
+fn no_report_reaches_a_mebibyte_and_each_says_what_it_leaves_out() {
+    // Characters that grow when they are escaped, that lengthen a fence, and that XML does not allow.
+    for filler in ["\"", "&", "`", "\u{1d11e}", "\u{ffff}", "\u{1}", "x"] {
+        let (name, long) = (filler.repeat(120), filler.repeat(9_000));
+        let failed = |seed| Run {
+            details: long.clone(),
+            ..run(&format!("{name}{seed}"), seed, Status::Invalid, &long[..long.len() / 10])
+        };
+        let valid = (0..4_000).map(|seed| run(&format!("valid-{seed}"), seed, Status::Valid, ""));
+        let mut report = report(Conclusion::Invalid, (0..700).map(failed).chain(valid).collect());
+        (report.problems, report.notes) = (vec![long.clone(); 50], vec![long.clone(); 50]);
+        let junit = report.junit().unwrap();
+        assert!(!junit.contains(['\u{ffff}', '\u{1}']));
+        for text in [junit, report.markdown(), report.text(Style::PLAIN)] {
+            assert!(text.len() < MEBIBYTE, "{} bytes with {filler:?}", text.len());
+            assert!(text.contains("Left out for lack of room"));
+        }
+        assert_eq!(report.annotations().len(), 10);
+    }
+}
+
+#[test]
+fn a_violation_that_does_not_fit_still_fails_the_junit_file() {
+    let huge = Run { repeat: "x".repeat(MEBIBYTE), ..run("a", 1, Status::Invalid, "broken") };
+    let report = report(Conclusion::Invalid, vec![huge]);
+    assert!(report.markdown().len() < MEBIBYTE && report.junit().unwrap().len() < MEBIBYTE);
+    assert_eq!(parsed_junit(&report).failures, 1);
+}
