@@ -6,6 +6,7 @@
 mod adapter;
 mod agent;
 mod allocator;
+mod batch;
 mod bench;
 mod bisect;
 mod bugs;
@@ -15,6 +16,7 @@ mod contain;
 mod doctor;
 mod explore;
 mod faults;
+mod github;
 mod ground;
 mod manual;
 mod marks;
@@ -70,6 +72,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown, 254 wrong usage, 255 the harness fail
 Examples:
   schism                                run the default suite
   schism run ci/suites/smoke.yaml --seed 7
+  schism run a.yaml b.yaml --seeds 20   run a batch, with one JUnit file and one summary
   schism demo                           show a stale read within seconds
   schism explore etcd --for 1h          search for bugs that no suite was written for
   schism sweep --fault cut              compare all R and W of N=3 during a partition
@@ -81,8 +84,10 @@ Examples:
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run a suite and judge it: a file, or an embedded suite (see `schism suites`)
+    /// Run suites and judge them: files, or embedded suites (see `schism suites`)
     Run(run::RunArguments),
+    /// Join the results of shards into one JUnit file, one summary and one exit code
+    Merge(batch::MergeArguments),
     /// Show a stale read within seconds: weak quorums during a partition
     Demo(run::DemoArguments),
     /// Search for bugs with random clusters, clients and faults, and say what was never reached
@@ -146,6 +151,9 @@ enum Command {
     /// Start a server in a sandbox of its own; runs do that themselves
     #[command(name = container::COMMAND, hide = true)]
     Contain(contain::ContainArguments),
+    /// Carry out one run of a batch; batches do that themselves
+    #[command(name = crate::trials::batch::COMMAND, hide = true)]
+    BatchRun(batch::ChildArguments),
 }
 
 /// Arguments of `schism suites`
@@ -202,12 +210,18 @@ fn run_command_line() -> u8 {
     let done = match arguments.command {
         None => run::run(&run::RunArguments::default()),
         Some(Command::Run(arguments)) => run::run(&arguments),
+        Some(Command::BatchRun(arguments)) => batch::child(&arguments),
+        Some(Command::Merge(arguments)) => {
+            batch::merge(&arguments).inspect_err(github::publish_failure)
+        }
         Some(Command::Demo(arguments)) => run::demo(&arguments),
         Some(Command::Explore(arguments) | Command::Swarm(arguments)) => {
             explore::explore(&arguments)
         }
         Some(Command::Marks(arguments)) => marks::marks(&arguments),
-        Some(Command::Replay(arguments)) => run::replay(&arguments),
+        Some(Command::Replay(arguments)) => {
+            run::replay(&arguments).inspect_err(github::publish_failure)
+        }
         Some(Command::Shrink(arguments)) => shrink::shrink(&arguments),
         Some(Command::Bisect(arguments)) => bisect::bisect(&arguments),
         Some(Command::Bench(arguments)) => bench::bench(&arguments),

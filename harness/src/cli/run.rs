@@ -8,13 +8,17 @@ use std::sync::Arc;
 use anyhow::Context;
 use checker::Verdict;
 use clap::Args;
+use jiff::Timestamp;
 use rand::TryRng;
 use results::{RunDirectory, RunInfo};
 
+use super::batch::{self, BatchArguments};
 use super::check::JudgeArguments;
 use super::replays::{Replays, replays};
 use super::settings::configuration;
-use super::{Failure, default_runs, exit_code, faults, ground, print_error, say, text_file};
+use super::{
+    Failure, default_runs, exit_code, faults, github, ground, print_error, say, text_file,
+};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::plan::bench::Benchmark;
@@ -26,38 +30,54 @@ use crate::run::signals::{Interrupted, interrupted};
 #[derive(Debug, Args)]
 #[command(after_help = faults::summary())]
 pub(crate) struct RunArguments {
-    /// Suite file, or name of an embedded suite
-    #[arg(default_value = "smoke")]
-    suite: String,
+    /// Suite files, or names of embedded suites
+    #[arg(value_name = "SUITE", default_value = "smoke")]
+    pub(super) suites: Vec<String>,
     /// Random seed; generated if omitted, and always printed
     #[arg(long)]
-    seed: Option<u64>,
+    pub(super) seed: Option<u64>,
     /// Directory for runs; each run gets a directory of its own below it
     #[arg(long, value_name = "DIR", default_value = "runs")]
-    runs: PathBuf,
+    pub(super) runs: PathBuf,
     /// Leave out the bug that the suite plants; the run must then be valid
     #[arg(long)]
-    healthy: bool,
+    pub(super) healthy: bool,
     /// Print the plan, and start nothing
     #[arg(long)]
-    plan_only: bool,
+    pub(super) plan_only: bool,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(long, value_enum, default_value_t)]
-    tier: Tier,
+    pub(super) tier: Tier,
     #[command(flatten)]
-    judge: JudgeArguments,
+    pub(super) judge: JudgeArguments,
+    #[command(flatten)]
+    pub(super) batch: BatchArguments,
+}
+
+impl RunArguments {
+    /// Loads the suite `source`, without its bug if that is asked for.
+    pub(super) fn load(&self, source: &str) -> Result<Suite, Failure> {
+        let suite = load_suite(source)?;
+        if self.healthy && suite.bug.is_none() {
+            let message =
+                anyhow::anyhow!("--healthy leaves out a planted bug, but {} has none", suite.suite);
+            return Err(Failure::usage(message));
+        }
+        Ok(if self.healthy { suite.healthy() } else { suite })
+    }
 }
 
 impl Default for RunArguments {
     fn default() -> RunArguments {
         RunArguments {
-            suite: "smoke".to_owned(),
+            suites: vec!["smoke".to_owned()],
             seed: None,
             runs: default_runs(),
             healthy: false,
             plan_only: false,
             tier: Tier::default(),
             judge: JudgeArguments::default(),
+            batch: BatchArguments::default(),
         }
     }
 }
@@ -97,15 +117,18 @@ pub(crate) struct ReplayArguments {
     judge: JudgeArguments,
 }
 
-/// Runs a suite, or prints its plan.
+/// Runs a suite or a batch.
 pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
-    let suite = load_suite(&arguments.suite)?;
-    if arguments.healthy && suite.bug.is_none() {
-        let message =
-            anyhow::anyhow!("--healthy leaves out a planted bug, but {} has none", suite.suite);
-        return Err(Failure::usage(message));
-    }
-    let suite = if arguments.healthy { suite.healthy() } else { suite };
+    let done = match &arguments.suites[..] {
+        [source] if arguments.batch == BatchArguments::default() => run_one(source, arguments),
+        _ => batch::run(arguments),
+    };
+    done.inspect_err(github::publish_failure)
+}
+
+/// Runs a suite, or prints its plan.
+fn run_one(source: &str, arguments: &RunArguments) -> Result<u8, Failure> {
+    let suite = arguments.load(source)?;
     let seed = seed(arguments.seed)?;
     let plan = Plan::resolve(suite, seed);
     if arguments.plan_only {
@@ -116,9 +139,11 @@ pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
     let (command, kept) = (command_name(), runs_option(&arguments.runs));
     let (tier, judged) = (arguments.tier.words(), arguments.judge.words());
     let healthy = if arguments.healthy { " --healthy" } else { "" };
-    let repeat =
-        format!("{command} run {} --seed {seed}{healthy}{kept}{tier}{judged}", arguments.suite);
-    carry_out(&plan, &arguments.runs, arguments.tier, &repeat, arguments.judge)
+    let repeat = format!("{command} run {source} --seed {seed}{healthy}{kept}{tier}{judged}");
+    let (directory, started) = create_directory(&plan, &arguments.runs)?;
+    let done = carry_out(&plan, &directory, started, arguments.tier, &repeat, arguments.judge);
+    github::publish_run(directory.path(), source);
+    done
 }
 
 /// Runs the suite `stale-reads`, whose weak quorums return stale reads during a partition.
@@ -126,7 +151,7 @@ pub(crate) fn demo(arguments: &DemoArguments) -> Result<u8, Failure> {
     say("One replica may answer alone (N=3, R=1, W=1) while n1 is cut off from n2 and n3.")?;
     say("Clients are expected to read values that were overwritten long before.\n")?;
     run(&RunArguments {
-        suite: "stale-reads".to_owned(),
+        suites: vec!["stale-reads".to_owned()],
         seed: arguments.seed,
         runs: arguments.runs.clone(),
         tier: arguments.tier,
@@ -152,7 +177,10 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
         return replays(&path, &arguments.runs, &many);
     }
     let repeat = format!("{command} replay {}{kept}{tier}{judged}", path.display());
-    carry_out(&plan, &arguments.runs, arguments.tier, &repeat, arguments.judge)
+    let (directory, started) = create_directory(&plan, &arguments.runs)?;
+    let done = carry_out(&plan, &directory, started, arguments.tier, &repeat, arguments.judge);
+    github::publish_run(directory.path(), &arguments.plan.to_string_lossy());
+    done
 }
 
 /// Reads a plan from a file.
@@ -223,23 +251,28 @@ fn plan_text(plan: &Plan) -> Result<String, Failure> {
     serde_yaml::to_string(plan).context("failed to write the plan").map_err(Failure::harness)
 }
 
-/// Creates the run directory, enters the tier, runs the plan and judges its history.
-fn carry_out(
-    plan: &Plan,
-    runs: &Path,
-    tier: Tier,
-    repeat: &str,
-    judge: JudgeArguments,
-) -> Result<u8, Failure> {
-    ground::check(plan, tier)?;
-    let suite = &plan.suite.suite;
-    let started = jiff::Timestamp::now();
+/// Creates the directory of a run that starts now, with its plan. Returns it and that time.
+fn create_directory(plan: &Plan, runs: &Path) -> Result<(RunDirectory, Timestamp), Failure> {
+    let (suite, started) = (&plan.suite.suite, Timestamp::now());
     let directory = RunDirectory::create(runs, suite, started, plan.seed).map_err(|error| {
         let elsewhere = format!("{error} (--runs DIR keeps runs elsewhere)");
         Failure::usage(anyhow::anyhow!(elsewhere))
     })?;
     results::write_atomically(&directory.plan(), plan_text(plan)?.as_bytes())
         .map_err(Failure::usage)?;
+    Ok((directory, started))
+}
+
+/// Enters the tier, runs the plan and judges its history.
+pub(super) fn carry_out(
+    plan: &Plan,
+    directory: &RunDirectory,
+    started: Timestamp,
+    tier: Tier,
+    repeat: &str,
+    judge: JudgeArguments,
+) -> Result<u8, Failure> {
+    let suite = &plan.suite.suite;
     print_error(&format!("suite   {suite}: {}", plan.headline()));
     print_error(&format!("seed    {}", plan.seed));
     print_error(&format!("repeat  {repeat}"));
@@ -255,7 +288,7 @@ fn carry_out(
         interrupted: false,
         configuration: configuration(plan),
     };
-    record_and_judge(plan, &directory, info, judge).map(exit_code)
+    record_and_judge(plan, directory, info, judge).map(exit_code)
 }
 
 /// Runs the cluster until its history is complete or a signal arrives, and judges the history.
@@ -287,9 +320,15 @@ fn record_and_judge(
             super::check::judge_and_render(&directory, &info, &plan, arguments, || progress.done())
         }
     };
-    let judged = until_signal(async {
-        tokio::task::spawn_blocking(judge).await.context("a checker panicked")
-    });
+    // The signal with which a batch stops its runs must not discard a history that is being judged.
+    // The handlers stay installed, so it has no effect from here on.
+    let judged = if crate::trials::is_child() {
+        Ok(judge())
+    } else {
+        until_signal(async {
+            tokio::task::spawn_blocking(judge).await.context("a checker panicked")
+        })
+    };
     let verdict = judged.map_err(incomplete)??;
     match interrupted {
         // A violation found by then counts. A valid beginning is no verdict on the whole run.

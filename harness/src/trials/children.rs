@@ -18,7 +18,7 @@ use crate::run::signals::{Interrupted, interrupted};
 /// The exit code after a later signal: there is no verdict.
 const NO_VERDICT: i32 = 255;
 /// Signals within this time count as one.
-const SAME_SIGNAL: Duration = Duration::from_secs(1);
+pub(super) const SAME_SIGNAL: Duration = Duration::from_secs(1);
 
 struct Children {
     is_interrupted: bool,

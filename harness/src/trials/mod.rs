@@ -5,6 +5,7 @@
 //! Also, a failed run cannot affect the next one. The process is killed when the thread that waits
 //! for it ends.
 
+pub(crate) mod batch;
 pub(crate) mod bisect;
 mod capacity;
 mod children;
@@ -123,9 +124,8 @@ pub(crate) fn carry_out(program: &Path, words: &[String], runs: &Path) -> Result
 /// Runs `program` to its verdict, and returns the directory that it has created below `runs`.
 fn execute(program: &Path, words: &[String], runs: &Path) -> Result<PathBuf> {
     let told = || format!("{} {}", program.display(), words.join(" "));
-    let mut command = Command::new(program);
-    command.args(words).arg("--runs").arg(runs).stdin(Stdio::null());
-    fork_setup::prepare(&mut command, None);
+    let mut command = child_command(program);
+    command.args(words).arg("--runs").arg(runs);
     let (status, said) = children::finished(&mut command).map_err(|error| {
         if !error.is::<Interrupted>() {
             return error.context(told());
@@ -137,10 +137,32 @@ fn execute(program: &Path, words: &[String], runs: &Path) -> Result<PathBuf> {
     })?;
     let judged = matches!(status.code(), Some(0..=2));
     let Some(directory) = latest(runs).filter(|_| judged) else {
-        let last = said.rfind("error: ").map_or(said.trim(), |at| said[at..].trim());
+        let last = last_error(&said);
         bail!("`{}` returned no verdict ({status}); its last error: {last}", told());
     };
     Ok(directory)
+}
+
+/// Environment variable of the processes that [`child_command`] starts.
+const CHILD_VARIABLE: &str = "SCHISM_CHILD";
+
+/// Returns a command for a run in a process of its own, which is killed when this thread ends.
+fn child_command(program: &Path) -> Command {
+    let mut command = Command::new(program);
+    command.stdin(Stdio::null()).env(CHILD_VARIABLE, "1");
+    fork_setup::prepare(&mut command, None);
+    command
+}
+
+/// Whether another `schism` has started this process, and so reports its result and ends it if it takes too long.
+pub(crate) fn is_child() -> bool {
+    std::env::var_os(CHILD_VARIABLE).is_some()
+}
+
+/// Returns the last error in the output of a run, or all of it if it has none.
+fn last_error(output: &str) -> &str {
+    let start = output.rfind("\nerror: ").or_else(|| output.rfind("error: "));
+    output[start.unwrap_or(0)..].trim()
 }
 
 /// Does the same run `times` times, up to `jobs` at once, each in a directory of its own below

@@ -47,6 +47,11 @@ impl Default for JudgeArguments {
 }
 
 impl JudgeArguments {
+    /// Returns the time limit.
+    pub(crate) fn time_budget(self) -> Duration {
+        self.time_budget
+    }
+
     /// Starts the time limit.
     fn start(self) -> TimeBudget {
         TimeBudget::start(self.time_budget)

@@ -51,6 +51,11 @@ impl SuiteError {
         }
     }
 
+    /// Returns the name of the file, as it was given.
+    pub fn file(&self) -> &str {
+        &self.file
+    }
+
     /// Returns the line of the mistake, counted from 1.
     pub fn line(&self) -> usize {
         self.line

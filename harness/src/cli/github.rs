@@ -1,0 +1,100 @@
+//! Reports results to GitHub Actions, if this process runs there: annotations, and the job summary.
+//!
+//! Annotations go to standard error, which GitHub reads too, so that standard output is the same everywhere. Runs that
+//! another `schism` has started report nothing. A failure to report changes no exit code.
+
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write};
+use std::path::Path;
+
+use checker::Verdict;
+use results::batch::{Report, Run, Status};
+use results::{Annotation, Severity};
+
+use super::{Failure, print_error};
+use crate::plan::suite::{Embedded, SuiteError};
+use crate::trials;
+
+/// GitHub drops the whole summary of a step if it is larger.
+const SUMMARY_BYTES_MAX: u64 = 1024 * 1024;
+
+fn is_active() -> bool {
+    std::env::var_os("GITHUB_ACTIONS").is_some_and(|it| it == "true") && !trials::is_child()
+}
+
+/// Reports a batch.
+pub(super) fn publish_batch(report: &Report) {
+    if is_active() {
+        report.annotations().iter().for_each(|annotation| print_error(&annotation.to_string()));
+        add_to_summary(&report.markdown(), &report.headline());
+    }
+}
+
+/// Reports the run in `directory`, if it was judged. `source` is its suite or plan, as the user named it.
+pub(super) fn publish_run(directory: &Path, source: &str) {
+    let judgement = is_active().then(|| trials::batch::judgement(directory)).flatten();
+    let Some((summary, findings)) = judgement else { return };
+    let info = &summary.run;
+    let status = match summary.verdict {
+        Verdict::Invalid => Status::Invalid,
+        _ if info.interrupted => Status::CutShort,
+        Verdict::Unknown => Status::Unknown,
+        Verdict::Valid => Status::Valid,
+    };
+    let mut run = Run::new(&info.suite, info.seed, status, &info.repeat);
+    (run.file, run.directory) = (suite_file(source), Some(directory.to_owned()));
+    if status != Status::Valid {
+        run.explain(&summary, &findings);
+        print_error(&run.annotation().to_string());
+    }
+    let headline = format!("{}: {}.", run.title(), status.word());
+    add_to_summary(&results::markdown(&summary, &findings), &headline);
+}
+
+/// Reports an error that ends a command. A mistake in a suite is annotated at its line.
+pub(super) fn publish_failure(failure: &Failure) {
+    if !is_active() {
+        return;
+    }
+    let mut annotation = Annotation::new(Severity::Error, "schism", &failure.to_string());
+    if let Some(mistake) = failure.error.downcast_ref::<SuiteError>() {
+        (annotation.file, annotation.line) = (suite_file(mistake.file()), mistake.line());
+    }
+    print_error(&annotation.to_string());
+    add_to_summary(&annotation.markdown(), "schism failed.");
+}
+
+/// Returns the file of the suite `source`, unless that is embedded. On GitHub the path starts at the root of the
+/// repository, as annotations need it, and a file outside of the repository is none.
+pub(super) fn suite_file(source: &str) -> Option<String> {
+    if Embedded::named(source).is_some() || !Path::new(source).is_file() {
+        return None;
+    }
+    let Some(root) = std::env::var_os("GITHUB_WORKSPACE") else { return Some(source.to_owned()) };
+    let (root, file) = (fs::canonicalize(root).ok()?, fs::canonicalize(source).ok()?);
+    Some(file.strip_prefix(root).ok()?.to_string_lossy().into_owned())
+}
+
+/// Appends `report` to the job summary, or only `headline` if earlier commands of the step have left too little room.
+fn add_to_summary(report: &str, headline: &str) {
+    let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|it| !it.is_empty()) else {
+        return;
+    };
+    let texts =
+        [format!("\n{report}"), format!("\n{headline} The report is left out for lack of room.\n")];
+    if let Err(error) = append_first_that_fits(Path::new(&path), &texts) {
+        print_error(&format!(
+            "warning: failed to write the job summary {}: {error}",
+            path.display()
+        ));
+    }
+}
+
+fn append_first_that_fits(path: &Path, texts: &[String]) -> io::Result<()> {
+    let mut file = OpenOptions::new().create(true).append(true).open(path)?;
+    // Other commands of the step may run at the same time. Without locks, the size is still nearly right.
+    let _ = file.lock();
+    let room = SUMMARY_BYTES_MAX.saturating_sub(file.metadata()?.len());
+    let text = texts.iter().find(|text| text.len() as u64 <= room);
+    file.write_all(text.ok_or_else(|| io::Error::other("it is full"))?.as_bytes())
+}

@@ -1,0 +1,94 @@
+//! Tests which status stands for a run, and the conclusion of a batch.
+
+use Status::{CutShort, Error, Invalid, Missing, NotStarted, Unknown, Valid};
+use jiff::Timestamp;
+
+use super::*;
+
+/// Returns a call with four seeds of one suite, begun at `second`, whose first runs ended with `statuses`.
+fn call(second: i64, shard: &str, ending: Ending, statuses: &[Status]) -> Call {
+    let suites = ["a".to_owned()].into();
+    let selection =
+        Selection { suites, seeds: "4".parse().unwrap(), shard: shard.parse().unwrap() };
+    let run = |((suite, seed), &status)| Run::new(suite, seed, status, "schism run a");
+    let runs = selection.runs().zip(statuses).map(run).collect();
+    Call { started: Timestamp::from_second(second).unwrap(), selection, ending, runs }
+}
+
+fn merged(calls: &[Call]) -> Report {
+    let mut whole = Record { merged: true, ..Record::default() };
+    for call in calls {
+        whole.join(Record { calls: vec![call.clone()], ..Record::default() });
+    }
+    report(&whole)
+}
+
+#[test]
+fn a_violation_outranks_lacking_results_and_those_outrank_a_time_limit() {
+    for (ending, statuses, conclusion) in [
+        (Ending::Complete, &[Valid; 4][..], Conclusion::Valid),
+        (Ending::Interrupted, &[Valid; 4], Conclusion::Valid),
+        (Ending::Complete, &[Valid, Unknown, Valid, Valid], Conclusion::Unknown),
+        (Ending::TimeLimit, &[Valid], Conclusion::Unknown),
+        (Ending::TimeLimit, &[Valid, Valid, Valid, CutShort], Conclusion::Unknown),
+        (Ending::TimeLimit, &[Error], Conclusion::Incomplete),
+        (Ending::Complete, &[Valid, Valid, Valid, CutShort], Conclusion::Incomplete),
+        (Ending::Interrupted, &[Unknown], Conclusion::Incomplete),
+        (Ending::Unfinished, &[], Conclusion::Incomplete),
+        (Ending::Unfinished, &[Error, Invalid], Conclusion::Invalid),
+    ] {
+        let report = merged(&[call(1, "1/1", ending, statuses)]);
+        assert_eq!(report.conclusion, conclusion, "{ending:?} {statuses:?}");
+        assert_eq!(report.totals().of(NotStarted), 4 - statuses.len() as u64);
+    }
+}
+
+#[test]
+fn a_retry_completes_a_run_and_never_improves_its_verdict() {
+    for (one, other, stands) in [
+        (Invalid, Valid, Invalid),
+        (Invalid, Unknown, Invalid),
+        (Invalid, Error, Invalid),
+        (Unknown, Valid, Unknown),
+        (CutShort, Valid, Valid),
+        (Error, Valid, Valid),
+    ] {
+        for (first, second) in [(one, other), (other, one)] {
+            let calls = [(1, first), (2, second)]
+                .map(|(at, it)| call(at, "1/1", Ending::Complete, &[it; 4]));
+            let report = merged(&calls);
+            assert_eq!(
+                report.totals(),
+                [stands; 4].into_iter().collect(),
+                "{first:?}, then {second:?}"
+            );
+            assert!(report.notes[0].contains("more than once: 4"), "{:?}", report.notes);
+        }
+    }
+}
+
+#[test]
+fn a_copy_of_a_call_is_no_retry_unless_its_results_differ() {
+    let valid = call(1, "1/1", Ending::Complete, &[Valid; 4]);
+    assert_eq!(merged(&[valid.clone(), valid.clone()]), merged(std::slice::from_ref(&valid)));
+    let invalid = call(1, "1/1", Ending::Complete, &[Invalid; 4]);
+    assert_eq!(merged(&[valid, invalid]).conclusion, Conclusion::Invalid);
+}
+
+#[test]
+fn a_shard_is_missing_only_from_a_merged_record() {
+    let first = call(1, "1/3", Ending::Complete, &[Valid; 2]);
+    let alone = report(&Record { calls: vec![first.clone()], ..Record::default() });
+    assert_eq!((alone.conclusion, alone.totals().runs()), (Conclusion::Valid, 2));
+    let whole = merged(&[first]);
+    assert_eq!((whole.conclusion, whole.totals().of(Missing)), (Conclusion::Incomplete, 2));
+    assert_eq!(whole.problems, ["Shards 2/3, 3/3 are missing (seeds 1..4 of a)."]);
+}
+
+#[test]
+fn a_shard_of_another_batch_fills_no_gap() {
+    let mut other = call(2, "2/2", Ending::Complete, &[Valid; 2]);
+    other.selection.seeds = "1..5".parse().unwrap();
+    let report = merged(&[call(1, "1/2", Ending::Complete, &[Valid; 2]), other]);
+    assert_eq!((report.conclusion, report.problems.len()), (Conclusion::Incomplete, 2));
+}
