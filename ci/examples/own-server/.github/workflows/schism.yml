@@ -1,0 +1,15 @@
+name: schism
+on: [push, workflow_dispatch]
+
+jobs:
+  schism:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+      - uses: OWNER/schism/ci/action@main # where schism is hosted, and a tag or commit of it
+        with:
+          suites: suite.yaml
+          seeds: 1..3
+          time-limit: 10m
+          package: ${{ vars.SCHISM_PACKAGE }} # a path or URL; if empty, schism is compiled
