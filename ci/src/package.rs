@@ -28,13 +28,13 @@ pub fn package(root: &Path, profile: &str) -> Result<PathBuf> {
         .current_dir(root))?;
     let target =
         std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), PathBuf::from);
-    let binary = target.join(profile).join("schism");
-    let name = format!(
-        "{}-{}",
-        output(Command::new(&binary).arg("--version"))?.replace(' ', "-"),
-        host()?
-    );
-    let packages = target.join("package");
+    pack(root, &target.join(profile).join("schism"), &target.join("package"))
+}
+
+/// Makes an archive of `binary` and the documents in `root`, in the directory `packages`. *Returns* its path.
+pub fn pack(root: &Path, binary: &Path, packages: &Path) -> Result<PathBuf> {
+    let name =
+        format!("{}-{}", output(Command::new(binary).arg("--version"))?.replace(' ', "-"), host()?);
     let folder = packages.join(&name);
     if folder.exists() {
         fs::remove_dir_all(&folder)
@@ -43,19 +43,19 @@ pub fn package(root: &Path, profile: &str) -> Result<PathBuf> {
     let completions = folder.join("completions");
     fs::create_dir_all(&completions)
         .with_context(|| format!("failed to create {}", completions.display()))?;
-    copy(&binary, &folder.join("schism"))?;
+    copy(binary, &folder.join("schism"))?;
     for document in DOCUMENTS {
         copy(&root.join(document), &folder.join(document))?;
     }
-    run(Command::new(&binary).arg("man").arg(folder.join("man")))?;
+    run(Command::new(binary).arg("man").arg(folder.join("man")))?;
     for shell in SHELLS {
-        let text = output(Command::new(&binary).args(["completions", shell]))?;
+        let text = output(Command::new(binary).args(["completions", shell]))?;
         let file = completions.join(format!("schism.{shell}"));
         fs::write(&file, text + "\n")
             .with_context(|| format!("failed to write {}", file.display()))?;
     }
     let archive = packages.join(format!("{name}.tar.gz"));
-    run(Command::new("tar").arg("-czf").arg(&archive).arg("-C").arg(&packages).arg(&name))?;
+    run(Command::new("tar").arg("-czf").arg(&archive).arg("-C").arg(packages).arg(&name))?;
     Ok(archive)
 }
 

@@ -26,8 +26,9 @@ const EDGES: &[(&str, &[&str])] = &[
 ];
 
 /// Further imports that are allowed in tests: the checker judges the store's simulation, as it
-/// judges real runs. Outside of tests the two crates do not depend on each other.
-const TEST_EDGES: &[(&str, &str)] = &[("store", "checker")];
+/// judges real runs, and the tests of pipelines install a package that `ci` has packed. Outside of
+/// tests these crates do not depend on each other.
+const TEST_EDGES: &[(&str, &str)] = &[("store", "checker"), ("harness", "ci")];
 
 /// The top modules of crates with layers. Each may import only those before it.
 const LAYERS: &[(&str, &[&str])] = &[
