@@ -65,7 +65,7 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     let benchmark =
         Benchmark::parse(&arguments.suite, &text, &arguments.options).map_err(Failure::usage)?;
     let plan = Plan::resolve(benchmark.suite.clone(), seed(arguments.seed)?);
-    ground::check(&plan, arguments.tier)?;
+    ground::check(&plan.suite, arguments.tier)?;
     let (mut info, origin) = (info(arguments, &benchmark, &plan), tokio::time::Instant::now());
     let directory = RunDirectory::create(&arguments.runs, &info.suite, info.started, plan.seed);
     let directory = directory.map_err(Failure::usage)?;

@@ -7,13 +7,14 @@ use super::{Failure, print_error};
 use crate::cluster::network::ports;
 use crate::cluster::tier::{Ground, Tier};
 use crate::plan::Plan;
+use crate::plan::suite::Suite;
 
 /// Refuses a tier for nodes that run on hosts.
-pub(super) fn check(plan: &Plan, tier: Tier) -> Result<(), Failure> {
-    if tier == Tier::Auto || plan.suite.cluster.hosts.is_empty() {
+pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
+    if tier == Tier::Auto || suite.cluster.hosts.is_empty() {
         return Ok(());
     }
-    let suite = &plan.suite.suite;
+    let suite = &suite.suite;
     Err(Failure::usage(anyhow!(
         "--tier is for nodes on this machine, but {suite} has `cluster.hosts`"
     )))
@@ -27,7 +28,7 @@ pub(super) fn enter(plan: &Plan, tier: Tier) -> Result<String, Failure> {
     let ground = if hosts.is_empty() {
         tier.enter()
     } else {
-        announce(plan);
+        announce(&plan.suite, plan.cuts_links());
         Ground::on_hosts(hosts, |host| {
             print_error(&format!("waiting for another run on {}", host.via));
         })
@@ -39,19 +40,19 @@ pub(super) fn enter(plan: &Plan, tier: Tier) -> Result<String, Failure> {
     Ok(tier)
 }
 
-/// Says what will be done to the hosts of `plan`, if it has any.
-pub(super) fn announce(plan: &Plan) {
-    let hosts = &plan.suite.cluster.hosts;
+/// Says what will be done to the hosts of `suite`, if it has any.
+pub(super) fn announce(suite: &Suite, cuts_links: bool) {
+    let hosts = &suite.cluster.hosts;
     if hosts.is_empty() {
         return;
     }
-    for node in plan.suite.node_names() {
+    for node in suite.node_names() {
         let sudo = if hosts[&node].sudo { " with sudo" } else { "" };
         print_error(&format!("host    {node} on {}{sudo}", hosts[&node].via));
     }
-    let ports = ports(plan).iter().join(", ");
+    let ports = ports(suite).iter().join(", ");
     print_error(&format!("opens   ports {ports} there, to everyone who reaches them"));
     print_error("stops   the nodes that this run starts there, and no other process");
     let cuts = "all IPv4 traffic between these hosts but SSH, in the nftables table `ip schism`";
-    print_error(&format!("cuts    {}", if plan.cuts_links() { cuts } else { "nothing" }));
+    print_error(&format!("cuts    {}", if cuts_links { cuts } else { "nothing" }));
 }

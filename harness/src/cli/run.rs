@@ -129,10 +129,11 @@ pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
 /// Runs a suite, or prints its plan.
 fn run_one(source: &str, arguments: &RunArguments) -> Result<u8, Failure> {
     let suite = arguments.load(source)?;
+    ground::check(&suite, arguments.tier)?;
     let seed = seed(arguments.seed)?;
     let plan = Plan::resolve(suite, seed);
     if arguments.plan_only {
-        ground::announce(&plan);
+        ground::announce(&plan.suite, plan.cuts_links());
         say(plan_text(&plan)?.trim_end())?;
         return Ok(0);
     }
@@ -167,6 +168,7 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
         arguments.plan.clone()
     };
     let plan = read_plan(&path)?;
+    ground::check(&plan.suite, arguments.tier)?;
     // The link `latest` will name the new run; the resolved path still names this plan.
     let path = path.canonicalize().unwrap_or(path);
     let (command, kept) = (command_name(), runs_option(&arguments.runs));

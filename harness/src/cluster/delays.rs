@@ -8,7 +8,6 @@ use futures_util::future::try_join_all;
 
 use super::Cluster;
 use super::hosts::{Agent, NodeCall};
-use super::network::Network;
 use super::sync_watch::SyncWatch;
 
 /// The longest delays of machines. `None`: not measured.
@@ -29,10 +28,10 @@ pub(crate) enum DelayWatch {
 impl Cluster {
     /// Begins to measure delays. Nodes on this machine share the disk of the directory `run`.
     pub(crate) async fn watch_delays(&self, run: &Path) -> Result<DelayWatch> {
-        let Network::Hosts(hosts) = &self.network else {
+        let agents = self.network.agents();
+        if agents.is_empty() {
             return Ok(DelayWatch::Local(SyncWatch::start(run)));
-        };
-        let agents: Vec<Agent> = self.nodes.keys().map(|node| hosts.agent(node).clone()).collect();
+        }
         for agent in &agents {
             agent.ask::<()>(NodeCall::WatchDisk).await?;
             agent.take_longest_delay();

@@ -34,7 +34,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use futures_util::future::join_all;
+use futures_util::future::{join_all, pending};
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use store::cluster::ring::Site;
 use tokio::task::JoinHandle;
 
@@ -259,6 +260,16 @@ impl Cluster {
             crashes.push(Crash { node, status, end_of_log });
         }
         Ok(crashes)
+    }
+
+    /// Returns a future that ends with the cause when a host is lost, and never otherwise.
+    pub(crate) fn lost_host(&self) -> impl Future<Output = anyhow::Error> + use<> {
+        let losses = self.network.agents().into_iter().map(hosts::Agent::lost);
+        let mut losses: FuturesUnordered<_> = losses.collect();
+        async move {
+            let Some(loss) = losses.next().await else { return pending().await };
+            loss
+        }
     }
 
     /// Shuts down all nodes at the same time, and writes how each ended beside its log.

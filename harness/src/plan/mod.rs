@@ -119,8 +119,7 @@ impl Plan {
     /// Returns whether links may be cut: by a fault, or to fence a primary that is replaced.
     pub(crate) fn cuts_links(&self) -> bool {
         let cuts = |fault: &PlannedFault| matches!(fault.act, Act::Partition(_) | Act::Remove(_));
-        let is_appointed = self.suite.cluster.definition().is_some_and(|it| it.is_appointed());
-        is_appointed || self.faults.iter().any(cuts)
+        self.suite.cluster.is_appointed() || self.faults.iter().any(cuts)
     }
 
     /// Returns a one-line summary: numbers of nodes and clients, working time, faults by kind.

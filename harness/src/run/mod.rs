@@ -47,7 +47,6 @@ use workloads::{Invocation, Workload};
 use crate::cluster::starvation::Starvation;
 use crate::cluster::{Cluster, disk, marks};
 use crate::plan::Plan;
-use crate::plan::targets::Definition;
 use crate::plan::timeline::{Step, Timeline};
 use crate::run::clients::Clients;
 use crate::run::clock::Clock;
@@ -79,12 +78,27 @@ const LARGE_MEGABYTES: u64 = 100;
 /// Executes `plan`, and leaves its history and logs in `directory`.
 pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> Result<()> {
     progress.phase("starting");
-    let (cluster, clients) = start(plan, directory).await?;
+    let cluster = Cluster::start(plan, directory).await?;
+    tokio::select! {
+        // A lost host takes its node along, which must not be reported as a silent node.
+        biased;
+        loss = cluster.lost_host() => Err(loss),
+        done = conduct(plan, directory, progress, cluster) => done,
+    }
+}
+
+/// Takes a cluster that was started through all phases, and stops it.
+async fn conduct(
+    plan: &Plan,
+    directory: &RunDirectory,
+    progress: &Progress,
+    cluster: Cluster,
+) -> Result<()> {
+    let clients = await_service(plan, &cluster).await?;
     let scrapers = marks::Scrapers::start(&plan.suite, &cluster);
-    let target = plan.suite.cluster.definition();
     let recorder = Recorder::create(&directory.history(), Clock::start())?;
     progress.follow(recorder.clone());
-    let is_appointed = target.as_ref().is_some_and(Definition::is_appointed);
+    let is_appointed = plan.suite.cluster.is_appointed();
     let primary = plan.suite.node_names().into_iter().next().filter(|_| is_appointed);
     let mut conductor = Conductor {
         plan,
@@ -124,9 +138,8 @@ pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> 
     Ok(())
 }
 
-/// Starts the cluster, and waits until it serves clients.
-async fn start(plan: &Plan, directory: &RunDirectory) -> Result<(Cluster, Clients)> {
-    let cluster = Cluster::start(plan, directory).await?;
+/// Waits until the cluster serves clients.
+async fn await_service(plan: &Plan, cluster: &Cluster) -> Result<Clients> {
     cluster.ready().await?;
     let clients = Clients::new(plan, cluster.addresses());
     if plan.suite.cluster.definition().is_some() {
@@ -135,7 +148,7 @@ async fn start(plan: &Plan, directory: &RunDirectory) -> Result<(Cluster, Client
         let joined = quiesce(&cluster.probes(), JOIN_PATIENCE, Duration::ZERO).await;
         joined.map_err(|why| anyhow!("the servers did not become one cluster: {why}"))?;
     }
-    Ok((cluster, clients))
+    Ok(clients)
 }
 
 struct Conductor<'p> {

@@ -17,7 +17,7 @@ pub(super) use self::merge::{MergeArguments, merge};
 use self::output::Output;
 use self::progress::Progress;
 use super::run::{RunArguments, command_name, seed};
-use super::{Failure, github, print_error};
+use super::{Failure, github, ground, print_error};
 use crate::plan::words::duration;
 use crate::trials::batch::{Batch, Keep, Member, Seeds, Selection, Shard, claim};
 use crate::trials::home;
@@ -64,6 +64,9 @@ pub(super) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
     let program = program.map_err(Failure::harness)?;
     let names = suites.keys().map(String::as_str);
     let (directory, _lock) = new_directory(options.results.as_deref(), &arguments.runs, names)?;
+    for Member { suite, .. } in suites.values() {
+        ground::announce(suite, suite.may_cut_links());
+    }
     let batch = Batch {
         suites,
         selection,
@@ -139,6 +142,7 @@ fn members(arguments: &RunArguments) -> Result<BTreeMap<String, Member>, Failure
 
 fn member(source: &str, arguments: &RunArguments) -> Result<Member, Failure> {
     let suite = arguments.load(source)?;
+    ground::check(&suite, arguments.tier)?;
     let quoted = shlex::try_quote(source).map_err(Failure::usage)?;
     let healthy = if arguments.healthy { " --healthy" } else { "" };
     let command = format!("{} run {quoted}{healthy}{}", command_name(), shared_options(arguments));

@@ -22,7 +22,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::{JoinSet, spawn_blocking};
-use tokio::time::{MissedTickBehavior, interval, timeout};
+use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::protocol::{Call, FromAgent, NodeCall, Status, ToAgent, line};
 use super::transport::{Build, Transport};
@@ -64,6 +64,8 @@ struct State {
     /// When the last heartbeat was answered, and the longest time by which an answer was late.
     answered: Option<Instant>,
     longest_delay: Duration,
+    /// Whether the agent was told to end, so that the end of the connection is no loss.
+    is_closing: bool,
     /// Why the connection was lost.
     lost: Option<String>,
 }
@@ -113,6 +115,7 @@ impl Connection {
     /// Ends the agent, and waits until it has removed what it has made.
     pub(super) async fn close(&mut self) -> Result<()> {
         self.agent.status()?;
+        self.agent.state().is_closing = true;
         // If this fails, the connection has ended already.
         let _ = self.agent.outbox.send(ToAgent::Leave);
         // The run is complete. An agent that is slow to remove its files does so without the harness.
@@ -163,6 +166,16 @@ impl Agent {
     pub(in crate::cluster) fn status(&self) -> Result<Status> {
         let state = self.state();
         self.ensure_connected(&state).map(|()| state.status)
+    }
+
+    /// Waits until the connection is lost, and returns the cause.
+    pub(in crate::cluster) async fn lost(self) -> anyhow::Error {
+        loop {
+            match self.status() {
+                Err(loss) if !self.state().is_closing => return loss,
+                _ => sleep(HEARTBEAT_EVERY).await,
+            }
+        }
     }
 
     fn ensure_connected(&self, state: &State) -> Result<()> {

@@ -80,6 +80,10 @@ impl Hosts {
         &self.all[node].0.agent
     }
 
+    pub(super) fn agents(&self) -> Vec<Agent> {
+        self.all.values().map(|(connection, _)| connection.agent.clone()).collect()
+    }
+
     /// Returns the directory of a node and the path of `schism`, both on its host.
     pub(super) fn paths(&self, node: &str) -> (&Path, &Path) {
         let (_, Welcome { home, program, .. }) = &self.all[node];

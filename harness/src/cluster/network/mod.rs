@@ -15,7 +15,7 @@ use std::os::fd::BorrowedFd;
 use anyhow::{Context, Result, bail, ensure};
 use results::RunDirectory;
 
-use crate::cluster::hosts::Hosts;
+use crate::cluster::hosts::{Agent, Hosts};
 use crate::cluster::network::fabric::{Carried, Fabric};
 use crate::cluster::network::relays::Relays;
 use crate::cluster::sandbox;
@@ -24,6 +24,7 @@ use crate::plan::fault::Act;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::seed::Seed;
+use crate::plan::suite::Suite;
 
 /// Number of packets dropped so far, by directed pair.
 pub type Dropped = BTreeMap<(String, String), u64>;
@@ -35,8 +36,8 @@ const CLIENT_PORT: u16 = 7000;
 const PEER_PORT: u16 = 7001;
 
 /// Returns the ports on which a node with an address of its own listens, that for clients first.
-pub(crate) fn ports(plan: &Plan) -> Vec<u16> {
-    let target = plan.suite.cluster.definition();
+pub(crate) fn ports(suite: &Suite) -> Vec<u16> {
+    let target = suite.cluster.definition();
     target.map_or_else(|| vec![CLIENT_PORT, PEER_PORT], |target| target.ports())
 }
 
@@ -57,7 +58,12 @@ impl Network {
         if plan.suite.cluster.hosts.is_empty() {
             return Network::build_locally(plan).await.context("failed to build the network");
         }
-        Hosts::connect(plan, &ports(plan), run).await.map(Network::Hosts)
+        Hosts::connect(plan, &ports(&plan.suite), run).await.map(Network::Hosts)
+    }
+
+    /// Returns the agent of each host, or none if the nodes run on this machine.
+    pub(super) fn agents(&self) -> Vec<Agent> {
+        if let Network::Hosts(hosts) = self { hosts.agents() } else { Vec::new() }
     }
 
     /// Ends the agents of hosts in order. A network on this machine ends when it is dropped.

@@ -168,6 +168,11 @@ impl ClusterSpec {
         self.target.as_ref()?.resolve().expect("a valid suite has a valid target")
     }
 
+    /// Whether the harness appoints the primary, and fences the one before.
+    pub(crate) fn is_appointed(&self) -> bool {
+        self.definition().is_some_and(|target| target.is_appointed())
+    }
+
     /// Whether a run must show that tombstones were removed.
     pub(crate) fn must_reap(&self) -> bool {
         self.reap_every.is_some() && self.definition().is_none()
@@ -302,6 +307,12 @@ impl Suite {
         let mut names = self.node_names();
         names.truncate(self.cluster.nodes.saturating_sub(self.cluster.spares));
         names
+    }
+
+    /// Returns whether links are cut with any seed.
+    pub(crate) fn may_cut_links(&self) -> bool {
+        let cuts = |fault| matches!(fault, &FaultSpec::Partition(_) | &FaultSpec::Remove(_));
+        self.cluster.is_appointed() || self.faults.iter().any(cuts)
     }
 
     /// Returns the share of the ring that a node gets as a new member.

@@ -26,6 +26,7 @@ use self::generator::Generator;
 use self::loading::Loading;
 use self::step::Measurement;
 use super::ASK_PATIENCE;
+use crate::cluster::Cluster;
 use crate::plan::Plan;
 use crate::plan::bench::{Benchmark, Pace, Ramp};
 use crate::plan::seed::Seed;
@@ -49,7 +50,8 @@ impl Session {
         plan: &Plan,
         directory: &RunDirectory,
     ) -> Result<Vec<Check>> {
-        let (mut cluster, clients) = super::start(plan, directory).await?;
+        let mut cluster = Cluster::start(plan, directory).await?;
+        let clients = super::await_service(plan, &cluster).await?;
         let members = plan.suite.member_names().iter().map(|it| clients.nodes[it]).collect();
         let servers = self.serving(members).await?;
         let mut checks = self.on_servers(servers).await?;

@@ -82,8 +82,12 @@ impl<'b> Scheduler<'b> {
         self.save().map(Some)
     }
 
-    /// Decides how many runs go at once: whether a run of `_next` may start beside those under way.
-    fn may_start(&mut self, _next: &Suite) -> bool {
+    /// Decides how many runs go at once: whether a run of `next` may start beside those under way.
+    fn may_start(&mut self, next: &Suite) -> bool {
+        if !next.cluster.hosts.is_empty() {
+            // A host carries one node at a time.
+            return self.running.is_empty();
+        }
         self.capacity.admits(self.running.len())
     }
 
