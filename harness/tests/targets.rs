@@ -67,6 +67,19 @@ fn replaced(text: &str, from: &str, to: &str) -> String {
 }
 
 #[test]
+fn a_violation_counts_although_the_run_fails_later() {
+    if !has("python3") {
+        return;
+    }
+    let (code, said) = own_server(|suite| {
+        let breaking = r#"[sh, -c, "python3 client.py | sed -u '400a stray line'"]"#;
+        replaced(&replaced(&suite, "[python3, client.py]", breaking), "warm-up: 3s", "warm-up: 2m")
+    });
+    assert_eq!(code, Some(1), "{said}");
+    assert!(said.contains("the run did not complete") && said.contains("stray line"), "{said}");
+}
+
+#[test]
 fn a_race_in_a_server_of_ones_own_is_found_and_gone_once_it_is_mended() {
     if !has("python3") {
         return;

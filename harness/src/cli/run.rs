@@ -312,6 +312,11 @@ fn record_and_judge(
     // After a signal, the history recorded so far is judged.
     let interrupted = match recorded.and_then(|done| done) {
         Err(signal) if signal.is::<Interrupted>() && progress.finish_history() => Some(signal),
+        // Otherwise a retry of the failed run would clear the violation.
+        Err(failure) if progress.finish_history() && has_violation(plan, directory, arguments) => {
+            progress.note(&format!("the run did not complete: {failure:#}"));
+            Some(failure)
+        }
         done => done.map(|()| None).map_err(incomplete)?,
     };
     let info = RunInfo { interrupted: interrupted.is_some(), ..info };
@@ -342,6 +347,12 @@ fn record_and_judge(
         }
         _ => Ok(verdict),
     }
+}
+
+/// Returns whether a run that failed had recorded a violation before. One on hosts has no verdict,
+/// because the loss of a host looks like an outage of the store.
+fn has_violation(plan: &Plan, directory: &RunDirectory, arguments: JudgeArguments) -> bool {
+    plan.suite.cluster.hosts.is_empty() && super::check::is_invalid(directory, plan, arguments)
 }
 
 /// Runs the cluster until its history is complete, and shows the progress.

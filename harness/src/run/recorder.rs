@@ -7,8 +7,8 @@
 //! ended before another began, it really did. If the file shows an overlap, there may have been
 //! none.
 //!
-//! Lines are buffered. The buffer is written when it is full, after each event of the nemesis, and
-//! at the end. An error of the file is an error of the harness, never of the store: it stops the
+//! Lines are buffered. The buffer is written when it is full or old, after each event of the nemesis,
+//! and at the end. An error of the file is an error of the harness, never of the store: it stops the
 //! run, and every later call returns it again.
 //!
 //! *Limitation*: nothing is synced before [`Recorder::finish`]. If the machine loses power during a
@@ -42,11 +42,16 @@ struct Shared {
     counters: Counters,
 }
 
+/// A killed run loses the events of at most this time.
+const BUFFER_AGE_NANOS: u64 = 250_000_000;
+
 /// The state under the lock, which decides the order of lines.
 struct Tape {
     file: File,
     /// Complete lines that are not yet written.
     buffer: Vec<u8>,
+    /// The time of the first event in the buffer.
+    oldest: Option<u64>,
     /// The highest client process recorded so far, plus one.
     processes: u32,
     /// Why no more events can be recorded.
@@ -118,7 +123,7 @@ impl Recorder {
     /// Records to the open `file`. `path` is only used in errors.
     pub(crate) fn over(file: File, path: &Path, clock: Clock) -> Recorder {
         let buffer = Vec::with_capacity(BUFFER_BYTES + 4096);
-        let tape = Mutex::new(Tape { file, buffer, processes: 0, closed: None });
+        let tape = Mutex::new(Tape { file, buffer, oldest: None, processes: 0, closed: None });
         let (path, counters) = (path.to_owned(), Counters::default());
         Recorder { shared: Arc::new(Shared { clock, path, tape, counters }) }
     }
@@ -200,7 +205,8 @@ impl Tape {
             // interrupted.
             Process::Nemesis => return self.flush(),
         }
-        if self.buffer.len() >= BUFFER_BYTES { self.flush() } else { Ok(()) }
+        let is_old = event.time >= *self.oldest.get_or_insert(event.time) + BUFFER_AGE_NANOS;
+        if is_old || self.buffer.len() >= BUFFER_BYTES { self.flush() } else { Ok(()) }
     }
 
     fn flush(&mut self) -> Result<(), Closed> {
@@ -213,6 +219,7 @@ impl Tape {
             broken
         })?;
         self.buffer.clear();
+        self.oldest = None;
         Ok(())
     }
 }

@@ -293,3 +293,11 @@ pub(crate) fn judge_and_render(
     say(&results::verdict_text(&summary, &findings, &directory.report_html(), style()))?;
     Ok(summary.verdict)
 }
+
+/// Returns whether the history of a run can be read and has a violation. Writes and prints nothing.
+pub(crate) fn is_invalid(directory: &RunDirectory, plan: &Plan, arguments: JudgeArguments) -> bool {
+    judge::read_history(&directory.history()).is_ok_and(|history| {
+        let findings = judge::judge_run(plan, &history, arguments.start().budget());
+        findings.iter().any(|finding| finding.verdict == Verdict::Invalid)
+    })
+}
