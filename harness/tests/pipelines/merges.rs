@@ -59,6 +59,22 @@ fn a_retry_does_not_clear_a_violation_wherever_its_results_were_moved() {
 }
 
 #[test]
+fn results_behind_a_link_beside_a_plan_or_without_their_record_are_not_passed_over() {
+    let here = Workspace::new();
+    here.schism("run good.yaml --seeds 1 --results parts/good", 0);
+    here.schism("run bad.yaml --seeds 1 --results bad", 1);
+    std::os::unix::fs::symlink("../bad", here.path("parts/linked")).unwrap();
+    std::os::unix::fs::symlink(".", here.path("parts/loop")).unwrap();
+    here.schism("merge parts", 1);
+    here.write("bad/plan.yaml", "");
+    here.schism("merge parts", 1);
+    for file in ["bad/plan.yaml", "bad/batch.json"] {
+        fs::remove_file(here.path(file)).unwrap();
+    }
+    assert_has(&here.schism("merge parts", 255).out, "parts/linked/batch.json");
+}
+
+#[test]
 fn a_shard_that_is_missing_or_damaged_is_named_and_is_no_success() {
     let here = Workspace::new();
     // The third shard has no runs.

@@ -7,10 +7,12 @@
 //!
 //! It has no links and no names that depend on the time, so it can be packed, moved, and named in advance.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
+use itertools::Itertools as _;
 use results::batch::Report;
 
 use super::record::Record;
@@ -45,22 +47,30 @@ pub(crate) fn claim<'s>(directory: &Path, suites: impl Iterator<Item = &'s str>)
     Ok(lock)
 }
 
-/// Returns the files of all records in and below `path`, in the order of their names. Links below it are not followed.
+/// Returns the files of all records in and below `path`, in the order of their names. A record that has gone from
+/// beside its reports is returned too, so that it is missed.
 pub(crate) fn records(path: &Path) -> Result<Vec<PathBuf>> {
     if path.is_file() {
         return Ok(vec![path.to_owned()]);
     }
-    let entries = fs::read_dir(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
     let mut found = Vec::new();
-    for entry in entries.with_context(|| format!("failed to read {}", path.display()))? {
-        // The files of nodes may be many, and belong to other users.
-        let is_run = entry.path().join("plan.yaml").exists();
-        if entry.file_type().is_ok_and(|kind| kind.is_dir()) && !is_run {
-            found.extend(records(&entry.path())?);
-        } else if entry.file_name() == Record::FILE {
-            found.push(entry.path());
-        }
-    }
-    found.sort();
+    search(path, &mut BTreeSet::new(), &mut found)?;
     Ok(found)
+}
+
+/// Adds the records in and below `directory` to `found`, unless another link has led to it before.
+fn search(directory: &Path, seen: &mut BTreeSet<PathBuf>, found: &mut Vec<PathBuf>) -> Result<()> {
+    let failed = || format!("failed to read {}", directory.display());
+    let has = |name: &str| directory.join(name).exists();
+    // The files of a run's nodes may be many, and belong to other users.
+    let is_run = has("plan.yaml") && !has(Record::FILE);
+    if is_run || !seen.insert(directory.canonicalize().with_context(failed)?) {
+        return Ok(());
+    }
+    if has(Record::FILE) || has(Report::JUNIT) && has(Report::MARKDOWN) {
+        found.push(directory.join(Record::FILE));
+    }
+    let entries = fs::read_dir(directory).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+    let paths = entries.with_context(failed)?.into_iter().map(|entry| entry.path());
+    paths.filter(|path| path.is_dir()).sorted().try_for_each(|below| search(&below, seen, found))
 }

@@ -23,8 +23,8 @@ pub(crate) const COMMAND: &str = "batch-run";
 /// The file in a run directory with all that its process printed.
 const OUTPUT: &str = "output.log";
 /// The message of a run that has no judgement because it was stopped.
-pub(super) const NOT_JUDGED: &str = "The run did not end, and was not judged. \
-                                     `schism check` judges what its directory has recorded.";
+pub(super) const NOT_JUDGED: &str = "The run did not end, and was not judged. Its output.log says how far it got, \
+                                     and `schism check` judges its history, if it has one.";
 
 /// A run under way. Dropping it kills the process.
 pub(super) struct Process {
@@ -95,7 +95,9 @@ impl Process {
         let output = fs::read(self.directory.join(OUTPUT)).unwrap_or_default();
         let output = String::from_utf8_lossy(&output);
         match last_error(&output).strip_prefix("error: ") {
-            Some(error) => format!("The harness failed: {error}"),
+            Some(error) => {
+                format!("The harness failed: {error}. All messages are in its {OUTPUT}.")
+            }
             None => format!(
                 "The harness failed ({exit}): {}",
                 output.lines().last().unwrap_or_default()
