@@ -189,6 +189,9 @@ fn the_difference_of_two_runs_has_promises_figures_and_keys_of_their_suites() {
     ] {
         assert!(older_first.contains(row), "{row} in:\n{older_first}");
     }
+    assert!(
+        server.get("/compare?run=strong&run=weak", 200).contains("Broken in only one of these")
+    );
     assert!(rows("/compare?before=strong&after=weak").contains("register.r | 3 | 1"));
     assert!(server.get("/compare?run=weak&run=killed", 200).contains("killed has no verdict"));
     assert!(server.get("/compare?run=weak", 400).contains("Choose two runs"));

@@ -21,7 +21,11 @@ pub(super) fn difference(root: &Root, all: &Catalogue, query: &Query) -> Result<
     let (headline, promises, figures) = match comparison(root, runs) {
         Ok(it) => {
             let promises = it.promises.iter().map(promise_row).collect();
-            (headline(&it), promises, it.figures.iter().map(figure_row).collect())
+            (
+                changed_promises(&it).unwrap_or_else(|| headline(&it)),
+                promises,
+                it.figures.iter().map(figure_row).collect(),
+            )
         }
         Err(why) => (format!("Promises and figures were not compared: {why:#}."), vec![], vec![]),
     };
@@ -36,6 +40,17 @@ fn comparison(root: &Root, runs: [&ListedRun; 2]) -> Result<Comparison> {
     }
     let [before, after] = runs.map(|run| root.path.join(&run.path));
     Comparison::of_directories(&before, &after)
+}
+
+/// Returns the headline if a promise was broken in only one of the runs. That is a difference between the two,
+/// although one run of each is too few for `schism compare` to find one.
+fn changed_promises(comparison: &Comparison) -> Option<String> {
+    let changed = comparison.promises.iter().filter(|it| (it.broken[0] > 0) != (it.broken[1] > 0));
+    let names: Vec<&str> = changed.map(|it| it.promise.as_str()).collect();
+    let names = (!names.is_empty()).then(|| names.join(", "))?;
+    Some(format!(
+        "Broken in only one of these runs: {names}. More runs tell whether that is chance."
+    ))
 }
 
 fn promise_row(of: &PromiseChange) -> [String; 3] {
