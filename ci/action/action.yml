@@ -23,8 +23,8 @@ inputs:
     description: Whether to stop at the first run that is invalid, or in which the harness fails
     default: "false"
   keep:
-    description: Which runs to keep and upload (failed, all or none)
-    default: failed
+    description: Which runs to keep and upload (failed, all or none). If empty, the failed ones
+    default: ""
   arguments:
     description: Further options of `schism run`, separated by spaces, such as --time-budget 10s
     default: ""

@@ -10,7 +10,7 @@ unpack() {
     if [[ $PACKAGE =~ ^https?:// ]]; then
         archive=$home/package.tar.gz
         curl --fail --silent --show-error --location --retry 3 --output "$archive" --url "$PACKAGE" ||
-            fail "failed to download the package"
+            fail "failed to download ${PACKAGE%%\?*}; fetch a private package in a step before, and give its path"
     fi
     [ -f "$archive" ] || fail "the package $PACKAGE is no file; a relative path starts at $PWD"
     if [ -n "$SHA256" ]; then
@@ -41,6 +41,8 @@ compile() {
     else
         selector=("--rev=$revision")
     fi
+    # In the checkout, a rust-toolchain.toml of the user would choose the compiler.
+    cd "$home"
     cargo install --locked --root="$home" --git="$repository" "${selector[@]}" schism
 }
 

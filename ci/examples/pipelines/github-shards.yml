@@ -1,5 +1,5 @@
 name: schism in shards
-on: [push, workflow_dispatch]
+on: [push, pull_request, workflow_dispatch]
 
 jobs:
   shard:
@@ -15,7 +15,7 @@ jobs:
         with:
           suites: suite.yaml
           seeds: 1..20
-          shard: ${{ matrix.shard }}/${{ strategy.job-total }}
+          shard: ${{ matrix.shard }}/4
           time-limit: 20m
           package: ${{ vars.SCHISM_PACKAGE }}
 

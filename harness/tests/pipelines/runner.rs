@@ -68,9 +68,8 @@ echo "cargo $*"; mkdir "$root/bin"; ln -s "$BUILT" "$root/bin/schism""#;
     pub(crate) fn job(&mut self, workflow: &Value, name: &str, shard: Option<&Value>) -> Job<'_> {
         self.jobs += 1;
         let mut context = self.context.clone();
-        if let Some(shards) = workflow["jobs"][name]["strategy"]["matrix"]["shard"].as_sequence() {
+        if workflow["jobs"][name]["strategy"]["matrix"]["shard"].is_sequence() {
             context.insert("matrix.shard".to_owned(), expand(shard.unwrap(), &context));
-            context.insert("strategy.job-total".to_owned(), shards.len().to_string());
         }
         let mut job =
             Job { runner: self, home: format!("job {}", self.jobs), code: 0, log: String::new() };

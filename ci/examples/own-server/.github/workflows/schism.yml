@@ -1,5 +1,5 @@
 name: schism
-on: [push, workflow_dispatch]
+on: [push, pull_request, workflow_dispatch]
 
 jobs:
   schism:
