@@ -67,7 +67,11 @@ fn offered(error: &str) -> BTreeSet<String> {
     let names = cues.iter().find_map(|cue| Some(error.split_once(cue)?.1)).unwrap_or_default();
     let names = names.split(" at line ").next().unwrap().split(", not ").next().unwrap();
     let names = names.split(", ").flat_map(|it| it.split(" or "));
-    names.filter(|it| !it.contains(' ') && !it.is_empty()).map(|it| it.replace('`', "")).collect()
+    // A form such as `docker:CONTAINER` is no name.
+    names
+        .filter(|it| !it.contains([' ', ':']) && !it.is_empty())
+        .map(|it| it.replace('`', ""))
+        .collect()
 }
 
 #[test]
