@@ -26,7 +26,7 @@ faults:
 ";
 const KEYSPACES: &str = "keyspaces: { register: { policy: register, n: 2, r: 1, w: 2 } }";
 
-/// Who is killed. All but the harness are those of the host of n1.
+/// The process that a test kills: the harness, or one that serves the host of n1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Victim {
     Harness,

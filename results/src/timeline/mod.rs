@@ -42,7 +42,7 @@ struct Page<'a> {
     /// The link to the report, or to the files of a run that has none.
     report: &'static str,
     key: &'a str,
-    /// What is shown and what is left out.
+    /// The sentence that says how many operations the timeline draws, and how many it omits.
     extent: String,
     warnings: &'a [String],
     anomalies: Vec<AnomalyLinks>,
