@@ -37,9 +37,17 @@ pub fn junit(summary: &Summary, findings: &[Finding]) -> Result<String, JunitErr
         suite.add_property(Property::new("interrupted", "true"));
     }
     suite.add_test_cases(findings.iter().map(|finding| test_case(&run.suite, finding)));
+    encode([suite])
+}
+
+/// Encodes `suites` as a file.
+pub(crate) fn encode(suites: impl IntoIterator<Item = TestSuite>) -> Result<String, JunitError> {
     let mut report = Report::new("schism");
-    report.add_test_suite(suite);
-    Ok(report.to_string()?)
+    report.add_test_suites(suites);
+    // The schema of Jenkins allows this attribute of a test suite, but not of the root.
+    let xml = report.to_string()?.replacen(r#" skipped="0""#, "", 1);
+    // XML allows neither character, and the encoder keeps them.
+    Ok(xml.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}"))
 }
 
 fn test_case(suite: &str, finding: &Finding) -> TestCase {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 
 use super::{FAILURES_BYTES, NAME_CHARS, Report, Run, Status, Totals, abridged, fitting};
-use crate::junit::JunitError;
+use crate::junit::{JunitError, encode};
 use crate::plain::shorten;
 use crate::quantity::counted;
 
@@ -33,12 +33,7 @@ impl Report {
             suites.entry(&run.suite).or_insert_with(new).add_test_case(case);
             listed.add(run.status);
         }
-        let mut report = quick_junit::Report::new("schism");
-        report.add_test_suites(suites.into_values().chain(self.whole(listed)));
-        // The schema of Jenkins allows this attribute of a test suite, but not of the root.
-        let xml = report.to_string()?.replacen(r#" skipped="0""#, "", 1);
-        // XML allows neither character, and the encoder keeps them.
-        Ok(xml.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}"))
+        encode(suites.into_values().chain(self.whole(listed)))
     }
 
     /// Returns the runs that fit, each with its case.
