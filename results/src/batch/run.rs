@@ -89,6 +89,9 @@ pub struct Run {
 }
 
 impl Run {
+    /// Name of the file in a run directory with all that its process printed.
+    pub const OUTPUT: &str = "output.log";
+
     /// Returns a run without a message, duration, file or directory.
     pub fn new(suite: &str, seed: u64, status: Status, repeat: &str) -> Run {
         let (suite, repeat) = (suite.to_owned(), repeat.to_owned());
@@ -144,13 +147,16 @@ impl Run {
         shorten(&self.details, DETAILS_CHARS)
     }
 
-    /// Returns the message, the details if asked for, the directory, and last the command that repeats the run.
+    /// Returns the message, the details if asked for, the files that are kept, and last the command that repeats the run.
     pub fn account(&self, with_details: bool) -> String {
         let is_detailed = with_details && !self.details.is_empty();
         let details = is_detailed.then(|| format!("\n{}\n", self.short_details()));
         let files = self.directory.as_ref().map(|path| format!("Files   {}", path.display()));
-        let lines =
-            [Some(self.short_message()), details, files, Some(format!("Repeat  {}", self.repeat))];
+        let is_unjudged = matches!(self.status, Status::Error | Status::CutShort);
+        let output = self.directory.as_ref().filter(|_| is_unjudged);
+        let output = output.map(|path| format!("Output  {}", path.join(Run::OUTPUT).display()));
+        let repeat = format!("Repeat  {}", self.repeat);
+        let lines = [Some(self.short_message()), details, files, output, Some(repeat)];
         let text = lines.into_iter().flatten().collect::<Vec<_>>().join("\n");
         crate::plain::replace_control_characters(&text)
     }

@@ -60,6 +60,14 @@ fn every_form_names_each_failure_with_the_command_that_repeats_it() {
 }
 
 #[test]
+fn a_run_that_was_not_judged_names_its_output_only_if_that_is_kept() {
+    let failed = run("queue", 1, Status::Error, "The harness failed.");
+    assert!(!failed.account(true).contains("output.log"));
+    let kept = Run { directory: Some("out/queue/seed-1".into()), ..failed };
+    assert!(kept.account(true).contains("Output  out/queue/seed-1/output.log"));
+}
+
+#[test]
 fn a_ci_server_counts_only_valid_runs_as_passed_and_skips_none() {
     let junit = parsed_junit(&mixed());
     assert_eq!((junit.tests, junit.failures, junit.errors, junit.skipped), (8, 1, 6, 0));

@@ -20,11 +20,8 @@ use crate::trials::{child_command, last_error, read};
 
 /// The command of `schism` that carries out a run of a batch.
 pub(crate) const COMMAND: &str = "batch-run";
-/// The file in a run directory with all that its process printed.
-const OUTPUT: &str = "output.log";
 /// The message of a run that has no judgement because it was stopped.
-pub(super) const NOT_JUDGED: &str = "The run did not end, and was not judged. Its output.log says how far it got, \
-                                     and `schism check` judges its history, if it has one.";
+pub(super) const NOT_JUDGED: &str = "The run did not end, and was not judged.";
 
 /// A run under way. Dropping it kills the process.
 pub(super) struct Process {
@@ -46,7 +43,7 @@ impl Process {
         fs::create_dir_all(directory).with_context(failed)?;
         let text = serde_yaml::to_string(plan).with_context(failed)?;
         fs::write(RunDirectory::open(directory)?.plan(), text).with_context(failed)?;
-        let output = File::create(directory.join(OUTPUT)).with_context(failed)?;
+        let output = File::create(directory.join(Run::OUTPUT)).with_context(failed)?;
         let mut command = child_command(program);
         command.arg(COMMAND).args(words).arg("--").arg(directory);
         command.stdout(output.try_clone().with_context(failed)?).stderr(output);
@@ -92,12 +89,10 @@ impl Process {
     }
 
     fn error(&self, exit: ExitStatus) -> String {
-        let output = fs::read(self.directory.join(OUTPUT)).unwrap_or_default();
+        let output = fs::read(self.directory.join(Run::OUTPUT)).unwrap_or_default();
         let output = String::from_utf8_lossy(&output);
         match last_error(&output).strip_prefix("error: ") {
-            Some(error) => {
-                format!("The harness failed: {error}. All messages are in its {OUTPUT}.")
-            }
+            Some(error) => format!("The harness failed: {error}."),
             None => format!(
                 "The harness failed ({exit}): {}",
                 output.lines().last().unwrap_or_default()
