@@ -34,7 +34,7 @@ pub(crate) struct RunArguments {
     #[arg(value_name = "SUITE", default_value = "smoke")]
     pub(super) suites: Vec<String>,
     /// Random seed; generated if omitted, and always printed
-    #[arg(long)]
+    #[arg(long, value_parser = one_seed)]
     pub(super) seed: Option<u64>,
     /// Directory for runs; each run gets a directory of its own below it
     #[arg(long, value_name = "DIR", default_value = "runs")]
@@ -225,6 +225,10 @@ pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
         }
         Err(_) => Failure::usage(error),
     })
+}
+
+fn one_seed(text: &str) -> Result<u64, &'static str> {
+    text.parse().map_err(|_| "a seed is a whole number from 0; for several say --seeds 1..20")
 }
 
 pub(super) fn seed(asked: Option<u64>) -> Result<u64, Failure> {

@@ -76,6 +76,8 @@ fn every_mistake_is_named_before_anything_starts() {
         ("good.yaml --shard 1/2", &["--shard needs --seeds"]),
         ("good.yaml --seeds 4 --shard 0/2", &["counted from 1/2 to 2/2"]),
         ("good.yaml --seeds 9..3", &["no seeds from 9 to 3"]),
+        ("good.yaml --seeds 0", &["is a count of seeds"]),
+        ("good.yaml --seed 1..3", &["for several say --seeds"]),
         ("good.yaml --seeds 1000000", &["take fewer seeds"]),
         ("good.yaml --seeds 2 --seed 1", &["cannot be used with"]),
         ("good.yaml bad.yaml --plan-only", &["--plan-only takes one suite"]),

@@ -58,6 +58,9 @@ impl FromStr for Seeds {
             text.split_once("..=").or_else(|| text.split_once("..")).unwrap_or(("1", text));
         match (first.trim().parse(), last.trim().parse()) {
             (Ok(first), Ok(last)) if first <= last => Ok(Seeds { first, last }),
+            (Ok(_), Ok(_)) if !text.contains("..") => {
+                Err("a bare number is a count of seeds; for the seed 0 say --seed 0".to_owned())
+            }
             (Ok(first), Ok(last)) => Err(format!("there are no seeds from {first} to {last}")),
             _ => {
                 Err("seeds are a range such as 101..120, or a count such as 20 for 1..20"
