@@ -109,7 +109,7 @@ fn a_history_that_allows_every_level_takes_one_line() {
         (level.verdict, level.anomaly) = (Verdict::Valid, None);
     }
     let text = on_terminal(std::slice::from_ref(&finding));
-    let line = "All isolation levels are allowed, up to strict serializable, by isolation (fork).";
+    let line = "Isolation levels, by isolation (fork): all are allowed.";
     assert!(text.ends_with(&format!("\n\n{line}\n")), "{text}");
     finding.levels.pop();
     assert!(on_terminal(&[finding]).contains("undecided"), "a missing level is not allowed");
