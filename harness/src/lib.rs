@@ -19,3 +19,5 @@ pub mod cluster;
 pub mod plan;
 pub mod run;
 mod trials;
+
+pub use trials::compare::Ratio;

@@ -68,6 +68,8 @@ pub(crate) enum Part {
     Cluster,
     /// One server of each system, with `redis-benchmark`.
     Single,
+    /// Three servers of our store, with and without coverage marks. Not run unless it is named.
+    Marks,
 }
 
 const QUICK_KEYS: u64 = 2000;
@@ -93,7 +95,9 @@ impl Arguments {
     }
 
     pub(crate) fn parts(&self) -> Vec<Part> {
-        chosen(Part::value_variants(), &self.only)
+        let named =
+            if self.only.is_empty() { &[Part::Cluster, Part::Single] } else { &self.only[..] };
+        chosen(Part::value_variants(), named)
     }
 
     pub(crate) fn durabilities(&self) -> Vec<Durability> {

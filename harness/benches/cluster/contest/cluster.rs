@@ -47,7 +47,10 @@ impl Cluster {
         ground: &Ground,
     ) -> Result<Cluster> {
         match (system, system.policy()) {
-            (_, Some(policy)) => ours::start(program, policy, size, durability, ground).await,
+            (_, Some(policy)) => {
+                let program = ours::Program { path: program, records_marks: false };
+                ours::start(program, policy, size, durability, ground).await
+            }
             (System::Redis, None) => redis::start(size, durability, ground).await,
             (_, None) => etcd::start(size, ground).await,
         }

@@ -91,6 +91,24 @@ pub(crate) async fn drive(
     pace: Pace,
     ledger: &Arc<Ledger>,
 ) -> Result<Figures> {
+    let (latencies, (servers, clients)) = load(cluster, cell, pace, ledger, Seed(0)).await?;
+    ensure!(!latencies.is_empty(), "nothing was answered in {:?}", pace.length);
+    let operations = latencies.len() as f64;
+    Ok(Figures {
+        server_micros: Some(servers / operations),
+        client_micros: Some(clients / operations),
+        ..Figures::of(&latencies, pace.length.as_secs_f64())
+    })
+}
+
+/// Runs one load. Returns the latencies, and the processor time of servers and clients in microseconds.
+pub(crate) async fn load(
+    cluster: &Cluster,
+    cell: Cell,
+    pace: Pace,
+    ledger: &Arc<Ledger>,
+    seed: Seed,
+) -> Result<(Histogram<u64>, (f64, f64))> {
     let mut workers = JoinSet::new();
     let mut connected = Vec::new();
     for writer in 1..=cell.clients {
@@ -99,26 +117,18 @@ pub(crate) async fn drive(
     let from = Instant::now() + pace.warm_up;
     let until = from + pace.length;
     for (writer, client) in connected {
-        let draws = Seed(0).stream(&format!("{cell}/{writer}"));
+        let draws = seed.stream(&format!("{cell}/{writer}"));
         let ledger = Arc::clone(ledger);
         let worker = Worker { client, writer, cell, keys: pace.keys, ledger, draws };
         workers.spawn(worker.run(from, until));
     }
-    let (latencies, processor) = tokio::try_join!(
+    tokio::try_join!(
         async {
             let all = timeout(pace.warm_up + pace.length + PATIENCE, gather(&mut workers));
             all.await.with_context(|| format!("no answer for {PATIENCE:?}"))?
         },
         processor_between(cluster, from, until),
-    )?;
-    ensure!(!latencies.is_empty(), "nothing was answered in {:?}", pace.length);
-    let operations = latencies.len() as f64;
-    let (servers, clients) = processor;
-    Ok(Figures {
-        server_micros: Some(servers / operations),
-        client_micros: Some(clients / operations),
-        ..Figures::of(&latencies, pace.length.as_secs_f64())
-    })
+    )
 }
 
 async fn gather(workers: &mut JoinSet<Result<Histogram<u64>>>) -> Result<Histogram<u64>> {

@@ -4,6 +4,7 @@
 //! cluster: for each round, durability, system (order rotated)
 //!    start its servers ── fill ── for each Cell: drive clients ── Figures ──> Tally ──> Markdown
 //! single:  the same with one server each and `redis-benchmark` as the only client
+//! marks:   our store with and without coverage marks, if `--only` asks for it
 //! ```
 //!
 //! Only one system runs at a time, so that none is affected by the compaction or heartbeats of
@@ -38,6 +39,7 @@ mod etcd;
 mod figures;
 mod ground;
 mod machine;
+mod marks;
 mod ours;
 mod processor;
 mod redis;
@@ -88,6 +90,7 @@ async fn contest(arguments: &Arguments) -> Result<String> {
     for part in arguments.parts() {
         let tables = match part {
             Part::Cluster => clusters::run(arguments, &systems).await?,
+            Part::Marks => marks::run(arguments, &systems).await?,
             Part::Single => single::run(arguments, &systems, &versions).await?,
         };
         write!(report, "\n{tables}")?;

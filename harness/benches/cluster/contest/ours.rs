@@ -12,14 +12,23 @@ use super::cluster::{Cluster, Door, Size};
 use super::durability::Durability;
 use super::ground::Ground;
 use super::resp::RespClient;
-use super::server::{Server, ready};
+use super::server::{Server, killed_with_parent, ready};
 
 const CLIENT_PORT: u16 = 7000;
 const PEER_PORT: u16 = 7001;
+const MARKS: &str = "marks";
+
+/// The program of the nodes.
+#[derive(Clone, Copy)]
+pub(crate) struct Program<'p> {
+    pub(crate) path: &'p Path,
+    /// Whether the nodes record coverage marks, as they do in a run.
+    pub(crate) records_marks: bool,
+}
 
 /// Starts the nodes, and waits until each accepts a write and returns it.
 pub(crate) async fn start(
-    program: &Path,
+    program: Program<'_>,
     policy: Policy,
     size: Size,
     durability: Durability,
@@ -61,11 +70,21 @@ fn configurations(
     members.iter().map(config).collect()
 }
 
-fn node(program: &Path, config: &Config, directory: &Path) -> Result<Server> {
+fn node(program: Program<'_>, config: &Config, directory: &Path) -> Result<Server> {
     let file = format!("{}.yaml", config.node);
     let text = serde_yaml::to_string(config).context("failed to write a configuration")?;
     std::fs::write(directory.join(&file), text).context("failed to write a configuration")?;
-    Server::start(&config.node, program, &["node", "--config", &file], directory)
+    let mut command = killed_with_parent(program.path);
+    command.args(["node", "--config", &file]);
+    if program.records_marks {
+        command.env("SCHISM_MARKS", MARKS);
+    }
+    Server::spawn(&config.node, &mut command, directory)
+}
+
+/// Whether a node in `ground` has created the file of marks.
+pub(crate) fn has_marks(ground: &Ground) -> bool {
+    ground.path().join(MARKS).exists()
 }
 
 async fn answer(addresses: &[SocketAddr]) -> Result<()> {

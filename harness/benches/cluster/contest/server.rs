@@ -53,10 +53,14 @@ impl Server {
         arguments: &[&str],
         directory: &Path,
     ) -> Result<Server> {
+        Server::spawn(name, killed_with_parent(program).args(arguments), directory)
+    }
+
+    /// Starts `command`, which [`killed_with_parent`] made, in `directory`.
+    pub(crate) fn spawn(name: &str, command: &mut Command, directory: &Path) -> Result<Server> {
         let log = directory.join(format!("{name}.log"));
         let said = File::create(&log).context("failed to make a log")?;
-        let child = killed_with_parent(program)
-            .args(arguments)
+        let child = command
             .current_dir(directory)
             .stderr(said.try_clone()?)
             .stdout(said)

@@ -21,7 +21,7 @@ use anyhow::{Result, ensure};
 use statrs::distribution::{DiscreteCDF, Hypergeometric};
 
 pub(crate) use self::figure::{Figure, Quantity};
-pub(crate) use self::ratio::Ratio;
+pub use self::ratio::Ratio;
 pub(crate) use self::side::{Promise, Run, Side};
 pub(crate) use self::turns::Turns;
 

@@ -17,10 +17,13 @@ const FEWEST: usize = 3;
 
 /// After : before, and its confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Ratio {
-    pub(crate) value: f64,
-    pub(crate) low: f64,
-    pub(crate) high: f64,
+pub struct Ratio {
+    /// The best estimate.
+    pub value: f64,
+    /// The lower end of the interval.
+    pub low: f64,
+    /// The upper end of the interval.
+    pub high: f64,
 }
 
 /// Mean, variance of the mean and number of some logarithms.
@@ -34,7 +37,7 @@ impl Ratio {
     /// Returns the ratio of two sides that alternated. `None` with fewer than three pairs.
     ///
     /// *Requires* positive values, and as many on each side.
-    pub(crate) fn of_pairs(before: &[f64], after: &[f64], confidence: f64) -> Option<Ratio> {
+    pub fn of_pairs(before: &[f64], after: &[f64], confidence: f64) -> Option<Ratio> {
         assert_eq!(before.len(), after.len(), "sides that alternated have as many runs");
         let differences = before.iter().zip(after).map(|(before, after)| (after / before).ln());
         let Moments { mean, variance, count } = Moments::of(&differences.collect::<Vec<_>>())?;
