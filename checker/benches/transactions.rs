@@ -82,7 +82,8 @@ fn report(case: Case, kept: Option<&Path>) {
             writeln!(out, "{}", if case.is_edn { edn(&json) } else { json }).unwrap();
         }
     });
-    out.flush().unwrap();
+    // Otherwise the kernel writes the file to the disk during the measurement.
+    out.into_inner().unwrap().sync_all().unwrap();
     let (Case { name, plan, .. }, megabytes) = (case, file.megabytes());
     let [seconds, reading, memory, verdict] = median_run(&file.0);
     let size = plan.transactions;
