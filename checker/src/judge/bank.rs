@@ -39,6 +39,7 @@ pub struct Bank {
 struct BalanceRead {
     /// The ledger's number of the read.
     entry: u32,
+    accounts: usize,
     total: i128,
     lowest: i64,
 }
@@ -109,9 +110,19 @@ impl Bank {
             let proof = labels
                 .get(1)
                 .map_or("the bank began with".to_owned(), |right| format!("those of {right} to"));
+            let cause = match right.filter(|right| right.accounts != wrong.accounts) {
+                Some(right) => format!(
+                    "{} has {}, and {} has {}",
+                    labels[0],
+                    count(wrong.accounts, "account"),
+                    labels[1],
+                    right.accounts
+                ),
+                None => "Transfers leave the total as it is, so one was seen or applied in part"
+                    .to_owned(),
+            };
             format!(
-                "The balances of {} add up to {}, and {proof} {expected}. Transfers leave the total as it is, so \
-                 one was seen or applied in part. That shows in {} of {}.",
+                "The balances of {} add up to {}, and {proof} {expected}. {cause}. That shows in {} of {}.",
                 labels[0],
                 wrong.total,
                 grouped(others),
@@ -135,7 +146,7 @@ impl Checker for Bank {
             let name = ledger.key(ledger.entry(of.entries[0])).to_owned();
             (name, of.entries.len(), self.judge(ledger, &of))
         });
-        Tally::of(banks).finding(self.name(), &self.keyspace, "with a constant total")
+        Tally::of(banks).finding(self.name(), &self.keyspace, "with correct balances")
     }
 }
 
@@ -155,8 +166,8 @@ fn balance_reads(ledger: &Ledger, of: &OfKey) -> Result<Vec<BalanceRead>, String
                     format!("the read of line {line} returned no balances in integers")
                 })?;
                 let total = balances.iter().copied().map(i128::from).sum();
-                let lowest = balances.into_iter().min().unwrap_or_default();
-                reads.push(BalanceRead { entry: number, total, lowest });
+                let lowest = balances.iter().copied().min().unwrap_or_default();
+                reads.push(BalanceRead { entry: number, accounts: balances.len(), total, lowest });
             }
             Function::Read | Function::ReadReplica => {}
             Function::Transfer if is_between_accounts(ledger, entry) => {}

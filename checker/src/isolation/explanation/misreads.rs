@@ -44,7 +44,7 @@ pub(super) fn tell(witness: &Witness<'_>, key: &Key, misread: &Misread) -> Strin
             )
         }
         MisreadKind::NonRepeatable => {
-            format!("after it had read {first} there, and before it wrote")
+            format!("after it had read {first} there, with no write of its own in between")
         }
         MisreadKind::LostUpdate => format!(
             "and so did {other}; both then changed the key and committed, each without seeing the other"

@@ -249,6 +249,17 @@ fn a_bank_whose_reads_agree_is_broken_if_it_began_with_another_total() {
 }
 
 #[test]
+fn a_wrong_total_is_blamed_on_a_transfer_only_if_no_account_is_missing() {
+    let because = |second: &str| {
+        let read = "{:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value";
+        let history = edn(&format!("{read} {{0 4, 1 5}}}} {read} {second}}}"));
+        Bank::new(Keyspace::all()).check(&history).anomalies.remove(0).because
+    };
+    assert!(because("{0 4}").contains("R2 has 1 account, and R1 has 2"), "{}", because("{0 4}"));
+    assert!(because("{0 4, 1 6}").contains("seen or applied in part"));
+}
+
+#[test]
 fn a_bank_is_unknown_if_a_transfer_may_be_a_deposit() {
     let verdict = |transfer: &str| {
         let history = edn(&format!(
