@@ -71,7 +71,7 @@ impl LevelTable {
     pub(crate) fn text(&self, style: Style) -> String {
         let by = format!("by {}", replace_control_characters(&self.by));
         if self.cells().all(|cell| cell.verdict == Verdict::Valid) {
-            let all = format!("Isolation levels, {by}: all are allowed.");
+            let all = format!("Isolation levels, {by}: all are allowed, up to the strongest.");
             return style.wrap("", &all);
         }
         let room = style.columns().saturating_sub(2 + NAME_COLUMNS) / 3 - 2;

@@ -58,6 +58,9 @@ fn in_full(run: &Run) -> String {
     if let Some(directory) = &run.directory {
         blocks.push(format!("Its files are in {}.", escape(&directory.display().to_string())));
     }
+    if let Some(output) = run.output() {
+        blocks.push(format!("Its messages are in {}.", escape(&output.display().to_string())));
+    }
     blocks.push(format!("Repeat with\n\n{}", fenced(&run.repeat)));
     blocks.join("\n\n")
 }

@@ -147,14 +147,18 @@ impl Run {
         shorten(&self.details, DETAILS_CHARS)
     }
 
+    /// Returns the file that tells how far the run got, if the run was not completed and is kept.
+    pub(super) fn output(&self) -> Option<PathBuf> {
+        let is_incomplete = matches!(self.status, Status::Error | Status::CutShort);
+        self.directory.as_ref().filter(|_| is_incomplete).map(|path| path.join(Run::OUTPUT))
+    }
+
     /// Returns the message, the details if asked for, the files that are kept, and last the command that repeats the run.
     pub fn account(&self, with_details: bool) -> String {
         let is_detailed = with_details && !self.details.is_empty();
         let details = is_detailed.then(|| format!("\n{}\n", self.short_details()));
         let files = self.directory.as_ref().map(|path| format!("Files   {}", path.display()));
-        let is_unjudged = matches!(self.status, Status::Error | Status::CutShort);
-        let output = self.directory.as_ref().filter(|_| is_unjudged);
-        let output = output.map(|path| format!("Output  {}", path.join(Run::OUTPUT).display()));
+        let output = self.output().map(|path| format!("Output  {}", path.display()));
         let repeat = format!("Repeat  {}", self.repeat);
         let lines = [Some(self.short_message()), details, files, output, Some(repeat)];
         let text = lines.into_iter().flatten().collect::<Vec<_>>().join("\n");

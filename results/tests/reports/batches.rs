@@ -65,6 +65,7 @@ fn a_run_that_was_not_judged_names_its_output_only_if_that_is_kept() {
     assert!(!failed.account(true).contains("output.log"));
     let kept = Run { directory: Some("out/queue/seed-1".into()), ..failed };
     assert!(kept.account(true).contains("Output  out/queue/seed-1/output.log"));
+    assert!(report(Conclusion::Incomplete, vec![kept]).markdown().contains("output.log"));
 }
 
 #[test]

@@ -109,7 +109,7 @@ fn a_history_that_allows_every_level_takes_one_line() {
         (level.verdict, level.anomaly) = (Verdict::Valid, None);
     }
     let text = on_terminal(std::slice::from_ref(&finding));
-    let line = "Isolation levels, by isolation (fork): all are allowed.";
+    let line = "Isolation levels, by isolation (fork): all are allowed, up to the strongest.";
     assert!(text.ends_with(&format!("\n\n{line}\n")), "{text}");
     finding.levels.pop();
     assert!(on_terminal(&[finding]).contains("undecided"), "a missing level is not allowed");
