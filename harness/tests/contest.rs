@@ -30,11 +30,13 @@ fn a_quick_contest_of_ours_alone_fills_every_row_and_leaves_nothing_behind() {
 
 #[test]
 fn the_cost_of_marks_is_a_ratio_within_an_interval() {
-    let line = "cluster --only marks --system ours-lww --sync 1s --mix half --clients 4 \
-                --keys 1000 --rounds 3 --seconds 0.4";
+    let line = "cluster --only marks --system ours-register --sync 1s --mix half --clients 4 \
+                --keys 1 --rounds 3 --seconds 0.4";
     let report = contest::perform(&contest::Arguments::parse_from(line.split(' ')));
     let report = report.expect("a report");
-    let (_, row) = report.split_once("| 50/50, 4 clients | ours, lww | 1s |").expect(&report);
+    let (_, row) = report.split_once("| 50/50, 4 clients | ours, register | 1s |").expect(&report);
     let numbers: Vec<f64> = row.split(' ').filter_map(|word| word.parse().ok()).collect();
-    assert!(matches!(numbers[..], [ratio, low, high] if low <= ratio && ratio <= high), "{report}");
+    let [ratio, low, high, hits] = numbers[..] else { panic!("{report}") };
+    assert!(low <= ratio && ratio <= high, "{report}");
+    assert!(hits > 0.0, "{report}");
 }

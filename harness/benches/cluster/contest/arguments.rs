@@ -23,7 +23,7 @@ pub(crate) struct Arguments {
     #[arg(long, default_value_t = 3.0, value_parser = seconds)]
     seconds: f64,
     /// Number of keys, which are used with equal probability.
-    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1000..))]
+    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1..))]
     keys: u64,
     /// Size of every value in bytes.
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u16).range(40..=8192))]
@@ -68,7 +68,7 @@ pub(crate) enum Part {
     Cluster,
     /// One server of each system, with `redis-benchmark`.
     Single,
-    /// Three servers of our store, with and without coverage marks. Not run unless it is named.
+    /// Three servers of our store, with and without recording coverage marks. Not run unless it is named.
     Marks,
 }
 
@@ -129,6 +129,11 @@ impl Arguments {
         }
         systems.retain(|system| versions.of(*system).is_some());
         ensure!(!systems.is_empty(), "none of the selected systems is installed");
+        let can_compare = self.rounds() >= 3 && systems.iter().any(|system| system.is_ours());
+        ensure!(
+            can_compare || !self.parts().contains(&Part::Marks),
+            "--only marks needs our store, and at least three rounds"
+        );
         Ok(systems)
     }
 }
@@ -172,6 +177,12 @@ mod tests {
         let systems = arguments.systems(&Versions::default()).unwrap();
         assert_eq!(systems, [System::OursRegister, System::OursLww]);
         let arguments = Arguments::parse_from(["cluster", "--system", "etcd"]);
+        assert!(arguments.systems(&Versions::default()).is_err());
+    }
+
+    #[test]
+    fn too_few_rounds_for_marks_are_refused_before_anything_runs() {
+        let arguments = Arguments::parse_from(["cluster", "--only", "cluster,marks", "--quick"]);
         assert!(arguments.systems(&Versions::default()).is_err());
     }
 }

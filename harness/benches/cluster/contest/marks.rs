@@ -1,12 +1,16 @@
 //! The third part of the benchmark: how much throughput it costs to record coverage marks.
 //!
 //! ```text
-//! each round: start two clusters ── fill ── without, with, with, without, … ── one rate each
+//! each round: start two clusters ── fill ── without, with, with, without, … ── answers of each
 //! ```
 //!
 //! The difference is far smaller than the drift of a shared machine from one second to the next. So both clusters
 //! run during the whole round, and get the load in short turns. Each round has new processes, because one process
-//! can be a little faster than another of the same program.
+//! can be a little faster than another of the same program. The sides start first in turn, so use an even number of
+//! rounds. Most marks of a healthy cluster are hit when operations meet on a key, so few keys are the worst case.
+//!
+//! *Limitations*: both sides run the same program, so both pay for the test whether marks are recorded. What a cluster
+//! does in the background can fall into a turn of the other.
 
 use std::fmt::Write as _;
 use std::io::{self, Write as _};
@@ -29,7 +33,19 @@ use super::ours::{self, Program};
 use super::system::System;
 
 const TURN: Duration = Duration::from_millis(40);
+const WARM_UP: Duration = Duration::from_millis(5);
 const CONFIDENCE: f64 = 0.95;
+/// The indexes of the two sides.
+const WITHOUT: usize = 0;
+const WITH: usize = 1;
+
+/// The result of a round.
+struct Round {
+    /// The answers of each side, in equal time.
+    answers: [u64; 2],
+    /// The hits that the side with marks has recorded.
+    hits: u64,
+}
 
 /// A filled cluster of a round.
 struct Side {
@@ -41,8 +57,9 @@ struct Side {
 /// Measures every load on every policy of our store, and returns the table.
 pub(crate) async fn run(arguments: &Arguments, systems: &[System]) -> Result<String> {
     let mut report = format!(
-        "## Coverage marks\n\nThree nodes, {} keys, {} rounds of {} s for each side, in turns of {TURN:?}.\n\n\
-         | load | system | sync | with : without | 95 % interval |\n|---|---|---|---:|---:|\n",
+        "## Recording coverage marks\n\nThree nodes, {} keys, {} rounds of {} s for each side, in turns of {TURN:?}.\n\n\
+         | load | system | sync | with : without | 95 % interval | hits an operation, at least |\n\
+         |---|---|---|---:|---:|---:|\n",
         arguments.keys(),
         arguments.rounds(),
         arguments.length().as_secs_f64(),
@@ -51,47 +68,53 @@ pub(crate) async fn run(arguments: &Arguments, systems: &[System]) -> Result<Str
     for (system, policy) in ours.filter_map(|system| Some((system, system.policy()?))) {
         for (durability, cell) in itertools::iproduct!(arguments.durabilities(), arguments.cells())
         {
-            let (mut without, mut with) = (Vec::new(), Vec::new());
+            let (mut without, mut with, mut hits) = (Vec::new(), Vec::new(), 0.0);
             for number in 0..arguments.rounds() {
-                let rates = round(arguments, policy, durability, cell, number % 2).await?;
-                writeln!(io::stderr(), "sync {durability}, {system}, {cell}: {rates:.0?}/s")?;
-                without.push(rates[0]);
-                with.push(rates[1]);
+                let round = round(arguments, policy, durability, cell, number % 2).await?;
+                let answers = round.answers;
+                writeln!(io::stderr(), "sync {durability}, {system}, {cell}: {answers:?} answers")?;
+                without.push(answers[WITHOUT] as f64);
+                with.push(answers[WITH] as f64);
+                hits += round.hits as f64;
             }
             let Ratio { value, low, high } = Ratio::of_pairs(&without, &with, CONFIDENCE)
                 .context("the cost of marks needs at least three rounds")?;
-            let ratio = format!("{value:.3} | {low:.3} to {high:.3}");
+            // Hits of the warm-up are counted, and its answers are not.
+            let hits = hits / with.iter().sum::<f64>() * TURN.div_duration_f64(TURN + WARM_UP);
+            let ratio = format!("{value:.3} | {low:.3} to {high:.3} | {hits:.2}");
             writeln!(report, "| {cell} | {system} | {durability} | {ratio} |")?;
         }
     }
     Ok(report)
 }
 
-/// Returns the rates of one round, without marks and with them. Side `first` starts first, and has the first turn.
+/// Measures one round. Side `first` starts first, and has the first turn.
 async fn round(
     arguments: &Arguments,
     policy: Policy,
     durability: Durability,
     cell: Cell,
     first: usize,
-) -> Result<[f64; 2]> {
+) -> Result<Round> {
     let mut sides = Vec::new();
     for side in [first, 1 - first] {
-        sides.push(Side::start(arguments, policy, durability, cell, side == 1).await?);
+        sides.push(Side::start(arguments, policy, durability, cell, side == WITH).await?);
     }
+    // From the order of their starts to the order of their indexes.
     sides.rotate_left(first);
-    let pace = Pace { warm_up: TURN / 8, length: TURN, keys: arguments.keys() };
-    let turns = arguments.length().div_duration_f64(TURN).ceil();
-    let mut rates = [0.0; 2];
-    for turn in 0..2 * turns as usize {
-        let side = (first + turn.div_ceil(2)) % 2;
-        let Side { cluster, ledger, .. } = &sides[side];
-        let (answered, _) = load(cluster, cell, pace, ledger, Seed(turn as u64 / 2)).await?;
-        rates[side] += answered.len() as f64 / (turns * TURN.as_secs_f64());
+    let pace = Pace { warm_up: WARM_UP, length: TURN, keys: arguments.keys() };
+    let pairs = arguments.length().div_duration_f64(TURN).ceil() as usize;
+    let mut answers = [0; 2];
+    for pair in 0..pairs {
+        let leader = (first + pair) % 2;
+        for side in [leader, 1 - leader] {
+            let Side { cluster, ledger, .. } = &sides[side];
+            let (answered, _) = load(cluster, cell, pace, ledger, Seed(pair as u64)).await?;
+            answers[side] += answered.len();
+        }
     }
-    let have_marks: Vec<bool> = sides.iter().map(|side| ours::has_marks(&side.ground)).collect();
-    ensure!(have_marks == [false, true], "marks must be recorded on one side only: {have_marks:?}");
-    Ok(rates)
+    ensure!(!answers.contains(&0), "nothing was answered in {:?}", arguments.length());
+    Ok(Round { answers, hits: ours::hits(&sides[WITH].ground)? })
 }
 
 impl Side {

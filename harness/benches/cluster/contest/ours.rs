@@ -6,6 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
+use store::mark::{Mark, hits_in};
 use store::{Config, Keyspace, Limits, Member, Policy};
 
 use super::cluster::{Cluster, Door, Size};
@@ -16,6 +17,7 @@ use super::server::{Server, killed_with_parent, ready};
 
 const CLIENT_PORT: u16 = 7000;
 const PEER_PORT: u16 = 7001;
+const MARKS_VARIABLE: &str = "SCHISM_MARKS";
 const MARKS: &str = "marks";
 
 /// The program of the nodes.
@@ -77,14 +79,18 @@ fn node(program: Program<'_>, config: &Config, directory: &Path) -> Result<Serve
     let mut command = killed_with_parent(program.path);
     command.args(["node", "--config", &file]);
     if program.records_marks {
-        command.env("SCHISM_MARKS", MARKS);
+        command.env(MARKS_VARIABLE, MARKS);
+    } else {
+        command.env_remove(MARKS_VARIABLE);
     }
     Server::spawn(&config.node, &mut command, directory)
 }
 
-/// Whether a node in `ground` has created the file of marks.
-pub(crate) fn has_marks(ground: &Ground) -> bool {
-    ground.path().join(MARKS).exists()
+/// Returns the hits of all marks that the nodes in `ground` have recorded, which is more than half of them.
+pub(crate) fn hits(ground: &Ground) -> Result<u64> {
+    let text = std::fs::read_to_string(ground.path().join(MARKS));
+    let text = text.context("failed to read the marks of the nodes")?;
+    Ok(Mark::ALL.iter().map(|mark| hits_in(&text, *mark)).sum())
 }
 
 async fn answer(addresses: &[SocketAddr]) -> Result<()> {
