@@ -1,5 +1,5 @@
-//! Tests on a real cluster that no second disk is lost before the first node has caught up,
-//! whatever the plan says.
+//! Tests on a real cluster what may follow the loss of a disk, whatever the plan says: no second
+//! loss before the node has caught up, and no swap before it has claimed its new disk.
 
 use std::io::BufReader;
 use std::process::Command;
@@ -28,12 +28,29 @@ faults:
   - wipe: { nodes: [n2], every: 100ms, lasting: 500ms }
 ";
 
-/// Runs the suite, and returns its wipes and the output.
-fn wipes(seed: &str) -> (Vec<FaultWindow>, String) {
+/// A swap that is due just when a wiped node is started again.
+const SWAP_AFTER_WIPE: &str = "
+suite: swap-after-wipe
+cluster:
+  nodes: 3
+  keyspaces:
+    register: { policy: register, n: 3, r: 2, w: 2 }
+workloads:
+  - workload: { register: { keyspace: register } }
+    clients: 4
+    rate: 150
+phases: { warm-up: 500ms, faults: 6s, recovery: 500ms, quiesce: 60s }
+faults:
+  - wipe: { nodes: [n3], at: 1s, lasting: 3s }
+  - swap-disks: { nodes: [n1, n3], at: 4s, lasting: 500ms }
+";
+
+/// Runs the suite, which must be valid, and returns its faults and the output.
+fn faults(suite: &str, seed: &str) -> (Vec<FaultWindow>, String) {
     let scratch = tempfile::tempdir().expect("a scratch directory");
-    std::fs::write(scratch.path().join("two.yaml"), TWO_AT_ONCE).expect("a suite");
+    std::fs::write(scratch.path().join("suite.yaml"), suite).expect("a suite");
     let output = Command::new(env!("CARGO_BIN_EXE_schism"))
-        .args(["run", "two.yaml", "--seed", seed])
+        .args(["run", "suite.yaml", "--seed", seed])
         .current_dir(scratch.path())
         .env("SCHISM_RUN", "wipes-test")
         .output()
@@ -42,7 +59,8 @@ fn wipes(seed: &str) -> (Vec<FaultWindow>, String) {
         [output.stderr, output.stdout].map(|said| String::from_utf8_lossy(&said).into_owned());
     let said = said.concat();
     assert_eq!(output.status.code(), Some(0), "{said}");
-    let history = scratch.path().join("runs/two-at-once/latest/history.jsonl");
+    let name = suite.lines().find_map(|line| line.strip_prefix("suite: ")).expect("a name");
+    let history = scratch.path().join(format!("runs/{name}/latest/history.jsonl"));
     let history = std::fs::File::open(history).expect("a history");
     let history = History::parse(BufReader::new(history)).expect("well-formed");
     (history.faults(), said)
@@ -50,7 +68,7 @@ fn wipes(seed: &str) -> (Vec<FaultWindow>, String) {
 
 #[test]
 fn no_second_disk_is_lost_before_the_first_is_made_good() {
-    let (wipes, said) = wipes("3");
+    let (wipes, said) = faults(TWO_AT_ONCE, "3");
     let mut struck: Vec<&FaultWindow> = wipes.iter().filter(|wipe| wipe.begin.is_some()).collect();
     struck.sort_by_key(|wipe| wipe.begin);
     assert!(struck.len() >= 3, "only {} disks were lost:\n{said}", struck.len());
@@ -63,4 +81,12 @@ fn no_second_disk_is_lost_before_the_first_is_made_good() {
     assert!(planned_together, "the plan must have overlapping wipes of different nodes: {wipes:?}");
     let held_back = wipes.iter().any(|wipe| wipe.called_off().is_some());
     assert!(held_back, "a wipe must have been called off:\n{said}");
+}
+
+#[test]
+fn an_empty_disk_is_swapped_only_after_its_node_has_claimed_it() {
+    let (faults, said) = faults(SWAP_AFTER_WIPE, "1");
+    let swap = faults.iter().find(|fault| fault.kind == "swap-disks").expect("it is planned");
+    let starts = swap.evidence["with the other's disk"].to_string();
+    assert_eq!(starts.matches("refused to start").count(), 2, "{starts}\n{said}");
 }

@@ -98,6 +98,21 @@ impl Cluster {
         join_all(asked).await.into_iter().collect()
     }
 
+    /// Waits until each of these nodes answers or does not run. Returns one that does neither in time.
+    pub(crate) async fn wait_for_starts(&mut self, names: &[String]) -> Result<Option<String>> {
+        let deadline = Instant::now() + START_DEADLINE;
+        for name in names {
+            let node = self.node(name)?;
+            while node.is_running() && node.probe.answers(ANSWER).await.is_err() {
+                if Instant::now() >= deadline {
+                    return Ok(Some(name.clone()));
+                }
+                sleep(ASK_AGAIN).await;
+            }
+        }
+        Ok(None)
+    }
+
     /// Gives each of two stopped nodes the data directory of the other.
     pub(crate) fn swap_disks(&mut self, one: &str, other: &str) -> Result<()> {
         let mut disk_of = |name: &str| -> Result<_> {

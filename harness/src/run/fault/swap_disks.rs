@@ -31,6 +31,12 @@ impl SwapDisks {
 impl FaultAction for SwapDisks {
     fn inject<'a>(&'a mut self, mut to: Target<'a>) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
+            // A node that is still starting may not have written its name to an empty disk. The other
+            // node would claim that disk, and the first could never start on it again.
+            if let Some(node) = to.cluster.wait_for_starts(&self.nodes).await? {
+                to.evidence.note("not swapped", format!("{node} did not answer"));
+                return Ok(());
+            }
             let exits = to.cluster.stop_in_order(&self.nodes).await?;
             if exits.values().any(Option::is_none) {
                 // Another fault holds one of the nodes, so the other one continues with its own
