@@ -35,8 +35,7 @@ impl Process {
         Process {
             resident_bytes: bytes(&status, "VmRSS:"),
             virtual_bytes: bytes(&status, "VmSize:"),
-            // Listing the directory opens one descriptor itself.
-            open_files: fs::read_dir("/proc/self/fd").ok().map(|open| open.count() - 1),
+            open_files: open_files(),
             max_files: getrlimit(Resource::RLIMIT_NOFILE).ok().map(|(soft, _)| soft),
             cpu: usage.map(|it| lasting(it.user_time()) + lasting(it.system_time())),
         }
@@ -68,6 +67,17 @@ impl Process {
             Metric::counter("process_cpu", help).unit(Unit::Seconds).reads(cpu)
         });
         [resident, mapped, open, limit, cpu].into_iter().flatten().collect()
+    }
+}
+
+/// Counts the open descriptors. Since Linux 6.2 that is the size of their directory. To list it takes a
+/// millisecond for a thousand, so a node would answer `INFO` the more slowly the more clients wait for it.
+fn open_files() -> Option<usize> {
+    const DIRECTORY: &str = "/proc/self/fd";
+    match fs::metadata(DIRECTORY).ok()?.len() {
+        // Listing the directory opens one descriptor itself.
+        0 => Some(fs::read_dir(DIRECTORY).ok()?.count() - 1),
+        open => open.try_into().ok(),
     }
 }
 
