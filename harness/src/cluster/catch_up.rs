@@ -7,10 +7,11 @@
 //! a cluster this is true for all nodes, and a run begins when all have caught up.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -72,6 +73,7 @@ pub(crate) async fn wait(
 #[derive(Default)]
 pub(crate) struct Watch {
     tasks: JoinSet<Back>,
+    pollers: BTreeMap<String, Arc<Poller>>,
 }
 
 /// The restart of all nodes that a fault had ended, with the times it took.
@@ -96,16 +98,20 @@ impl Watch {
         must_catch_up: bool,
     ) {
         let start = Instant::now();
+        let followed = started.into_iter().filter_map(|name| {
+            let node = nodes.get(&name)?.clone();
+            let poller = Arc::clone(self.pollers.entry(name.clone()).or_default());
+            Some((name, node, poller))
+        });
+        let started: Vec<_> = followed.collect();
         self.tasks.spawn(async move {
-            let started = || started.iter().filter_map(|name| nodes.get_key_value(name));
-            join_all(started().map(|(_, node)| until(node, |_| true))).await;
+            join_all(started.iter().map(|(_, node, poller)| poller.until(node, start, |_| true)))
+                .await;
             let answered = start.elapsed();
             if must_catch_up {
-                join_all(started().map(|(name, node)| async {
-                    match node {
-                        Probe::Bundled(_) => until(node, |replicas| replicas == 0).await,
-                        Probe::Other(_) => until_abreast(name, &nodes).await,
-                    }
+                join_all(started.iter().map(async |(name, node, poller)| match node {
+                    Probe::Bundled(_) => poller.until(node, start, |behind| behind == 0).await,
+                    Probe::Other(_) => until_abreast(name, &nodes).await,
                 }))
                 .await;
             }
@@ -124,11 +130,33 @@ impl Watch {
     }
 }
 
-/// Asks `node` repeatedly, until `is_enough` accepts the number of replicas it has yet to compare
-/// its copies with.
-async fn until(node: &Probe, is_enough: impl Fn(u64) -> bool) {
-    while !node.catching_up(ANSWER).await.is_ok_and(&is_enough) {
-        sleep(ASK_AGAIN).await;
+/// Asks one node on behalf of all faults that wait for it, one question at a time.
+///
+/// After many fast kills, dozens of faults wait for the same node. If each asked by itself, a slow node
+/// would get ever more questions, and answer none in time.
+#[derive(Default)]
+struct Poller {
+    /// When the last question was asked and its answer, if one came. The task that asks holds the lock.
+    last: Mutex<Option<(Instant, u64)>>,
+}
+
+impl Poller {
+    /// Waits until `is_enough` accepts the number of replicas that `node` has yet to compare its copies
+    /// with. Answers to questions from before `since` do not count.
+    async fn until(&self, node: &Probe, since: Instant, is_enough: impl Fn(u64) -> bool) {
+        let suffices = |(asked, replicas)| asked >= since && is_enough(replicas);
+        loop {
+            let mut last = self.last.lock().await;
+            if last.is_some_and(suffices) {
+                return;
+            }
+            let asked = Instant::now();
+            *last = node.catching_up(ANSWER).await.ok().map(|replicas| (asked, replicas));
+            if last.is_some_and(suffices) {
+                return;
+            }
+            sleep(ASK_AGAIN).await;
+        }
     }
 }
 
@@ -184,9 +212,59 @@ fn most_received(name: &str, group: &str, standings: &leadership::Standings) -> 
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::net::TcpListener;
     use workloads::Standing;
 
     use super::*;
+
+    /// Starts a node that is at rest. Returns it, and the number of questions it has got.
+    async fn node_at_rest() -> (BTreeMap<String, Probe>, Arc<AtomicUsize>) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let probe = Probe::Bundled(listener.local_addr().unwrap());
+        let questions = Arc::new(AtomicUsize::new(0));
+        let counted = Arc::clone(&questions);
+        tokio::spawn(async move {
+            let info = "hints_pending:0\nlate_tasks:0\nnodes_down:0\ncatching_up:0";
+            let reply = format!("${}\r\n{info}\r\n", info.len());
+            while let Ok((mut client, _)) = listener.accept().await {
+                counted.fetch_add(1, Relaxed);
+                // The client may have given up.
+                let _ = client.read(&mut [0; 64]).await;
+                let _ = client.write_all(reply.as_bytes()).await;
+            }
+        });
+        (BTreeMap::from([("n1".to_owned(), probe)]), questions)
+    }
+
+    /// Follows `n1` for so many faults at once, until all have ended.
+    async fn follow(watch: &mut Watch, nodes: &BTreeMap<String, Probe>, faults: u64) {
+        for fault in 0..faults {
+            watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), false);
+        }
+        for fault in 0..faults {
+            assert!(watch.next(Duration::from_mins(1)).await.is_some(), "only {fault} have ended");
+        }
+    }
+
+    #[tokio::test]
+    async fn faults_that_wait_for_the_same_node_share_their_questions() {
+        let (nodes, questions) = node_at_rest().await;
+        follow(&mut Watch::default(), &nodes, 50).await;
+        // One is enough, unless a busy machine lets it time out.
+        assert!(questions.load(Relaxed) < 50, "{questions:?}");
+    }
+
+    #[tokio::test]
+    async fn an_answer_from_before_a_restart_does_not_count() {
+        let ((nodes, questions), mut watch) = (node_at_rest().await, Watch::default());
+        follow(&mut watch, &nodes, 1).await;
+        let before = questions.load(Relaxed);
+        follow(&mut watch, &nodes, 1).await;
+        assert!(questions.load(Relaxed) > before);
+    }
 
     #[test]
     fn a_server_is_compared_with_those_that_have_the_same_data() {
