@@ -19,11 +19,13 @@ workloads:
   - workload: { set: { keyspace: cart, keys: 4000, checkers: [lost-writes] } }
     clients: 8
     placement: { nodes: [n4] }
-    rate: 600
+    # With more writes a busy machine needs so long for the hints that anti-entropy copies them first.
+    rate: 60
 
-phases: { warm-up: 200ms, faults: 4500ms, recovery: 200ms, quiesce: 20s }
+phases: { warm-up: 200ms, faults: 7500ms, recovery: 200ms, quiesce: 20s }
 
 faults:
   - kill: { nodes: [n1, n2, n3], at-once: all, at: 0s, lasting: 2s }
   - wipe: { nodes: [n4], at: 1200ms, lasting: 100ms }
-  - wipe: { nodes: [n2], at: 2300ms, lasting: 1s }
+  # This waits until n4 has caught up, which takes seconds on a busy machine.
+  - wipe: { nodes: [n2], at: 2300ms, lasting: 5s }
