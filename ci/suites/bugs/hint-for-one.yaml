@@ -19,7 +19,7 @@ workloads:
   - workload: { set: { keyspace: cart, keys: 4000, checkers: [lost-writes] } }
     clients: 8
     placement: { nodes: [n4] }
-    # With more writes a busy machine needs so long for the hints that anti-entropy copies them first.
+    # At higher rates a busy machine catches up later, and most runs then lose nothing.
     rate: 60
 
 phases: { warm-up: 200ms, faults: 7500ms, recovery: 200ms, quiesce: 20s }
