@@ -6,6 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
 use std::time::Instant;
 
+use rand::rngs::ChaCha8Rng;
+use rand::{RngExt, SeedableRng};
 use store::storage::lsm::vfs::ModelDisk;
 use store::storage::lsm::{CompactionFilter, Snapshot, Tree};
 
@@ -339,4 +341,21 @@ fn an_engine_that_ends_leaves_no_half_merged_table() {
         let left = names.iter().filter(|name| name.starts_with("table-")).count();
         assert_eq!(left, tables, "round {round}: {names:?}");
     }
+}
+
+#[test]
+fn small_tables_grow_with_the_data_so_that_they_stay_few() {
+    let options = by_hand(Sync::Never);
+    let table_bytes = options.shape.table_bytes;
+    let (tree, mut rng) = (tree(options), ChaCha8Rng::seed_from_u64(1));
+    let mut noise = |length| (0..length).map(|_| rng.random::<u8>()).collect::<Bytes>();
+    for _ in 0..8 {
+        let entries = (0..1_000).map(|_| (noise(8), Some(noise(100)))).collect();
+        tree.commit(Batch { entries }).unwrap();
+        settle(&tree);
+    }
+    let statistics = tree.statistics();
+    assert!(statistics.table_bytes.iter().sum::<u64>() > 1_500 * table_bytes, "{statistics:?}");
+    assert!((200..500).contains(&statistics.tables.iter().sum::<usize>()), "{statistics:?}");
+    assert_eq!(tree.scan(b"", usize::MAX).unwrap().len(), 8_000);
 }

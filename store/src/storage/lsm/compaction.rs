@@ -77,14 +77,18 @@ impl Tree {
     fn merge(&self, levels: &Levels<Arc<Table>>, task: &Task) -> Result<(), EngineError> {
         let inputs = inputs(levels, task);
         let input_bytes = inputs.iter().map(|(_, table)| table.facts().bytes).sum::<u64>();
+        let tree_bytes = (0..LEVELS).map(|level| levels.bytes(level)).sum();
+        let cut_bytes = match task.output_level {
+            // Splitting the output would not reduce the number of tables on level 0.
+            0 => u64::MAX,
+            _ => self.options.shape.output_bytes(tree_bytes),
+        };
         let mut outputs = Outputs {
             tree: self,
             task,
             writer: None,
-            expected_bytes: match task.output_level {
-                0 => input_bytes,
-                _ => input_bytes.min(self.options.shape.table_bytes),
-            },
+            cut_bytes,
+            expected_bytes: input_bytes.min(cut_bytes),
             begun: Vec::new(),
             done: Vec::new(),
         };
@@ -135,6 +139,8 @@ struct Outputs<'a> {
     tree: &'a Tree,
     task: &'a Task,
     writer: Option<TableWriter>,
+    /// The size at which a table is finished.
+    cut_bytes: u64,
     /// The size of a table, at most.
     expected_bytes: u64,
     /// Numbers of all tables that were started; they are removed if the merge fails.
@@ -173,11 +179,7 @@ impl Outputs<'_> {
         }
         let writer = self.writer.as_mut().expect("created above");
         writer.add(key, value)?;
-        // A merge inside level 0 must produce a single table: splitting it would not reduce the number of
-        // tables there.
-        if self.task.output_level > 0
-            && writer.bytes_written() >= self.tree.options.shape.table_bytes
-        {
+        if writer.bytes_written() >= self.cut_bytes {
             self.finish()?;
         }
         Ok(())

@@ -54,8 +54,20 @@ pub struct Shape {
     pub level1_bytes: u64,
     /// Size ratio of each level to the one above it.
     pub fanout: u64,
-    /// Size at which a merge starts a new output table below level 0, in bytes.
+    /// Size at which a merge starts a new output table below level 0, in bytes. A size below the default
+    /// grows with the tree.
     pub table_bytes: u64,
+}
+
+/// The number of tables from which small ones grow. Every task stores a manifest of all tables, so the work
+/// of passing data down grows with the square of their number.
+const SMALL_TABLES_MAX: u64 = 256;
+
+impl Shape {
+    /// Returns the size at which a merge starts a new output table in a tree of `tree_bytes`.
+    pub(super) fn output_bytes(&self, tree_bytes: u64) -> u64 {
+        (tree_bytes / SMALL_TABLES_MAX).min(Shape::default().table_bytes).max(self.table_bytes)
+    }
 }
 
 impl Default for Shape {
@@ -69,8 +81,8 @@ impl Default for Shape {
 pub(super) enum Kind {
     /// The only input moves to the output level. Nothing but the manifest is written.
     Move,
-    /// The inputs are merged into new tables. Below level 0, outputs are cut at `table_bytes`. On level 0
-    /// there is a single output, because reads search every table there.
+    /// The inputs are merged into new tables. Below level 0, outputs are cut at [`Shape::output_bytes`]. On
+    /// level 0 there is a single output, because reads search every table there.
     Merge,
 }
 

@@ -468,3 +468,12 @@ fn tombstones_at_the_bottom_are_rewritten_away_when_nothing_else_is_due() {
     );
     assert_eq!(picked(tables[1..].to_vec(), &[2]), None);
 }
+
+#[test]
+fn outputs_grow_with_the_tree_but_not_beyond_the_default() {
+    assert_eq!(SHAPE.output_bytes(100_000), SHAPE.table_bytes);
+    assert_eq!(SHAPE.output_bytes(256 << 20), 1 << 20);
+    assert_eq!(SHAPE.output_bytes(1 << 40), 64 << 20);
+    let large = Shape { table_bytes: 1 << 30, ..SHAPE };
+    assert_eq!(large.output_bytes(1 << 40), 1 << 30);
+}
