@@ -22,6 +22,7 @@ use harness::plan::seed::Seed;
 use harness::run::clock::Clock;
 use harness::run::pacing::Pacing;
 use harness::run::recorder::Recorder;
+use harness::run::seat::Seat;
 use harness::run::worker::{SharedGenerator, Worker};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -97,11 +98,9 @@ async fn recorded_round(address: SocketAddr, length: Duration) -> (f64, f64) {
         .map(|number| Worker {
             number,
             workers: WORKERS,
-            nodes: vec![("n1".into(), address)],
+            seat: Seat::new(vec![("n1".into(), address)], 0, connector.clone(), TIMEOUT),
             generator: generator.clone(),
-            connector: connector.clone(),
             recorder: recorder.clone(),
-            timeout: TIMEOUT,
             pacing: Pacing::AtOnce,
             stop: stopping.clone(),
         })

@@ -14,6 +14,7 @@ use harness::run::clock::Clock;
 use harness::run::final_reads::FinalReads;
 use harness::run::pacing::Pacing;
 use harness::run::recorder::Recorder;
+use harness::run::seat::Seat;
 use harness::run::worker::Worker;
 use tokio::sync::watch;
 use workloads::{
@@ -138,11 +139,9 @@ async fn record(workload: &dyn Workload, lie: Lie, path: &Path) {
     let worker = |number| Worker {
         number,
         workers: WORKERS,
-        nodes: nodes.clone(),
+        seat: Seat::new(nodes.clone(), number as usize, connector.clone(), TIMEOUT),
         generator: generator.clone(),
-        connector: connector.clone(),
         recorder: recorder.clone(),
-        timeout: TIMEOUT,
         pacing: Pacing::AtOnce,
         stop: stop.subscribe(),
     };

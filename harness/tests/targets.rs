@@ -94,6 +94,16 @@ fn a_race_in_a_server_of_ones_own_is_found_and_gone_once_it_is_mended() {
 }
 
 #[test]
+fn the_timeline_waits_for_clients_that_start_slowly() {
+    if !has("python3") {
+        return;
+    }
+    let slow = r#"[sh, -c, "sleep 3; exec python3 client.py"]"#;
+    let (code, said) = own_server(|suite| replaced(&suite, "[python3, client.py]", slow));
+    assert_eq!(code, Some(1), "{said}");
+}
+
+#[test]
 fn a_test_template_finds_the_same_race_and_passes_once_it_is_mended() {
     if !has("python3") {
         return;

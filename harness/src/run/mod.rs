@@ -171,11 +171,12 @@ struct Conductor<'p> {
 impl Conductor<'_> {
     /// Runs the clients while the timeline is executed.
     async fn work(&mut self) -> Result<()> {
+        let seats = self.take_seats().await;
         let delays = self.cluster.watch_delays(self.directory.path()).await?;
         let start = Instant::now();
         let (stop, stopped) = watch::channel(false);
         let open = OpenLoops::new(self.plan, start, self.recorder.clock())?;
-        let mut workers = self.start_workers(start, &open, &stopped);
+        let mut workers = self.start_workers(seats, start, &open, &stopped);
         let followed = self.follow(start, &mut workers).await;
         // Every fault has ended already, unless a step failed. This heals what is left in that
         // case.

@@ -105,7 +105,7 @@ impl Seat {
     }
 
     /// Connects to the current node, or selects the next one if that fails.
-    async fn connect_or_advance(&mut self) {
+    pub(super) async fn connect_or_advance(&mut self) {
         if !self.pause.is_zero() {
             tokio::time::sleep(self.pause).await;
         }

@@ -15,16 +15,15 @@
 //! Source: Jepsen's interpreter (process numbers, crashed processes).
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use anyhow::Result;
 use checker::{Event, Kind, Process};
 use tokio::sync::watch;
-use workloads::{Completion, Connector, Generator, Invocation};
+use workloads::{Completion, Generator, Invocation};
 
 use crate::run::pacing::Pacing;
 use crate::run::recorder::{Recorder, RecorderError};
-use crate::run::seat::{Node, Seat, is_stopped, stopped};
+use crate::run::seat::{Seat, is_stopped, stopped};
 
 /// A generator shared by the workers of one workload. It must not be locked across an await.
 pub type SharedGenerator = Arc<Mutex<Box<dyn Generator>>>;
@@ -35,16 +34,12 @@ pub struct Worker {
     pub number: u32,
     /// Number of workers of the run, including those of other workloads.
     pub workers: u32,
-    /// Nodes that the worker may use. It starts with the node at index `number` modulo their count.
-    pub nodes: Vec<Node>,
+    /// The connection, which is opened when it is needed.
+    pub seat: Seat,
     /// Source of the operations.
     pub generator: SharedGenerator,
-    /// Opens the connections.
-    pub connector: Arc<dyn Connector>,
     /// Records the operations.
     pub recorder: Recorder,
-    /// Timeout of each operation, and of connecting.
-    pub timeout: Duration,
     /// Determines when the next operation begins.
     pub pacing: Pacing,
     /// Becomes true when the worker must stop after the operation in flight.
@@ -55,9 +50,7 @@ impl Worker {
     /// Works until `stop` becomes true or the generator is exhausted. Then every operation that was
     /// begun has a completion in the history. An error means that the run cannot continue.
     pub async fn run(self) -> Result<()> {
-        let Worker { number, workers, generator, recorder, mut stop, .. } = self;
-        let Worker { nodes, connector, timeout, mut pacing, .. } = self;
-        let mut seat = Seat::new(nodes, number as usize, connector, timeout);
+        let Worker { number, workers, mut seat, generator, recorder, mut pacing, mut stop } = self;
         let mut process = number;
         while !is_stopped(&stop) {
             // A client without a connection must not take an operation that another could send.
@@ -175,14 +168,14 @@ mod tests {
 
         /// Returns worker `number` of three.
         fn worker(&self, number: u32, ports: &[u16]) -> Worker {
+            let nodes = ports.iter().map(|port| node(*port)).collect();
+            let connector = Arc::new(ToFake(self.fake.clone()));
             Worker {
                 number,
                 workers: 3,
-                nodes: ports.iter().map(|port| node(*port)).collect(),
+                seat: Seat::new(nodes, number as usize, connector, PATIENCE),
                 generator: self.generator.clone(),
-                connector: Arc::new(ToFake(self.fake.clone())),
                 recorder: self.tape.recorder.clone(),
-                timeout: PATIENCE,
                 pacing: Pacing::AtOnce,
                 stop: self.stop.subscribe(),
             }

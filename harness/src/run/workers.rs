@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex};
 
 use anyhow::Result;
+use futures_util::future::join_all;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -13,24 +14,42 @@ use crate::plan::script::Script;
 use crate::plan::seed::Seed;
 use crate::run::open_loops::OpenLoops;
 use crate::run::pacing::Pacing;
+use crate::run::seat::Seat;
 use crate::run::worker::{SharedGenerator, Worker};
 
 /// The running workers.
 pub(super) type Workers = JoinSet<Result<()>>;
 
 impl Conductor<'_> {
-    /// Starts the clients, which work until `stopped` becomes true.
+    /// Returns the seat of each worker. Programs of the user are started here, before the timeline:
+    /// they may need seconds, and the first faults would meet no operation.
+    pub(super) async fn take_seats(&self) -> Vec<Seat> {
+        let Plan { clients, copies, suite, .. } = self.plan;
+        let numbered = clients.iter().cycle().take(clients.len() * *copies as usize).enumerate();
+        let seats = numbered.map(|(number, client)| {
+            let nodes = client.nodes.iter().map(|name| (name.clone(), self.clients.nodes[name]));
+            let connector = self.clients.connector(&*self.clients.workloads[client.workload]);
+            Seat::new(nodes.collect(), number, connector, suite.workloads[client.workload].timeout)
+        });
+        let mut seats: Vec<Seat> = seats.collect();
+        if self.clients.are_programs() {
+            join_all(seats.iter_mut().map(Seat::connect_or_advance)).await;
+        }
+        seats
+    }
+
+    /// Starts a worker on each seat, which works until `stopped` becomes true.
     pub(super) fn start_workers(
         &self,
+        seats: Vec<Seat>,
         start: Instant,
         open: &OpenLoops,
         stopped: &watch::Receiver<bool>,
     ) -> Workers {
-        let Plan { clients, copies, script: lines, .. } = self.plan;
+        let Plan { clients, script: lines, .. } = self.plan;
         let script = Script::of(self.plan);
-        let workers = clients.len() as u32 * copies;
-        let seats = (0..workers).zip(clients.iter().cycle());
-        let seated = seats.map(|(number, client)| {
+        let workers = seats.len() as u32;
+        let paced = (0..workers).zip(clients.iter().cycle()).map(|(number, client)| {
             let load = &self.plan.suite.workloads[client.workload];
             let part = f64::from(load.clients).recip();
             let pacing = match &script {
@@ -42,19 +61,16 @@ impl Conductor<'_> {
             };
             (number, client, pacing)
         });
-        let seated: Vec<_> = seated.collect();
+        let paced: Vec<_> = paced.collect();
         let generators = self.generators(script);
         let mut working = JoinSet::new();
-        for (number, client, pacing) in seated {
-            let nodes = client.nodes.iter();
+        for ((number, client, pacing), seat) in paced.into_iter().zip(seats) {
             let worker = Worker {
                 number,
                 workers,
-                nodes: nodes.map(|name| (name.clone(), self.clients.nodes[name])).collect(),
+                seat,
                 generator: Arc::clone(&generators[client.workload]),
-                connector: self.clients.connector(&*self.clients.workloads[client.workload]),
                 recorder: self.recorder.clone(),
-                timeout: self.plan.suite.workloads[client.workload].timeout,
                 pacing,
                 stop: stopped.clone(),
             };
