@@ -50,7 +50,7 @@ pub(crate) struct ExploreArguments {
     /// Random seed; generated if omitted, and always printed
     #[arg(long)]
     seed: Option<u64>,
-    /// Numbers of nodes, separated by commas [default: the suite's, else 1 to 7]
+    /// Numbers of nodes from 1 to 49, separated by commas [default: the suite's, else 1 to 7]
     #[arg(long, value_name = "COUNT", value_delimiter = ',', value_parser = RangedU64ValueParser::<usize>::from(NODES))]
     nodes: Vec<usize>,
     /// Kinds of faults that the servers must survive, separated by commas [default: the suite's, else all]
@@ -99,8 +99,12 @@ pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
         state.results.seed,
         page.display()
     ));
+    let earlier_runs = state.results.runs();
     let ended = explorer.carry_out(&mut state);
     let results = state.results;
+    if earlier_runs > 0 && results.runs() == earlier_runs {
+        print_error("note: no run has ended in this call; the results are those of earlier calls");
+    }
     say(&format!(
         "\n{}\nReport  {}\nResume  {}",
         results.text(style()),

@@ -78,6 +78,7 @@ fn a_killed_exploration_resumes_with_all_that_it_had() {
     std::fs::remove_file(scratch.path("mine.yaml")).unwrap();
     let said = scratch.schism(&format!("explore --resume {LATEST} --for 1s"), 0);
     assert!(said.contains("No bug found") && said.contains("hint-replayed"), "{said}");
+    assert!(said.contains("no run has ended in this call"), "{said}");
     let second = results(&scratch).unwrap();
     assert!(second.duration_ms > first.duration_ms && second.valid == first.valid, "{second:?}");
     assert_eq!(second.overlaps["kill"]["kill"], second.runs());
