@@ -258,6 +258,20 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_silent_node_gets_one_question_at_a_time() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let nodes =
+            BTreeMap::from([("n1".to_owned(), Probe::Bundled(listener.local_addr().unwrap()))]);
+        let (mut watch, start) = (Watch::default(), Instant::now());
+        for fault in 0..50 {
+            watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), false);
+        }
+        let _unanswered = [listener.accept().await.unwrap(), listener.accept().await.unwrap()];
+        // A busy machine can only make this longer.
+        assert!(start.elapsed() >= ANSWER, "the second question must wait for the first");
+    }
+
+    #[tokio::test]
     async fn an_answer_from_before_a_restart_does_not_count() {
         let ((nodes, questions), mut watch) = (node_at_rest().await, Watch::default());
         follow(&mut watch, &nodes, 1).await;
