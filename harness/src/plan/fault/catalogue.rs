@@ -302,7 +302,8 @@ const CATALOGUE: &[Entry] = &[
     Entry {
         kind: "swap-disks",
         what: "Two nodes are shut down, and started on each other's data. If one refuses to start, \
-            both get their own data back at the end. If both start, the data stays swapped.",
+            both get their own data back at the end. If both start, the data stays swapped. \
+            Nothing is swapped if one of them does not run, or does not answer within 3 s.",
         parameters: &[Parameter {
             name: "nodes",
             takes: "list of two nodes",
