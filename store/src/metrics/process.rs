@@ -70,8 +70,8 @@ impl Process {
     }
 }
 
-/// Counts the open descriptors. Since Linux 6.2 that is the size of their directory. To list it takes a
-/// millisecond for a thousand, so a node would answer `INFO` the more slowly the more clients wait for it.
+/// Counts the open descriptors. Since Linux 6.2 that is the size of their directory. Listing it takes 0.7 ms
+/// for a thousand descriptors, which slows `INFO` down on a node with many clients.
 fn open_files() -> Option<usize> {
     const DIRECTORY: &str = "/proc/self/fd";
     match fs::metadata(DIRECTORY).ok()?.len() {

@@ -59,14 +59,14 @@ pub struct Shape {
     pub table_bytes: u64,
 }
 
-/// The number of tables from which small ones grow. Every task stores a manifest of all tables, so the work
-/// of passing data down grows with the square of their number.
-const SMALL_TABLES_MAX: u64 = 256;
+/// Small tables grow so that a tree has about this many. Every task rewrites the manifest, which lists all
+/// tables, so the work of compaction grows with the square of their number.
+const TABLES_WANTED: u64 = 256;
 
 impl Shape {
     /// Returns the size at which a merge starts a new output table in a tree of `tree_bytes`.
     pub(super) fn output_bytes(&self, tree_bytes: u64) -> u64 {
-        (tree_bytes / SMALL_TABLES_MAX).min(Shape::default().table_bytes).max(self.table_bytes)
+        (tree_bytes / TABLES_WANTED).min(Shape::default().table_bytes).max(self.table_bytes)
     }
 }
 
