@@ -61,8 +61,14 @@ impl Maps {
         let begun = Instant::now();
         let members: Vec<NodeId> = self.current().voters().collect();
         while begun.elapsed() < DECISION {
-            if self.current().epoch >= map.epoch {
-                return Err(ChangeError::Overtaken);
+            let current = self.current();
+            if current.epoch >= map.epoch {
+                // Another proposer completes the ballot of a map that some members have accepted.
+                return if leads_to(&map, &current) {
+                    Ok(map)
+                } else {
+                    Err(ChangeError::Overtaken)
+                };
             }
             let round = self.round.fetch_add(1, Ordering::Relaxed) + 1;
             let mut proposal =
@@ -161,6 +167,11 @@ impl Maps {
     }
 }
 
+/// Whether `later` is `map`, or a further step of its change.
+fn leads_to(map: &ClusterMap, later: &ClusterMap) -> bool {
+    std::iter::successors(Some(map.clone()), ClusterMap::next).any(|step| step == *later)
+}
+
 fn packed(vote: Vote) -> TellVote {
     let (is_granted, ballot, map) = match vote {
         Vote::Refused(ballot) => (false, Some(ballot), None),
@@ -183,5 +194,28 @@ fn unpacked(vote: TellVote, is_prepare: bool) -> Option<Vote> {
         }
         (true, None) if is_prepare => Some(Vote::Promised(None)),
         (true, None) => Some(Vote::Accepted),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The first map of a change that gives `n1` this weight.
+    fn reweighed(weight: u32) -> ClusterMap {
+        let members = "[{ node: n1, client: '127.0.0.1:1', peer: '127.0.0.1:2' }]";
+        let change = format!("{{ phase: copy, from: {{ n1: 1 }}, to: {{ n1: {weight} }} }}");
+        serde_yaml::from_str(&format!("{{ epoch: 1, members: {members}, change: {change} }}"))
+            .unwrap()
+    }
+
+    #[test]
+    fn a_proposer_recognizes_its_own_change_in_every_step() {
+        let (own, other) = (reweighed(2), reweighed(3));
+        let steps: Vec<_> = std::iter::successors(Some(own.clone()), ClusterMap::next).collect();
+        assert_eq!(steps.len(), 3, "copy, switch, complete");
+        for step in &steps {
+            assert!(leads_to(&own, step) && !leads_to(&other, step), "{step:?}");
+        }
     }
 }
