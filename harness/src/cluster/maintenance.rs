@@ -1,7 +1,7 @@
 //! Maintenance of nodes as an operator does it: orderly shutdown, changed configuration, moved
 //! disks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
@@ -14,7 +14,6 @@ use tokio::time::{Instant, sleep};
 use super::Cluster;
 use super::instance::Request;
 use super::node::{Node, Server};
-use crate::cluster::control;
 use crate::cluster::probe::Probe;
 use crate::cluster::process::ExitEvidence;
 use crate::plan::configuration::Configuration;
@@ -87,15 +86,6 @@ impl Cluster {
             }
             write_config(node, &config)
         })
-    }
-
-    /// Returns the replica sets that each node reports to belong to, or why it does not answer.
-    pub(crate) async fn replica_sets(&self) -> BTreeMap<String, Result<BTreeSet<String>>> {
-        let asked = self.nodes.iter().map(|(name, node)| async {
-            let roots = control::roots(node.client, ANSWER).await;
-            (name.clone(), roots.map(|roots| roots.into_iter().map(|(set, _)| set).collect()))
-        });
-        join_all(asked).await.into_iter().collect()
     }
 
     /// Waits until each of these nodes answers or does not run. Returns one that does neither in time.

@@ -1,0 +1,149 @@
+//! Finds out which nodes have adopted a new configuration, by the replica sets that they report.
+//!
+//! Each node is asked from its start on. By the time that the last one has caught up, another fault may
+//! have stopped the first.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use crate::cluster::control;
+use crate::plan::configuration::Configuration;
+
+/// How long a node may take to answer, and the interval between two questions.
+const ANSWER: Duration = Duration::from_millis(250);
+const ASK_AGAIN: Duration = Duration::from_millis(50);
+
+/// What the evidence says of a node's configuration.
+pub(super) const THE_NEW_ONE: &str = "the new one";
+const ANOTHER_ONE: &str = "another one";
+const UNKNOWN: &str = "unknown: it does not answer";
+
+/// Asks nodes in background tasks until they have a configuration. Dropping it stops the tasks.
+pub(super) struct Adoption {
+    next: Configuration,
+    nodes: BTreeMap<String, SocketAddr>,
+    /// Each task returns the name of its node.
+    tasks: JoinSet<String>,
+    adopted: BTreeSet<String>,
+}
+
+impl Adoption {
+    /// Begins to ask `nodes` whether they have the configuration `next`.
+    pub(super) fn watch(next: Configuration, nodes: BTreeMap<String, SocketAddr>) -> Adoption {
+        let mut tasks = JoinSet::new();
+        for (node, address) in nodes.clone() {
+            let next = next.clone();
+            tasks.spawn(async move {
+                while ask(&next, &node, address).await != THE_NEW_ONE {
+                    sleep(ASK_AGAIN).await;
+                }
+                node
+            });
+        }
+        Adoption { next, nodes, tasks, adopted: BTreeSet::new() }
+    }
+
+    /// Returns which configuration each node has. Those that have not shown the new one yet are asked
+    /// once more.
+    pub(super) async fn by_node(&mut self) -> BTreeMap<String, &'static str> {
+        let Adoption { next, nodes, tasks, adopted } = self;
+        adopted.extend(std::iter::from_fn(|| tasks.try_join_next()?.ok()));
+        let asked = nodes.iter().map(|(node, address)| async {
+            let is_known = adopted.contains(node);
+            (node.clone(), if is_known { THE_NEW_ONE } else { ask(next, node, *address).await })
+        });
+        join_all(asked).await.into_iter().collect()
+    }
+}
+
+/// Asks `node` whether it has the configuration `next`.
+async fn ask(next: &Configuration, node: &str, address: SocketAddr) -> &'static str {
+    let Ok(roots) = control::roots(address, ANSWER).await else { return UNKNOWN };
+    // Replica sets of keys outside the suite's keyspaces are ignored.
+    let is_of_suite = |set: &String| {
+        set.split_once('/').is_some_and(|(name, _)| next.keyspaces.contains_key(name))
+    };
+    let shown: BTreeSet<_> = roots.into_iter().map(|(set, _)| set).filter(is_of_suite).collect();
+    if shown == next.replica_sets(node) { THE_NEW_ONE } else { ANOTHER_ONE }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::net::TcpListener;
+    use tokio::task::JoinHandle;
+
+    use super::*;
+    use crate::plan::configuration::{Reconfiguration, Weights};
+    use crate::plan::suite::smoke_with;
+
+    /// Returns a configuration before and after `n5` has lost its share of the ring.
+    fn before_and_after() -> (Configuration, Configuration) {
+        let suite = smoke_with("", &["reconfigure: { weights: { n5: 0 }, at: 1s, lasting: 1s }"]);
+        let before = Configuration::initial(&suite.expect("valid"));
+        let without_n5 = Weights::from([("n5".to_owned(), 0)]);
+        let change = Reconfiguration { weights: without_n5, ..Reconfiguration::default() };
+        let after = before.after(&change).expect("possible");
+        (before, after)
+    }
+
+    /// Starts a node `n1` that has this configuration, and answers until its task is aborted.
+    async fn n1_with(configuration: &Configuration) -> (SocketAddr, JoinHandle<()>) {
+        let mut sets = configuration.replica_sets("n1");
+        sets.insert("default/n1".to_owned());
+        let rows = sets.iter().map(|set| format!("*2\r\n${}\r\n{set}\r\n$1\r\n0\r\n", set.len()));
+        let reply = format!("*{}\r\n{}", sets.len(), rows.collect::<Vec<_>>().concat());
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let task = tokio::spawn(async move {
+            while let Ok((mut client, _)) = listener.accept().await {
+                // The client may have given up.
+                let _ = client.read(&mut [0; 64]).await;
+                let _ = client.write_all(reply.as_bytes()).await;
+            }
+        });
+        (address, task)
+    }
+
+    /// Returns the first thing that is known of `n1`. On a busy machine questions time out.
+    async fn known(adoption: &mut Adoption) -> &'static str {
+        for _ in 0..200 {
+            match adoption.by_node().await["n1"] {
+                UNKNOWN => sleep(ASK_AGAIN).await,
+                told => return told,
+            }
+        }
+        UNKNOWN
+    }
+
+    #[tokio::test]
+    async fn replica_sets_tell_which_configuration_a_node_has() {
+        let (before, after) = before_and_after();
+        for (has, told) in [(&before, ANOTHER_ONE), (&after, THE_NEW_ONE)] {
+            let (address, _node) = n1_with(has).await;
+            let mut adoption = Adoption::watch(after.clone(), [("n1".to_owned(), address)].into());
+            assert_eq!(known(&mut adoption).await, told);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_node_that_has_shown_the_new_configuration_may_go_down() {
+        let (_, after) = before_and_after();
+        let (address, node) = n1_with(&after).await;
+        let mut adoption = Adoption::watch(after, [("n1".to_owned(), address)].into());
+        for _ in 0..1_000 {
+            if adoption.by_node().await["n1"] == THE_NEW_ONE && !adoption.adopted.is_empty() {
+                break;
+            }
+            sleep(ASK_AGAIN).await;
+        }
+        node.abort();
+        assert!(node.await.is_err());
+        assert_eq!(adoption.by_node().await["n1"], THE_NEW_ONE);
+    }
+}
