@@ -36,7 +36,8 @@ fn history(directory: &Path, name: &str) -> History {
     History::parse(BufReader::new(file)).expect("well-formed")
 }
 
-/// One fault of each kind in sequence. A store that keeps its promises survives them.
+/// One fault of each kind in sequence. A store that keeps its promises survives them. The pauses let
+/// nodes start and catch up on a busy machine, because a fault that finds its node down has no effect.
 const ONE_OF_EACH: &str = "
 suite: one-of-each
 cluster:
@@ -49,26 +50,26 @@ workloads:
   - workload: { register: { keyspace: register, keys: 20 } }
     clients: 6
     rate: 300
-phases: { warm-up: 500ms, faults: 26s, recovery: 500ms, quiesce: 60s }
+phases: { warm-up: 500ms, faults: 70s, recovery: 500ms, quiesce: 60s }
 faults:
   - partition: { shapes: [isolate], after-operations: 200, lasting: 700ms }
   - impair: { like: slow, at: 1500ms, lasting: 700ms }
   - clock: { nodes: [n1], skews: [{ offset: { by: -2h } }], at: 2s, lasting: 1s }
-  - kill: { at-once: majority, at: 3s, lasting: 300ms }
-  - pause: { nodes: [n3], at: 4s, lasting: 500ms }
-  - storm: { nodes: [n1], at: 5s, lasting: 500ms }
-  - slow-start: { nodes: [n2], at: 6500ms, lasting: 500ms }
-  - power-loss: { at-once: all, at: 8s, lasting: 200ms }
-  - disk: { nodes: [n2], trouble: { slow-syncs: 10ms }, at: 9s, lasting: 700ms }
-  - disk: { nodes: [n1], trouble: full, at: 10s, lasting: 700ms }
-  - damage: { nodes: [n3], files: table, decay: truncation, at: 11s, lasting: 300ms }
-  - wipe: { nodes: [n2], at: 13s, lasting: 200ms }
-  - out-of-files: { nodes: [n1], at: 14500ms, lasting: 500ms }
-  - crash-at: { nodes: [n3], points: [table-synced], at: 16s, lasting: 700ms }
-  - reconfigure: { weights: { n1: 2 }, at: 17500ms, lasting: 300ms }
+  - kill: { at-once: majority, at: 4s, lasting: 300ms }
+  - pause: { nodes: [n3], at: 7s, lasting: 500ms }
+  - storm: { nodes: [n1], at: 9s, lasting: 1s }
+  - slow-start: { nodes: [n2], at: 12s, lasting: 500ms }
+  - power-loss: { at-once: all, at: 16s, lasting: 200ms }
+  - disk: { nodes: [n2], trouble: { slow-syncs: 10ms }, at: 20s, lasting: 700ms }
+  - disk: { nodes: [n1], trouble: full, at: 22s, lasting: 700ms }
+  - damage: { nodes: [n3], files: table, decay: truncation, at: 26s, lasting: 300ms }
+  - wipe: { nodes: [n2], at: 32s, lasting: 1s }
+  - out-of-files: { nodes: [n1], at: 38s, lasting: 500ms }
+  - crash-at: { nodes: [n3], points: [table-synced], at: 41s, lasting: 2s }
+  - reconfigure: { weights: { n1: 2 }, at: 46s, lasting: 1s }
   # Each of three disks holds every key, so that a store which does not notice loses nothing either.
-  - swap-disks: { nodes: [n1, n2], at: 19s, lasting: 500ms }
-  - restart: { at: 21s, lasting: 5s }
+  - swap-disks: { nodes: [n1, n2], at: 53s, lasting: 500ms }
+  - restart: { at: 59s, lasting: 10s }
 ";
 
 /// One change of each kind to the members of a working cluster.
@@ -122,7 +123,8 @@ fn every_fault_leaves_evidence_and_a_sound_store_survives_it() {
     let mut faults = Vec::new();
     for run in runs {
         let (code, said, found) = run.join().expect("the run does not panic");
-        assert_eq!(code, Some(0), "{said}");
+        let idle: Vec<_> = found.iter().filter(|fault| !fault.bit).collect();
+        assert_eq!(code, Some(0), "{said}\nwithout evidence: {idle:#?}");
         faults.extend(found);
     }
     let kinds: Vec<&str> = faults.iter().map(|fault| fault.kind.as_str()).collect();
