@@ -262,13 +262,15 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let nodes =
             BTreeMap::from([("n1".to_owned(), Probe::Bundled(listener.local_addr().unwrap()))]);
-        let (mut watch, start) = (Watch::default(), Instant::now());
+        let mut watch = Watch::default();
         for fault in 0..50 {
             watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), false);
         }
-        let _unanswered = [listener.accept().await.unwrap(), listener.accept().await.unwrap()];
-        // A busy machine can only make this longer.
-        assert!(start.elapsed() >= ANSWER, "the second question must wait for the first");
+        let (first, _) = listener.accept().await.unwrap();
+        let _second = listener.accept().await.unwrap();
+        // The socket does not block, so this fails unless the other side has closed it.
+        let asked = std::io::read_to_string(first.into_std().unwrap());
+        assert!(asked.is_ok(), "the first question is still open: {asked:?}");
     }
 
     #[tokio::test]
