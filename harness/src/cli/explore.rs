@@ -99,12 +99,8 @@ pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
         state.results.seed,
         page.display()
     ));
-    let earlier_runs = state.results.runs();
     let ended = explorer.carry_out(&mut state);
     let results = state.results;
-    if earlier_runs > 0 && results.runs() == earlier_runs {
-        print_error("note: no run has ended in this call; the results are those of earlier calls");
-    }
     say(&format!(
         "\n{}\nReport  {}\nResume  {}",
         results.text(style()),

@@ -94,6 +94,8 @@ fn a_server_that_never_starts_ends_the_exploration_with_the_cause() {
     );
     let said = scratch.schism("explore mine.yaml", 255);
     assert!(said.contains("gave up") && said.contains("./none"), "{said}");
+    let said = scratch.schism(&format!("explore --resume {LATEST}"), 255);
+    assert!(said.contains("gave up") && !said.contains("no run has ended"), "{said}");
     assert!(scratch.schism("explore --resume .", 254).contains("no exploration to resume"));
 }
 

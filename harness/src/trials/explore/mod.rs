@@ -70,6 +70,7 @@ impl Explorer {
         // A call that was killed has left its unfinished runs.
         let _ = fs::remove_dir_all(self.scratch());
         state.forget_errors();
+        let earlier_runs = state.results.runs();
         let ended = std::thread::scope(|scope| {
             let (completions, completed) = mpsc::channel();
             let mut search = Search {
@@ -84,6 +85,9 @@ impl Explorer {
             children::stop();
             ended.and(search.finish(&completed))
         });
+        if earlier_runs > 0 && state.results.runs() == earlier_runs {
+            (self.report)("note: no run has ended in this call; all runs counted are earlier ones");
+        }
         let _ = fs::remove_dir_all(self.scratch());
         state.save(&self.home).and(ended)
     }
