@@ -266,8 +266,11 @@ mod tests {
         for fault in 0..50 {
             watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), false);
         }
-        let (first, _) = listener.accept().await.unwrap();
-        let _second = listener.accept().await.unwrap();
+        let next = async || {
+            let accepted = timeout(Duration::from_mins(1), listener.accept()).await;
+            accepted.expect("the node is asked again and again").unwrap().0
+        };
+        let (first, _second) = (next().await, next().await);
         // The socket does not block, so this fails unless the other side has closed it.
         let asked = std::io::read_to_string(first.into_std().unwrap());
         assert!(asked.is_ok(), "the first question is still open: {asked:?}");
