@@ -99,8 +99,12 @@ fn the_timeline_waits_for_clients_that_start_slowly() {
         return;
     }
     let slow = r#"[sh, -c, "sleep 3; exec python3 client.py"]"#;
-    let (code, said) = own_server(|suite| replaced(&suite, "[python3, client.py]", slow));
+    let (code, said) = own_server(|suite| {
+        assert!(suite.contains("warm-up: 3s"), "the client must sleep through the warm-up");
+        replaced(&suite, "[python3, client.py]", slow)
+    });
     assert_eq!(code, Some(1), "{said}");
+    assert!(said.contains("stale read of register:"), "{said}");
 }
 
 #[test]
