@@ -36,7 +36,7 @@ fn history(directory: &Path, name: &str) -> History {
     History::parse(BufReader::new(file)).expect("well-formed")
 }
 
-/// One fault of each kind in sequence. A store that keeps its promises survives them. The pauses let
+/// One fault of each kind in sequence. A store that keeps its promises survives them. The gaps let
 /// nodes start and catch up on a busy machine, because a fault that finds its node down has no effect.
 const ONE_OF_EACH: &str = "
 suite: one-of-each

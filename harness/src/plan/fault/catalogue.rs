@@ -295,8 +295,8 @@ const CATALOGUE: &[Entry] = &[
                     `cluster` has the initial weights, 1 for absent nodes",
             },
         ],
-        evidence: "how each process ended, whether each node then shows the replica sets of the new \
-                   configuration, and time to catch up",
+        evidence: "how each process ended, whether each node has since shown the replica sets of the \
+                   new configuration, and time to catch up. Replica sets do not show r and w",
         example: "reconfigure: { keyspaces: { register: { n: 5, r: 3, w: 3 } }, weights: { n5: 2 }, at: 4s, lasting: 500ms }",
     },
     Entry {

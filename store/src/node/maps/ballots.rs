@@ -63,7 +63,7 @@ impl Maps {
         while begun.elapsed() < DECISION {
             let current = self.current();
             if current.epoch >= map.epoch {
-                // Another proposer completes the ballot of a map that some members have accepted.
+                // Another proposer may have completed the ballot of this map.
                 return if leads_to(&map, &current) {
                     Ok(map)
                 } else {
@@ -167,7 +167,8 @@ impl Maps {
     }
 }
 
-/// Whether `later` is `map`, or a further step of its change.
+/// Whether `later` is `map`, or equals a further step of its change. Another change with the same result,
+/// such as the removal of a member that was to leave, counts once it is complete.
 fn leads_to(map: &ClusterMap, later: &ClusterMap) -> bool {
     std::iter::successors(Some(map.clone()), ClusterMap::next).any(|step| step == *later)
 }

@@ -1,7 +1,7 @@
 //! Finds out which nodes have adopted a new configuration, by the replica sets that they report.
 //!
-//! Each node is asked from its start on. By the time that the last one has caught up, another fault may
-//! have stopped the first.
+//! Each node is polled from the moment it restarts. By the time that the last one has caught up, another
+//! fault may have stopped the first.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -115,7 +115,7 @@ mod tests {
         for _ in 0..200 {
             match adoption.by_node().await["n1"] {
                 UNKNOWN => sleep(ASK_AGAIN).await,
-                told => return told,
+                reported => return reported,
             }
         }
         UNKNOWN
@@ -124,10 +124,10 @@ mod tests {
     #[tokio::test]
     async fn replica_sets_tell_which_configuration_a_node_has() {
         let (before, after) = before_and_after();
-        for (has, told) in [(&before, ANOTHER_ONE), (&after, THE_NEW_ONE)] {
+        for (has, reported) in [(&before, ANOTHER_ONE), (&after, THE_NEW_ONE)] {
             let (address, _node) = n1_with(has).await;
             let mut adoption = Adoption::watch(after.clone(), [("n1".to_owned(), address)].into());
-            assert_eq!(known(&mut adoption).await, told);
+            assert_eq!(known(&mut adoption).await, reported);
         }
     }
 

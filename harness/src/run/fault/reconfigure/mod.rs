@@ -19,7 +19,7 @@ pub(super) struct Reconfigure {
     stopped: Vec<String>,
     /// The new configuration, until the nodes are started. `None` if the change was impossible.
     next: Option<Configuration>,
-    /// Which nodes have it since.
+    /// Which nodes have shown the new configuration since they were started.
     adoption: Option<Adoption>,
 }
 
@@ -66,11 +66,11 @@ impl FaultAction for Reconfigure {
     fn measure<'a>(&'a mut self, to: Target<'a>) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let Some(adoption) = &mut self.adoption else { return Ok(()) };
-            let told = adoption.by_node().await;
+            let shown = adoption.by_node().await;
             let all_returned = self.stopped.len() == self.members.len();
-            let all_changed = told.values().all(|told| *told == THE_NEW_ONE);
+            let all_changed = shown.values().all(|it| *it == THE_NEW_ONE);
             to.evidence.has_bitten(all_returned && all_changed);
-            to.evidence.note_each("configuration", &told);
+            to.evidence.note_each("configuration", &shown);
             Ok(())
         })
     }
