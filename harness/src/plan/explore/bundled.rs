@@ -66,7 +66,8 @@ fn idle_cluster(nodes: usize, choices: &mut Choices) -> Suite {
     let memtables =
         [("2 kB", Some(2_000)), ("8 kB", Some(8_000)), ("64 kB", Some(64_000)), ("64 MiB", None)];
     parsed(json!({
-        "suite": "explore",
+        // Replays go to `runs/SUITE`. Under the name `explore` they would take over the link to the latest exploration.
+        "suite": "drawn",
         "cluster": {
             "nodes": nodes,
             "sync": choices.one_of("sync", ["always"; 6].into_iter().chain(["100ms", "never"])),
