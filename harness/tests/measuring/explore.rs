@@ -67,6 +67,22 @@ fn a_bug_is_reported_once_and_its_command_shows_it_again() {
     assert!(scratch.schism(&format!("replay {plan} --times 3"), 1).contains("false sibling"));
     assert!(!scratch.path(LATEST).join("scratch").exists());
     look_at(&scratch.path(LATEST).join("report.html"), 0);
+
+    std::fs::rename(scratch.path(LATEST).canonicalize().unwrap(), scratch.path("moved")).unwrap();
+    let said = scratch.schism("explore --resume moved --for 0s", 1);
+    assert!(said.contains(&format!("/moved/{}/smallest.yaml", bug.directory)), "{said}");
+}
+
+#[test]
+fn an_exploration_stays_the_latest_when_its_bug_is_replayed() {
+    let scratch = Scratch::new();
+    scratch.schism("explore --bug context-dropped --nodes 1 --seed 2 --jobs 1 --fail-fast", 1);
+    let found = results(&scratch).unwrap();
+    let (_, plan) = found.bugs[0].repeat.split_once(" replay ").unwrap();
+    // A random plan need not show its bug each time, so the verdict is left open.
+    let replayed = scratch.command(&format!("replay {plan}")).output().unwrap();
+    assert_eq!(results(&scratch), Some(found));
+    assert!(scratch.path("runs/drawn/latest/summary.json").exists(), "{replayed:?}");
 }
 
 #[test]

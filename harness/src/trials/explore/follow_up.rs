@@ -14,12 +14,14 @@ use crate::trials::{Kind, children, repeat};
 const TRIES: usize = 3;
 /// The time for shrinking one bug. `schism shrink` can be given more.
 const SHRINK_BUDGET: Duration = Duration::from_secs(90);
+/// The shrunk plan, in the directory of its bug.
+const SMALLEST: &str = "smallest.yaml";
 
 /// The result of one step.
 pub(super) enum FollowUp {
     Repeated(Replays),
-    /// What is left of the plan, and the command that runs it.
-    Shrunk(String, String),
+    /// What is left of the plan.
+    Shrunk(String),
     /// Why the plan stays as it is.
     NotShrunk(String),
 }
@@ -30,7 +32,7 @@ impl FollowUp {
     pub(super) fn next(bug: &Bug, explorer: &Explorer) -> Option<FollowUp> {
         let step = match bug.replays {
             None => repeated(bug, explorer),
-            Some(Replays { shown, of }) if shown * 2 > of => shrunk(bug, explorer),
+            Some(replays) if is_frequent(replays) => shrunk(bug, explorer),
             Some(_) => Ok(FollowUp::NotShrunk("it returns too rarely".to_owned())),
         };
         match step {
@@ -43,18 +45,26 @@ impl FollowUp {
         }
     }
 
-    pub(super) fn apply_to(self, bug: &mut Bug) {
+    pub(super) fn apply_to(self, bug: &mut Bug, explorer: &Explorer) {
         match self {
-            FollowUp::Repeated(replays) => {
-                if replays.shown * 2 <= replays.of {
-                    bug.repeat += " --times 10";
-                }
-                bug.replays = Some(replays);
-            }
-            FollowUp::Shrunk(left, repeat) => (bug.smallest, bug.repeat) = (Some(left), repeat),
+            FollowUp::Repeated(replays) => bug.replays = Some(replays),
+            FollowUp::Shrunk(left) => bug.smallest = Some(left),
             FollowUp::NotShrunk(why) => bug.smallest = Some(format!("no: {why}")),
         }
+        bug.repeat = repeat_command(bug, explorer);
     }
+}
+
+/// Returns the command that shows `bug` again from the working directory of this call.
+pub(super) fn repeat_command(bug: &Bug, explorer: &Explorer) -> String {
+    let directory = explorer.home.join(&bug.directory);
+    let plan = if directory.join(SMALLEST).exists() { SMALLEST } else { "plan.yaml" };
+    let times = if bug.replays.is_none_or(is_frequent) { "" } else { " --times 10" };
+    explorer.replay_command(&directory.join(plan)) + times
+}
+
+fn is_frequent(replays: Replays) -> bool {
+    replays.shown * 2 > replays.of
 }
 
 fn repeated(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
@@ -74,11 +84,11 @@ fn shrunk(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let shrink = Shrink {
         tries: TRIES,
         deadline: Instant::now() + SHRINK_BUDGET,
-        out: run.path().join("smallest.yaml"),
+        out: run.path().join(SMALLEST),
         scratch: explorer.scratch().join(&bug.directory).join("shrink"),
         words: explorer.words.clone(),
     };
     let plan = shrink.carry_out(&run, Some(&bug.checker), &|_| {})?.plan;
-    let repeat = explorer.replay_command(&write_plan(&plan, &shrink.out)?);
-    Ok(FollowUp::Shrunk(format!("to {}, {}", told(&plan), faults_of(&plan)), repeat))
+    write_plan(&plan, &shrink.out)?;
+    Ok(FollowUp::Shrunk(format!("to {}, {}", told(&plan), faults_of(&plan))))
 }

@@ -70,6 +70,10 @@ impl Explorer {
         // A call that was killed has left its unfinished runs.
         let _ = fs::remove_dir_all(self.scratch());
         state.forget_errors();
+        // The exploration may have been moved, or begun in another working directory.
+        for bug in &mut state.results.bugs {
+            bug.repeat = follow_up::repeat_command(bug, self);
+        }
         let earlier_runs = state.results.runs();
         let ended = std::thread::scope(|scope| {
             let (completions, completed) = mpsc::channel();
@@ -199,7 +203,7 @@ impl<'e> Search<'e, '_> {
             Completion::FollowUp(index, step) => {
                 self.is_following_up = false;
                 if let Some(step) = step {
-                    step.apply_to(&mut self.state.results.bugs[index]);
+                    step.apply_to(&mut self.state.results.bugs[index], self.explorer);
                 }
             }
             Completion::Run(attempt, outcome) => {
