@@ -20,7 +20,7 @@ const SMALLEST: &str = "smallest.yaml";
 /// The result of one step.
 pub(super) enum FollowUp {
     Repeated(Replays),
-    /// What is left of the plan.
+    /// A summary of the shrunk plan: its operations and faults.
     Shrunk(String),
     /// Why the plan stays as it is.
     NotShrunk(String),
