@@ -1,14 +1,10 @@
-//! The members of the simulated cluster and the placement of its keys, computed by the store's own
-//! ring.
+//! The members of the simulated cluster, and the replicas of its keys.
 //!
 //! All nodes are started with the same [`Settings`], and go through the same
-//! [maps](store::cluster::map::ClusterMap) while the cluster works. Computing a placement takes
-//! milliseconds, and many seeds share their settings, so the results are cached for all runs of the
-//! process.
+//! [maps](store::cluster::map::ClusterMap) while the cluster works.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+use std::sync::Arc;
 
 use store::cluster::identity::{Identity, State};
 use store::cluster::map::ClusterMap;
@@ -19,6 +15,7 @@ use store::replication::catch_up::Gap;
 
 use crate::letter::Key;
 use crate::node::Node;
+use crate::placements::Placements;
 use crate::plan::{KEYS, KEYSPACES, name};
 
 /// The maximum number of members.
@@ -93,10 +90,6 @@ struct Seats {
     owners: Vec<usize>,
 }
 
-/// The cache key of a gap: a node, the state of its directory, and the digests of the earlier
-/// topologies in each of which the directory was complete.
-type Past = (usize, State, Option<Vec<u64>>);
-
 /// The members of the cluster, and the placement of its keys.
 pub(crate) struct Cluster {
     pub(crate) map: ClusterMap,
@@ -107,15 +100,9 @@ pub(crate) struct Cluster {
     pub(crate) topology: Topology,
     pub(crate) digest: u64,
     names: Vec<String>,
-    /// The placement as each member sees it.
-    placements: BTreeMap<usize, Placement>,
+    placements: Arc<Placements>,
     seats: Vec<Seats>,
-    /// Cache of the gaps computed so far.
-    gaps: Mutex<BTreeMap<Past, Gap>>,
 }
-
-/// Cache of the clusters computed so far, by map and sizes of quorums.
-static CLUSTERS: LazyLock<Mutex<BTreeMap<String, Arc<Cluster>>>> = LazyLock::new(Mutex::default);
 
 impl Cluster {
     /// The cluster that is started with these settings.
@@ -123,42 +110,23 @@ impl Cluster {
         let first = settings.members()[0];
         let config = settings.config(first);
         store::node::check(&config).expect("plans contain only valid settings");
-        Cluster::known(ClusterMap::first(config.members.clone()), settings, &config)
+        Cluster::new(ClusterMap::first(config.members.clone()), settings, config)
     }
 
     /// This cluster with another map.
     pub(crate) fn with(&self, map: ClusterMap) -> Arc<Cluster> {
         let Cluster { levels, centres, .. } = *self;
         let settings = Settings { weights: [None; NODES], levels, centres };
-        Cluster::known(map, &settings, &settings.config(0))
+        Cluster::new(map, &settings, settings.config(0))
     }
 
-    fn known(map: ClusterMap, settings: &Settings, config: &Config) -> Arc<Cluster> {
-        let topology = map.topology(&Topology::of(config));
+    fn new(map: ClusterMap, settings: &Settings, config: Config) -> Arc<Cluster> {
         let Settings { levels, centres, .. } = *settings;
-        let key = format!("{map:?} {levels:?} {centres}");
-        let mut known = CLUSTERS.lock().unwrap_or_else(PoisonError::into_inner);
-        let cluster = known.entry(key).or_insert_with(|| {
-            Arc::new(Cluster::new(map, (levels, centres), topology, config.clone()))
-        });
-        cluster.clone()
-    }
-
-    fn new(
-        map: ClusterMap,
-        (levels, centres): ([Levels; KEYSPACES.len()], usize),
-        topology: Topology,
-        mut config: Config,
-    ) -> Cluster {
+        let topology = map.topology(&Topology::of(&config));
         let alive = topology.members.keys().filter(|node| !topology.dead.contains(*node));
         let members: Vec<usize> = alive.map(Node::place).collect();
-        let mut placement = |node: &usize| {
-            config.node = Node::name(*node).to_string();
-            let placement = Placement::with(&config, &topology);
-            (*node, placement.expect("simulated nodes have valid names"))
-        };
-        let placements: BTreeMap<usize, Placement> = members.iter().map(&mut placement).collect();
-        let (_, placement) = placements.first_key_value().expect("a cluster has members");
+        let placements = Placements::of(config, &topology);
+        let placement = placements.seen_by(members[0]);
         let names: Vec<String> = (0..KEYS.len()).map(name).collect();
         let seats = names.iter().map(|name| {
             let home = placement.home(name.as_bytes());
@@ -167,8 +135,18 @@ impl Cluster {
             Seats { primaries: places(&home.primaries), owners: places(home.owners.all()) }
         });
         let seats = seats.collect();
-        let (digest, gaps) = (topology.digest(), Mutex::default());
-        Cluster { map, levels, centres, members, topology, digest, names, placements, seats, gaps }
+        let digest = topology.digest();
+        Arc::new(Cluster {
+            map,
+            levels,
+            centres,
+            members,
+            topology,
+            digest,
+            names,
+            placements,
+            seats,
+        })
     }
 
     /// The nodes that hold `key`, nearest first.
@@ -209,21 +187,17 @@ impl Cluster {
 
     /// The replicas and settings of `key`.
     pub(crate) fn home(&self, key: Key) -> &Home {
-        let (_, placement) = self.placements.first_key_value().expect("a cluster has members");
-        placement.home(self.names[key].as_bytes())
+        self.placement(self.members[0]).home(self.names[key].as_bytes())
     }
 
     /// The placement as the member `node` sees it.
     pub(crate) fn placement(&self, node: usize) -> &Placement {
-        &self.placements[&node]
+        self.placements.seen_by(node)
     }
 
     /// What the member `node` may lack if its directory has this `identity`.
     pub(crate) fn gap(&self, node: usize, identity: &Identity) -> Gap {
-        let digests = |earlier: &[Topology]| earlier.iter().map(Topology::digest).collect();
-        let known = (node, identity.state, identity.earlier().map(digests));
-        let mut gaps = self.gaps.lock().unwrap_or_else(PoisonError::into_inner);
-        gaps.entry(known).or_insert_with(|| Gap::of(identity, self.placement(node))).clone()
+        self.placements.gap(node, identity)
     }
 
     /// The identity of a new directory.

@@ -10,7 +10,8 @@
 //!
 //! ```text
 //! plan      what a seed decides before the run        flaw            rules that a variant breaks
-//! operator  changes of members, weights, n, r and w   cluster         placement of keys
+//! operator  changes of members, weights, n, r and w   cluster         members and replicas of keys
+//!                                                     placements      cache of the store's placements
 //! agenda    event queue                               journal         log of all events
 //! network   cuts and delays of messages               nemesis         fault injection
 //! node      state of a node                           disk, catch_up  its durable data; when it may answer
@@ -51,6 +52,7 @@ mod network;
 mod node;
 mod operation;
 mod operator;
+mod placements;
 mod plan;
 mod post;
 mod reaping;
