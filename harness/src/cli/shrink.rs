@@ -10,7 +10,7 @@ use super::{Failure, print_error, run, say};
 use crate::cluster::tier::Tier;
 use crate::plan::words::duration;
 use crate::trials;
-use crate::trials::shrink::{NoViolation, Shrink, Smallest, faults_of, told, write_plan};
+use crate::trials::shrink::{NoViolation, Shrink, Smallest, Wanted, faults_of, told, write_plan};
 
 const HOW: &str = "\
 Each candidate is run several times, and must show the same anomaly in most of these runs. The
@@ -61,7 +61,8 @@ pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
         out: out.clone(),
         words: arguments.tier.words().split_whitespace().map(str::to_owned).collect(),
     };
-    let smallest = how.carry_out(&directory, arguments.checker.as_deref(), &print_error);
+    let wanted = Wanted { checker: arguments.checker.as_deref(), anomaly: None };
+    let smallest = how.carry_out(&directory, wanted, &print_error);
     let Smallest { plan, kind } = smallest.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;

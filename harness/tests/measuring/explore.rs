@@ -74,6 +74,19 @@ fn a_bug_is_reported_once_and_its_command_shows_it_again() {
 }
 
 #[test]
+fn a_resume_changes_neither_the_tier_nor_the_plan_of_a_bug() {
+    let scratch = Scratch::new();
+    scratch.write("mine.yaml", SIBLINGS);
+    let words = "mine.yaml --bug context-dropped --seed 1 --jobs 1 --fail-fast --tier relays";
+    scratch.schism(&format!("explore {words}"), 1);
+    let directory = &results(&scratch).unwrap().bugs[0].directory;
+    scratch.write(&format!("{LATEST}/{directory}/smallest.yaml"), "shrunk for another anomaly");
+    scratch.schism(&format!("explore --resume {LATEST} --for 0s"), 1);
+    let repeat = &results(&scratch).unwrap().bugs[0].repeat;
+    assert!(repeat.ends_with("/plan.yaml --tier relays"), "{repeat}");
+}
+
+#[test]
 fn an_exploration_stays_the_latest_when_its_bug_is_replayed() {
     let scratch = Scratch::new();
     scratch.schism("explore --bug context-dropped --nodes 1 --seed 2 --jobs 1 --fail-fast", 1);

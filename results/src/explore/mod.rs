@@ -69,6 +69,9 @@ pub struct Bug {
     pub runs: u64,
     /// The first run, relative to the exploration.
     pub directory: String,
+    /// The options of that run, such as its tier, which hold for its replays too. `None`: they were not recorded.
+    #[serde(default)]
+    pub options: Option<Vec<String>>,
     /// The command that shows it again.
     pub repeat: String,
     /// How often it came back. `None`: it was not repeated yet.

@@ -130,6 +130,7 @@ impl Attempt {
             found_after_ms: state.results.duration_ms,
             runs: 1,
             directory,
+            options: Some(explorer.words.clone()),
             repeat,
             replays: None,
             smallest: None,

@@ -7,7 +7,7 @@ use results::RunDirectory;
 use results::explore::{Bug, Replays};
 
 use super::Explorer;
-use crate::trials::shrink::{Shrink, faults_of, told, write_plan};
+use crate::trials::shrink::{Shrink, Wanted, faults_of, told, write_plan};
 use crate::trials::{Kind, children, repeat};
 
 /// How often a plan is run, all at once, to see whether it shows the bug.
@@ -16,6 +16,8 @@ const TRIES: usize = 3;
 const SHRINK_BUDGET: Duration = Duration::from_secs(90);
 /// The shrunk plan, in the directory of its bug.
 const SMALLEST: &str = "smallest.yaml";
+/// The start of [`Bug::smallest`] if the plan was not shrunk.
+const NOT_SHRUNK: &str = "no: ";
 
 /// The result of one step.
 pub(super) enum FollowUp {
@@ -30,6 +32,7 @@ impl FollowUp {
     /// Takes the next step for `bug`. Returns `None` if the exploration has ended meanwhile: the next call of it takes
     /// the step again.
     pub(super) fn next(bug: &Bug, explorer: &Explorer) -> Option<FollowUp> {
+        let explorer = &explorer.with_options_of(bug);
         let step = match bug.replays {
             None => repeated(bug, explorer),
             Some(replays) if is_frequent(replays) => shrunk(bug, explorer),
@@ -49,7 +52,7 @@ impl FollowUp {
         match self {
             FollowUp::Repeated(replays) => bug.replays = Some(replays),
             FollowUp::Shrunk(left) => bug.smallest = Some(left),
-            FollowUp::NotShrunk(why) => bug.smallest = Some(format!("no: {why}")),
+            FollowUp::NotShrunk(why) => bug.smallest = Some(format!("{NOT_SHRUNK}{why}")),
         }
         bug.repeat = repeat_command(bug, explorer);
     }
@@ -57,10 +60,12 @@ impl FollowUp {
 
 /// Returns the command that shows `bug` again from the working directory of this call.
 pub(super) fn repeat_command(bug: &Bug, explorer: &Explorer) -> String {
-    let directory = explorer.home.join(&bug.directory);
-    let plan = if directory.join(SMALLEST).exists() { SMALLEST } else { "plan.yaml" };
+    // The file alone proves nothing: `schism shrink` writes it too, perhaps for another anomaly.
+    let is_shrunk = bug.smallest.as_ref().is_some_and(|it| !it.starts_with(NOT_SHRUNK));
+    let plan = if is_shrunk { SMALLEST } else { "plan.yaml" };
     let times = if bug.replays.is_none_or(is_frequent) { "" } else { " --times 10" };
-    explorer.replay_command(&directory.join(plan)) + times
+    explorer.with_options_of(bug).replay_command(&explorer.home.join(&bug.directory).join(plan))
+        + times
 }
 
 fn is_frequent(replays: Replays) -> bool {
@@ -88,7 +93,8 @@ fn shrunk(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
         scratch: explorer.scratch().join(&bug.directory).join("shrink"),
         words: explorer.words.clone(),
     };
-    let plan = shrink.carry_out(&run, Some(&bug.checker), &|_| {})?.plan;
+    let wanted = Wanted { checker: Some(&bug.checker), anomaly: Some(&bug.anomaly) };
+    let plan = shrink.carry_out(&run, wanted, &|_| {})?.plan;
     write_plan(&plan, &shrink.out)?;
     Ok(FollowUp::Shrunk(format!("to {}, {}", told(&plan), faults_of(&plan))))
 }

@@ -21,6 +21,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 use itertools::Itertools as _;
+use results::explore::Bug;
 
 pub(crate) use state::{State, lock};
 
@@ -39,6 +40,7 @@ const ERRORS_MAX: usize = 5;
 const TIME_BUDGET: &str = "--time-budget=10s";
 
 /// The parameters of one call.
+#[derive(Clone)]
 pub(crate) struct Explorer {
     /// The directory of the exploration.
     pub(crate) home: PathBuf,
@@ -94,6 +96,11 @@ impl Explorer {
         }
         let _ = fs::remove_dir_all(self.scratch());
         state.save(&self.home).and(ended)
+    }
+
+    /// Returns this call with the options under which `bug` was found. On another tier, it may not return.
+    fn with_options_of(&self, bug: &Bug) -> Explorer {
+        Explorer { words: bug.options.as_ref().unwrap_or(&self.words).clone(), ..self.clone() }
     }
 
     fn scratch(&self) -> PathBuf {

@@ -66,6 +66,24 @@ pub(crate) struct Shrink {
     pub(crate) words: Vec<String>,
 }
 
+/// Which anomaly of a run to shrink. `None` stands for any.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Wanted<'w> {
+    pub(crate) checker: Option<&'w str>,
+    pub(crate) anomaly: Option<&'w str>,
+}
+
+impl Wanted<'_> {
+    /// Returns the first of `kinds` that is wanted, if possible one of the `preferred` checker.
+    fn among<'k>(self, kinds: &'k [Kind], preferred: Option<&str>) -> Option<&'k Kind> {
+        let wanted = kinds.iter().filter(|kind| {
+            self.checker.is_none_or(|it| it == kind.checker)
+                && self.anomaly.is_none_or(|it| it == kind.anomaly)
+        });
+        wanted.min_by_key(|kind| Some(kind.checker.as_str()) != preferred)
+    }
+}
+
 /// The smallest plan that was found.
 #[derive(Clone, Debug)]
 pub(crate) struct Smallest {
@@ -92,12 +110,11 @@ struct Search<'s> {
 }
 
 impl Shrink {
-    /// Shrinks the first anomaly that the run in `directory` has found, or the first one found by
-    /// `checker`.
+    /// Shrinks the first `wanted` anomaly that the run in `directory` has found.
     pub(crate) fn carry_out(
         &self,
         directory: &RunDirectory,
-        checker: Option<&str>,
+        wanted: Wanted<'_>,
         tell: &dyn Fn(&str),
     ) -> Result<Smallest> {
         let text = fs::read_to_string(directory.plan())
@@ -105,14 +122,11 @@ impl Shrink {
         let plan = Plan::parse(&directory.plan().display().to_string(), &text)?;
         let findings: Vec<Finding> = trials::read(&directory.findings())?;
         let kinds = trials::kinds(&findings);
-        let by_name = |name: &str| kinds.iter().find(|kind| kind.checker == name);
-        let kind = match checker {
-            Some(name) => by_name(name),
-            None => plan.suite.found_by.as_deref().and_then(by_name).or(kinds.first()),
-        };
-        let Some(kind) = kind.cloned() else {
+        let Some(kind) = wanted.among(&kinds, plan.suite.found_by.as_deref()).cloned() else {
             let run = directory.path().display();
-            return Err(NoViolation(format!("{run} shows no violation{}", by(checker))).into());
+            return Err(
+                NoViolation(format!("{run} shows no violation{}", by(wanted.checker))).into()
+            );
         };
         let anomalies = alike(&findings, &kind);
         let history = crate::run::judge::read_history(&directory.history())?;
@@ -342,4 +356,24 @@ pub(crate) fn write_plan(plan: &Plan, path: &Path) -> Result<PathBuf> {
     };
     written().with_context(|| format!("failed to write {}", path.display()))?;
     Ok(path.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_wanted_anomaly_is_shrunk_and_otherwise_that_of_the_preferred_checker() {
+        let kinds = [("a", "x"), ("b", "y"), ("b", "z")]
+            .map(|(checker, anomaly)| Kind { checker: checker.into(), anomaly: anomaly.into() });
+        let chosen = |checker, anomaly, preferred| {
+            Wanted { checker, anomaly }.among(&kinds, preferred).map(|kind| kind.anomaly.as_str())
+        };
+        assert_eq!(chosen(None, None, None), Some("x"));
+        assert_eq!(chosen(None, None, Some("b")), Some("y"));
+        assert_eq!(chosen(None, None, Some("c")), Some("x"));
+        assert_eq!(chosen(Some("b"), None, Some("a")), Some("y"));
+        assert_eq!(chosen(Some("b"), Some("z"), None), Some("z"));
+        assert_eq!(chosen(Some("c"), None, None), None);
+    }
 }
