@@ -192,6 +192,7 @@ impl Cluster {
 
     /// The placement as the member `node` sees it.
     pub(crate) fn placement(&self, node: usize) -> &Placement {
+        assert!(self.members.contains(&node), "only members have a placement");
         self.placements.seen_by(node)
     }
 
