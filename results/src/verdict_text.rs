@@ -60,12 +60,15 @@ pub fn verdict_text(
     text
 }
 
-/// Returns the command that shrinks the run. It starts the program in the way of the command that repeats the run.
+/// Returns the command that shrinks the run. It has the program and the tier of the command that repeats the run.
 fn shrink(summary: &Summary, report_path: &Path) -> Option<String> {
     let repeat = &summary.run.repeat;
     let program =
         &repeat[..[" run ", " replay "].iter().filter_map(|word| repeat.rfind(word)).max()?];
-    Some(format!("{program} shrink {}", report_path.parent()?.display()))
+    let words = shlex::split(repeat).unwrap_or_default();
+    let tier = words.iter().skip_while(|word| *word != "--tier").nth(1);
+    let tier = tier.map_or_else(String::new, |tier| format!(" --tier {tier}"));
+    Some(format!("{program} shrink {}{tier}", crate::shell_word(report_path.parent()?)))
 }
 
 /// Returns a line for each keyspace whose quorums need not overlap, because its violations are no bugs of the store.

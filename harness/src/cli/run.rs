@@ -10,7 +10,7 @@ use checker::Verdict;
 use clap::Args;
 use jiff::Timestamp;
 use rand::TryRng;
-use results::{RunDirectory, RunInfo};
+use results::{RunDirectory, RunInfo, shell_word};
 
 use super::batch::{self, BatchArguments};
 use super::check::JudgeArguments;
@@ -140,7 +140,8 @@ fn run_one(source: &str, arguments: &RunArguments) -> Result<u8, Failure> {
     let (command, kept) = (command_name(), runs_option(&arguments.runs));
     let (tier, judged) = (arguments.tier.words(), arguments.judge.words());
     let healthy = if arguments.healthy { " --healthy" } else { "" };
-    let repeat = format!("{command} run {source} --seed {seed}{healthy}{kept}{tier}{judged}");
+    let suite = shell_word(source);
+    let repeat = format!("{command} run {suite} --seed {seed}{healthy}{kept}{tier}{judged}");
     let (directory, started) = create_directory(&plan, &arguments.runs)?;
     let done = carry_out(&plan, &directory, started, arguments.tier, &repeat, arguments.judge);
     github::publish_run(directory.path(), source);
@@ -178,7 +179,7 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
         let many = Replays { times: arguments.times.into(), jobs: arguments.jobs.into(), words };
         return replays(&path, &arguments.runs, &many);
     }
-    let repeat = format!("{command} replay {}{kept}{tier}{judged}", path.display());
+    let repeat = format!("{command} replay {}{kept}{tier}{judged}", shell_word(&path));
     let (directory, started) = create_directory(&plan, &arguments.runs)?;
     let done = carry_out(&plan, &directory, started, arguments.tier, &repeat, arguments.judge);
     github::publish_run(directory.path(), &arguments.plan.to_string_lossy());
@@ -244,13 +245,13 @@ pub(super) fn seed(asked: Option<u64>) -> Result<u64, Failure> {
 pub(crate) fn command_name() -> String {
     match std::env::var_os("CARGO") {
         Some(_) => "cargo run --release --".to_owned(),
-        None => std::env::args().next().unwrap_or_else(|| "schism".to_owned()),
+        None => std::env::args_os().next().map_or_else(|| "schism".to_owned(), shell_word),
     }
 }
 
 /// Returns the option `--runs` for the command that repeats a run, or nothing for the default.
 fn runs_option(runs: &Path) -> String {
-    if runs == default_runs() { String::new() } else { format!(" --runs {}", runs.display()) }
+    if runs == default_runs() { String::new() } else { format!(" --runs {}", shell_word(runs)) }
 }
 
 fn plan_text(plan: &Plan) -> Result<String, Failure> {

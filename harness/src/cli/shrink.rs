@@ -70,6 +70,7 @@ pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
     let (told, faults) = (told(&plan), faults_of(&plan));
     say(&format!("{kind}: {told}, {faults}, in {:.0?}", begun.elapsed()))?;
     say(&format!("Plan    {}", out.display()))?;
-    say(&format!("Repeat  {} replay {}", run::command_name(), out.display()))?;
+    let (command, tier) = (run::command_name(), arguments.tier.words());
+    say(&format!("Repeat  {command} replay {}{tier}", results::shell_word(&out)))?;
     Ok(0)
 }

@@ -87,6 +87,27 @@ fn a_resume_changes_neither_the_tier_nor_the_plan_of_a_bug() {
 }
 
 #[test]
+fn printed_commands_keep_their_tier_and_paths_with_spaces() {
+    let scratch = Scratch::new();
+    scratch.write("my suite.yaml", &format!("{SIBLINGS}bug: context-dropped\n"));
+    // Calls `schism`, and returns the arguments of the command that it prints after `label`.
+    let follow = |words: &[String], label: &str, code: i32| {
+        let output = scratch.command("").args(words).env_remove("CARGO").output().unwrap();
+        assert_eq!(output.status.code(), Some(code), "{words:?}: {output:?}");
+        let said = String::from_utf8(output.stdout).unwrap();
+        let command = said.lines().rev().find_map(|line| line.strip_prefix(label)).expect(&said);
+        assert!(command.ends_with(" --tier relays"), "{command}");
+        shlex::split(command).unwrap().split_off(1)
+    };
+    let run = shlex::split("run 'my suite.yaml' --seed 1 --runs 'my runs' --tier relays").unwrap();
+    assert_eq!(follow(&run, "Repeat  ", 1), run);
+    let shrink = follow(&run, "Shrink  ", 1);
+    let replay = follow(&shrink, "Repeat  ", 0);
+    let again = follow(&replay, "Repeat  ", 1);
+    assert!(again[1].contains("/my runs/") && again[1].ends_with("/smallest.yaml"), "{again:?}");
+}
+
+#[test]
 fn an_exploration_stays_the_latest_when_its_bug_is_replayed() {
     let scratch = Scratch::new();
     scratch.schism("explore --bug context-dropped --nodes 1 --seed 2 --jobs 1 --fail-fast", 1);

@@ -143,7 +143,7 @@ fn members(arguments: &RunArguments) -> Result<BTreeMap<String, Member>, Failure
 fn member(source: &str, arguments: &RunArguments) -> Result<Member, Failure> {
     let suite = arguments.load(source)?;
     ground::check(&suite, arguments.tier)?;
-    let quoted = shlex::try_quote(source).map_err(Failure::usage)?;
+    let quoted = results::shell_word(source);
     let healthy = if arguments.healthy { " --healthy" } else { "" };
     let command = format!("{} run {quoted}{healthy}{}", command_name(), shared_options(arguments));
     Ok(Member { suite, file: github::suite_file(source), command })

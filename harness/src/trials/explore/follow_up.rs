@@ -62,10 +62,10 @@ impl FollowUp {
 pub(super) fn repeat_command(bug: &Bug, explorer: &Explorer) -> String {
     // The file alone proves nothing: `schism shrink` writes it too, perhaps for another anomaly.
     let is_shrunk = bug.smallest.as_ref().is_some_and(|it| !it.starts_with(NOT_SHRUNK));
-    let plan = if is_shrunk { SMALLEST } else { "plan.yaml" };
+    let directory = explorer.home.join(&bug.directory);
+    let plan = if is_shrunk && directory.join(SMALLEST).exists() { SMALLEST } else { "plan.yaml" };
     let times = if bug.replays.is_none_or(is_frequent) { "" } else { " --times 10" };
-    explorer.with_options_of(bug).replay_command(&explorer.home.join(&bug.directory).join(plan))
-        + times
+    explorer.with_options_of(bug).replay_command(&directory.join(plan)) + times
 }
 
 fn is_frequent(replays: Replays) -> bool {

@@ -118,8 +118,7 @@ impl Explorer {
 
     /// Returns a command that the user can paste into a shell.
     pub(crate) fn command_for(&self, words: &str, path: &Path) -> String {
-        let path = path.to_string_lossy();
-        let path = shlex::try_quote(&path).unwrap_or_default();
+        let path = results::shell_word(path);
         [&self.command, words, &path]
             .into_iter()
             .chain(self.words.iter().map(String::as_str))
