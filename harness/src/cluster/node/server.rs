@@ -160,6 +160,7 @@ fn limits(spec: &ClusterSpec) -> store::Limits {
         gossip_every_ms: ms(spec.gossip_every).unwrap_or(usual.gossip_every_ms),
         memtable_bytes: spec.memtable_bytes.unwrap_or(usual.memtable_bytes),
         hint_bytes: spec.hint_bytes.unwrap_or(usual.hint_bytes),
+        hint_age_ms: ms(spec.hint_age).unwrap_or(usual.hint_age_ms),
         ..usual
     }
 }

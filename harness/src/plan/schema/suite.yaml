@@ -103,6 +103,7 @@ definitions:
         $ref: "#/definitions/count"
         description: Size at which a node writes its memtable as a table. Runs reach compactions only with a small value, such as 4000.
       hint-bytes: { $ref: "#/definitions/count", description: Size of all hints that a node keeps. }
+      hint-age: { $ref: "#/definitions/duration", description: Age at which a node drops a hint that it could not deliver. }
       gossip-every:
         $ref: "#/definitions/duration"
         description: How often a node tells two others whom it has heard of, from 10ms to 250ms.

@@ -137,6 +137,9 @@ pub struct ClusterSpec {
     /// The size in bytes of all hints that a node keeps. `None`: the store's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hint_bytes: Option<usize>,
+    /// The age at which a node drops a hint that it could not deliver. `None`: the store's default.
+    #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
+    pub hint_age: Option<Duration>,
     /// How often a node tells others whom it has heard of. `None`: the store's default.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     pub gossip_every: Option<Duration>,
