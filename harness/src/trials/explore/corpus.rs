@@ -1,10 +1,11 @@
 //! The recipes that have reached each mark, from which further runs are varied.
 //!
-//! A mark is chosen in inverse proportion to the number of runs that reached it. Variations tend to reach it again,
-//! which makes it common, and the search moves on. Source: Lemieux and Sen, "FairFuzz", ASE 2018.
+//! A mark is chosen in inverse proportion to the number of runs that reached it or were varied for it. So the search
+//! moves on, also from a mark that was reached once by luck. Source: Lemieux and Sen, "FairFuzz", ASE 2018.
 
 use std::collections::{BTreeMap, VecDeque};
 
+use itertools::Itertools as _;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, IteratorRandom};
@@ -28,6 +29,9 @@ pub(super) struct Corpus {
 #[derive(Default, Serialize, Deserialize)]
 struct Reached {
     runs: u64,
+    /// How many runs were varied from these recipes.
+    #[serde(default)]
+    variations: u64,
     recipes: VecDeque<Recipe>,
 }
 
@@ -44,35 +48,49 @@ impl Corpus {
     }
 
     /// Returns the recipe that the next run varies, or `None` if it is drawn anew.
-    pub(super) fn parent(&self, rng: &mut ChaCha8Rng) -> Option<&Recipe> {
+    pub(super) fn parent(&mut self, rng: &mut ChaCha8Rng) -> Option<&Recipe> {
         if self.runs < RUNS_MIN || rng.random_bool(FRESH) {
             return None;
         }
         // A mark that most runs reach says nothing about a recipe.
-        let rare: Vec<&Reached> =
-            self.marks.values().filter(|it| it.runs * 2 < self.runs).collect();
-        rare.choose_weighted(rng, |it| (it.runs as f64).recip()).ok()?.recipes.iter().choose(rng)
+        let rare = self.marks.iter().filter(|(_, it)| it.runs * 2 < self.runs).collect_vec();
+        let chosen =
+            rare.choose_weighted(rng, |(_, it)| ((it.runs + it.variations) as f64).recip());
+        let mark = chosen.ok()?.0.clone();
+        let reached = self.marks.get_mut(&mark)?;
+        reached.variations += 1;
+        reached.recipes.iter().choose(rng)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use itertools::Itertools as _;
-
     use super::*;
     use crate::plan::seed::Seed;
 
-    #[test]
-    fn the_rarer_its_mark_the_more_often_a_recipe_is_varied() {
+    /// Returns the marks for which runs are varied, one after the other, while none reaches a mark.
+    fn parents(seed: u64) -> impl Iterator<Item = String> {
         let mut corpus = Corpus::default();
         for (mark, runs) in [("rare", 1), ("seldom", 9), ("common", 90)] {
             let recipe = Recipe::from([("for".to_owned(), mark.to_owned())]);
             (0..runs).for_each(|_| corpus.add(&recipe, [mark]));
         }
-        let mut rng = Seed(1).stream("test");
-        let counts =
-            (0..1000).map(|_| corpus.parent(&mut rng).map_or("anew", |it| &it["for"])).counts();
+        let mut rng = Seed(seed).stream("test");
+        std::iter::repeat_with(move || {
+            corpus.parent(&mut rng).map_or("anew", |it| &it["for"]).to_owned()
+        })
+    }
+
+    #[test]
+    fn the_rarer_its_mark_the_more_often_a_recipe_is_varied() {
+        let counts = (0..1000).flat_map(|seed| parents(seed).take(1)).counts();
         assert!(counts["anew"] > 400 && counts["rare"] > 5 * counts["seldom"], "{counts:?}");
         assert!(!counts.contains_key("common"));
+    }
+
+    #[test]
+    fn a_mark_that_is_never_reached_again_does_not_hold_up_the_search() {
+        let counts = parents(1).take(200).counts();
+        assert!(counts["rare"] < 2 * counts["seldom"], "{counts:?}");
     }
 }
