@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 /// Over how long the load is measured. A run that was started before has begun to work by then.
 const WINDOW: Duration = Duration::from_millis(700);
-/// The share of its time that the machine must have been idle.
+/// The share of its time that the machine must have been idle, unless the caller asks for another.
 const IDLE_MIN: f64 = 0.25;
 /// The most runs for each processor. It limits memory, and holds where `/proc/stat` shows the host of a container.
 const RUNS_PER_PROCESSOR: usize = 4;
@@ -16,13 +16,19 @@ const RUNS_PER_PROCESSOR: usize = 4;
 pub(super) struct Capacity {
     /// The number of runs at once that the user has asked for.
     jobs: Option<usize>,
+    idle_min: f64,
     measured: Instant,
     ticks: Ticks,
 }
 
 impl Capacity {
     pub(super) fn new(jobs: Option<usize>) -> Capacity {
-        Capacity { jobs, measured: Instant::now(), ticks: Ticks::now() }
+        Capacity { jobs, idle_min: IDLE_MIN, measured: Instant::now(), ticks: Ticks::now() }
+    }
+
+    /// Sets the share of its time that the machine must have been idle.
+    pub(super) fn with_idle_min(self, idle_min: f64) -> Capacity {
+        Capacity { idle_min, ..self }
     }
 
     /// Whether a run may start beside so many others.
@@ -32,9 +38,11 @@ impl Capacity {
             None if running == 0 => true,
             None if self.measured.elapsed() < WINDOW => false,
             None => {
-                let before = std::mem::replace(self, Capacity::new(None)).ticks;
+                self.measured = Instant::now();
+                let before = std::mem::replace(&mut self.ticks, Ticks::now());
                 let processors = std::thread::available_parallelism().map_or(1, NonZero::get);
-                running < processors * RUNS_PER_PROCESSOR && self.ticks.has_idled_since(before)
+                running < processors * RUNS_PER_PROCESSOR
+                    && self.ticks.has_idled_since(before, self.idle_min)
             }
         }
     }
@@ -59,8 +67,8 @@ impl Ticks {
         Ticks { idle: fields().skip(3).take(2).sum(), all: fields().sum() }
     }
 
-    fn has_idled_since(self, before: Ticks) -> bool {
-        self.idle - before.idle > IDLE_MIN * (self.all - before.all)
+    fn has_idled_since(self, before: Ticks, share: f64) -> bool {
+        self.idle - before.idle > share * (self.all - before.all)
     }
 }
 
@@ -71,7 +79,7 @@ mod tests {
     #[test]
     fn only_the_time_since_the_last_look_counts() {
         let before = Ticks::parse("cpu  10 0 10 9000 0 0 0 0 0 0");
-        assert!(!Ticks::parse("cpu  80 0 30 9010 0 0 0 0 0 0").has_idled_since(before));
-        assert!(Ticks::parse("cpu  50 0 30 9020 20 0 0 0 0 0").has_idled_since(before));
+        assert!(!Ticks::parse("cpu  80 0 30 9010 0 0 0 0 0 0").has_idled_since(before, IDLE_MIN));
+        assert!(Ticks::parse("cpu  50 0 30 9020 20 0 0 0 0 0").has_idled_since(before, IDLE_MIN));
     }
 }

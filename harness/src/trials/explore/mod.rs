@@ -34,6 +34,8 @@ use follow_up::FollowUp;
 /// How often the time and the load of the machine are checked.
 const POLL: Duration = Duration::from_millis(50);
 const PROGRESS_EVERY: Duration = Duration::from_secs(15);
+/// The idle share of the processors from which another run starts. No run promises answers in time, so little will do.
+const IDLE_MIN: f64 = 0.05;
 /// After so many runs in a row that did not complete, no later one is likely to.
 const ERRORS_MAX: usize = 5;
 /// The time limit of the checkers in each run, so that a hard search does not hold up the others.
@@ -145,7 +147,7 @@ impl<'e> Search<'e, '_> {
         completed: &mpsc::Receiver<Completion>,
     ) -> Result<()> {
         let Explorer { home, duration, jobs, fail_fast, report, .. } = self.explorer;
-        let (begun, mut capacity) = (Instant::now(), Capacity::new(*jobs));
+        let (begun, mut capacity) = (Instant::now(), Capacity::new(*jobs).with_idle_min(IDLE_MIN));
         let (before_ms, known) = (self.state.results.duration_ms, self.state.results.bugs.len());
         let mut reported = begun;
         self.state.save(home)?;
