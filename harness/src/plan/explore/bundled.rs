@@ -3,15 +3,14 @@
 use std::time::Duration;
 
 use itertools::Itertools as _;
-use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use store::{Level, Sync};
+use store::{Level, Policy, Sync};
 use workloads::Promise::{
     self, Convergence, FalseSiblings, Linearizability, LostWrites, Resurrection, StaleReads,
 };
 
 use super::faults::{self, Offer};
-use super::{Choices, Space, clients};
+use super::{Choices, Space, chain, clients, conditions, parsed};
 use crate::plan::fault::FaultSpec;
 use crate::plan::suite::Suite;
 
@@ -19,6 +18,13 @@ use crate::plan::suite::Suite;
 const NODES: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
 /// How long a cluster may take to recover. Nearly all need less than a tenth of it.
 const QUIESCE: Duration = Duration::from_secs(30);
+/// How often tombstones are reaped. At 10 ms, rounds of reaping meet the next writes of their keys.
+const REAPING: [(&str, Option<Duration>); 4] = [
+    ("10ms", Some(Duration::from_millis(10))),
+    ("100ms", Some(Duration::from_millis(100))),
+    ("100ms", Some(Duration::from_millis(100))),
+    ("none", None),
+];
 
 /// The replication of all keyspaces of a run.
 #[derive(Clone, Copy)]
@@ -47,18 +53,42 @@ pub(super) fn draw(space: &Space, choices: &mut Choices) -> Suite {
         (suite.cluster.nodes, suite.cluster.spares) = (members + 1, 1);
         suite.phases.quiesce *= 2;
     }
-    // Hints hide what anti-entropy does wrong. A sloppy quorum needs them.
-    if quorums.n > 1 && !quorums.is_sloppy && choices.one_in("little room for hints", 3) {
-        suite.cluster.hint_bytes = Some(1000);
-    }
+    limit_hints(&mut suite, quorums, choices);
     add_workloads(&mut suite, quorums, choices);
-    let offers = faults::catalogue().into_iter().chain(other_n(&suite, quorums));
-    let offers = offers.filter(|it| space.allows(it) && survives(&suite, quorums, &it.spec));
-    let offers =
-        offers.map(|it| Offer { weight: it.weight * emphasis(quorums, &it.spec), ..it }).collect();
-    faults::add(&mut suite, offers, choices);
+    add_faults(&mut suite, space, quorums, choices);
     clients::vary(&mut suite, choices);
     suite
+}
+
+/// Limits the hints of some runs, because hints hide what anti-entropy does wrong.
+fn limit_hints(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
+    let mut limits = vec![("none", (None, None)); 3];
+    if suite.cluster.nodes > 1 {
+        limits.push(("1 kB", (Some(1000), None)));
+    }
+    // A stand-in without room refuses a write, but a hint that expires may be its only copy.
+    if quorums.n > 1 && !quorums.is_sloppy {
+        limits.push(("100 ms", (None, Some(Duration::from_millis(100)))));
+    }
+    (suite.cluster.hint_bytes, suite.cluster.hint_age) = choices.labelled("limit of hints", limits);
+}
+
+fn add_faults(suite: &mut Suite, space: &Space, quorums: Quorums, choices: &mut Choices) {
+    let healthy = suite.clone();
+    let is_allowed = |it: &FaultSpec| space.allows(it) && survives(&healthy, quorums, it);
+    let offers = faults::catalogue().into_iter().chain(other_n(suite, quorums));
+    let offers: Vec<Offer> = offers
+        .filter(|it| is_allowed(&it.spec) && faults::fits(suite, &it.spec))
+        .map(|it| Offer { weight: it.weight * emphasis(quorums, &it.spec), ..it })
+        .collect();
+    let members = suite.cluster.nodes - suite.cluster.spares;
+    let victim = choices.one_of("victim", suite.node_names().into_iter().take(members));
+    if chain::is_possible(suite, &offers) && choices.one_in("faults form a chain", 2) {
+        chain::add(suite, &offers, &victim, choices);
+    } else {
+        faults::add(suite, offers, choices);
+    }
+    conditions::add(suite, &victim, is_allowed, choices);
 }
 
 /// Draws a suite without keyspaces, workloads and faults.
@@ -73,7 +103,6 @@ fn idle_cluster(nodes: usize, choices: &mut Choices) -> Suite {
             "sync": choices.one_of("sync", ["always"; 6].into_iter().chain(["100ms", "never"])),
             "timeout": choices.one_of("timeout", ["200ms", "500ms"]),
             "memtable-bytes": choices.labelled("memtable", memtables),
-            "reap-every": choices.labelled("reaping", [("100ms", Some("100ms")), ("none", None)]),
         },
         "workloads": [],
         "phases": {
@@ -91,7 +120,7 @@ impl Quorums {
         let n = choices.one_of("N", (1..=members).chain([members.min(3); 3]));
         // Quorums that only just overlap show a single wrong answer.
         let weight = |r, w| match (r + w == n + 1, r > n / 2 && w > n / 2) {
-            (true, true) => 3 * n,
+            (true, true) => 5 * n,
             (true, false) => n,
             (false, _) => 1,
         };
@@ -116,7 +145,7 @@ fn two_datacentres(suite: &mut Suite, choices: &mut Choices) -> Quorums {
 #[derive(Clone, Copy)]
 struct Usage {
     workload: &'static str,
-    policy: &'static str,
+    policies: &'static [&'static str],
     deletes: bool,
     /// What it promises with any quorums.
     always: &'static [Promise],
@@ -126,7 +155,7 @@ struct Usage {
 
 const REGISTER: Usage = Usage {
     workload: "register",
-    policy: "register",
+    policies: &["register"],
     deletes: false,
     always: &[Convergence],
     with_overlap: &[Linearizability, StaleReads, LostWrites],
@@ -146,7 +175,7 @@ const USAGES: [(&str, Usage); 6] = [
     (
         "lww",
         Usage {
-            policy: "lww",
+            policies: &["lww"],
             always: &[LostWrites, Convergence],
             with_overlap: &[StaleReads],
             ..REGISTER
@@ -156,7 +185,7 @@ const USAGES: [(&str, Usage); 6] = [
         "set",
         Usage {
             workload: "set",
-            policy: "siblings",
+            policies: &["siblings"],
             deletes: false,
             always: &[LostWrites, Convergence],
             with_overlap: &[StaleReads],
@@ -166,13 +195,17 @@ const USAGES: [(&str, Usage); 6] = [
         "mv-register",
         Usage {
             workload: "mv-register",
-            policy: "siblings",
+            policies: &["siblings"],
             deletes: true,
             always: &[FalseSiblings, Convergence],
             with_overlap: &[LostWrites, StaleReads, Resurrection],
         },
     ),
-    ("pipeline", Usage { workload: "pipeline", ..REGISTER }),
+    // A key of a pipeline has one client and one coordinator, so `lww` must keep the order of its commands too.
+    (
+        "pipeline",
+        Usage { workload: "pipeline", policies: &["register", "lww"], deletes: true, ..REGISTER },
+    ),
 ];
 
 fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
@@ -188,7 +221,14 @@ fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
         };
         let offered = USAGES.into_iter().filter(fits).map(|it| (it.0, it));
         let (name, usage) = choices.labelled(&format!("workload#{slot}"), offered);
-        let keyspace = json!({ "policy": usage.policy, "n": n, "r": r, "w": w, "quorum": quorum });
+        if usage.deletes && suite.cluster.reap_every.is_none() {
+            suite.cluster.reap_every = choices.labelled(&format!("reaping#{name}"), REAPING);
+        }
+        let policy = match usage.policies {
+            [only] => only,
+            several => choices.one_of(&format!("policy of {name}"), several),
+        };
+        let keyspace = json!({ "policy": policy, "n": n, "r": r, "w": w, "quorum": quorum });
         suite.cluster.keyspaces.insert(name.to_owned(), parsed(keyspace));
         let workload = json!({ usage.workload: usage.options(name, overlap) });
         suite.workloads.push(parsed(json!({ "workload": workload, "clients": 1 })));
@@ -198,10 +238,11 @@ fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
 impl Usage {
     fn options(self, keyspace: &str, overlap: bool) -> Value {
         let mut options = json!({ "keyspace": keyspace });
-        if self.workload != "pipeline" {
-            options["checkers"] =
-                json!([if overlap { self.with_overlap } else { &[] }, self.always].concat());
+        if self.workload == "pipeline" {
+            return options;
         }
+        options["checkers"] =
+            json!([if overlap { self.with_overlap } else { &[] }, self.always].concat());
         if self.deletes {
             options["delete-ratio"] = json!(0.1);
         }
@@ -235,7 +276,7 @@ fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
     let cluster = &suite.cluster;
     let (is_synced, has_two_copies) = (cluster.sync == Sync::Always, quorums.w != Level::from(1));
     match fault {
-        FaultSpec::Clock(_) => !cluster.keyspaces.contains_key("lww"),
+        FaultSpec::Clock(_) => cluster.keyspaces.values().all(|it| it.policy != Policy::Lww),
         FaultSpec::PowerLoss(_) | FaultSpec::Disk(_) | FaultSpec::CrashAt(_) => is_synced,
         FaultSpec::Wipe(_) => has_two_copies,
         FaultSpec::Damage(_) => has_two_copies && cluster.memtable_bytes.is_some(),
@@ -244,8 +285,4 @@ fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
         FaultSpec::Remove(_) if quorums.overlap && quorums.r == Level::from(1) => false,
         other => cluster.spares > 0 || !other.changes_members(),
     }
-}
-
-fn parsed<T: DeserializeOwned>(value: Value) -> T {
-    serde_json::from_value(value).expect("tests draw every option")
 }

@@ -16,6 +16,8 @@ const KEYS: [(&str, (u64, u64)); 5] = [
     ("many", (60, 20)),
     ("cold", (500, 10)),
 ];
+/// Keys that are in use before, during and after a fault. Only the bundled store gets them.
+const LONG_LIVED: (&str, (u64, u64)) = ("long-lived", (12, 200));
 /// Requests a second of a workload without a rate. Many more would leave no processor for other runs.
 const RATE: f64 = 400.0;
 
@@ -62,7 +64,9 @@ pub(super) fn vary(suite: &mut Suite, choices: &mut Choices) {
 fn vary_load(load: &mut Load, is_bundled: bool, choices: &mut Choices) {
     let keyspace = load.workload.keyspace().to_owned();
     let name = |choice: &str| format!("{choice}#{keyspace}");
-    let keys = |choices: &mut Choices| choices.labelled(&name("keys"), KEYS);
+    let keys = |choices: &mut Choices| {
+        choices.labelled(&name("keys"), KEYS.into_iter().chain(is_bundled.then_some(LONG_LIVED)))
+    };
     let reads = |choices: &mut Choices| choices.one_of(&name("share of reads"), [0.1, 0.5, 0.9]);
     let deletes = |choices: &mut Choices| {
         let ratio = choices.one_of(&name("share of deletes"), [0.05, 0.4]);

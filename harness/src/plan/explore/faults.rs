@@ -10,8 +10,10 @@ use itertools::Itertools as _;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::Choices;
+use super::{Choices, parsed};
 use crate::plan::fault::{FaultSpec, Pace};
+use crate::plan::schedule;
+use crate::plan::seed::Seed;
 use crate::plan::suite::{Suite, validate};
 
 /// A fault that a run may draw.
@@ -53,12 +55,29 @@ pub(super) fn add(suite: &mut Suite, mut offers: Vec<Offer>, choices: &mut Choic
         if offers.is_empty() {
             return;
         }
-        let weighted =
-            offers.iter().enumerate().flat_map(|(index, it)| vec![(&it.label, index); it.weight]);
-        let index = choices.labelled(&format!("fault#{slot}"), weighted);
-        let paces = paces(suite, &offers.remove(index).spec);
+        let Offer { label, spec, .. } = choose(slot, &offers, choices).clone();
+        offers.retain(|offer| offer.label != label);
+        let paces = paces(suite, &spec);
         *suite = with(suite, choices.labelled(&format!("pace#{slot}"), paces));
     }
+}
+
+/// Takes one of the offers by their weights, as the fault number `slot` of the run.
+pub(super) fn choose<'o>(
+    slot: usize,
+    offers: impl IntoIterator<Item = &'o Offer>,
+    choices: &mut Choices,
+) -> &'o Offer {
+    let weighted = offers.into_iter().flat_map(|it| vec![(&it.label, it); it.weight]);
+    choices.labelled(&format!("fault#{slot}"), weighted)
+}
+
+/// Whether `fault` can be added to `suite`, and finds its nodes free. That is certain only if all faults name their
+/// nodes and times; otherwise it depends on the seed.
+pub(super) fn has_room(suite: &Suite, fault: &FaultSpec) -> bool {
+    let is_placed =
+        || !schedule::draw(&with(suite, fault.clone()), Seed(0)).1.contains(&suite.faults.len());
+    fits(suite, fault) && is_placed()
 }
 
 /// Whether `fault` can be added to `suite`.
@@ -67,7 +86,7 @@ pub(super) fn fits(suite: &Suite, fault: &FaultSpec) -> bool {
 }
 
 /// Returns `suite` with `fault`, and with a faults phase that is long enough for it.
-fn with(suite: &Suite, fault: FaultSpec) -> Suite {
+pub(super) fn with(suite: &Suite, fault: FaultSpec) -> Suite {
     let Pace { every, at, lasting, .. } = fault.family().pace();
     let needed = every.map_or(at.unwrap_or_default() + lasting, |it| (it + lasting).mul_f64(1.5));
     let mut suite = suite.clone();
@@ -82,7 +101,6 @@ fn paces(suite: &Suite, fault: &FaultSpec) -> Vec<(&'static str, FaultSpec)> {
     if usual.every.is_none() || fault.changes_members() {
         return vec![("usual", fault.clone())];
     }
-    let once = |at, lasting| Pace { every: None, at: Some(at), after_operations: None, lasting };
     let mut paces = vec![
         ("usual", usual),
         ("usual", usual),
@@ -98,12 +116,17 @@ fn paces(suite: &Suite, fault: &FaultSpec) -> Vec<(&'static str, FaultSpec)> {
     all.filter(|(_, fault)| fits(suite, fault)).collect()
 }
 
+/// Returns the pace of a fault that comes once.
+pub(super) fn once(at: Duration, lasting: Duration) -> Pace {
+    Pace { every: None, at: Some(at), after_operations: None, lasting }
+}
+
 /// Returns `fault` at another pace. The keys of a pace are the same for all kinds.
-fn at_pace(fault: &FaultSpec, pace: Pace) -> FaultSpec {
+pub(super) fn at_pace(fault: &FaultSpec, pace: Pace) -> FaultSpec {
     let mut entry = json!(fault);
     let text = |time: Duration| format!("{}us", time.as_micros());
     for (key, time) in [("every", pace.every), ("at", pace.at), ("lasting", Some(pace.lasting))] {
         entry[fault.kind()][key] = json!(time.map(text));
     }
-    serde_json::from_value(entry).expect("a fault is read as it was written")
+    parsed(entry)
 }

@@ -1,7 +1,8 @@
 //! Draws the runs of an exploration.
 //!
 //! ```text
-//! a suite, or `bundled` -> `faults`: a few, at another pace -> `clients`: other keys and rates -> Plan
+//! a suite   -> `faults`: a few, at another pace    -> `clients`: other keys and rates -> Plan
+//! `bundled` -> `faults` or `chain` -> `conditions` -> `clients`                       -> Plan
 //! ```
 //!
 //! *Invariant*: a run is judged only by promises that its cluster makes under its faults, so that every violation is a
@@ -9,8 +10,10 @@
 //! keyspaces and kinds of faults, because nothing else says what they promise.
 
 mod bundled;
+mod chain;
 mod choices;
 mod clients;
+mod conditions;
 mod faults;
 #[cfg(test)]
 mod tests;
@@ -19,12 +22,14 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow, ensure};
 use itertools::Itertools as _;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use choices::{Choices, Recipe};
 pub(crate) use faults::kinds as fault_kinds;
 
 use crate::plan::Plan;
+use crate::plan::fault::FaultSpec;
 use crate::plan::seed::Seed;
 use crate::plan::suite::{Suite, validate};
 
@@ -122,11 +127,11 @@ impl Space {
         if self.faults.is_empty() {
             return faults::of_suite(suite);
         }
-        faults::catalogue().into_iter().filter(|it| self.allows(it)).collect()
+        faults::catalogue().into_iter().filter(|it| self.allows(&it.spec)).collect()
     }
 
-    fn allows(&self, fault: &faults::Offer) -> bool {
-        self.faults.is_empty() || self.faults.iter().any(|kind| kind == fault.spec.kind())
+    fn allows(&self, fault: &FaultSpec) -> bool {
+        self.faults.is_empty() || self.faults.iter().any(|kind| kind == fault.kind())
     }
 
     fn without_faults(&self, given: &Suite, nodes: usize) -> Suite {
@@ -137,4 +142,9 @@ impl Space {
         (suite.cluster.nodes, suite.cluster.scale) = (nodes, None);
         suite
     }
+}
+
+/// Reads a part of a suite that is written as in a file.
+fn parsed<T: DeserializeOwned>(value: serde_json::Value) -> T {
+    serde_json::from_value(value).expect("tests draw every option")
 }

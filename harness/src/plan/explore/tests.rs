@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::*;
 use crate::plan::promises;
+use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS};
 
 fn drawn(space: &Space, seed: u64, parent: Option<&Recipe>) -> (Plan, Recipe) {
@@ -27,7 +28,7 @@ fn every_fault_of_the_catalogue_is_drawn_and_none_that_must_lose_data() {
         let has = |kind| plan.faults.iter().any(|fault| fault.act.kind() == kind);
         let loses_power = has("power-loss") || has("disk") || has("crash-at");
         assert!(!loses_power || recipe["sync"] == "always", "{recipe:?}");
-        assert!(!(has("clock") && plan.suite.cluster.keyspaces.contains_key("lww")), "{recipe:?}");
+        assert!(!(has("clock") && recipe.values().any(|it| it == "lww")), "{recipe:?}");
         if let Some(quorums) = recipe.get("N/R/W") {
             let (n, r, w) =
                 quorums.split('/').map(|it| it.parse::<u8>().unwrap()).collect_tuple().unwrap();
@@ -36,6 +37,7 @@ fn every_fault_of_the_catalogue_is_drawn_and_none_that_must_lose_data() {
                 judges.iter().any(|it| ["stale-reads", "pipelines"].contains(&it.name()));
             let is_strict = recipe.get("sloppy quorums").is_none_or(|it| it == "no");
             assert_eq!(needs_overlap, r + w > n && is_strict, "{recipe:?}");
+            assert!(is_strict || plan.suite.cluster.hint_age.is_none(), "{recipe:?}");
             assert!(w > 1 || !(has("wipe") || has("damage") || has("replace")), "{recipe:?}");
             assert!(r > 1 || !(needs_overlap && has("remove")), "{recipe:?}");
         }
@@ -44,6 +46,45 @@ fn every_fault_of_the_catalogue_is_drawn_and_none_that_must_lose_data() {
     for offer in faults::catalogue() {
         assert!(options.contains(&offer.label), "`{}` is never drawn", offer.label);
     }
+}
+
+/// Returns 200 runs of three nodes with these kinds of faults.
+fn runs_with(kinds: &[&str]) -> impl Iterator<Item = (Plan, Recipe)> {
+    let faults = kinds.iter().map(ToString::to_string).collect();
+    let space = Space { nodes: vec![3], faults, ..Space::default() };
+    (0..200).map(move |seed| drawn(&space, seed, None))
+}
+
+#[test]
+fn each_fault_of_a_chain_meets_the_one_before_it_on_the_node_that_was_drawn() {
+    let runs = runs_with(&["pause", "wipe"]);
+    let chains = runs.filter(|(_, recipe)| recipe.contains_key("length of a chain")).collect_vec();
+    assert!(chains.len() > 50, "{} chains", chains.len());
+    for (plan, recipe) in chains {
+        assert_eq!(plan.faults.len().to_string(), recipe["length of a chain"], "{recipe:?}");
+        assert_eq!(plan.faults[0].act.holds(), [&*recipe["victim"]]);
+        for (index, fault) in plan.faults.iter().enumerate().skip(1) {
+            let healed = plan.faults[..index].iter().map(PlannedFault::end).max().unwrap();
+            assert!(fault.at <= healed + Duration::from_millis(200), "{recipe:?}");
+            let hits_victim = fault.act.holds() == plan.faults[0].act.holds();
+            assert_eq!(hits_victim, recipe[&format!("node in a chain#{index}")] == "the victim");
+        }
+    }
+}
+
+#[test]
+fn a_condition_lasts_while_the_other_faults_come_and_go() {
+    let is_late =
+        |recipe: &Recipe| recipe.get("clock of the victim").is_some_and(|it| it == "an hour late");
+    let late = runs_with(&["clock", "kill"]).filter(|(_, recipe)| is_late(recipe)).collect_vec();
+    assert!(late.len() > 5, "{} runs", late.len());
+    let is_covered = |(plan, recipe): &&(Plan, Recipe)| {
+        plan.faults.iter().any(|it| {
+            let is_of_victim = it.act.kind() == "clock" && it.act.nodes() == [&*recipe["victim"]];
+            is_of_victim && it.lasting == plan.suite.phases.faults
+        })
+    };
+    assert_eq!(late.iter().filter(is_covered).count(), late.len());
 }
 
 #[test]

@@ -1,0 +1,112 @@
+//! Draws faults as a chain: each begins during the one before it, or as that heals.
+//!
+//! ```text
+//! n1, the victim   ├── cut off ──────┤
+//! n3                       ├ killed ┤          loses what it kept for n1 only in memory
+//! n2                                ├── cut off ──┤   now quorums depend on n1
+//! ```
+//!
+//! Replication hides one fault, and repairs its effects within a second. Faults at independent times seldom hit that
+//! second, or the node that is being repaired. In a chain, every other fault is an outage that makes replicas differ.
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::faults::{self, Offer};
+use super::{Choices, parsed};
+use crate::plan::fault::{AtOnce, FaultSpec, Shape};
+use crate::plan::suite::Suite;
+
+/// When the first fault begins, so that nodes have data by then.
+const BEGIN: Duration = Duration::from_millis(500);
+/// How long an outage lasts: a node is believed down after a second.
+const OUTAGES_MS: [u64; 3] = [400, 1500, 1500];
+/// How long after an outage hints are under way, and a node has yet to catch up.
+const REPAIR: Duration = Duration::from_millis(150);
+
+/// Whether a chain can be drawn. Changes of members take longer than a whole chain.
+pub(super) fn is_possible(suite: &Suite, offers: &[Offer]) -> bool {
+    suite.cluster.nodes > 1 && suite.cluster.spares == 0 && offers.iter().any(is_outage)
+}
+
+/// Adds a chain that begins at `victim`, and ends the faults phase with it. *Requires* [`is_possible`].
+pub(super) fn add(suite: &mut Suite, offers: &[Offer], victim: &str, choices: &mut Choices) {
+    suite.phases.faults = BEGIN;
+    for slot in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
+        let (fault, lasting) = draw_fault(slot, offers, choices);
+        let fault = aimed(fault, &draw_node(slot, suite, victim, choices), suite);
+        let timed = begins(suite)
+            .into_iter()
+            .map(|(label, at)| (label, faults::at_pace(&fault, faults::once(at, lasting))))
+            .filter(|(_, fault)| faults::has_room(suite, fault));
+        *suite = faults::with(suite, choices.labelled(&format!("begin in a chain#{slot}"), timed));
+    }
+}
+
+/// Whether some nodes go on while others miss their writes.
+fn is_outage(offer: &Offer) -> bool {
+    match &offer.spec {
+        FaultSpec::Kill(spec) | FaultSpec::Pause(spec) => spec.at_once != AtOnce::All,
+        other => matches!(other, FaultSpec::Partition(_)),
+    }
+}
+
+/// Draws a fault and its duration.
+fn draw_fault<'o>(
+    slot: usize,
+    offers: &'o [Offer],
+    choices: &mut Choices,
+) -> (&'o FaultSpec, Duration) {
+    if slot.is_multiple_of(2) {
+        let outage = faults::choose(slot, offers.iter().filter(|it| is_outage(it)), choices);
+        let lasting_ms = choices.one_of(&format!("milliseconds of an outage#{slot}"), OUTAGES_MS);
+        return (&outage.spec, Duration::from_millis(lasting_ms));
+    }
+    let repeatable = offers.iter().filter(|it| it.spec.family().pace().every.is_some());
+    let fault = &faults::choose(slot, repeatable, choices).spec;
+    (fault, fault.family().pace().lasting)
+}
+
+fn draw_node(slot: usize, suite: &Suite, victim: &str, choices: &mut Choices) -> String {
+    let ring = nodes_from(victim, suite);
+    let nodes = [("the victim", 0), ("the next", 1), ("the previous", ring.len() - 1)];
+    let index =
+        if slot == 0 { 0 } else { choices.labelled(&format!("node in a chain#{slot}"), nodes) };
+    ring[index].clone()
+}
+
+/// Returns the times at which the next fault may begin. At the last of them all nodes are free.
+fn begins(suite: &Suite) -> Vec<(&'static str, Duration)> {
+    let Some(last) = suite.faults.last().map(|it| it.family().pace()) else {
+        return vec![("first", BEGIN)];
+    };
+    let (begun, healed) = (last.at.unwrap_or_default(), suite.phases.faults);
+    vec![
+        ("during the last fault", begun + last.lasting * 2 / 3),
+        ("as all heals", healed),
+        ("during the repair", healed + REPAIR),
+    ]
+}
+
+/// Returns `fault` for `node`. Faults of many nodes or of random links stay as they are.
+fn aimed(fault: &FaultSpec, node: &str, suite: &Suite) -> FaultSpec {
+    let mut entry = json!(fault);
+    let keys = &mut entry[fault.kind()];
+    match fault {
+        FaultSpec::Partition(spec) if spec.shapes.contains(&Shape::Halves) => {
+            keys["shapes"] = json!([]);
+            keys["groups"] = json!(nodes_from(node, suite).split_at(suite.cluster.nodes / 2));
+        }
+        FaultSpec::Partition(_) | FaultSpec::Impair(_) => {}
+        _ if keys.get("at-once").is_some() => {}
+        _ => keys["nodes"] = json!([node]),
+    }
+    parsed(entry)
+}
+
+/// Returns all nodes in a circle that begins at `first`.
+fn nodes_from(first: &str, suite: &Suite) -> Vec<String> {
+    let circle = suite.node_names().into_iter().cycle();
+    circle.skip_while(|node| node != first).take(suite.cluster.nodes).collect()
+}

@@ -1,0 +1,63 @@
+//! Draws the conditions of a run: mild faults that last for the whole faults phase.
+//!
+//! A wrong clock, a slow link or a slow disk stops no node, so it hides no other fault. It widens races, and overlaps
+//! with every fault of the run. Drawn as one of the few faults, it would meet a given other one in a run of hundreds.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::{Choices, faults, parsed};
+use crate::plan::fault::FaultSpec;
+use crate::plan::suite::Suite;
+
+/// The weight of a run without a condition, beside a weight of 1 for each of its options.
+const USUAL: usize = 5;
+
+/// Adds conditions to the faults of `suite`, unless it has a fault of their kind.
+pub(super) fn add(
+    suite: &mut Suite,
+    victim: &str,
+    is_allowed: impl Fn(&FaultSpec) -> bool,
+    choices: &mut Choices,
+) {
+    let clock = |by| json!({ "nodes": [victim], "skews": [{ "offset": { "by": by } }] });
+    let links =
+        |shape, delay| json!({ "links": [shape], "how": { "delay": delay, "jitter": delay } });
+    let disk = |delay| json!({ "trouble": { "slow-syncs": delay } });
+    let late = ("an hour late", clock("-1h"));
+    let conditions = [
+        ("clock of the victim", "clock", vec![late.clone(), late, ("an hour early", clock("1h"))]),
+        (
+            "links",
+            "impair",
+            vec![
+                ("some take 3 ms", links("random", "3ms")),
+                ("those of a node take 20 ms", links("isolate", "20ms")),
+            ],
+        ),
+        (
+            "fsyncs of a node",
+            "disk",
+            vec![("take 5 ms", disk("5ms")), ("take 40 ms", disk("40ms"))],
+        ),
+    ];
+    for (name, kind, options) in conditions {
+        let is_new = suite.faults.iter().all(|it| it.kind() != kind);
+        let possible = options
+            .into_iter()
+            .map(|(label, keys)| (label, throughout(kind, keys, suite.phases.faults)))
+            .filter(|(_, it)| is_new && is_allowed(it) && faults::has_room(suite, it))
+            .map(|(label, it)| (label, Some(it)));
+        let drawn =
+            choices.labelled(name, std::iter::repeat_n(("as usual", None), USUAL).chain(possible));
+        suite.faults.extend(drawn);
+    }
+}
+
+/// Returns the fault of this kind with these keys that lasts for the whole `phase`.
+fn throughout(kind: &str, mut keys: Value, phase: Duration) -> FaultSpec {
+    keys["at"] = json!("0s");
+    keys["lasting"] = json!(format!("{}us", phase.as_micros()));
+    parsed(json!({ kind: keys }))
+}
