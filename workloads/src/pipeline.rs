@@ -31,7 +31,7 @@ const KEYS: [&str; 4] = ["a", "b", "c", "d"];
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub struct PipelineOptions {
-    /// The keyspace of its keys, which must be linearizable.
+    /// The keyspace of its keys, in which a client must read its own writes.
     pub keyspace: String,
     /// The most commands in one pipeline.
     pub depth: u64,
@@ -148,8 +148,8 @@ impl Protocol for PipelineProtocol {
         match invocation {
             Invocation { f: Function::ReadReplica, key, .. } => {
                 let (values, version) = read_replica(connection, &format!("{key}/a")).await?;
-                let value = values.first().map_or(Reply::Nil, Reply::bulk);
-                Ok((Value::Text(text(&value)), Some(version)))
+                let value = values.first().map(|it| Value::Text(text(&Reply::bulk(it))));
+                Ok((value.unwrap_or(Value::Nil), Some(version)))
             }
             Invocation { key, value: Value::Text(commands), .. } => {
                 let replies = connection.pipeline(&requests(key, commands)).await?;

@@ -90,7 +90,7 @@ impl<'h> Key<'h> {
 
     /// Whether an operation may have deleted the key.
     pub(crate) fn was_deleted(&self) -> bool {
-        self.acts().any(|act| act.role == Role::Delete && act.may_have_happened())
+        self.acts().any(|act| act.deletes() && act.may_have_happened())
     }
 
     /// Returns the operation with this number in the ledger.
@@ -146,6 +146,16 @@ impl<'h> Act<'h> {
     /// Whether the operation changes the key.
     pub(crate) fn is_update(&self) -> bool {
         self.is_overwrite() || self.role == Role::Add
+    }
+
+    /// Whether the operation is a delete, or a pipeline of commands with one.
+    fn deletes(&self) -> bool {
+        if self.role != Role::Other {
+            return self.role == Role::Delete;
+        }
+        let Operation { f, argument, .. } = self.operation();
+        f == Function::named("pipeline")
+            && matches!(argument, Value::Text(it) if it.contains("DEL "))
     }
 
     /// Whether the operation replaces the value of a register.

@@ -44,11 +44,13 @@ impl Checker for Pipelines {
         let (mut anomalies, mut complete) = (Vec::new(), BTreeMap::new());
         for operation in history.operations() {
             let key = operation.key.as_deref().filter(|key| self.keyspace.covers(key));
-            let (Some(key), Outcome::Ok(Value::Text(reply))) = (key, &operation.outcome) else {
-                continue;
+            let (key, reply) = match (key, &operation.outcome) {
+                (Some(key), Outcome::Ok(Value::Text(reply))) => (key, reply.as_str()),
+                (Some(key), Outcome::Ok(Value::Nil)) => (key, "nil"),
+                _ => continue,
             };
             if operation.f == Function::ReadReplica {
-                let differing = complete.get(key).filter(|(_, left)| left != reply);
+                let differing = complete.get(key).filter(|(_, left)| *left != reply);
                 anomalies
                     .extend(differing.map(|&(pipeline, left)| lost(pipeline, left, operation)));
             } else {
@@ -168,6 +170,30 @@ mod tests {
             overtaken.anomalies[0].because.starts_with("Command 3, `MGET a b`, returned 3 nil")
         );
         assert_eq!(judged("OK; 1; 1 nil; OK; 1", "1").anomalies[0].name, "lost acknowledged write");
+    }
+
+    /// Returns a pipeline after which n1 holds a tombstone, and n2 nothing.
+    fn half_reaped(commands: &str, replies: &str) -> History {
+        let events = [
+            format!(r#""type":"invoke","f":"pipeline","value":"{commands}""#),
+            format!(r#""type":"ok","f":"pipeline","value":"{replies}""#),
+            r#""type":"invoke","f":"read-replica","node":"n1""#.to_owned(),
+            r#""type":"ok","f":"read-replica","node":"n1","version":"tag=2""#.to_owned(),
+            r#""type":"invoke","f":"read-replica","node":"n2""#.to_owned(),
+            r#""type":"ok","f":"read-replica","node":"n2","version":"""#.to_owned(),
+        ];
+        let lines = events.map(|event| format!(r#"{{"time":1,"process":0,"key":"p:1",{event}}}"#));
+        History::parse(lines.join("\n").as_bytes()).unwrap()
+    }
+
+    #[test]
+    fn a_tombstone_may_be_reaped_between_two_final_reads_only_after_a_delete() {
+        let verdicts = |history: History| {
+            [crate::Convergence::new("p").check(&history), Pipelines::new("p").check(&history)]
+                .map(|it| it.verdict)
+        };
+        assert_eq!(verdicts(half_reaped("SET a 1; DEL a", "OK; 1")), [Verdict::Valid; 2]);
+        assert_eq!(verdicts(half_reaped("SET a 1; GET a", "OK; 1")), [Verdict::Invalid; 2]);
     }
 
     #[test]
