@@ -154,12 +154,13 @@ impl Exploration {
     }
 }
 
-/// Returns the pairs of kinds whose faults took effect at the same time.
+/// Returns the pairs of kinds whose faults took effect at the same time. A fault counts until it is recalled:
+/// its end is recorded when its node answers, which the next fault can postpone.
 fn overlapping(faults: &[FaultWindow]) -> BTreeSet<(&str, &str)> {
     let spans = faults
         .iter()
         .filter(|fault| fault.bit)
-        .filter_map(|it| Some((&*it.kind, it.begin?, it.end?)));
+        .filter_map(|it| Some((&*it.kind, it.begin?, it.recalled.or(it.end)?.max(it.begin?))));
     let pairs = spans.clone().cartesian_product(spans);
     pairs
         .filter(|((_, begin, end), (_, from, to))| begin <= to && from <= end)
@@ -179,10 +180,10 @@ mod tests {
             ("wipe", 6, 7, true),
             ("disk", 0, 9, false),
         ]
-        .map(|(kind, begin, end, bit)| {
+        .map(|(kind, begin, recalled, bit)| {
             let fault = serde_json::json!({
                 "fault": 1, "kind": kind, "nodes": [], "description": "", "evidence": {},
-                "begin": begin, "end": end, "bit": bit,
+                "begin": begin, "recalled": recalled, "end": 9, "bit": bit,
             });
             serde_json::from_value(fault).unwrap()
         });
