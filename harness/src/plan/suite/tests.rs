@@ -202,6 +202,14 @@ fn reaping_without_a_pause_is_refused() {
 }
 
 #[test]
+fn an_age_of_hints_out_of_range_is_refused() {
+    for age in ["0s", "1us", "9999h"] {
+        let refused = complaint("timeout: 500ms", &format!("hint-age: {age}"));
+        assert!(refused.contains("cluster.hint-age: is 10ms to "), "{refused}");
+    }
+}
+
+#[test]
 fn gossip_that_comes_too_late_for_a_heartbeat_is_refused() {
     for every in ["0s", "9ms", "251ms"] {
         let refused = complaint("timeout: 500ms", &format!("gossip-every: {every}"));

@@ -21,8 +21,8 @@ use crate::plan::targets::Definition;
 const CLIENTS_MAX: u32 = 10_000;
 /// The longest duration of any part of a run. A longer one is most likely a typing error.
 pub(crate) const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
-/// The shortest interval between removals of tombstones, because each asks every node.
-const REAP_MIN: Duration = Duration::from_millis(10);
+/// The shortest time between two rounds of reaping, and for which a hint is kept.
+const TIMER_MIN: Duration = Duration::from_millis(10);
 
 /// A value that a suite may not have, with its path.
 #[derive(Debug)]
@@ -157,11 +157,11 @@ fn cluster(suite: &Suite) -> Result<(), Mistake> {
     if cluster.timeout.is_zero() {
         return Err(Mistake::at(steps!["cluster", "timeout"], "must be longer than nothing"));
     }
-    if let Some(every) = cluster.reap_every
-        && (every < REAP_MIN || every > DURATION_MAX)
-    {
-        let message = format!("is {REAP_MIN:?} to {DURATION_MAX:?}, not {every:?}");
-        return Err(Mistake::at(steps!["cluster", "reap-every"], message));
+    for (key, time) in [("reap-every", cluster.reap_every), ("hint-age", cluster.hint_age)] {
+        if let Some(time) = time.filter(|it| !(TIMER_MIN..=DURATION_MAX).contains(it)) {
+            let message = format!("is {TIMER_MIN:?} to {DURATION_MAX:?}, not {time:?}");
+            return Err(Mistake::at(steps!["cluster", key], message));
+        }
     }
     if let Some(every) = cluster.gossip_every
         && !GOSSIP_EVERY_MS.contains(&(every.as_millis() as u64))
