@@ -86,6 +86,9 @@ fn add_faults(suite: &mut Suite, space: &Space, quorums: Quorums, choices: &mut 
     if chain::is_possible(suite, &offers) && choices.one_in("faults form a chain", 2) {
         chain::add(suite, &offers, &victim, choices);
     } else {
+        suite.phases.faults = Duration::from_secs(
+            choices.labelled("faults phase", [("3s", 3), ("3s", 3), ("6s", 6)]),
+        );
         faults::add(suite, offers, choices);
     }
     conditions::add(suite, &victim, is_allowed, choices);
@@ -107,7 +110,7 @@ fn idle_cluster(nodes: usize, choices: &mut Choices) -> Suite {
         "workloads": [],
         "phases": {
             "warm-up": "500ms",
-            "faults": choices.one_of("faults phase", ["3s", "3s", "6s"]),
+            "faults": "0s",
             "recovery": choices.one_of("recovery phase", ["0s", "1s"]),
             "quiesce": format!("{QUIESCE:?}"),
         },
@@ -211,6 +214,7 @@ const USAGES: [(&str, Usage); 6] = [
 fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
     let Quorums { n, r, w, is_sloppy, overlap } = quorums;
     let quorum = if is_sloppy { "sloppy" } else { "strict" };
+    let mut deletes = false;
     for slot in 0..choices.one_of("number of workloads", [1, 2, 3]) {
         let fits = |(name, usage): &(&str, Usage)| match (overlap, slot) {
             _ if suite.cluster.keyspaces.contains_key(*name) => false,
@@ -221,9 +225,7 @@ fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
         };
         let offered = USAGES.into_iter().filter(fits).map(|it| (it.0, it));
         let (name, usage) = choices.labelled(&format!("workload#{slot}"), offered);
-        if usage.deletes && suite.cluster.reap_every.is_none() {
-            suite.cluster.reap_every = choices.labelled(&format!("reaping#{name}"), REAPING);
-        }
+        deletes |= usage.deletes;
         let policy = match usage.policies {
             [only] => only,
             several => choices.one_of(&format!("policy of {name}"), several),
@@ -232,6 +234,9 @@ fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
         suite.cluster.keyspaces.insert(name.to_owned(), parsed(keyspace));
         let workload = json!({ usage.workload: usage.options(name, overlap) });
         suite.workloads.push(parsed(json!({ "workload": workload, "clients": 1 })));
+    }
+    if deletes {
+        suite.cluster.reap_every = choices.labelled("reaping", REAPING);
     }
 }
 

@@ -35,11 +35,11 @@ pub(super) fn add(suite: &mut Suite, offers: &[Offer], victim: &str, choices: &m
     suite.phases.faults = BEGIN;
     for slot in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
         let (fault, lasting) = draw_fault(slot, offers, choices);
-        let fault = aimed(fault, &draw_node(slot, suite, victim, choices), suite);
+        let fault = aimed(fault, || draw_nodes(slot, suite, victim, choices));
         let timed = begins(suite)
             .into_iter()
             .map(|(label, at)| (label, faults::at_pace(&fault, faults::once(at, lasting))))
-            .filter(|(_, fault)| faults::has_room(suite, fault));
+            .filter(|(_, fault)| faults::has_room(&faults::with(suite, fault.clone())));
         *suite = faults::with(suite, choices.labelled(&format!("begin in a chain#{slot}"), timed));
     }
 }
@@ -68,12 +68,14 @@ fn draw_fault<'o>(
     (fault, fault.family().pace().lasting)
 }
 
-fn draw_node(slot: usize, suite: &Suite, victim: &str, choices: &mut Choices) -> String {
-    let ring = nodes_from(victim, suite);
-    let nodes = [("the victim", 0), ("the next", 1), ("the previous", ring.len() - 1)];
-    let index =
-        if slot == 0 { 0 } else { choices.labelled(&format!("node in a chain#{slot}"), nodes) };
-    ring[index].clone()
+/// Returns all nodes in a circle that begins at the victim, or at one of its neighbours.
+fn draw_nodes(slot: usize, suite: &Suite, victim: &str, choices: &mut Choices) -> Vec<String> {
+    let count = suite.cluster.nodes;
+    let steps = [("the victim", 0), ("the next", 1), ("the previous", count - 1)];
+    let steps =
+        if slot == 0 { 0 } else { choices.labelled(&format!("node in a chain#{slot}"), steps) };
+    let circle = suite.node_names().into_iter().cycle();
+    circle.skip_while(|node| node != victim).skip(steps).take(count).collect()
 }
 
 /// Returns the times at which the next fault may begin. At the last of them all nodes are free.
@@ -89,24 +91,24 @@ fn begins(suite: &Suite) -> Vec<(&'static str, Duration)> {
     ]
 }
 
-/// Returns `fault` for `node`. Faults of many nodes or of random links stay as they are.
-fn aimed(fault: &FaultSpec, node: &str, suite: &Suite) -> FaultSpec {
+/// Returns `fault` for the first of `nodes`. Faults of all nodes or of random links stay as they are.
+fn aimed(fault: &FaultSpec, nodes: impl FnOnce() -> Vec<String>) -> FaultSpec {
     let mut entry = json!(fault);
     let keys = &mut entry[fault.kind()];
     match fault {
         FaultSpec::Partition(spec) if spec.shapes.contains(&Shape::Halves) => {
+            let nodes = nodes();
             keys["shapes"] = json!([]);
-            keys["groups"] = json!(nodes_from(node, suite).split_at(suite.cluster.nodes / 2));
+            keys["groups"] = json!(nodes.split_at(nodes.len() / 2));
+        }
+        FaultSpec::Kill(spec) if spec.at_once == AtOnce::Majority => {
+            let nodes = nodes();
+            keys["nodes"] = json!(nodes[..=nodes.len() / 2]);
+            keys["at-once"] = json!(AtOnce::All);
         }
         FaultSpec::Partition(_) | FaultSpec::Impair(_) => {}
         _ if keys.get("at-once").is_some() => {}
-        _ => keys["nodes"] = json!([node]),
+        _ => keys["nodes"] = json!(nodes()[..1]),
     }
     parsed(entry)
-}
-
-/// Returns all nodes in a circle that begins at `first`.
-fn nodes_from(first: &str, suite: &Suite) -> Vec<String> {
-    let circle = suite.node_names().into_iter().cycle();
-    circle.skip_while(|node| node != first).take(suite.cluster.nodes).collect()
 }

@@ -24,7 +24,10 @@ pub(super) fn add(
     let clock = |by| json!({ "nodes": [victim], "skews": [{ "offset": { "by": by } }] });
     let links =
         |shape, delay| json!({ "links": [shape], "how": { "delay": delay, "jitter": delay } });
-    let disk = |delay| json!({ "trouble": { "slow-syncs": delay } });
+    // A slow disk holds its node, which is then safe from kills. So it is that of another member than the victim.
+    let members = suite.node_names().into_iter().take(suite.cluster.nodes - suite.cluster.spares);
+    let bystander = members.rev().find(|node| node != victim).unwrap_or_else(|| victim.to_owned());
+    let disk = |delay| json!({ "nodes": [bystander], "trouble": { "slow-syncs": delay } });
     let late = ("an hour late", clock("-1h"));
     let conditions = [
         ("clock of the victim", "clock", vec![late.clone(), late, ("an hour early", clock("1h"))]),
@@ -47,12 +50,21 @@ pub(super) fn add(
         let possible = options
             .into_iter()
             .map(|(label, keys)| (label, throughout(kind, keys, suite.phases.faults)))
-            .filter(|(_, it)| is_new && is_allowed(it) && faults::has_room(suite, it))
-            .map(|(label, it)| (label, Some(it)));
-        let drawn =
-            choices.labelled(name, std::iter::repeat_n(("as usual", None), USUAL).chain(possible));
-        suite.faults.extend(drawn);
+            .filter(|(_, it)| is_new && is_allowed(it))
+            .map(|(label, it)| (label, with_first(suite, it)))
+            .filter(|(_, suite)| faults::has_room(suite));
+        *suite = choices.labelled(
+            name,
+            std::iter::repeat_n(("as usual", suite.clone()), USUAL).chain(possible),
+        );
     }
+}
+
+/// Returns `suite` with `condition` before all its faults, so that they are scheduled around it.
+fn with_first(suite: &Suite, condition: FaultSpec) -> Suite {
+    let mut suite = suite.clone();
+    suite.faults.insert(0, condition);
+    suite
 }
 
 /// Returns the fault of this kind with these keys that lasts for the whole `phase`.

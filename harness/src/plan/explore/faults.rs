@@ -72,12 +72,10 @@ pub(super) fn choose<'o>(
     choices.labelled(&format!("fault#{slot}"), weighted)
 }
 
-/// Whether `fault` can be added to `suite`, and finds its nodes free. That is certain only if all faults name their
+/// Whether `suite` is valid, and each of its faults finds free nodes. That is certain only if all faults name their
 /// nodes and times; otherwise it depends on the seed.
-pub(super) fn has_room(suite: &Suite, fault: &FaultSpec) -> bool {
-    let is_placed =
-        || !schedule::draw(&with(suite, fault.clone()), Seed(0)).1.contains(&suite.faults.len());
-    fits(suite, fault) && is_placed()
+pub(super) fn has_room(suite: &Suite) -> bool {
+    validate(suite).is_ok() && schedule::draw(suite, Seed(0)).1.is_empty()
 }
 
 /// Whether `fault` can be added to `suite`.

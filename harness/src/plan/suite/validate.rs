@@ -21,7 +21,7 @@ use crate::plan::targets::Definition;
 const CLIENTS_MAX: u32 = 10_000;
 /// The longest duration of any part of a run. A longer one is most likely a typing error.
 pub(crate) const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
-/// The shortest time between two rounds of reaping, and for which a hint is kept.
+/// The shortest time between two rounds of reaping, because each asks every node, and for which a hint is kept.
 const TIMER_MIN: Duration = Duration::from_millis(10);
 
 /// A value that a suite may not have, with its path.
