@@ -112,6 +112,24 @@ bugs! {
     OwnRumourIgnored "own-rumour-ignored"
         "A node ignores gossip about itself: after it lost its disk and its clock was set back, its heartbeats look old, and the others believe it down forever."
         "CockroachDB issue 30031, pull request 30016"
+    WriteBackToR "write-back-to-r"
+        "A read writes the newest value back to R replicas, not to W: if R is no majority, a later read may return the older value again."
+        "Attiya, Bar-Noy, Dolev, \"Sharing memory robustly in message-passing systems\", JACM 1995"
+    DuplicateAckedEarly "duplicate-acked-early"
+        "A replica acknowledges a record at once if an equal one waits for its fsync: a write-back counts a copy that later reads do not see yet."
+        "Attiya, Bar-Noy, Dolev, \"Sharing memory robustly in message-passing systems\", JACM 1995"
+    OwnWriteCountedEarly "own-write-counted-early"
+        "A broadcast counts the coordinator's own copy when it is queued, not when it is durable: while that disk is slow, a read may miss an acknowledged write."
+        "Gifford, \"Weighted voting for replicated data\", SOSP 1979"
+    GossipSkipsDown "gossip-skips-down"
+        "A node gossips only with members that it believes up: the two sides of a healed partition believe each other down forever, and keep their hints."
+        "MetalLB issue 589"
+    AcceptErrorIsFinal "accept-error-is-final"
+        "A node stops listening for other nodes when an accept fails: after it has run out of files once, they never reach it again."
+        "httpbeast pull request 27"
+    PipelineByFirstKey "pipeline-by-first-key"
+        "Pipelined commands are checked for conflicts by their first keys only: a GET overtakes the MSET or DEL before it, and returns the old value."
+        "twemproxy issue 193, pipelined commands out of order"
 
     // The order of two writes.
     TagByWallClock "tag-by-wall-clock"
@@ -153,6 +171,12 @@ bugs! {
     UnknownActorSkipped "unknown-actor-skipped"
         "A write leaves out the entries of its context whose actors the replica does not know yet: a value that the client replaced returns as a sibling."
         "Preguiça et al., \"Dotted version vectors\", 2010"
+    FloorRenumbersLive "floor-renumbers-live"
+        "An actor's counter is raised to the floor although it has live values, which changes their dots: a value that the client replaced stays as a sibling."
+        "Preguiça et al., \"Dotted version vectors\", 2010"
+    IntervalKeepsEpoch "interval-keeps-epoch"
+        "A node that syncs at an interval keeps its epoch over a restart: after a power loss it assigns dots again, and replicas ignore the new values as known."
+        "riak_kv issue 679"
 
     // Repair of replicas, and deleted keys.
     ReapedOnTimer "reaped-on-timer"
@@ -215,6 +239,15 @@ bugs! {
     LaterTombstoneReaped "later-tombstone-reaped"
         "A replica forgets whichever tombstone a key has at the end of a round, also a later one that other replicas lack: the value that it deleted returns."
         "Cassandra's documentation on tombstones and repair"
+    HintNumbersReused "hint-numbers-reused"
+        "After a restart, hints are numbered from zero again and overwrite older ones on disk: a second restart loses writes that a sloppy quorum acknowledged."
+        "Hazelcast issue 1165, the next key of a restored queue"
+    OneExchangeSuffices "one-exchange-suffices"
+        "A node that is catching up answers reads after an exchange with any one replica: they miss writes that only its lost disk and another replica had."
+        "Attiya, Bar-Noy, Dolev, \"Sharing memory robustly in message-passing systems\", JACM 1995"
+    LiveSiblingReaped "live-sibling-reaped"
+        "A key counts as deleted if any of its siblings is a tombstone: a value that the delete did not cover is reaped with it."
+        "DeCandia et al., \"Dynamo\", SOSP 2007, §4.4"
 
     // Durability.
     AckBeforeSync "ack-before-sync"
@@ -238,6 +271,9 @@ bugs! {
     FrozenOldestFirst "frozen-oldest-first"
         "Memtables that wait for their flush are searched oldest first: while two wait, a replica reads an overwritten record, and joins new writes with it."
         "fjall-rs/lsm-tree issue 315, a wrong read order of tables"
+    FlushFreesLaterLogs "flush-frees-later-logs"
+        "A flush removes the log segments of all frozen memtables, not only of the one that it wrote: a crash before the next flush loses acknowledged writes."
+        "Pebble issue 247"
 }
 
 impl Bug {

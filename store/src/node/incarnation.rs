@@ -45,7 +45,8 @@ pub(super) async fn begin(
     last_boot: u64,
     is_moved: bool,
 ) -> Result<Incarnation, EngineError> {
-    let keeps_dots = sync == Sync::Always;
+    let keeps_dots =
+        sync == Sync::Always || (Bug::IntervalKeepsEpoch.is_planted() && sync != Sync::Never);
     let kept = if keeps_dots && !is_moved { load(engine, layout::EPOCH)? } else { None };
     let fresh = || if Bug::ActorReused.is_planted() { 1 } else { random.next_u64() };
     let epoch = kept.unwrap_or_else(fresh);

@@ -28,6 +28,7 @@ use super::frame::{FrameCodec, HandshakeError, Hello, put_frame, welcome};
 use super::message::{Answer, Ask, Request, Response, TOO_OLD};
 use super::outbox::{Outbox, State, Urgency};
 use super::turn::Turns;
+use crate::bug::Bug;
 use crate::incoming::make_room;
 use crate::peer::grace::Entered;
 use crate::turn::yield_to_ready_tasks;
@@ -129,6 +130,9 @@ pub async fn listen<H: Handler>(
             // closed.
             Err(error) => {
                 tracing::warn!("failed to accept a node's connection: {error}");
+                if Bug::AcceptErrorIsFinal.is_planted() {
+                    break;
+                }
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
         }

@@ -278,6 +278,9 @@ impl CatchUp {
     /// Whether no record is missing here that a read needs, so that all reads are answered.
     pub fn is_complete(&self) -> bool {
         let has_exchanged = |fellow| self.counts(self.exchanges.get(fellow).copied().flatten());
+        if Bug::OneExchangeSuffices.is_planted() && self.fellows.iter().any(has_exchanged) {
+            return self.holders.is_empty();
+        }
         self.incomplete.is_empty()
             || (self.holders.is_empty() && self.fellows.iter().all(has_exchanged))
     }

@@ -296,7 +296,8 @@ impl Replica {
             Ok(made) => made,
             Err(error) => return Err((done, Err(error))),
         };
-        if flying.is_none() && own == held {
+        let is_durable = flying.is_none() || Bug::DuplicateAckedEarly.is_planted();
+        if is_durable && own == held {
             return Err((done, Ok(beside)));
         }
         let counted = flying.map_or(own.as_ref(), |at| stripe[at].counted());

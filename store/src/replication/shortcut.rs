@@ -166,6 +166,7 @@ impl Acknowledgements {
 /// centres: it makes sure that later reads of its own see the result.
 pub(super) fn write_back_level(r: Level, w: Level) -> Level {
     match (r, w) {
+        (r, _) if Bug::WriteBackToR.is_planted() => r,
         (r, w) if !r.is_local() => w,
         (_, Level::One | Level::Count(1) | Level::LocalOne) => Level::LocalOne,
         // Then any replica may be the one that a later read asks.

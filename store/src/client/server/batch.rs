@@ -9,6 +9,7 @@
 
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::bug::Bug;
 use crate::client::command::{Command, Touched};
 use crate::mark::Mark;
 
@@ -93,7 +94,8 @@ fn learn(touched: &Touched<'_>, keys: &mut Vec<(u64, bool)>) -> bool {
     if named.len() > KEYS_MAX {
         return false;
     }
-    keys.extend(named.iter().map(|key| (xxh3_64(key), writes)));
+    let count = if Bug::PipelineByFirstKey.is_planted() { 1 } else { named.len() };
+    keys.extend(named.iter().take(count).map(|key| (xxh3_64(key), writes)));
     true
 }
 

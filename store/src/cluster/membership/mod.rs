@@ -192,6 +192,11 @@ impl Membership {
     /// down are included; otherwise two halves of a partitioned cluster that believe each other
     /// down would never reconnect.
     pub fn target(&self, random: u64) -> Option<&NodeId> {
+        if Bug::GossipSkipsDown.is_planted() {
+            let up = self.others.iter().filter(|(_, peer)| peer.health != Health::Down);
+            let at = random.checked_rem(up.clone().count() as u64)?;
+            return up.map(|(node, _)| node).nth(at as usize);
+        }
         let count = self.others.len() as u64;
         self.others.keys().nth(random.checked_rem(count)? as usize)
     }

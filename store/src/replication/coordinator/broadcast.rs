@@ -31,6 +31,7 @@ use tokio_util::task::task_tracker::TaskTrackerToken;
 use super::admission::Admission;
 use super::request_driver::Told;
 use super::{Begun, Coordinator};
+use crate::bug::Bug;
 use crate::cluster::placement::Home;
 use crate::cluster::ring::NodeId;
 use crate::config::Level;
@@ -127,6 +128,9 @@ impl Broadcast {
             heard.hear(heard.coordinator.me(), result.is_ok());
         };
         coordinator.replica.begin_join(home, key, own, landed);
+        if Bug::OwnWriteCountedEarly.is_planted() {
+            result.hear(coordinator.me(), true);
+        }
         Some(Broadcast { result, has_queued_write: true })
     }
 

@@ -35,7 +35,9 @@ impl Kept {
             from = layout::after(last);
             for (stored, value) in page {
                 let Some((owner, sequence)) = layout::hint_place(&stored) else { return Ok(kept) };
-                kept.sequence = kept.sequence.max(sequence + 1);
+                if !Bug::HintNumbersReused.is_planted() {
+                    kept.sequence = kept.sequence.max(sequence + 1);
+                }
                 let hint = NodeId::new(owner).ok().and_then(|owner| decode(&owner, value));
                 let taken = hint.and_then(|hint| {
                     let (hint, heirs) = readdress(placement, hint, is_settled);

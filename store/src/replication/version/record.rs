@@ -23,6 +23,7 @@ use super::format::{self, DecodeError};
 use super::siblings::Siblings;
 use super::stamp::Stamp;
 use super::tag::Tag;
+use crate::bug::Bug;
 use crate::config::{Causality, Keyspace, Policy};
 
 /// The record of a key on a replica. A value of `None` is a tombstone.
@@ -211,6 +212,9 @@ impl Record {
     pub fn has_value(&self) -> bool {
         match self {
             Record::Register { value, .. } | Record::Lww { value, .. } => value.is_some(),
+            Record::Siblings(siblings) if Bug::LiveSiblingReaped.is_planted() => {
+                !siblings.is_empty() && siblings.live().all(|(_, value)| value.is_some())
+            }
             Record::Siblings(_) | Record::Branches(_) => !self.values().is_empty(),
         }
     }

@@ -85,7 +85,7 @@ impl Siblings {
     pub fn number_above(&mut self, floor: u64, actor: &Actor) {
         if floor > 0 {
             let entry = self.entries.entry(actor.clone()).or_default();
-            if entry.live.is_empty() {
+            if entry.live.is_empty() || Bug::FloorRenumbersLive.is_planted() {
                 entry.counter = entry.counter.max(floor);
             }
         }

@@ -33,6 +33,7 @@ use super::table::{Pieces, Shared, Table, TableShape, TableWriter};
 use super::vfs::Vfs;
 use super::view::View;
 use crate::background::give_way;
+use crate::bug::Bug;
 use crate::config::Sync;
 use crate::mark::Mark;
 use crate::storage::engine::{Batch, Done, EngineError, Refused};
@@ -278,8 +279,13 @@ impl Tree {
         flushed: &Frozen,
     ) -> Result<std::ops::Range<u64>, EngineError> {
         let mut manifest = self.manifest();
-        let freed = manifest.oldest_log..flushed.next_log;
-        self.store(&mut manifest, edit, flushed.next_log)?;
+        let oldest_log = if Bug::FlushFreesLaterLogs.is_planted() {
+            self.view.current().frozen.first().unwrap_or(flushed).next_log
+        } else {
+            flushed.next_log
+        };
+        let freed = manifest.oldest_log..oldest_log;
+        self.store(&mut manifest, edit, oldest_log)?;
         self.view.edit(|state| {
             let is_left = |it: &&Frozen| !Arc::ptr_eq(&it.memtable, &flushed.memtable);
             let frozen = state.frozen.iter().filter(is_left).cloned().collect();
