@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use serde_json::json;
+
 use super::*;
 use crate::plan::promises;
 use crate::plan::schedule::PlannedFault;
@@ -69,6 +71,29 @@ fn each_fault_of_a_chain_meets_the_one_before_it_on_the_node_that_was_drawn() {
             let hits_victim = fault.act.holds() == plan.faults[0].act.holds();
             assert_eq!(hits_victim, recipe[&format!("node in a chain#{index}")] == "the victim");
         }
+    }
+}
+
+#[test]
+fn a_cut_in_two_that_begins_a_chain_puts_the_victim_on_the_smaller_side() {
+    let is_cut_in_two = |plan: &Plan| json!(plan.suite.faults[0])["partition"]["groups"].is_array();
+    let cuts = runs_with(&["partition"]).filter(|(plan, _)| is_cut_in_two(plan)).collect_vec();
+    assert!(cuts.len() > 10, "{} cuts", cuts.len());
+    for (plan, recipe) in cuts {
+        let sides = plan.faults[0].act.sides().unwrap();
+        assert!(sides.contains(&vec![&*recipe["victim"]]), "{sides:?} in {recipe:?}");
+    }
+}
+
+#[test]
+fn a_slow_disk_as_a_condition_leaves_the_victim_free_for_other_faults() {
+    let is_slow =
+        |recipe: &Recipe| recipe.get("fsyncs of a node").is_some_and(|it| it != "as usual");
+    let slow = runs_with(&["disk", "partition"]).filter(|(_, it)| is_slow(it)).collect_vec();
+    assert!(slow.len() > 1, "{} runs", slow.len());
+    for (plan, recipe) in slow {
+        let disk = plan.faults.iter().find(|it| it.act.kind() == "disk").unwrap();
+        assert_ne!(disk.act.holds(), [&*recipe["victim"]]);
     }
 }
 
