@@ -148,14 +148,16 @@ impl<'h> Act<'h> {
         self.is_overwrite() || self.role == Role::Add
     }
 
-    /// Whether the operation is a delete, or a pipeline of commands with one.
+    /// Whether the operation is a delete, or a pipeline that deletes `a`, the one of its keys that final reads see.
     fn deletes(&self) -> bool {
         if self.role != Role::Other {
             return self.role == Role::Delete;
         }
         let Operation { f, argument, .. } = self.operation();
+        let Value::Text(commands) = argument else { return false };
+        let deleted = commands.split(';').filter_map(|it| it.trim_start().strip_prefix("DEL "));
         f == Function::named("pipeline")
-            && matches!(argument, Value::Text(it) if it.contains("DEL "))
+            && deleted.flat_map(str::split_whitespace).any(|it| it == "a")
     }
 
     /// Whether the operation replaces the value of a register.

@@ -46,7 +46,9 @@ impl Checker for Pipelines {
             let key = operation.key.as_deref().filter(|key| self.keyspace.covers(key));
             let (key, reply) = match (key, &operation.outcome) {
                 (Some(key), Outcome::Ok(Value::Text(reply))) => (key, reply.as_str()),
-                (Some(key), Outcome::Ok(Value::Nil)) => (key, "nil"),
+                (Some(key), Outcome::Ok(Value::Nil)) if operation.f == Function::ReadReplica => {
+                    (key, "nil")
+                }
                 _ => continue,
             };
             if operation.f == Function::ReadReplica {
@@ -193,6 +195,8 @@ mod tests {
                 .map(|it| it.verdict)
         };
         assert_eq!(verdicts(half_reaped("SET a 1; DEL a", "OK; 1")), [Verdict::Valid; 2]);
+        assert_eq!(verdicts(half_reaped("DEL b a; GET a", "0; nil")), [Verdict::Valid; 2]);
+        assert_eq!(verdicts(half_reaped("DEL b; GET a", "0; nil"))[0], Verdict::Invalid);
         assert_eq!(verdicts(half_reaped("SET a 1; GET a", "OK; 1")), [Verdict::Invalid; 2]);
     }
 
