@@ -161,7 +161,10 @@ fn plural(name: &str) -> String {
     match noun {
         same if same.ends_with('s') || same.starts_with("not ") => name.to_owned(),
         hissed if hissed.ends_with("sh") || hissed.ends_with("ch") => format!("{hissed}es{rest}"),
-        _ => format!("{noun}s{rest}"),
+        _ => match noun.strip_suffix('y').filter(|stem| !stem.ends_with(['a', 'e', 'o', 'u'])) {
+            Some(stem) => format!("{stem}ies{rest}"),
+            None => format!("{noun}s{rest}"),
+        },
     }
 }
 
@@ -300,6 +303,8 @@ mod tests {
             ("read from the future", "reads from the future"),
             ("read of a value never written", "reads of a value never written"),
             ("value never written", "values never written"),
+            ("wrong pipelined reply", "wrong pipelined replies"),
+            ("lost key", "lost keys"),
         ];
         for (one, two) in several {
             assert_eq!(plural(one), two);
