@@ -197,7 +197,10 @@ fn numbers_no_run_could_bear_are_refused_and_not_tried() {
 fn reaping_without_a_pause_is_refused() {
     for every in ["0s", "1ms", "100000h"] {
         let refused = complaint("timeout: 500ms", &format!("reap-every: {every}"));
-        assert!(refused.contains("cluster.reap-every: is 10ms to "), "{refused}");
+        assert!(
+            refused.contains("cluster.reap-every: must be between 10ms and a week"),
+            "{refused}"
+        );
     }
 }
 
@@ -205,7 +208,7 @@ fn reaping_without_a_pause_is_refused() {
 fn an_age_of_hints_out_of_range_is_refused() {
     for age in ["0s", "1us", "9999h"] {
         let refused = complaint("timeout: 500ms", &format!("hint-age: {age}"));
-        assert!(refused.contains("cluster.hint-age: is 10ms to "), "{refused}");
+        assert!(refused.contains("cluster.hint-age: must be between 10ms and a week"), "{refused}");
     }
 }
 

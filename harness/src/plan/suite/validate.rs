@@ -21,7 +21,7 @@ use crate::plan::targets::Definition;
 const CLIENTS_MAX: u32 = 10_000;
 /// The longest duration of any part of a run. A longer one is most likely a typing error.
 pub(crate) const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
-/// The shortest time between two rounds of reaping, because each asks every node, and for which a hint is kept.
+/// The lower limit of `reap-every` and `hint-age`. Each round of reaping asks every node.
 const TIMER_MIN: Duration = Duration::from_millis(10);
 
 /// A value that a suite may not have, with its path.
@@ -159,7 +159,7 @@ fn cluster(suite: &Suite) -> Result<(), Mistake> {
     }
     for (key, time) in [("reap-every", cluster.reap_every), ("hint-age", cluster.hint_age)] {
         if let Some(time) = time.filter(|it| !(TIMER_MIN..=DURATION_MAX).contains(it)) {
-            let message = format!("is {TIMER_MIN:?} to {DURATION_MAX:?}, not {time:?}");
+            let message = format!("must be between {TIMER_MIN:?} and a week, not {time:?}");
             return Err(Mistake::at(steps!["cluster", key], message));
         }
     }
