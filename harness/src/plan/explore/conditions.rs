@@ -24,7 +24,7 @@ pub(super) fn add(
     let clock = |by| json!({ "nodes": [victim], "skews": [{ "offset": { "by": by } }] });
     let links =
         |shape, delay| json!({ "links": [shape], "how": { "delay": delay, "jitter": delay } });
-    // A slow disk holds its node, which is then safe from kills. So it is that of another member than the victim.
+    // A node with a slow disk cannot be killed meanwhile, so slow the disk of a member other than the victim.
     let members = suite.node_names().into_iter().take(suite.cluster.nodes - suite.cluster.spares);
     let bystander = members.rev().find(|node| node != victim).unwrap_or_else(|| victim.to_owned());
     let disk = |delay| json!({ "nodes": [bystander], "trouble": { "slow-syncs": delay } });
