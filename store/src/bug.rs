@@ -1,6 +1,6 @@
 //! Bugs planted on purpose, to show that the harness finds them.
 //!
-//! Each is a mistake that a real store made, or that a paper warns of. A node has at most one,
+//! Each is a mistake that a real store made, or that breaks a rule of a paper. A node has at most one,
 //! chosen when its process starts (`schism node --bug NAME`) and in no other way: no configuration,
 //! environment variable or request can plant one. In the code, a bug is a condition with its name
 //! beside the correct line:
@@ -125,7 +125,7 @@ bugs! {
         "A node gossips only with members that it believes up: the two sides of a healed partition believe each other down forever, and keep their hints."
         "MetalLB issue 589"
     AcceptErrorIsFinal "accept-error-is-final"
-        "A node stops listening for other nodes when an accept fails: after it has run out of files once, they never reach it again."
+        "A node stops listening for other nodes when an accept fails: after it has run out of file descriptors once, they never reach it again."
         "httpbeast pull request 27"
     PipelineByFirstKey "pipeline-by-first-key"
         "Pipelined commands are checked for conflicts by their first keys only: a GET overtakes the MSET or DEL before it, and returns the old value."
@@ -172,10 +172,10 @@ bugs! {
         "A write leaves out the entries of its context whose actors the replica does not know yet: a value that the client replaced returns as a sibling."
         "Preguiça et al., \"Dotted version vectors\", 2010"
     FloorRenumbersLive "floor-renumbers-live"
-        "An actor's counter is raised to the floor although it has live values, which changes their dots: a value that the client replaced stays as a sibling."
+        "An actor's counter is raised above those of reaped keys although it has live values, which changes their dots: a value that the client replaced stays as a sibling."
         "Preguiça et al., \"Dotted version vectors\", 2010"
     IntervalKeepsEpoch "interval-keeps-epoch"
-        "A node that syncs at an interval keeps its epoch over a restart: after a power loss it assigns dots again, and replicas ignore the new values as known."
+        "A node that syncs at an interval keeps its epoch over a restart: after a power loss it reuses dots, and replicas ignore the new values as known."
         "riak_kv issue 679"
 
     // Repair of replicas, and deleted keys.

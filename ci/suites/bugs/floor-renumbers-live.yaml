@@ -1,7 +1,7 @@
-# Bug: an actor's counter is raised to the floor although it has live values.
+# Bug: an actor's counter is raised above those of reaped keys although it has live values.
 suite: floor-renumbers-live
 about: >-
-  One node, and no faults. Reaping the tombstone of one key raises the floor. The next write of another key changes
+  One node, and no faults. After the tombstone of one key is reaped, the next write of another key changes
   the dots of its values, so its context no longer replaces them.
 
 bug: floor-renumbers-live
