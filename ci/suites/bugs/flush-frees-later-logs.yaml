@@ -16,11 +16,11 @@ cluster:
 
 workloads:
   - workload: { register: { keyspace: register, ops-per-key: 3, read-ratio: 0.1, long-values: true } }
-    clients: 8
-    rate: 1000
+    clients: 40
+    rate: 3000
     arrivals: poisson
 
-phases: { warm-up: 200ms, faults: 3s, recovery: 200ms, quiesce: 20s }
+phases: { warm-up: 200ms, faults: 6s, recovery: 200ms, quiesce: 20s }
 
 faults:
-  - crash-at: { points: [log-removed], every: 200ms, lasting: 400ms }
+  - crash-at: { points: [log-removed], every: 100ms, lasting: 700ms }

@@ -19,9 +19,9 @@ workloads:
     placement: { nodes: [n1] }
     rate: 200
 
-phases: { warm-up: 300ms, faults: 2500ms, recovery: 200ms, quiesce: 20s }
+phases: { warm-up: 300ms, faults: 3500ms, recovery: 200ms, quiesce: 20s }
 
 faults:
-  - kill: { nodes: [n2], at: 0s, lasting: 2500ms }
+  - kill: { nodes: [n2], at: 0s, lasting: 3500ms }
   - kill: { nodes: [n1], at: 700ms, lasting: 100ms }
-  - kill: { nodes: [n1], at: 1800ms, lasting: 100ms }
+  - kill: { nodes: [n1], at: 2800ms, lasting: 100ms }

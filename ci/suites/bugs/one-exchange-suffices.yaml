@@ -19,9 +19,9 @@ workloads:
     placement: { nodes: [n2] }
     rate: 300
 
-phases: { warm-up: 200ms, faults: 4s, recovery: 200ms, quiesce: 20s }
+phases: { warm-up: 200ms, faults: 5s, recovery: 200ms, quiesce: 20s }
 
 faults:
   - partition: { groups: [[n1, n2], [n3]], at: 0s, lasting: 1200ms }
-  - partition: { groups: [[n1], [n2, n3]], at: 1s, lasting: 3s }
-  - wipe: { nodes: [n2], at: 1s, lasting: 300ms }
+  - partition: { groups: [[n1], [n2, n3]], at: 1s, lasting: 4s }
+  - wipe: { nodes: [n2], at: 1s, lasting: 1s }
