@@ -49,7 +49,6 @@ pub(super) fn look(
 /// If members were removed that may hold the only copies of acknowledged writes.
 pub(super) async fn enter(
     config: &Config,
-    disk: Arc<dyn Vfs>,
     engine: &Arc<Lsm>,
     now: Topology,
     map: Option<ClusterMap>,
@@ -82,7 +81,7 @@ pub(super) async fn enter(
     if known != Some(identity.born) {
         claim::remember(&**engine, &[(layout::BORN, identity.born)]).await?;
     }
-    let file = IdentityFile::create(disk, &config.data, engine.clone(), identity.clone())?;
+    let file = IdentityFile::create(engine.clone(), identity.clone())?;
     if engine.get(&layout::meta(layout::WHOLE))?.is_some() {
         // Replaced by the identity from now on, and soon outdated.
         claim::forget(&**engine, layout::WHOLE).await?;

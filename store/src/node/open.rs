@@ -48,8 +48,8 @@ pub(super) async fn open(
     let sync = if Bug::AckBeforeSync.is_planted() { Sync::Every(1000) } else { config.sync };
     let (memtable_bytes, guests_sync) = (config.limits.memtable_bytes, config.members.len() == 1);
     let options = Options { sync, guests_sync, ..Options::for_memtable(memtable_bytes) };
-    let (path, on) = (config.data.clone(), disk.clone());
-    let opened = tokio::task::spawn_blocking(move || Lsm::open_on(on, &path, options)).await;
+    let path = config.data.clone();
+    let opened = tokio::task::spawn_blocking(move || Lsm::open_on(disk, &path, options)).await;
     let engine = Arc::new(opened.map_err(|_| EngineError::Closed("opening it panicked".into()))??);
     if config.sync == Sync::Always {
         complete_on_this_runtime(&engine);
@@ -71,7 +71,7 @@ pub(super) async fn open(
         replica = set_aside.map_err(|_| EngineError::Closed("setting aside panicked".into()))??;
     }
     let (file, identity) =
-        directory::enter(config, disk, &engine, topology, map.clone(), found, life.boot).await?;
+        directory::enter(config, &engine, topology, map.clone(), found, life.boot).await?;
     let stats = Arc::new(Stats::default());
     let file = Arc::new(file);
     // Links end some time after their node, so they must not keep its directory open.

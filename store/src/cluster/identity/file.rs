@@ -27,7 +27,6 @@ const TITLE: &str =
 /// Writing the file takes as long as an fsync. Meanwhile others can read the identity before the change,
 /// because the threads that serve requests need it too.
 pub struct IdentityFile {
-    directory: Directory,
     engine: Arc<Lsm>,
     /// Held by whoever changes the file, and taken before `identity`.
     writing: Mutex<()>,
@@ -55,17 +54,11 @@ pub enum ReadError {
 }
 
 impl IdentityFile {
-    /// Writes `identity` to the directory at `path`, on which `engine` is open.
-    pub fn create(
-        disk: Arc<dyn Vfs>,
-        path: &Path,
-        engine: Arc<Lsm>,
-        identity: Identity,
-    ) -> Result<IdentityFile, EngineError> {
-        let directory = Directory::open_unlocked(disk, path);
-        publish(&directory, &identity)?;
+    /// Writes `identity` to the directory of `engine`.
+    pub fn create(engine: Arc<Lsm>, identity: Identity) -> Result<IdentityFile, EngineError> {
+        publish(&engine, &identity)?;
         let (writing, identity) = (Mutex::default(), Mutex::new(identity));
-        Ok(IdentityFile { directory, engine, writing, identity })
+        Ok(IdentityFile { engine, writing, identity })
     }
 
     /// How complete the data is known to be.
@@ -147,7 +140,7 @@ impl IdentityFile {
             return Ok(());
         }
         catch_up(&next);
-        publish(&self.directory, &next)?;
+        publish(&self.engine, &next)?;
         *identity = next;
         Ok(())
     }
@@ -226,7 +219,7 @@ impl IdentityFile {
     /// Writes `next` to the file, and uses it from then on. *Requires* that the caller has begun to
     /// write.
     fn store(&self, mut next: Identity) -> Result<MutexGuard<'_, Identity>, EngineError> {
-        publish(&self.directory, &next)?;
+        publish(&self.engine, &next)?;
         let mut identity = self.lock();
         // Learned meanwhile, and stored with the next change.
         next.learn_departures(identity.departed.clone(), identity.changes);
@@ -239,7 +232,9 @@ impl IdentityFile {
     }
 }
 
-fn publish(directory: &Directory, identity: &Identity) -> Result<(), EngineError> {
+/// Writes through the engine's own [`Directory`], because a failed sync of either can lose names of the other.
+fn publish(engine: &Lsm, identity: &Identity) -> Result<(), EngineError> {
+    let directory = &engine.tree().directory;
     let text = serde_yaml::to_string(identity).expect("an identity can be serialized");
     directory.publish(&directory.path().join(NAME), (TITLE.to_owned() + &text).as_bytes())
 }
@@ -253,7 +248,6 @@ mod tests {
     use crate::cluster::ring::Sites;
     use crate::replication::version::test_records::node;
     use crate::storage::lsm::Options;
-    use crate::storage::lsm::vfs::SystemDisk;
 
     #[test]
     fn a_late_vote_does_not_count_for_the_map_after_the_decided_one() {
@@ -268,8 +262,7 @@ mod tests {
             seeds: BTreeMap::new(),
         };
         let identity = Identity::first("demo", node("n1"), State::Settled, topology.clone());
-        let file =
-            IdentityFile::create(Arc::new(SystemDisk), directory.path(), engine, identity).unwrap();
+        let file = IdentityFile::create(engine, identity).unwrap();
         let map = |epoch| ClusterMap { epoch, ..ClusterMap::first(Vec::new()) };
         let vote = |epoch, question| {
             let ballot = Ballot { round: 1, by: node("n1") };

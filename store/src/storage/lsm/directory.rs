@@ -9,7 +9,7 @@
 //! "All File Systems Are Not Created Equal", OSDI 2014.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use super::vfs::{Lock, Vfs};
 use crate::bug::Bug;
@@ -20,6 +20,8 @@ use crate::storage::engine::EngineError;
 pub(crate) struct Directory {
     vfs: Arc<dyn Vfs>,
     path: PathBuf,
+    /// The result of the last sync. Locked during a sync, so that none succeeds before a failure is recorded.
+    synced: Mutex<Result<(), EngineError>>,
     /// Held as long as this value lives; `None` for a reader that inspects the directory without locking it.
     _lock: Option<Box<dyn Lock>>,
 }
@@ -41,12 +43,12 @@ impl Directory {
         let lock_path = path.join(LOCK);
         let lock = vfs.lock(&lock_path).map_err(EngineError::io("lock", &lock_path))?;
         let lock = lock.ok_or_else(|| EngineError::InUse { path: path.to_owned() })?;
-        Ok(Directory { vfs, path: path.to_owned(), _lock: Some(lock) })
+        Ok(Directory { _lock: Some(lock), ..Directory::open_unlocked(vfs, path) })
     }
 
     /// Opens the directory for inspection, without creating or locking it.
     pub(crate) fn open_unlocked(vfs: Arc<dyn Vfs>, path: &Path) -> Directory {
-        Directory { vfs, path: path.to_owned(), _lock: None }
+        Directory { vfs, path: path.to_owned(), synced: Mutex::new(Ok(())), _lock: None }
     }
 
     /// The file system that contains the directory.
@@ -117,12 +119,18 @@ impl Directory {
         self.sync()
     }
 
-    /// Makes created, renamed and removed names durable.
+    /// Makes created, renamed and removed names durable. After one failure, every call fails: the failed sync
+    /// may have lost names of other threads, whose own syncs would then succeed without having written them.
     pub(super) fn sync(&self) -> Result<(), EngineError> {
         if Bug::DirectoryUnsynced.is_planted() {
             return Ok(());
         }
-        self.vfs.sync_directory(&self.path).map_err(EngineError::io("sync", &self.path))
+        let mut synced = self.synced.lock().unwrap_or_else(PoisonError::into_inner);
+        if synced.is_ok() {
+            *synced =
+                self.vfs.sync_directory(&self.path).map_err(EngineError::io("sync", &self.path));
+        }
+        synced.clone()
     }
 
     /// Removes a file that the manifest does not name. If a crash restores the file, the next start removes
@@ -219,6 +227,19 @@ mod tests {
         }
         let lost = whole.after_power_loss(Remains { data: Data::Lost, names: Names::Lost });
         assert!(lost.files().contains(&(at().join("MANIFEST"), vec![2; 2000])));
+    }
+
+    #[test]
+    fn a_name_that_a_failed_sync_lost_is_never_reported_as_durable() {
+        let disk = Arc::new(ModelDisk::new());
+        let directory = Directory::open(disk.clone(), at()).unwrap();
+        // A flush creates its table. Before it syncs the directory, a rotation of the log fails to.
+        disk.create(&directory.table(1)).unwrap().sync().unwrap();
+        disk.fail_operation(disk.operations(), std::io::ErrorKind::Other);
+        let of_rotation = directory.sync().unwrap_err();
+        let of_flush = directory.sync();
+        assert_eq!(disk.durable_files(), []);
+        assert_eq!(of_flush.unwrap_err().to_string(), of_rotation.to_string());
     }
 
     #[test]

@@ -41,7 +41,7 @@ use crate::storage::engine::{Batch, Done, EngineError, Refused};
 /// A log-structured merge tree without threads of its own.
 pub struct Tree {
     pub(super) options: Options,
-    pub(super) directory: Directory,
+    pub(crate) directory: Directory,
     pub(super) queue: Queue,
     pub(super) view: View,
     pub(super) counters: Counters,
