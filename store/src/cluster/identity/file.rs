@@ -232,11 +232,10 @@ impl IdentityFile {
     }
 }
 
-/// Writes through the engine's own [`Directory`], because a failed sync of either can lose names of the other.
 fn publish(engine: &Lsm, identity: &Identity) -> Result<(), EngineError> {
-    let directory = &engine.tree().directory;
     let text = serde_yaml::to_string(identity).expect("an identity can be serialized");
-    directory.publish(&directory.path().join(NAME), (TITLE.to_owned() + &text).as_bytes())
+    let text = TITLE.to_owned() + &text;
+    engine.tree().change_directory(|it| it.publish(&it.path().join(NAME), text.as_bytes()))
 }
 
 #[cfg(test)]
@@ -247,21 +246,43 @@ mod tests {
     use crate::cluster::agreement::{Ballot, Question, Vote};
     use crate::cluster::ring::Sites;
     use crate::replication::version::test_records::node;
+    use crate::storage::engine::Batch;
     use crate::storage::lsm::Options;
+    use crate::storage::lsm::vfs::ModelDisk;
 
-    #[test]
-    fn a_late_vote_does_not_count_for_the_map_after_the_decided_one() {
-        let directory = tempfile::tempdir().unwrap();
-        let engine = Arc::new(Lsm::open(directory.path(), Options::default()).unwrap());
-        let topology = Topology {
+    fn one_node() -> Topology {
+        Topology {
             members: BTreeMap::from([(node("n1"), 1)]),
             keyspaces: BTreeMap::new(),
             other: None,
             dead: BTreeSet::new(),
             sites: Sites::default(),
             seeds: BTreeMap::new(),
-        };
-        let identity = Identity::first("demo", node("n1"), State::Settled, topology.clone());
+        }
+    }
+
+    #[test]
+    fn a_failed_write_of_the_file_stops_the_engine_only_if_the_directory_failed_to_sync() {
+        let steps = ["create", "write", "sync", "rename", "sync the directory"];
+        for (step, offset) in steps.into_iter().zip(0..) {
+            let disk = Arc::new(ModelDisk::new());
+            let engine = Arc::new(
+                Lsm::open_on(disk.clone(), Path::new("data"), Options::default()).unwrap(),
+            );
+            let identity = Identity::first("demo", node("n1"), State::Settled, one_node());
+            disk.fail_operation(disk.operations() + offset, std::io::ErrorKind::Other);
+            assert!(publish(&engine, &identity).is_err(), "{step}");
+            let batch = Batch { entries: vec![("key".into(), None)] };
+            let refused = [engine.commit(batch).is_err(), publish(&engine, &identity).is_err()];
+            assert_eq!(refused, [step == "sync the directory"; 2], "{step}");
+        }
+    }
+
+    #[test]
+    fn a_late_vote_does_not_count_for_the_map_after_the_decided_one() {
+        let directory = tempfile::tempdir().unwrap();
+        let engine = Arc::new(Lsm::open(directory.path(), Options::default()).unwrap());
+        let identity = Identity::first("demo", node("n1"), State::Settled, one_node());
         let file = IdentityFile::create(engine, identity).unwrap();
         let map = |epoch| ClusterMap { epoch, ..ClusterMap::first(Vec::new()) };
         let vote = |epoch, question| {
@@ -269,7 +290,7 @@ mod tests {
             file.vote(epoch, |votes| votes.answer(&ballot, &question)).unwrap()
         };
         assert_eq!(vote(1, Question::Accept(map(1))), Some(Vote::Accepted));
-        assert!(file.adopt(map(1), topology, |_| Ok::<_, EngineError>(())).unwrap());
+        assert!(file.adopt(map(1), one_node(), |_| Ok::<_, EngineError>(())).unwrap());
         assert_eq!(vote(1, Question::Accept(map(1))), None);
         assert_eq!(vote(2, Question::Prepare), Some(Vote::Promised(None)));
     }

@@ -121,7 +121,7 @@ impl Directory {
 
     /// Makes created, renamed and removed names durable. After one failure, every call fails: the failed sync
     /// may have lost names of other threads, whose own syncs would then succeed without having written them.
-    pub(super) fn sync(&self) -> Result<(), EngineError> {
+    pub(crate) fn sync(&self) -> Result<(), EngineError> {
         if Bug::DirectoryUnsynced.is_planted() {
             return Ok(());
         }
@@ -131,6 +131,11 @@ impl Directory {
                 self.vfs.sync_directory(&self.path).map_err(EngineError::io("sync", &self.path));
         }
         synced.clone()
+    }
+
+    /// Returns the error of the sync that has failed, if one has.
+    pub(super) fn last_sync(&self) -> Result<(), EngineError> {
+        self.synced.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Removes a file that the manifest does not name. If a crash restores the file, the next start removes

@@ -41,7 +41,7 @@ use crate::storage::engine::{Batch, Done, EngineError, Refused};
 /// A log-structured merge tree without threads of its own.
 pub struct Tree {
     pub(super) options: Options,
-    pub(crate) directory: Directory,
+    pub(super) directory: Directory,
     pub(super) queue: Queue,
     pub(super) view: View,
     pub(super) counters: Counters,
@@ -177,6 +177,20 @@ impl Tree {
     /// Marks the log as synced up to its end, so that later damage cannot pass for a torn tail.
     pub fn finish(&self) -> Result<(), EngineError> {
         self.mark_synced(&mut self.writer())
+    }
+
+    /// Lets `change` store a file of the node in the engine's directory. If a sync of the directory fails, the
+    /// engine stops, because names of its own files may be lost too. Later calls then fail at once.
+    pub(crate) fn change_directory(
+        &self,
+        change: impl FnOnce(&Directory) -> Result<(), EngineError>,
+    ) -> Result<(), EngineError> {
+        self.directory.last_sync()?;
+        change(&self.directory).inspect_err(|_| {
+            if let Err(error) = self.directory.last_sync() {
+                self.stop_after_error(&error);
+            }
+        })
     }
 
     /// Stops accepting writes after an error.
