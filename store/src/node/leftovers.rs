@@ -17,10 +17,16 @@ use std::path::Path;
 
 use crate::replication::replica::{Replica, ReplicaError};
 use crate::storage::engine::EngineError;
+use crate::storage::lsm::{Directory, Lsm};
 
 /// Writes all misplaced records of `replica` to a file in the data directory `path`, and removes
 /// them. The file is named after `boot`.
-pub(super) fn set_aside(replica: &Replica, path: &Path, boot: u64) -> Result<(), ReplicaError> {
+pub(super) fn set_aside(
+    replica: &Replica,
+    engine: &Lsm,
+    path: &Path,
+    boot: u64,
+) -> Result<(), ReplicaError> {
     let trees = replica.misplaced_trees();
     if trees.is_empty() {
         return Ok(());
@@ -42,6 +48,7 @@ pub(super) fn set_aside(replica: &Replica, path: &Path, boot: u64) -> Result<(),
     let synced =
         out.into_inner().map_err(io::IntoInnerError::into_error).and_then(|file| file.sync_all());
     synced.map_err(EngineError::io("sync", &path))?;
+    engine.tree().change_directory(Directory::sync)?;
     tracing::warn!(
         records,
         "the release before left records of other nodes' keys here; they are set aside in {}",
