@@ -76,6 +76,7 @@ pub mod model;
 pub mod operation;
 pub mod panel;
 pub mod pbs;
+mod pipeline;
 pub mod search;
 pub mod zones;
 

@@ -6,6 +6,7 @@ use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger, OfKey};
 use crate::model::{ModelHints, Taken};
 use crate::operation::Operation;
+use crate::pipeline;
 
 /// A position in the order of the history: line `n` is `n + 1`, and zero is before every line.
 pub(crate) type Moment = u64;
@@ -148,16 +149,12 @@ impl<'h> Act<'h> {
         self.is_overwrite() || self.role == Role::Add
     }
 
-    /// Whether the operation is a delete, or a pipeline that deletes `a`, the one of its keys that final reads see.
+    /// Whether the operation is a delete, or a pipeline that deletes the key that final reads see.
     fn deletes(&self) -> bool {
-        if self.role != Role::Other {
-            return self.role == Role::Delete;
+        match self.role {
+            Role::Other => pipeline::deletes_read_key(&self.operation()),
+            role => role == Role::Delete,
         }
-        let Operation { f, argument, .. } = self.operation();
-        let Value::Text(commands) = argument else { return false };
-        let deleted = commands.split(';').filter_map(|it| it.trim_start().strip_prefix("DEL "));
-        f == Function::named("pipeline")
-            && deleted.flat_map(str::split_whitespace).any(|it| it == "a")
     }
 
     /// Whether the operation replaces the value of a register.

@@ -1,15 +1,7 @@
 //! Checks that the commands of a pipeline took effect in their order.
 //!
-//! An operation `pipeline` sends several commands at once, on keys that no other operation uses. So a map is all that
-//! it takes to know each reply:
-//!
-//! ```text
-//! invoke pipeline "SET a 1; MGET a b; DEL a b; GET a"
-//! ok     pipeline "OK; 1 nil; 1; nil"
-//! ```
-//!
-//! The replies end before the first error, because that command may take effect at any later time. A `read-replica` of
-//! the operation's key returns its `a`, which must be what a pipeline without errors has left there.
+//! No other operation uses the keys of a pipeline, so a map is all that it takes to know each reply. A final
+//! `read-replica` must return what a pipeline without errors has left.
 
 use std::collections::BTreeMap;
 
@@ -17,6 +9,7 @@ use crate::event::{Function, Value};
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::history::History;
 use crate::keyspace::Keyspace;
+use crate::pipeline::{self, READ_KEY};
 use crate::prose::count;
 use crate::{Operation, Outcome};
 
@@ -27,7 +20,7 @@ pub struct Pipelines {
 
 impl Pipelines {
     /// Stands between two commands, and between two replies.
-    pub const SEPARATOR: &str = "; ";
+    pub const SEPARATOR: &str = pipeline::SEPARATOR;
 
     /// Checks the pipelines of `keyspace`.
     pub fn new(keyspace: impl Into<Keyspace>) -> Pipelines {
@@ -81,11 +74,11 @@ impl Checker for Pipelines {
     }
 }
 
-/// Compares `replies` with those of a map. Returns the last value of `a`, if every command was answered.
+/// Compares `replies` with those of a map. Returns the last value of [`READ_KEY`], if every command was answered.
 fn replay<'o>(pipeline: &'o Operation, replies: &str) -> Result<Option<&'o str>, Anomaly> {
-    let Value::Text(commands) = &pipeline.argument else { return Ok(None) };
+    let Some(commands) = pipeline::commands(pipeline) else { return Ok(None) };
     let (mut map, mut replies) = (Map::default(), replies.split(Pipelines::SEPARATOR));
-    for (command, number) in commands.split(Pipelines::SEPARATOR).zip(1..) {
+    for (command, number) in commands.zip(1..) {
         let (Some(reply), Some(expected)) = (replies.next(), map.apply(command)) else {
             return Ok(None);
         };
@@ -96,13 +89,13 @@ fn replay<'o>(pipeline: &'o Operation, replies: &str) -> Result<Option<&'o str>,
             return Err(anomaly("wrong pipelined reply", &[pipeline], because));
         }
     }
-    Ok(Some(map.get("a")))
+    Ok(Some(map.get(READ_KEY)))
 }
 
 fn lost(pipeline: &Operation, left: &str, read: &Operation) -> Anomaly {
     let node = read.node.as_deref().unwrap_or("a replica");
     let because = format!(
-        "Every command was acknowledged, and they leave {left} in a. In the end {node} holds something else."
+        "Every command was acknowledged, and they leave {left} in {READ_KEY}. In the end {node} holds something else."
     );
     anomaly("lost acknowledged write", &[pipeline, read], because)
 }
