@@ -5,11 +5,12 @@ use crate::finding::{Checker, Finding};
 use crate::history::History;
 use crate::judge::{
     Activity, Bank, Convergence, Crashes, Eventual, FalseSiblings, Faults, LostWrites, Overdrafts,
-    Quiescence, Reaping, Resurrection, Scaling, Service, SetFull, Starvation,
+    Pipelines, Quiescence, Reaping, Resurrection, Scaling, Service, SetFull, Starvation,
 };
 use crate::keyspace::Keyspace;
 use crate::level::Level;
 use crate::model::{Foreign, ModelHints, ModelName, Taken};
+use crate::pipeline;
 use crate::promise::Promise;
 use crate::terms::Terms;
 
@@ -35,6 +36,7 @@ pub fn check_all(history: &History, checkers: &[Box<dyn Checker>]) -> Vec<Findin
 /// | siblings | `LostWrites`, `Resurrection`, and without compare-and-sets `FalseSiblings` |
 /// | registers that were deleted | also `Resurrection` |
 /// | replica reads | also `LostWrites` and `Convergence` |
+/// | pipelines alone | `Pipelines`, and `Convergence` if replicas were read |
 /// | a fault that took effect | also `Service` |
 ///
 /// For the whole history: `Faults` if there were any; and `Crashes`, `Quiescence`, `Reaping`, `Scaling` and
@@ -98,18 +100,36 @@ fn for_keyspace(keyspace: &Keyspace, history: &History, terms: &Terms) -> Vec<Bo
     let ledger = history.ledger();
     let entries = ledger.by_key(keyspace).into_iter().flat_map(|of| of.entries);
     let signs = ModelHints::of(ledger, entries);
+    let is_pipelined = signs.asks(&pipeline::function())
+        && signs.asks_only(&[pipeline::function(), Function::ReadReplica]);
+    let mut checkers: Vec<Box<dyn Checker>> = if is_pipelined {
+        vec![Box::new(Activity::new(keyspace.clone())), Box::new(Pipelines::new(keyspace.clone()))]
+    } else {
+        for_model(keyspace, &signs, terms)
+    };
+    if signs.asks(&Function::ReadReplica) {
+        checkers.push(Box::new(Convergence::new(keyspace.clone())));
+    }
+    if history.faults().iter().any(|fault| fault.begin.is_some()) {
+        checkers.push(Box::new(Service::new(keyspace.clone())));
+    }
+    checkers.into_iter().map(|judge| terms.excusing(judge)).collect()
+}
+
+/// Returns the checkers for the model that `terms` name or `signs` suggest.
+fn for_model(keyspace: &Keyspace, signs: &ModelHints<'_>, terms: &Terms) -> Vec<Box<dyn Checker>> {
     let taken = terms.model.map_or_else(|| signs.taken(), Taken::For);
     let replicas = signs.asks(&Function::ReadReplica);
     let (is_set, is_siblings) = (taken == Taken::For(ModelName::Set), taken == Taken::Siblings);
     let mut activity = Activity::new(keyspace.clone());
-    if terms.model.is_none() && of_several_keys(taken, &signs).is_none() {
+    if terms.model.is_none() && of_several_keys(taken, signs).is_none() {
         activity = activity.taking(taken);
     }
     let mut checkers: Vec<Box<dyn Checker>> = vec![Box::new(activity)];
     let is_counter = taken == Taken::For(ModelName::Counter);
-    if let Some(Promise::Isolation(level)) = of_several_keys(taken, &signs) {
+    if let Some(Promise::Isolation(level)) = of_several_keys(taken, signs) {
         checkers.push(Box::new(terms.transactions(keyspace.clone(), level)));
-    } else if of_several_keys(taken, &signs) == Some(Promise::Bank) {
+    } else if of_several_keys(taken, signs) == Some(Promise::Bank) {
         checkers
             .push(Box::new(Bank::new(keyspace.clone()).where_overdrafts_are(Overdrafts::Unknown)));
     } else if is_counter && terms.model.is_none() && signs.has_final_reads() {
@@ -132,11 +152,5 @@ fn for_keyspace(keyspace: &Keyspace, history: &History, terms: &Terms) -> Vec<Bo
     if is_siblings || is_register && signs.asks(&Function::Delete) {
         checkers.push(Box::new(Resurrection::new(keyspace.clone())));
     }
-    if replicas {
-        checkers.push(Box::new(Convergence::new(keyspace.clone())));
-    }
-    if history.faults().iter().any(|fault| fault.begin.is_some()) {
-        checkers.push(Box::new(Service::new(keyspace.clone())));
-    }
-    checkers.into_iter().map(|judge| terms.excusing(judge)).collect()
+    checkers
 }

@@ -143,6 +143,10 @@ mod tests {
     use super::*;
 
     fn judged(replies: &str, at_the_end: &str) -> Finding {
+        Pipelines::new("p").check(&history(replies, at_the_end))
+    }
+
+    fn history(replies: &str, at_the_end: &str) -> History {
         let commands = "MSET a 1 b 2; DEL b c; MGET a b; SET a 3; EXISTS a b";
         let events = [
             ("invoke", "pipeline", commands),
@@ -154,7 +158,7 @@ mod tests {
             let source = r#""time":1,"process":0,"key":"p:1""#;
             format!(r#"{{{source},"type":"{kind}","f":"{f}","value":"{value}"}}"#)
         });
-        Pipelines::new("p").check(&History::parse(lines.join("\n").as_bytes()).unwrap())
+        History::parse(lines.join("\n").as_bytes()).unwrap()
     }
 
     #[test]
@@ -165,6 +169,16 @@ mod tests {
             overtaken.anomalies[0].because.starts_with("Command 3, `MGET a b`, returned 3 nil")
         );
         assert_eq!(judged("OK; 1; 1 nil; OK; 1", "1").anomalies[0].name, "lost acknowledged write");
+    }
+
+    #[test]
+    fn pipelines_are_judged_without_a_suite() {
+        let verdict = |history: History| {
+            let checkers = crate::for_history(&history, &crate::Terms::default());
+            Verdict::worst(checkers.iter().map(|it| it.check(&history).verdict))
+        };
+        assert_eq!(verdict(half_reaped("SET a 1; DEL a", "OK; 1")), Verdict::Valid);
+        assert_eq!(verdict(history("OK; 1; 3 nil; OK; 1", "3")), Verdict::Invalid);
     }
 
     /// Returns a pipeline after which n1 holds a tombstone, and n2 nothing.

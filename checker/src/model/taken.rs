@@ -235,6 +235,12 @@ impl<'l> ModelHints<'l> {
         functions.any(|(own, is_asked)| *is_asked && own == f)
     }
 
+    /// Whether every operation has one of these functions.
+    pub(crate) fn asks_only(&self, allowed: &[Function]) -> bool {
+        let mut functions = self.ledger.functions().iter().zip(&self.asked);
+        functions.all(|(f, is_asked)| !is_asked || allowed.contains(f))
+    }
+
     /// Whether any read has the final marker.
     pub(crate) fn has_final_reads(&self) -> bool {
         self.has_final_reads
