@@ -244,7 +244,7 @@ bugs! {
         "Hazelcast issue 1165, the next key of a restored queue"
     OneExchangeSuffices "one-exchange-suffices"
         "A node that is catching up answers reads after an exchange with any one replica: they miss writes that only its lost disk and another replica had."
-        "Attiya, Bar-Noy, Dolev, \"Sharing memory robustly in message-passing systems\", JACM 1995"
+        "CASSANDRA-2434"
     LiveSiblingReaped "live-sibling-reaped"
         "A key counts as deleted if any of its siblings is a tombstone: a value that the delete did not cover is reaped with it."
         "DeCandia et al., \"Dynamo\", SOSP 2007, §4.4"
