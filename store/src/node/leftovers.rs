@@ -11,49 +11,23 @@
 //! redis-cli -p PORT --pipe < DIR/set-aside-1766268000000000.resp
 //! ```
 
-use std::fs::File;
-use std::io::{self, BufWriter, Write};
-use std::path::Path;
+use bytes::{Bytes, BytesMut};
 
+use crate::client::resp::encode_request;
 use crate::replication::replica::{Replica, ReplicaError};
-use crate::storage::engine::EngineError;
 use crate::storage::lsm::{Directory, Lsm};
 
-/// Writes all misplaced records of `replica` to a file in the data directory `path`, and removes
-/// them. The file is named after `boot`.
-pub(super) fn set_aside(
-    replica: &Replica,
-    engine: &Lsm,
-    path: &Path,
-    boot: u64,
-) -> Result<(), ReplicaError> {
+/// Commands are written to the file once they have this size.
+const BUFFER_BYTES: usize = 64 * 1024;
+
+/// Writes all misplaced records of `replica` to a file in the directory of `engine`, and removes them
+/// once that is durable. The file is named after `boot`.
+pub(super) fn set_aside(replica: &Replica, engine: &Lsm, boot: u64) -> Result<(), ReplicaError> {
     let trees = replica.misplaced_trees();
     if trees.is_empty() {
         return Ok(());
     }
-    let path = path.join(format!("set-aside-{boot}.resp"));
-    let mut out = BufWriter::new(File::create(&path).map_err(EngineError::io("create", &path))?);
-    let mut records = 0_u64;
-    replica.misplaced_records(|key, record| {
-        let values = record.values();
-        if !values.is_empty() {
-            // A key that has been written since keeps its newer value.
-            let words = [&b"KV.RESTORE"[..], key].into_iter();
-            let words: Vec<&[u8]> = words.chain(values.iter().map(|value| &value[..])).collect();
-            put(&mut out, &words).map_err(EngineError::io("write", &path))?;
-        }
-        records += 1;
-        Ok(())
-    })?;
-    let synced =
-        out.into_inner().map_err(io::IntoInnerError::into_error).and_then(|file| file.sync_all());
-    synced.map_err(EngineError::io("sync", &path))?;
-    engine.tree().change_directory(Directory::sync)?;
-    tracing::warn!(
-        records,
-        "the release before left records of other nodes' keys here; they are set aside in {}",
-        path.display()
-    );
+    engine.tree().change_directory(|directory| write_commands(replica, directory, boot))?;
     for tree in trees {
         let mut after = None;
         while let (_, Some(last)) = replica.remove_misplaced(tree, after.as_ref())? {
@@ -63,13 +37,115 @@ pub(super) fn set_aside(
     Ok(())
 }
 
-/// Writes a command as clients send it.
-fn put(out: &mut impl Write, words: &[&[u8]]) -> io::Result<()> {
-    write!(out, "*{}\r\n", words.len())?;
-    for word in words {
-        write!(out, "${}\r\n", word.len())?;
-        out.write_all(word)?;
-        out.write_all(b"\r\n")?;
-    }
+/// Publishes the commands that restore the misplaced records.
+fn write_commands(replica: &Replica, directory: &Directory, boot: u64) -> Result<(), ReplicaError> {
+    let path = directory.path().join(format!("set-aside-{boot}.resp"));
+    let (mut records, mut buffer) = (0_u64, BytesMut::new());
+    directory.publish_in_parts(&path, |file| {
+        replica.misplaced_records(|key, record| {
+            records += 1;
+            encode_restore(key, &record.values(), &mut buffer);
+            if buffer.len() >= BUFFER_BYTES {
+                file.append(&buffer.split())?;
+            }
+            Ok(())
+        })?;
+        file.append(&buffer).map_err(ReplicaError::from)
+    })?;
+    tracing::warn!(
+        records,
+        "the release before left records of other nodes' keys here; they are set aside in {}",
+        path.display()
+    );
     Ok(())
+}
+
+/// Encodes the command that gives `key` these values unless it has been written since; nothing for a tombstone.
+fn encode_restore(key: &Bytes, values: &[Bytes], out: &mut BytesMut) {
+    if !values.is_empty() {
+        encode_request(&[&["KV.RESTORE".into(), key.clone()], values].concat(), out);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+    use std::path::Path;
+    use std::sync::Arc;
+
+    use tokio_util::codec::Decoder;
+
+    use super::*;
+    use crate::client::resp::{Limits, RequestDecoder};
+    use crate::cluster::placement::Placement;
+    use crate::replication::version::test_records::{lww, node};
+    use crate::replication::version::{Actor, RECORD_BYTES};
+    use crate::storage::lsm::Options;
+    use crate::storage::lsm::vfs::{ModelDisk, Remains};
+
+    /// Returns the placement of the first of two nodes, with `n` replicas of each key.
+    fn placement(n: usize) -> Arc<Placement> {
+        let config = format!(
+            "{{cluster: demo, node: n1, data: data, default: {{policy: lww, n: {n}, r: 1, w: 1}}, \
+             members: [{{node: n1, client: '127.0.0.1:1', peer: '127.0.0.1:2'}}, \
+             {{node: n2, client: '127.0.0.1:3', peer: '127.0.0.1:4'}}]}}"
+        );
+        Arc::new(Placement::new(&serde_yaml::from_str(&config).unwrap()).unwrap())
+    }
+
+    fn open(disk: &Arc<ModelDisk>, placement: &Arc<Placement>) -> (Replica, Arc<Lsm>) {
+        let options = Options::for_memtable(256 * 1024);
+        let engine = Arc::new(Lsm::open_on(disk.clone(), Path::new("data"), options).unwrap());
+        let actor = Actor::new(node("n1"), 1);
+        (Replica::open(engine.clone(), placement.clone(), actor, RECORD_BYTES).unwrap(), engine)
+    }
+
+    /// Returns the disk of a node that holds `keys`. Two of their values fill the buffer.
+    async fn disk_with(keys: &BTreeSet<Bytes>) -> Arc<ModelDisk> {
+        let (disk, placement) = (Arc::new(ModelDisk::new()), placement(2));
+        let (replica, _engine) = open(&disk, &placement);
+        for key in keys {
+            let record = lww(1, "n1", 1, Some(&"v".repeat(BUFFER_BYTES / 2)));
+            replica.join(&placement.home(key), key, record).await.unwrap();
+        }
+        disk
+    }
+
+    /// Returns the keys that the files on `disk` restore.
+    fn restorable(disk: &ModelDisk) -> BTreeSet<Bytes> {
+        let mut keys = BTreeSet::new();
+        for (path, bytes) in disk.files() {
+            let mut rest = BytesMut::from(&bytes[..]);
+            while path.extension().is_some_and(|it| it == "resp") && !rest.is_empty() {
+                let command = RequestDecoder::new(Limits::default()).decode(&mut rest).unwrap();
+                keys.insert(command.expect("no command is cut short")[1].clone());
+            }
+        }
+        keys
+    }
+
+    #[tokio::test]
+    async fn a_power_loss_at_any_step_loses_no_misplaced_record() {
+        let placement = placement(1);
+        let keys = (0..).map(|number| Bytes::from(format!("k{number}")));
+        let keys: BTreeSet<Bytes> = keys.filter(|it| !placement.home(it).is_mine).take(3).collect();
+        let before = disk_with(&keys).await.durable_files();
+        for steps in 0..100 {
+            let disk = Arc::new(ModelDisk::from_files(before.clone()));
+            let (replica, engine) = open(&disk, &placement);
+            disk.cut_after(disk.operations() + steps);
+            let is_done = set_aside(&replica, &engine, 1).is_ok();
+            for remains in Remains::all() {
+                let disk = Arc::new(disk.after_power_loss(remains));
+                let (replica, engine) = open(&disk, &placement);
+                set_aside(&replica, &engine, 2).unwrap();
+                assert_eq!(restorable(&disk), keys, "after {steps} steps; {remains}");
+                assert_eq!(replica.misplaced(), 0);
+            }
+            if is_done {
+                return;
+            }
+        }
+        panic!("100 steps did not set three records aside");
+    }
 }

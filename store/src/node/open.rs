@@ -65,9 +65,8 @@ pub(super) async fn open(
     let mut replica = Replica::open(kept.clone(), placement.clone(), actor, RECORD_BYTES)?;
     if found.is_none() && claim::load(&*engine, layout::BORN)?.is_none() {
         // Waits for writes that are completed on this thread.
-        let (engine, path, boot) = (engine.clone(), config.data.clone(), life.boot);
-        let set_aside =
-            move || leftovers::set_aside(&replica, &engine, &path, boot).map(|()| replica);
+        let (engine, boot) = (engine.clone(), life.boot);
+        let set_aside = move || leftovers::set_aside(&replica, &engine, boot).map(|()| replica);
         let set_aside = tokio::task::spawn_blocking(set_aside).await;
         replica = set_aside.map_err(|_| EngineError::Closed("setting aside panicked".into()))??;
     }

@@ -11,7 +11,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::vfs::{Lock, Vfs};
+use super::vfs::{Lock, Vfs, VfsFile};
 use crate::bug::Bug;
 use crate::storage::engine::EngineError;
 
@@ -33,6 +33,22 @@ pub(super) struct Listing {
     pub(super) tables: Vec<u64>,
     /// Unfinished files that a crash left behind.
     pub(super) temporary: Vec<PathBuf>,
+}
+
+/// A file that is being written, before it gets its name.
+pub(crate) struct TemporaryFile<'f> {
+    file: &'f dyn VfsFile,
+    path: &'f Path,
+    length: u64,
+}
+
+impl TemporaryFile<'_> {
+    /// Writes `bytes` at the end, without buffering.
+    pub(crate) fn append(&mut self, bytes: &[u8]) -> Result<(), EngineError> {
+        self.file.write_at(bytes, self.length).map_err(EngineError::io("write", self.path))?;
+        self.length += bytes.len() as u64;
+        Ok(())
+    }
 }
 
 impl Directory {
@@ -110,18 +126,27 @@ impl Directory {
 
     /// Atomically replaces the file at `path` by one with `bytes`, durable when this returns.
     pub(crate) fn publish(&self, path: &Path, bytes: &[u8]) -> Result<(), EngineError> {
+        self.publish_in_parts(path, |file| file.append(bytes))
+    }
+
+    /// Atomically replaces the file at `path` by what `write` appends, durable when this returns.
+    pub(crate) fn publish_in_parts<E: From<EngineError>>(
+        &self,
+        path: &Path,
+        write: impl FnOnce(&mut TemporaryFile<'_>) -> Result<(), E>,
+    ) -> Result<(), E> {
         let temporary = path.with_extension(TEMPORARY);
         let created = self.vfs.create(&temporary);
         let file = created.map_err(EngineError::io("create", &temporary))?;
-        file.write_at(bytes, 0).map_err(EngineError::io("write", &temporary))?;
+        write(&mut TemporaryFile { file: &*file, path: &temporary, length: 0 })?;
         file.sync().map_err(EngineError::io("sync", &temporary))?;
         self.vfs.rename(&temporary, path).map_err(EngineError::io("rename", &temporary))?;
-        self.sync()
+        Ok(self.sync()?)
     }
 
     /// Makes created, renamed and removed names durable. After one failure, every call fails: the failed sync
     /// may have lost names of other threads, whose own syncs would then succeed without having written them.
-    pub(crate) fn sync(&self) -> Result<(), EngineError> {
+    pub(super) fn sync(&self) -> Result<(), EngineError> {
         if Bug::DirectoryUnsynced.is_planted() {
             return Ok(());
         }

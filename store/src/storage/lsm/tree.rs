@@ -181,10 +181,10 @@ impl Tree {
 
     /// Lets `change` store a file of the node in the engine's directory. If a sync of the directory fails, the
     /// engine stops, because names of its own files may be lost too. Later calls then fail at once.
-    pub(crate) fn change_directory(
+    pub(crate) fn change_directory<E: From<EngineError>>(
         &self,
-        change: impl FnOnce(&Directory) -> Result<(), EngineError>,
-    ) -> Result<(), EngineError> {
+        change: impl FnOnce(&Directory) -> Result<(), E>,
+    ) -> Result<(), E> {
         self.directory.last_sync()?;
         change(&self.directory).inspect_err(|_| {
             if let Err(error) = self.directory.last_sync() {
