@@ -22,7 +22,7 @@ pub(crate) fn function() -> Function {
 }
 
 /// Returns the commands of `operation`, or `None` if it is no pipeline.
-pub(crate) fn commands(operation: &Operation) -> Option<impl Iterator<Item = &str>> {
+pub(crate) fn commands(operation: &Operation) -> Option<impl Iterator<Item = &str> + Clone> {
     let Value::Text(commands) = &operation.argument else { return None };
     (operation.f == function()).then(|| commands.split(SEPARATOR))
 }

@@ -3,7 +3,7 @@
 //! No other operation uses the keys of a pipeline, so a map is all that it takes to know each reply. A final
 //! `read-replica` must return what a pipeline without errors has left.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::event::{Function, Value};
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
@@ -26,6 +26,43 @@ impl Pipelines {
     pub fn new(keyspace: impl Into<Keyspace>) -> Pipelines {
         Pipelines { keyspace: keyspace.into() }
     }
+
+    /// Checks that the pipelines are recorded as the replay requires. The error names the first that is not.
+    fn validate(&self, history: &History) -> Result<(), String> {
+        let mut keys = BTreeSet::new();
+        for operation in history.operations() {
+            let key = operation.key.as_deref().unwrap_or_default();
+            if operation.f == pipeline::function() && self.keyspace.covers(key) {
+                if key.is_empty() {
+                    return Err("a pipeline has no key".to_owned());
+                }
+                if !keys.insert(key) {
+                    return Err(format!("two pipelines have the key {key}; each needs its own"));
+                }
+                validate_commands(key, operation)?;
+            }
+            let is_readable = match &operation.outcome {
+                Outcome::Ok(Value::Nil) => operation.f == Function::ReadReplica,
+                Outcome::Ok(reply) => matches!(reply, Value::Text(_)),
+                _ => true,
+            };
+            if !is_readable && keys.contains(key) {
+                return Err(format!("a reply for {key} is not a text"));
+            }
+        }
+        Ok(())
+    }
+
+    fn finding(&self, verdict: Verdict, summary: String) -> Finding {
+        Finding {
+            checker: self.name().to_owned(),
+            keyspace: self.keyspace.name().map(str::to_owned),
+            verdict,
+            summary,
+            anomalies: Vec::new(),
+            levels: Vec::new(),
+        }
+    }
 }
 
 impl Checker for Pipelines {
@@ -34,6 +71,9 @@ impl Checker for Pipelines {
     }
 
     fn check(&self, history: &History) -> Finding {
+        if let Err(why) = self.validate(history) {
+            return self.finding(Verdict::Unknown, format!("nothing was judged: {why}"));
+        }
         let (mut anomalies, mut complete) = (Vec::new(), BTreeMap::new());
         for operation in history.operations() {
             let key = operation.key.as_deref().filter(|key| self.keyspace.covers(key));
@@ -62,22 +102,26 @@ impl Checker for Pipelines {
             }
             (wrong, _) => (Verdict::Invalid, count(wrong, "wrong result")),
         };
-        let keyspace = self.keyspace.name().map(str::to_owned);
-        Finding {
-            checker: self.name().to_owned(),
-            keyspace,
-            verdict,
-            summary,
-            anomalies,
-            levels: Vec::new(),
-        }
+        Finding { anomalies, ..self.finding(verdict, summary) }
+    }
+}
+
+/// Checks that a [`Map`] knows all commands of the pipeline of `key`.
+fn validate_commands(key: &str, pipeline: &Operation) -> Result<(), String> {
+    let mut commands = pipeline::commands(pipeline)
+        .ok_or_else(|| format!("the commands for {key} are not a text"))?;
+    match commands.find(|it| it.contains(';') || Map::default().apply(it).is_none()) {
+        Some(unknown) => Err(format!("the command {unknown:?} for {key} is unknown")),
+        None => Ok(()),
     }
 }
 
 /// Compares `replies` with those of a map. Returns the last value of [`READ_KEY`], if every command was answered.
 fn replay<'o>(pipeline: &'o Operation, replies: &str) -> Result<Option<&'o str>, Anomaly> {
     let Some(commands) = pipeline::commands(pipeline) else { return Ok(None) };
-    let (mut map, mut replies) = (Map::default(), replies.split(Pipelines::SEPARATOR));
+    // Surplus replies become part of the last one, which is then wrong.
+    let mut replies = replies.splitn(commands.clone().count(), Pipelines::SEPARATOR);
+    let mut map = Map::default();
     for (command, number) in commands.zip(1..) {
         let (Some(reply), Some(expected)) = (replies.next(), map.apply(command)) else {
             return Ok(None);
@@ -140,6 +184,8 @@ impl<'o> Map<'o> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     fn judged(replies: &str, at_the_end: &str) -> Finding {
@@ -205,6 +251,36 @@ mod tests {
         assert_eq!(verdicts(half_reaped("DEL b a; GET a", "0; nil")), [Verdict::Valid; 2]);
         assert_eq!(verdicts(half_reaped("DEL b; GET a", "0; nil"))[0], Verdict::Invalid);
         assert_eq!(verdicts(half_reaped("SET a 1; GET a", "OK; 1")), [Verdict::Invalid; 2]);
+    }
+
+    #[test]
+    fn a_surplus_reply_is_wrong() {
+        assert_eq!(judged("OK; 1; 1 nil; OK; 1; 1", "3").verdict, Verdict::Invalid);
+    }
+
+    #[test]
+    fn a_history_in_another_form_is_unknown_and_says_why() {
+        let lines = |operation: serde_json::Value| {
+            let [f, key, argument, reply] = [0, 1, 2, 3].map(|index| &operation[index]);
+            [("invoke", argument), ("ok", reply)].map(|(kind, value)| {
+                json!({"time": 1, "process": 0, "type": kind, "f": f, "key": key, "value": value}).to_string()
+            })
+        };
+        let sound = lines(json!(["pipeline", "x", "SET a 1", "OK"]));
+        for (operation, why) in [
+            (json!(["pipeline", null, "GET a", "1"]), "has no key"),
+            (json!(["pipeline", "x", "GET a", "1"]), "two pipelines have the key x"),
+            (json!(["pipeline", "y", 1, "1"]), "the commands for y are not a text"),
+            (json!(["pipeline", "y", "get a", "1"]), "\"get a\" for y is unknown"),
+            (json!(["pipeline", "y", "GET a;GET b", "nil;nil"]), "for y is unknown"),
+            (json!(["pipeline", "y", "GET a", null]), "a reply for y is not a text"),
+            (json!(["read-replica", "x", null, 7]), "a reply for x is not a text"),
+        ] {
+            let text = [sound.clone(), lines(operation)].concat().join("\n");
+            let history = History::parse(text.as_bytes()).unwrap();
+            let Finding { verdict, summary, .. } = Pipelines::new(Keyspace::all()).check(&history);
+            assert!(verdict == Verdict::Unknown && summary.contains(why), "{why}: {summary}");
+        }
     }
 
     #[test]
