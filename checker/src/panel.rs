@@ -128,7 +128,7 @@ fn for_model(keyspace: &Keyspace, signs: &ModelHints<'_>, terms: &Terms) -> Vec<
     let mut checkers: Vec<Box<dyn Checker>> = vec![Box::new(activity)];
     let is_counter = taken == Taken::For(ModelName::Counter);
     if let Some(Promise::Isolation(level)) = of_several_keys(taken, signs) {
-        checkers.push(Box::new(terms.transactions(keyspace.clone(), level)));
+        checkers.push(Box::new(terms.transactions(keyspace.clone(), level).alone()));
     } else if of_several_keys(taken, signs) == Some(Promise::Bank) {
         checkers
             .push(Box::new(Bank::new(keyspace.clone()).where_overdrafts_are(Overdrafts::Unknown)));

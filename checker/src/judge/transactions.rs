@@ -18,13 +18,14 @@ pub struct Transactions {
     level: Level,
     budget: Budget,
     is_initial_unknown: bool,
+    is_alone: bool,
 }
 
 impl Transactions {
     /// Checks the transactions of `keyspace` against `level`.
     pub fn new(keyspace: impl Into<Keyspace>, level: Level) -> Transactions {
         let (keyspace, budget) = (keyspace.into(), Budget::default());
-        Transactions { keyspace, level, budget, is_initial_unknown: false }
+        Transactions { keyspace, level, budget, is_initial_unknown: false, is_alone: false }
     }
 
     /// Sets the budget of each search for an order of writes.
@@ -39,6 +40,12 @@ impl Transactions {
         Transactions { is_initial_unknown, ..self }
     }
 
+    /// Declares that no other checker judges the keyspace. Acknowledged operations on keys without
+    /// transactions then make a valid verdict unknown.
+    pub(crate) fn alone(self) -> Transactions {
+        Transactions { is_alone: true, ..self }
+    }
+
     /// Returns a certificate that proves the verdict. *Requires* that all keys are checked.
     pub(crate) fn certificate(&self, history: &History) -> Certificate {
         let analysis = self.analyse(history);
@@ -48,23 +55,18 @@ impl Transactions {
         Certificate::of_all(promise, history, finding, || execution().unwrap_or_default())
     }
 
-    /// Returns the numbers of the entries that are checked. Beside databases with the function `txn`,
-    /// others are left to other checkers.
-    fn entries(&self, ledger: &Ledger) -> Vec<u32> {
-        let has = |number: &u32, f| *ledger.function(ledger.entry(*number)) == f;
-        let mut databases = ledger.by_key(&self.keyspace);
-        let has_transactions = |of: &OfKey| of.entries.iter().any(|it| has(it, Function::Txn));
-        if databases.iter().any(has_transactions) {
-            databases.retain(has_transactions);
-        }
-        let mut entries: Vec<u32> = databases.into_iter().flat_map(|of| of.entries).collect();
-        entries.retain(|number| !has(number, Function::ReadReplica));
-        entries.sort_unstable();
-        entries
+    /// Returns the databases that are checked, and those left to other checkers: if any has the function `txn`,
+    /// all that do not.
+    fn databases(&self, ledger: &Ledger) -> (Vec<OfKey>, Vec<OfKey>) {
+        let is_transaction = |it: &u32| *ledger.function(ledger.entry(*it)) == Function::Txn;
+        let has_transactions = |of: &OfKey| of.entries.iter().any(is_transaction);
+        let databases = ledger.by_key(&self.keyspace);
+        let has_any = databases.iter().any(has_transactions);
+        databases.into_iter().partition(|of| !has_any || has_transactions(of))
     }
 
     fn analyse<'h>(&self, history: &'h History) -> Result<Analysis<'h>, String> {
-        let entries = self.entries(history.ledger());
+        let entries = client_entries(history.ledger(), self.databases(history.ledger()).0);
         if !entries.iter().any(|number| history.ledger().entry(*number).is_ok()) {
             return Err("no transaction was acknowledged".to_owned());
         }
@@ -111,6 +113,27 @@ impl Checker for Transactions {
     }
 
     fn check(&self, history: &History) -> Finding {
-        self.finding(&self.analyse(history))
+        let (ledger, finding) = (history.ledger(), self.finding(&self.analyse(history)));
+        if !self.is_alone || finding.verdict != Verdict::Valid {
+            return finding;
+        }
+        let mut left_out = client_entries(ledger, self.databases(ledger).1);
+        left_out.retain(|number| ledger.entry(*number).is_ok());
+        let Some(first) = left_out.first() else { return finding };
+        let summary = format!(
+            "no anomaly found, but {} outside transactions went unchecked, the first on {:?}: \
+             record each as a transaction, or in another keyspace",
+            count(left_out.len(), "operation"),
+            ledger.key(ledger.entry(*first)),
+        );
+        Finding { verdict: Verdict::Unknown, summary, levels: Vec::new(), ..finding }
     }
+}
+
+/// Returns the numbers of all entries of `databases` but replica reads, ascending.
+fn client_entries(ledger: &Ledger, databases: Vec<OfKey>) -> Vec<u32> {
+    let mut entries: Vec<u32> = databases.into_iter().flat_map(|of| of.entries).collect();
+    entries.retain(|number| *ledger.function(ledger.entry(*number)) != Function::ReadReplica);
+    entries.sort_unstable();
+    entries
 }

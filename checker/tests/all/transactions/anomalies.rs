@@ -314,3 +314,22 @@ fn an_element_that_comes_back_as_a_text_is_named() {
     );
     assert!(checker::mixed_types(&history).unwrap().starts_with("5 was written and \"5\" read"));
 }
+
+#[test]
+fn a_plain_read_beside_transactions_is_never_passed_unchecked() {
+    let verdict = |key: &str, end: &str| {
+        let events = [
+            r#""type":"invoke","f":"txn","key":"t:db","value":[["w","x",3]]"#.to_owned(),
+            r#""type":"ok","f":"txn","key":"t:db","value":[["w","x",3]]"#.to_owned(),
+            format!(r#""type":"invoke","f":"read","key":"{key}""#),
+            format!(r#""type":"{end}","f":"read","key":"{key}","value":4"#),
+        ];
+        let lines = events.map(|event| format!(r#"{{"time":1,"process":0,{event}}}"#));
+        let history = History::parse(lines.join("\n").as_bytes()).unwrap();
+        let checkers = checker::for_history(&history, &Terms::default());
+        Verdict::worst(checkers.iter().map(|it| it.check(&history).verdict))
+    };
+    assert_eq!(verdict("t:x", "ok"), Verdict::Unknown);
+    assert_eq!(verdict("t:x", "fail"), Verdict::Valid);
+    assert_eq!(verdict("other:x", "ok"), Verdict::Invalid);
+}
