@@ -27,7 +27,7 @@ pub(super) fn set_aside(replica: &Replica, engine: &Lsm, boot: u64) -> Result<()
     if trees.is_empty() {
         return Ok(());
     }
-    engine.tree().change_directory(|directory| write_commands(replica, directory, boot))?;
+    engine.tree().with_directory(|directory| write_commands(replica, directory, boot))?;
     for tree in trees {
         let mut after = None;
         while let (_, Some(last)) = replica.remove_misplaced(tree, after.as_ref())? {

@@ -235,7 +235,7 @@ impl IdentityFile {
 fn publish(engine: &Lsm, identity: &Identity) -> Result<(), EngineError> {
     let text = serde_yaml::to_string(identity).expect("an identity can be serialized");
     let text = TITLE.to_owned() + &text;
-    engine.tree().change_directory(|it| it.publish(&it.path().join(NAME), text.as_bytes()))
+    engine.tree().with_directory(|it| it.publish(&it.path().join(NAME), text.as_bytes()))
 }
 
 #[cfg(test)]

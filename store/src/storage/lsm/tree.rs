@@ -181,7 +181,7 @@ impl Tree {
 
     /// Lets `change` store a file of the node in the engine's directory. If a sync of the directory fails, the
     /// engine stops, because names of its own files may be lost too. Later calls then fail at once.
-    pub(crate) fn change_directory<E: From<EngineError>>(
+    pub(crate) fn with_directory<E: From<EngineError>>(
         &self,
         change: impl FnOnce(&Directory) -> Result<(), E>,
     ) -> Result<(), E> {
