@@ -11,7 +11,7 @@
 //! redis-cli -p PORT --pipe < DIR/set-aside-1766268000000000.resp
 //! ```
 
-use bytes::{Bytes, BytesMut};
+use bytes::BytesMut;
 
 use crate::client::resp::encode_request;
 use crate::replication::replica::{Replica, ReplicaError};
@@ -37,14 +37,19 @@ pub(super) fn set_aside(replica: &Replica, engine: &Lsm, boot: u64) -> Result<()
     Ok(())
 }
 
-/// Publishes the commands that restore the misplaced records.
+/// Publishes the commands that restore the misplaced records, except tombstones.
 fn write_commands(replica: &Replica, directory: &Directory, boot: u64) -> Result<(), ReplicaError> {
     let path = directory.path().join(format!("set-aside-{boot}.resp"));
     let (mut records, mut buffer) = (0_u64, BytesMut::new());
     directory.publish_in_parts(&path, |file| {
         replica.misplaced_records(|key, record| {
-            records += 1;
-            encode_restore(key, &record.values(), &mut buffer);
+            let values = record.values();
+            if !values.is_empty() {
+                // A key that has a value by then keeps it.
+                let words = [vec!["KV.RESTORE".into(), key.clone()], values].concat();
+                encode_request(&words, &mut buffer);
+                records += 1;
+            }
             if buffer.len() >= BUFFER_BYTES {
                 file.append(&buffer.split())?;
             }
@@ -60,19 +65,13 @@ fn write_commands(replica: &Replica, directory: &Directory, boot: u64) -> Result
     Ok(())
 }
 
-/// Encodes the command that gives `key` these values unless it has been written since; nothing for a tombstone.
-fn encode_restore(key: &Bytes, values: &[Bytes], out: &mut BytesMut) {
-    if !values.is_empty() {
-        encode_request(&[&["KV.RESTORE".into(), key.clone()], values].concat(), out);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
     use std::path::Path;
     use std::sync::Arc;
 
+    use bytes::Bytes;
     use tokio_util::codec::Decoder;
 
     use super::*;
@@ -100,12 +99,17 @@ mod tests {
         (Replica::open(engine.clone(), placement.clone(), actor, RECORD_BYTES).unwrap(), engine)
     }
 
-    /// Returns the disk of a node that holds `keys`. Two of their values fill the buffer.
+    /// Two values fill the buffer.
+    fn value_of(key: &Bytes) -> String {
+        format!("{key:?}{}", "v".repeat(BUFFER_BYTES / 2))
+    }
+
+    /// Returns the disk of a node that holds `keys`.
     async fn disk_with(keys: &BTreeSet<Bytes>) -> Arc<ModelDisk> {
         let (disk, placement) = (Arc::new(ModelDisk::new()), placement(2));
         let (replica, _engine) = open(&disk, &placement);
         for key in keys {
-            let record = lww(1, "n1", 1, Some(&"v".repeat(BUFFER_BYTES / 2)));
+            let record = lww(1, "n1", 1, Some(&value_of(key)));
             replica.join(&placement.home(key), key, record).await.unwrap();
         }
         disk
@@ -118,7 +122,9 @@ mod tests {
             let mut rest = BytesMut::from(&bytes[..]);
             while path.extension().is_some_and(|it| it == "resp") && !rest.is_empty() {
                 let command = RequestDecoder::new(Limits::default()).decode(&mut rest).unwrap();
-                keys.insert(command.expect("no command is cut short")[1].clone());
+                let words = command.expect("no command is cut short");
+                assert!(words[0] == "KV.RESTORE" && words[2..] == [value_of(&words[1])]);
+                keys.insert(words[1].clone());
             }
         }
         keys
