@@ -15,6 +15,8 @@ use futures_util::future::join_all;
 use store::client::resp::Reply;
 use store::cluster::map::ClusterMap;
 use store::cluster::ring::Site;
+use workloads::Trouble;
+use workloads::connection::Connection;
 
 use super::Cluster;
 use super::maintenance::{is_refusal, read_config, write_config};
@@ -305,13 +307,38 @@ pub(crate) async fn settled(nodes: &Addresses) -> Result<ClusterMap, String> {
     Ok(map)
 }
 
-/// Asks a member for a change, such as `["LEAVE", "n3"]`. Returns its refusal, if it refuses.
+/// Why a member did not confirm a change.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Unconfirmed {
+    /// The request had no effect, and never will.
+    #[error("{0}")]
+    Refused(String),
+    /// The members may still decide on the change.
+    #[error("{0}")]
+    InDoubt(String),
+}
+
+impl From<Trouble> for Unconfirmed {
+    fn from(trouble: Trouble) -> Unconfirmed {
+        let is_definite = match &trouble {
+            Trouble::Unsent(_) => true,
+            // Members that have voted for the change keep their votes.
+            Trouble::Refused(why) => !why.starts_with("ERR no decision"),
+            Trouble::Timeout | Trouble::Lost(_) | Trouble::Garbled(_) => false,
+        };
+        let why = trouble.to_string();
+        if is_definite { Unconfirmed::Refused(why) } else { Unconfirmed::InDoubt(why) }
+    }
+}
+
+/// Asks a member for a change, such as `["LEAVE", "n3"]`.
 pub(crate) async fn change(
     node: SocketAddr,
     change: &[&str],
     timeout: Duration,
-) -> Result<(), String> {
-    let request = [&["KV.CHANGE"], change].concat();
-    let reply = control::ask(node, &request, timeout).await;
-    reply.map(drop).map_err(|error| format!("{error:#}"))
+) -> Result<(), Unconfirmed> {
+    let opened = Connection::open(node, timeout).await;
+    let mut connection = opened.map_err(|error| Unconfirmed::Refused(error.to_string()))?;
+    connection.request(&[&["KV.CHANGE"], change].concat()).await?;
+    Ok(())
 }

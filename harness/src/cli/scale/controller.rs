@@ -155,7 +155,7 @@ impl Controller {
         for member in map.members.iter().filter(|member| member.node != node) {
             match members::change(member.client, &["LEAVE", &node], DECISION).await {
                 Ok(()) => return self.journal.noted(&node, "leaves"),
-                Err(why) => refusal = why,
+                Err(why) => refusal = why.to_string(),
             }
         }
         self.journal.noted(&node, &format!("cannot leave now: {refusal}"))

@@ -192,8 +192,10 @@ async fn remove(
                 Some(member) => {
                     let request = ["REMOVE", member, "ACCEPT-LOSS"];
                     let at = alive.next().expect("more than half of the members are left");
-                    let asked = members::change(at, &request, DECISION).await;
-                    asked.err().unwrap_or_else(|| format!("{member} has just been declared dead"))
+                    match members::change(at, &request, DECISION).await {
+                        Ok(()) => format!("{member} has just been declared dead"),
+                        Err(why) => why.to_string(),
+                    }
                 }
                 None => match members::settled(&nodes).await {
                     Ok(map) if !map.members.iter().any(|it| lost.contains(&it.node)) => {
