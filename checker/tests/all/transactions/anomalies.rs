@@ -327,7 +327,8 @@ fn a_plain_read_beside_transactions_is_never_passed_unchecked() {
         let lines = events.map(|event| format!(r#"{{"time":1,"process":0,{event}}}"#));
         let history = History::parse(lines.join("\n").as_bytes()).unwrap();
         let checkers = checker::for_history(&history, &Terms::default());
-        Verdict::worst(checkers.iter().map(|it| it.check(&history).verdict))
+        let promises = checkers.iter().filter(|it| it.name() != "activity");
+        Verdict::worst(promises.map(|it| it.check(&history).verdict))
     };
     assert_eq!(verdict("t:x", "ok"), Verdict::Unknown);
     assert_eq!(verdict("t:x", "fail"), Verdict::Valid);
