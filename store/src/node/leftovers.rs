@@ -110,7 +110,7 @@ mod tests {
         let (replica, _engine) = open(&disk, &placement);
         for key in keys {
             let record = lww(1, "n1", 1, Some(&value_of(key)));
-            replica.join(&placement.home(key), key, record).await.unwrap();
+            replica.join(placement.home(key), key, record).await.unwrap();
         }
         disk
     }
