@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use store::cluster::map::ClusterMap;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use crate::cluster::members;
 use crate::cluster::members::{Addresses, Survey, Unconfirmed};
@@ -16,9 +16,6 @@ use crate::plan::fault::{Act, Replacement, Reweighing};
 pub(in crate::run::fault) const DECISION: Duration = Duration::from_secs(6);
 /// The interval between two questions.
 pub(in crate::run::fault) const ASK_AGAIN: Duration = Duration::from_millis(100);
-/// How long a change is still asked for after a request that may have had an effect. If the harness gave up at
-/// once, a member that leaves after all would count as crashed. The limit is for changes that all members refuse.
-const DOUBT: Duration = Duration::from_secs(20);
 
 /// A change of one member.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -90,7 +87,7 @@ pub(super) struct Follower {
     pub(super) nodes: Addresses,
     pub(super) change: Change,
     /// Set at the planned end of the fault: a change that has not begun by then is given up, unless a request
-    /// for it is in [doubt](DOUBT).
+    /// for it may have had an effect.
     pub(super) is_ending: Arc<AtomicBool>,
     /// Set once the members use a map with the change.
     pub(super) has_begun: Arc<AtomicBool>,
@@ -102,16 +99,16 @@ impl Follower {
     /// Asks for the change until it begins, and waits until it is complete. Returns the state of the
     /// cluster after it, or why it was given up.
     pub(super) async fn run(self) -> Result<Survey, String> {
-        let mut doubt_ends = Instant::now();
+        // Votes never expire, so any later ballot can complete a change whose request timed out. If the
+        // harness had given up by then, the member that leaves would count as crashed.
+        let mut may_have_begun = false;
         // Each request goes to another member, because one that is paused or cut off decides nothing.
         for &node in self.nodes.values().cycle() {
-            let is_last = self.is_ending.load(Ordering::Relaxed) && Instant::now() >= doubt_ends;
+            let is_last = self.is_ending.load(Ordering::Relaxed) && !may_have_begun;
             let why = match members::survey(&self.nodes).await {
                 Err(why) => format!("{why:#}"),
                 Ok(survey) if self.change.is_in(&survey.map) => {
                     self.has_begun.store(true, Ordering::Relaxed);
-                    // The next survey may reach only members that do not know of the change yet.
-                    doubt_ends = Instant::now() + DOUBT;
                     match members::settled(&self.nodes).await {
                         Ok(_) => return Ok(survey),
                         Err(why) => why,
@@ -123,9 +120,7 @@ impl Follower {
                     Some(request) => {
                         let request: Vec<&str> = request.iter().map(String::as_str).collect();
                         let asked = members::change(node, &request, DECISION).await;
-                        if !matches!(asked, Err(Unconfirmed::Refused(_))) {
-                            doubt_ends = Instant::now() + DOUBT;
-                        }
+                        may_have_begun |= !matches!(asked, Err(Unconfirmed::Refused(_)));
                         asked
                             .err()
                             .map_or("the change has just begun".into(), |why| why.to_string())
