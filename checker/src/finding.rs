@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::history::History;
+use crate::keyspace::Keyspace;
 use crate::level::Level;
 use crate::operation::Operation;
 
@@ -64,6 +65,24 @@ pub struct Finding {
     /// For transactions, the verdict on every isolation level, in the order of [`Level::all`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub levels: Vec<LevelVerdict>,
+}
+
+impl Finding {
+    /// Creates a finding about all keys, without anomalies.
+    pub(crate) fn new(checker: &str, verdict: Verdict, summary: String) -> Finding {
+        let (checker, anomalies, levels) = (checker.to_owned(), Vec::new(), Vec::new());
+        Finding { checker, keyspace: None, verdict, summary, anomalies, levels }
+    }
+
+    /// Limits this finding to `keyspace`.
+    pub(crate) fn in_keyspace(self, keyspace: &Keyspace) -> Finding {
+        Finding { keyspace: keyspace.name().map(str::to_owned), ..self }
+    }
+
+    /// Sets the violations that were found.
+    pub(crate) fn with_anomalies(self, anomalies: Vec<Anomaly>) -> Finding {
+        Finding { anomalies, ..self }
+    }
 }
 
 /// Whether a history of transactions keeps one isolation level.

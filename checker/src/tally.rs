@@ -78,14 +78,9 @@ impl Tally {
                 format!("{sums}: {}", parts.join(", "))
             }
         };
-        Finding {
-            checker: checker.to_owned(),
-            keyspace: keyspace.name().map(str::to_owned),
-            verdict: self.verdict(),
-            summary,
-            anomalies: self.anomalies,
-            levels: Vec::new(),
-        }
+        Finding::new(checker, self.verdict(), summary)
+            .in_keyspace(keyspace)
+            .with_anomalies(self.anomalies)
     }
 }
 

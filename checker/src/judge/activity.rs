@@ -76,14 +76,7 @@ impl Checker for Activity {
         };
         let taken = self.taken.map(|it| format!("; taken for: {it}; -m … to say otherwise"));
         let summary = summary + &taken.unwrap_or_default();
-        Finding {
-            checker: self.name().to_owned(),
-            keyspace: self.keyspace.name().map(str::to_owned),
-            verdict,
-            summary,
-            anomalies: Vec::new(),
-            levels: Vec::new(),
-        }
+        Finding::new(self.name(), verdict, summary).in_keyspace(&self.keyspace)
     }
 }
 

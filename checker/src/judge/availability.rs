@@ -134,14 +134,9 @@ impl Checker for Availability {
             (true, _) if excuse.is_some() => Verdict::Unknown,
             (true, _) => Verdict::Valid,
         };
-        Finding {
-            checker: self.name().to_owned(),
-            keyspace: self.keyspace.name().map(str::to_owned),
-            verdict,
-            summary: summary(&sides, judged) + &excuse.unwrap_or_default(),
-            anomalies,
-            levels: Vec::new(),
-        }
+        Finding::new(self.name(), verdict, summary(&sides, judged) + &excuse.unwrap_or_default())
+            .in_keyspace(&self.keyspace)
+            .with_anomalies(anomalies)
     }
 }
 

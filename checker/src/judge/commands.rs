@@ -42,14 +42,7 @@ impl Checker for Commands {
         };
         let (all, of) = (count(runs.len(), "run"), count(programs.len(), "program"));
         let summary = format!("{all} of {of}: {how}");
-        Finding {
-            checker: self.name().to_owned(),
-            keyspace: None,
-            verdict,
-            summary,
-            anomalies,
-            levels: Vec::new(),
-        }
+        Finding::new(self.name(), verdict, summary).with_anomalies(anomalies)
     }
 }
 

@@ -30,14 +30,7 @@ impl Checker for Crashes {
                 format!("{} ended without being asked to", count(crashed, "node")),
             ),
         };
-        Finding {
-            checker: self.name().to_owned(),
-            keyspace: None,
-            verdict,
-            summary,
-            anomalies,
-            levels: Vec::new(),
-        }
+        Finding::new(self.name(), verdict, summary).with_anomalies(anomalies)
     }
 }
 

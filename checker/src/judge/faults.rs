@@ -83,14 +83,7 @@ impl Checker for Faults {
             }
             _ => (Verdict::Unknown, format!("{sums}: {}", open.join("; "))),
         };
-        Finding {
-            checker: self.name().to_owned(),
-            keyspace: None,
-            verdict,
-            summary,
-            anomalies: Vec::new(),
-            levels: Vec::new(),
-        }
+        Finding::new(self.name(), verdict, summary)
     }
 }
 

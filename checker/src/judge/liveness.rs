@@ -152,13 +152,8 @@ impl Checker for Liveness {
             }
             Ok((summary, anomalies)) => (Verdict::Invalid, summary, anomalies),
         };
-        Finding {
-            checker: self.name().to_owned(),
-            keyspace: self.keyspace.name().map(str::to_owned),
-            verdict,
-            summary,
-            anomalies,
-            levels: Vec::new(),
-        }
+        Finding::new(self.name(), verdict, summary)
+            .in_keyspace(&self.keyspace)
+            .with_anomalies(anomalies)
     }
 }

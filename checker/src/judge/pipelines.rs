@@ -54,14 +54,7 @@ impl Pipelines {
     }
 
     fn finding(&self, verdict: Verdict, summary: String) -> Finding {
-        Finding {
-            checker: self.name().to_owned(),
-            keyspace: self.keyspace.name().map(str::to_owned),
-            verdict,
-            summary,
-            anomalies: Vec::new(),
-            levels: Vec::new(),
-        }
+        Finding::new(self.name(), verdict, summary).in_keyspace(&self.keyspace)
     }
 }
 
@@ -102,7 +95,7 @@ impl Checker for Pipelines {
             }
             (wrong, _) => (Verdict::Invalid, count(wrong, "wrong result")),
         };
-        Finding { anomalies, ..self.finding(verdict, summary) }
+        self.finding(verdict, summary).with_anomalies(anomalies)
     }
 }
 

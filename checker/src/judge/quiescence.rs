@@ -34,8 +34,7 @@ impl Checker for Quiescence {
                 (Verdict::Unknown, format!("the replicas never came to rest: {why}"))
             }
         };
-        let (checker, anomalies) = (self.name().to_owned(), Vec::new());
-        Finding { checker, keyspace: None, verdict, summary, anomalies, levels: Vec::new() }
+        Finding::new(self.name(), verdict, summary)
     }
 }
 

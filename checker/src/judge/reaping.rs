@@ -31,8 +31,7 @@ impl Checker for Reaping {
             Some(0) => (Verdict::Unknown, "no tombstone was reaped".to_owned()),
             Some(reaped) => (Verdict::Valid, format!("{} reaped", count(reaped, "tombstone"))),
         };
-        let (checker, anomalies) = (self.name().to_owned(), Vec::new());
-        Finding { checker, keyspace: None, verdict, summary, anomalies, levels: Vec::new() }
+        Finding::new(self.name(), verdict, summary)
     }
 }
 

@@ -31,8 +31,7 @@ impl Checker for Recovery {
             (_, true) => (Verdict::Valid, "the cluster recovered after the last fault"),
             (_, false) => (Verdict::Invalid, "the cluster did not recover after the last fault"),
         };
-        let (checker, summary) = (self.name().to_owned(), summary.to_owned());
-        Finding { checker, keyspace: None, verdict, summary, anomalies, levels: Vec::new() }
+        Finding::new(self.name(), verdict, summary.to_owned()).with_anomalies(anomalies)
     }
 }
 

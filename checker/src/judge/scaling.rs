@@ -45,8 +45,7 @@ impl Checker for Scaling {
             let (joined, left) = (count(joined, "time"), count(left, "time"));
             (Verdict::Valid, format!("the cluster grew {joined} and shrank {left}"))
         };
-        let (checker, anomalies) = (self.name().to_owned(), Vec::new());
-        Finding { checker, keyspace: None, verdict, summary, anomalies, levels: Vec::new() }
+        Finding::new(self.name(), verdict, summary)
     }
 }
 

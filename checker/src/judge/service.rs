@@ -41,14 +41,7 @@ impl Checker for Service {
         } else {
             (Verdict::Valid, figures(history, &asked, answered))
         };
-        Finding {
-            checker: self.name().to_owned(),
-            keyspace: self.keyspace.name().map(str::to_owned),
-            verdict,
-            summary,
-            anomalies: Vec::new(),
-            levels: Vec::new(),
-        }
+        Finding::new(self.name(), verdict, summary).in_keyspace(&self.keyspace)
     }
 }
 

@@ -57,15 +57,7 @@ impl Checker for Starvation {
                 )
             }
         };
-        let (checker, verdict) = (self.name().to_owned(), Verdict::Valid);
-        Finding {
-            checker,
-            keyspace: None,
-            verdict,
-            summary,
-            anomalies: Vec::new(),
-            levels: Vec::new(),
-        }
+        Finding::new(self.name(), Verdict::Valid, summary)
     }
 }
 

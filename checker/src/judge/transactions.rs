@@ -77,13 +77,8 @@ impl Transactions {
     }
 
     fn finding(&self, analysis: &Result<Analysis<'_>, String>) -> Finding {
-        let finding = |verdict, summary| Finding {
-            checker: self.name().to_owned(),
-            keyspace: self.keyspace.name().map(str::to_owned),
-            verdict,
-            summary,
-            anomalies: Vec::new(),
-            levels: Vec::new(),
+        let finding = |verdict, summary| {
+            Finding::new(self.name(), verdict, summary).in_keyspace(&self.keyspace)
         };
         let analysis = match analysis {
             Ok(analysis) => analysis,

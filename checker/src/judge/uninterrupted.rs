@@ -84,13 +84,8 @@ impl Checker for Uninterrupted {
 
     fn check(&self, history: &History) -> Finding {
         let (verdict, summary, anomalies) = self.judge(history);
-        Finding {
-            checker: self.name().to_owned(),
-            keyspace: self.keyspace.name().map(str::to_owned),
-            verdict,
-            summary,
-            anomalies,
-            levels: Vec::new(),
-        }
+        Finding::new(self.name(), verdict, summary)
+            .in_keyspace(&self.keyspace)
+            .with_anomalies(anomalies)
     }
 }

@@ -76,14 +76,9 @@ impl Ruling {
             let first = self.open[..self.open.len().min(NAMED)].join("; ");
             parts.push(format!("unknown: {first}{more}"));
         }
-        Finding {
-            checker: checker.to_owned(),
-            keyspace: keyspace.name().map(str::to_owned),
-            verdict,
-            summary: format!("{}: {}", self.sums, parts.join("; ")),
-            anomalies: self.anomalies,
-            levels: Vec::new(),
-        }
+        Finding::new(checker, verdict, format!("{}: {}", self.sums, parts.join("; ")))
+            .in_keyspace(keyspace)
+            .with_anomalies(self.anomalies)
     }
 
     /// Returns the distinct names of the anomalies, earliest first.
