@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use futures_util::future::join_all;
+use store::client::command::ChangeOfMembers;
 use store::client::resp::Reply;
 use store::cluster::map::ClusterMap;
 use store::cluster::ring::Site;
@@ -323,7 +324,9 @@ impl From<Trouble> for Unconfirmed {
         let is_definite = match &trouble {
             Trouble::Unsent(_) => true,
             // Members that have voted for the change keep their votes.
-            Trouble::Refused(why) => !why.starts_with("ERR no decision"),
+            Trouble::Refused(why) => {
+                !why.trim_start_matches("ERR ").starts_with(ChangeOfMembers::UNDECIDED)
+            }
             Trouble::Timeout | Trouble::Lost(_) | Trouble::Garbled(_) => false,
         };
         let why = trouble.to_string();

@@ -130,6 +130,11 @@ pub enum ChangeOfMembers {
     Cancel,
 }
 
+impl ChangeOfMembers {
+    /// Follows `ERR ` in the reply to a change that was not decided in time, and may still begin.
+    pub const UNDECIDED: &str = "no decision";
+}
+
 /// The keys that a command accesses, which decide whether it can run concurrently with others.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Touched<'a> {

@@ -43,7 +43,11 @@ pub(in crate::node) enum ChangeError {
     Loss(String),
     #[error("another change was decided at the same time")]
     Overtaken,
-    #[error("no decision within {} s: more than half of the members must agree", DECISION.as_secs())]
+    #[error(
+        "{} within {} s: more than half of the members must agree",
+        ChangeOfMembers::UNDECIDED,
+        DECISION.as_secs()
+    )]
     Undecided,
 }
 
