@@ -14,6 +14,7 @@ use super::journal::Journal;
 use super::policy_file::PolicyFile;
 use super::starter::{self, Progress, Started};
 use crate::cli::Failure;
+use crate::cluster::members::Unconfirmed;
 use crate::cluster::{members, survey};
 use crate::plan::scale::{Action, Meter, Scaler, Survey};
 use crate::plan::targets::Definition;
@@ -151,13 +152,18 @@ impl Controller {
     async fn shrink(&mut self, map: &ClusterMap) -> Result<()> {
         let is_member = |node: &&String| map.members.iter().any(|member| member.node == **node);
         let Some(node) = self.nodes.keys().rev().find(is_member).cloned() else { return Ok(()) };
-        let mut refusal = "no other member is known".to_owned();
+        let (mut refusal, mut doubt) = ("no other member is known".to_owned(), None);
         for member in map.members.iter().filter(|member| member.node != node) {
             match members::change(member.client, &["LEAVE", &node], DECISION).await {
                 Ok(()) => return self.journal.noted(&node, "leaves"),
-                Err(why) => refusal = why.to_string(),
+                Err(Unconfirmed::Refused(why)) => refusal = why,
+                Err(Unconfirmed::InDoubt(why)) => doubt = Some(why),
             }
         }
-        self.journal.noted(&node, &format!("cannot leave now: {refusal}"))
+        let event = match doubt {
+            Some(why) => format!("was asked to leave, and may still do so: {why}"),
+            None => format!("cannot leave now: {refusal}"),
+        };
+        self.journal.noted(&node, &event)
     }
 }
