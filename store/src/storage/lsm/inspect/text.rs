@@ -153,7 +153,7 @@ impl Inspection {
             write!(f, "{}", align(&[Side::Left, Side::Right], &rows))?;
         }
         if !self.strangers.is_empty() {
-            writeln!(f, "\nSTRANGERS  no files of an engine: they are left alone")?;
+            writeln!(f, "\nOTHER FILES  the engine neither reads nor deletes them")?;
             for name in &self.strangers {
                 writeln!(f, "  {}", name.escape_debug())?;
             }
