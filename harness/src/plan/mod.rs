@@ -87,6 +87,11 @@ pub struct PlannedClient {
 }
 
 impl Plan {
+    /// Returns whether faults or scaling may change the members during the run.
+    pub(crate) fn changes_members(&self) -> bool {
+        self.suite.cluster.scale.is_some() || self.faults.iter().any(|it| it.act.changes_members())
+    }
+
     /// Draws the plan that follows from `suite` and `seed`.
     pub fn resolve(suite: Suite, seed: u64) -> Plan {
         let clients = clients(&suite, Seed(seed));

@@ -15,8 +15,7 @@ impl Conductor<'_> {
     /// Waits until no change of members is under way, if the plan has any. Returns what is, after a
     /// timeout.
     pub(super) async fn settle_members(&mut self, deadline: Instant) -> Result<Option<String>> {
-        let is_changed = self.plan.faults.iter().any(|fault| fault.act.changes_members());
-        if !is_changed && self.scaling.is_none() {
+        if !self.plan.changes_members() {
             return Ok(None);
         }
         loop {

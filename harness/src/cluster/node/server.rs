@@ -142,12 +142,22 @@ fn configuration(
         sync: spec.sync,
         members,
         keyspaces: spec.keyspaces.clone(),
-        default: store::Keyspace::default(),
+        default: default_keyspace(plan),
         metrics: None,
         limits: limits(spec),
         join: false,
         replaces: None,
     }
+}
+
+/// Returns the settings of keys without a keyspace, which a suite cannot change. With the store's own, `r: 1` and
+/// `w: 1`, the members would refuse every node that brings a second data centre.
+fn default_keyspace(plan: &Plan) -> store::Keyspace {
+    let usual = store::Keyspace::default();
+    if plan.suite.cluster.datacentres.is_empty() || !plan.changes_members() {
+        return usual;
+    }
+    store::Keyspace { r: store::Level::Quorum, w: store::Level::Quorum, ..usual }
 }
 
 /// Returns the limits of a node: the defaults, with the values of the suite.

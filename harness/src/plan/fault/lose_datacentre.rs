@@ -1,7 +1,7 @@
 //! Faults that lose a whole data centre for good, and rebuild it with empty disks.
 //!
-//! The members that are left take the lost ones out. They are more than half of all only if no data
-//! centre has half of the members, so that takes three data centres. No store could keep a write
+//! The members that are left take the lost ones out. They must be more than half of all, so of two
+//! data centres only the smaller one can be lost. No store could keep a write
 //! whose copies were all in the lost one. Therefore such a data centre is never lost: with
 //! `w: LOCAL_QUORUM`, that is one where clients write.
 
