@@ -2,6 +2,7 @@
 //! of a change, and aims other faults at members instead of spare nodes.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use anyhow::Result;
 use tokio::time::{Instant, sleep};
@@ -12,6 +13,20 @@ use crate::plan::fault::FaultSpec;
 use crate::plan::schedule::PlannedFault;
 
 impl Conductor<'_> {
+    /// Carries on with the changes that the nemesis has begun. Returns `None` as soon as they are complete.
+    pub(super) async fn await_changes(&mut self, patience: Duration) -> Result<Option<String>> {
+        let deadline = Instant::now() + patience;
+        while self.nemesis.has_late_change() {
+            if Instant::now() > deadline {
+                return Ok(Some("a change of members goes on".to_owned()));
+            }
+            sleep(GLANCE).await;
+            self.record_crashes()?;
+            self.nemesis.follow_changes(&mut self.cluster).await?;
+        }
+        Ok(None)
+    }
+
     /// Waits until no change of members is under way, if the plan has any. Returns what is, after a
     /// timeout.
     pub(super) async fn settle_members(&mut self, deadline: Instant) -> Result<Option<String>> {

@@ -13,6 +13,7 @@
 //! `hindrance` decides when a disk may be lost. A fault of the leader needs one. A fault that has to
 //! wait begins late, and is called off if it must wait until its planned end.
 
+mod changes;
 mod notes;
 mod run_events;
 mod scaling;
@@ -74,6 +75,11 @@ impl InForce {
     /// Returns the node whose disk was lost by this fault, if any.
     fn wiped(&self) -> Option<&str> {
         self.fault.act.costs_disk()
+    }
+
+    /// Returns whether this fault changes the members.
+    fn is_change(&self) -> bool {
+        self.fault.act.changes_members()
     }
 
     /// Returns the action, and the target it works on.
@@ -220,21 +226,9 @@ impl Nemesis {
         }
     }
 
-    /// Polls the changes that the cluster goes on with, and ends those that are complete.
-    async fn follow_changes(&mut self, cluster: &mut Cluster) -> Result<()> {
-        for state in self.behind.values_mut().filter(|state| !state.action.is_over()) {
-            let (action, target) = state.on(cluster);
-            action.poll(target).await?;
-        }
-        let is_complete = |_: &u64, state: &mut InForce| {
-            state.fault.act.changes_members() && state.action.is_over()
-        };
-        let complete: Vec<_> = self.behind.extract_if(.., is_complete).collect();
-        complete.iter().try_for_each(|(_, state)| self.ended(state))
-    }
-
     /// Heals every fault in force, in the order in which they began, and waits until all nodes are
-    /// back, up to a deadline. If one fault cannot be healed, the others still are.
+    /// back, up to a deadline. If one fault cannot be healed, the others still are. A change of
+    /// members that takes longer goes on.
     pub async fn heal(&mut self, cluster: &mut Cluster) -> Result<()> {
         let mut healed = Ok(());
         let open: Vec<u64> = self.held_back.keys().chain(self.in_force.keys()).copied().collect();
@@ -257,13 +251,8 @@ impl Nemesis {
             self.follow_changes(cluster).await?;
         }
         let standings = catch_up::ask(&cluster.probes()).await;
-        let mut left = std::mem::take(&mut self.behind);
-        for (_, mut state) in left.extract_if(.., |_, state| state.fault.act.changes_members()) {
-            let (action, target) = state.on(cluster);
-            action.measure(target).await?;
-            self.ended(&state)?;
-        }
-        left.into_values().try_for_each(|mut state| {
+        let left: Vec<_> = self.behind.extract_if(.., |_, state| !state.is_change()).collect();
+        left.into_iter().try_for_each(|(_, mut state)| {
             let standing = state.started.first().and_then(|node| standings.get(node));
             let asked =
                 if state.fault.act.moves_keys() { "caught up" } else { "after its restart" };
@@ -285,7 +274,7 @@ impl Nemesis {
         if unfinished.is_some() {
             return unfinished;
         }
-        if open.clone().any(|other| other.fault.act.changes_members()) {
+        if open.clone().any(InForce::is_change) {
             return Some("a change of members is under way".to_owned());
         }
         if open.any(|other| other.fault.act.moves_keys()) {

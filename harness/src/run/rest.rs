@@ -1,4 +1,5 @@
-//! The phase `quiesce`: waits until the replicas are at rest, and records whether they are.
+//! The phase `quiesce`: waits until the replicas are at rest, and records whether they are. A change of members
+//! that still goes on gets the same time before that.
 //!
 //! Its time is a deadline for the store, and a miss can be a violation. So the time that nodes have
 //! waited for a processor is given back to them, up to a limit. A store that is stuck is idle and
@@ -21,23 +22,35 @@ const EXTENSIONS_MAX: u32 = 3;
 impl Conductor<'_> {
     /// Waits for the replicas to agree, and returns whether they do. If not, the reason is recorded and judged later.
     pub(super) async fn quiesce(&mut self) -> Result<bool> {
-        let phase = self.plan.suite.phases.quiesce;
-        let (mut patience, mut granted) = (phase, Duration::ZERO);
-        let unrest = loop {
-            let before = self.cluster.waits();
-            let Some(why) = self.await_rest(patience).await? else { break None };
-            let waited = longest_wait(&before, &self.cluster.waits());
-            let Some(more) = extension(phase, granted, waited) else { break Some(why) };
-            self.progress
-                .note(&format!("the machine is busy, so the replicas get {more:.0?} more"));
-            (patience, granted) = (more, granted + more);
-        };
-        if let Some(why) = &unrest {
-            self.progress.note(&format!("not at rest after {:.1?}: {why}", phase + granted));
+        self.within_phase(Self::await_changes).await?;
+        for why in self.nemesis.abandon_changes(&mut self.cluster).await? {
+            self.progress.note(&why);
         }
+        let unrest = self.within_phase(Self::await_rest).await?;
         self.nemesis.quiesced(unrest.as_deref())?;
         self.record_reaped().await?;
         Ok(unrest.is_none())
+    }
+
+    /// Gives `wait` the time of the phase and its extensions. Returns what it still waits for then.
+    async fn within_phase(
+        &mut self,
+        wait: impl AsyncFn(&mut Self, Duration) -> Result<Option<String>>,
+    ) -> Result<Option<String>> {
+        let phase = self.plan.suite.phases.quiesce;
+        let (mut patience, mut granted) = (phase, Duration::ZERO);
+        loop {
+            let before = self.cluster.waits();
+            let Some(why) = wait(self, patience).await? else { return Ok(None) };
+            let waited = longest_wait(&before, &self.cluster.waits());
+            let Some(more) = extension(phase, granted, waited) else {
+                self.progress.note(&format!("not at rest after {:.1?}: {why}", phase + granted));
+                return Ok(Some(why));
+            };
+            self.progress
+                .note(&format!("the machine is busy, so the replicas get {more:.0?} more"));
+            (patience, granted) = (more, granted + more);
+        }
     }
 
     /// Returns why the replicas are not at rest after `patience`, or `None` as soon as they are.

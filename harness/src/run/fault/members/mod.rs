@@ -32,7 +32,7 @@ use tokio::time::{Instant, sleep};
 
 pub(super) use self::change::{ASK_AGAIN, DECISION};
 use self::change::{Change, Follower};
-use super::{Evidence, FaultAction, Healed, Target, millis};
+use super::{Evidence, FaultAction, Healed, NOT_COMPLETE, Target, millis};
 use crate::cluster::members;
 use crate::cluster::members::{Addresses, Role, Survey};
 use crate::plan::fault::Act;
@@ -279,7 +279,7 @@ impl FaultAction for ChangeOfMembers {
     fn measure<'a>(&'a mut self, to: Target<'a>) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             if !self.is_over() {
-                to.evidence.note("not complete", &*self.waits_for.borrow());
+                to.evidence.note(NOT_COMPLETE, &*self.waits_for.borrow());
             }
             to.cluster.mend(to.fault)
         })
