@@ -117,6 +117,20 @@ impl Cluster {
         node.start().await
     }
 
+    /// Makes spare nodes of those that were refused, and are not in `map`. The error names a node that still
+    /// asks to join.
+    pub(crate) fn dismiss_refused(&mut self, map: &ClusterMap) -> Result<(), String> {
+        let is_member = |name: &str| map.members.iter().any(|member| member.node == name);
+        for (name, node) in self.nodes.iter_mut().filter(|(name, _)| !is_member(name)) {
+            match node.role {
+                Role::Joining(Some(_)) => node.role = Role::Spare(None),
+                Role::Joining(None) => return Err(format!("{name} has yet to join")),
+                Role::Member | Role::Leaving | Role::Spare(_) => {}
+            }
+        }
+        Ok(())
+    }
+
     /// Notes that a member was asked to leave, or is to be taken out. It ends by itself when it is no
     /// member any more.
     pub(crate) fn let_leave(&mut self, name: &str) -> Result<()> {

@@ -36,8 +36,8 @@ impl Conductor<'_> {
         loop {
             let settled = settled(&self.clients.nodes).await;
             self.record_crashes()?;
-            match settled {
-                Ok(_) => return Ok(None),
+            match settled.and_then(|map| self.cluster.dismiss_refused(&map)) {
+                Ok(()) => return Ok(None),
                 Err(why) if Instant::now() > deadline => return Ok(Some(why)),
                 Err(_) => sleep(GLANCE).await,
             }

@@ -64,6 +64,8 @@ pub(super) struct ChangeOfMembers {
     before: Option<Survey>,
     /// How often the members refused to let the node join.
     refusals: u64,
+    /// The error with which the node ended the last time it was refused.
+    last_refusal: Option<String>,
 }
 
 impl Stage {
@@ -94,6 +96,7 @@ impl ChangeOfMembers {
             begun: None,
             before: None,
             refusals: 0,
+            last_refusal: None,
         }
     }
 
@@ -171,6 +174,7 @@ impl ChangeOfMembers {
         let Change::Join { node, .. } = &self.change else { return Ok(()) };
         if let Role::Joining(Some(refusal)) = to.cluster.role(node)? {
             self.refusals += 1;
+            self.last_refusal = refusal.rsplit("error: ").next().map(str::to_owned);
             to.evidence.note("refusals", self.refusals);
             to.evidence.note("last refusal", refusal);
             to.cluster.join_again(node).await?;
@@ -279,7 +283,9 @@ impl FaultAction for ChangeOfMembers {
     fn measure<'a>(&'a mut self, to: Target<'a>) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             if !self.is_over() {
-                to.evidence.note(NOT_COMPLETE, &*self.waits_for.borrow());
+                let refusal =
+                    self.last_refusal.as_ref().filter(|_| !self.has_begun.load(Ordering::Relaxed));
+                to.evidence.note(NOT_COMPLETE, refusal.unwrap_or(&self.waits_for.borrow()));
             }
             to.cluster.mend(to.fault)
         })
