@@ -41,8 +41,53 @@ faults:
   - leave: { nodes: [n3], at: 1s, lasting: 4s }
 ";
 
+/// To rebuild the west takes four changes over a slow link, which outlast the clients.
+const LATE_REBUILD: &str = "
+suite: late-rebuild
+cluster:
+  nodes: 7
+  datacentres: { east: [n1, n2, n3, n4], west: [n5, n6, n7] }
+  wan: { delay: 20ms }
+  timeout: 2s
+  keyspaces:
+    register: { policy: register, n: 1, r: ALL, w: ALL }
+workloads:
+  - workload: { register: { keyspace: register } }
+    clients: 3
+    rate: 10
+    timeout: 4s
+must-recover: true
+phases: { warm-up: 2s, faults: 2s, recovery: 0s, quiesce: 120s }
+faults:
+  - lose-datacentre: { at: 0s, lasting: 2s }
+";
+
+/// With n4, keys would have four replicas, of which two are no majority.
+const REFUSED_JOIN: &str = "
+suite: refused-join
+cluster:
+  nodes: 4
+  spares: 1
+  datacentres: { east: [n1, n2, n3], west: [n4] }
+  keyspaces:
+    register: { policy: register, n: 3, r: 2, w: 2 }
+workloads:
+  - workload: { register: { keyspace: register } }
+    clients: 3
+    rate: 10
+must-recover: true
+phases: { warm-up: 1s, faults: 3s, recovery: 0s, quiesce: 8s }
+faults:
+  - join: { at: 0s, lasting: 3s }
+";
+
 /// Runs the `suite` of this `name`, asserts that it is valid, and returns its history.
 fn valid_run(name: &str, suite: &str) -> History {
+    run(name, suite, 0).0
+}
+
+/// Runs the `suite` of this `name`, asserts its exit code, and returns its history and output.
+fn run(name: &str, suite: &str, code: i32) -> (History, String) {
     let scratch = tempfile::tempdir().expect("a scratch directory");
     std::fs::write(scratch.path().join("suite.yaml"), suite).expect("a suite");
     let output = Command::new(env!("CARGO_BIN_EXE_schism"))
@@ -53,11 +98,24 @@ fn valid_run(name: &str, suite: &str) -> History {
         .expect("the binary can be started");
     let said =
         [output.stderr, output.stdout].map(|said| String::from_utf8_lossy(&said).into_owned());
-    assert_eq!(output.status.code(), Some(0), "{}", said.concat());
+    assert_eq!(output.status.code(), Some(code), "{}", said.concat());
 
     let run = scratch.path().join(format!("runs/{name}/latest"));
     let history = std::fs::File::open(run.join("history.jsonl")).expect("a history");
-    History::parse(BufReader::new(history)).expect("well-formed")
+    (History::parse(BufReader::new(history)).expect("well-formed"), said.concat())
+}
+
+#[test]
+fn the_smaller_of_two_data_centres_is_rebuilt_after_the_clients_have_stopped() {
+    let faults = valid_run("late-rebuild", LATE_REBUILD).faults();
+    assert!(faults[0].evidence.contains_key("ms until it was rebuilt"), "{faults:?}");
+}
+
+#[test]
+fn a_join_that_is_rightly_refused_leaves_the_run_unknown_with_the_reason() {
+    let (_, output) = run("refused-join", REFUSED_JOIN, 2);
+    assert!(output.contains("`join n4` is not complete: failed to join"), "{output}");
+    assert!(output.contains("keyspace `register` has 4 replicas"), "{output}");
 }
 
 #[test]
