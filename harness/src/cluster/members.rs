@@ -199,6 +199,11 @@ impl Node {
             return Ok(());
         }
         let Some(exit) = self.ended()? else { return Ok(()) };
+        // A failing disk ends a node with the same exit code. The disk fault restarts it, and if it is no member,
+        // it then ends again.
+        if is_refusal(exit) && self.has_disk_failed()? {
+            return Ok(());
+        }
         let has_left = self.role == Role::Leaving && (exit.code == Some(0) || is_refusal(exit));
         if has_left {
             self.role = Role::Spare(Some(exit));

@@ -134,13 +134,17 @@ impl Node {
     /// in force. Orders may be withdrawn while a node is about to end, and orders that affected
     /// nothing excuse nothing.
     pub(super) fn excuse(&mut self, exit: ExitEvidence) -> Result<Option<Excuse>> {
-        let (hits, before) = (self.hits()?, self.hits_before);
         let is_killed = exit.signal == Some(Signal::SIGKILL as i32);
-        if is_killed && hits.crashes > before.crashes {
+        if is_killed && self.hits()?.crashes > self.hits_before.crashes {
             return Ok(Some(Excuse::ReachedPoint));
         }
-        let has_bad_disk = self.has_damaged_disk || hits.failures() > before.failures();
+        let has_bad_disk = self.has_damaged_disk || self.has_disk_failed()?;
         Ok(has_bad_disk.then_some(Excuse::BadDisk))
+    }
+
+    /// Returns whether a fault has made a file operation fail since the process was started.
+    pub(super) fn has_disk_failed(&mut self) -> Result<bool> {
+        Ok(self.hits()?.failures() > self.hits_before.failures())
     }
 
     /// Returns what the node's disk has counted since the start of the run. All counts are zero if
