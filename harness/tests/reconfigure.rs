@@ -41,6 +41,24 @@ faults:
   - leave: { nodes: [n3], at: 1s, lasting: 4s }
 ";
 
+/// The disk of n3 fills up just after it has begun to leave. It cannot store the next map, and ends with an error.
+const FULL_DISK: &str = "
+suite: full-disk
+cluster:
+  nodes: 3
+  keyspaces:
+    register: { policy: register, n: 1, r: 1, w: 1 }
+workloads:
+  - workload: { register: { keyspace: register, ops-per-key: 6 } }
+    clients: 3
+    rate: 100
+must-recover: true
+phases: { warm-up: 2s, faults: 9s, recovery: 1s, quiesce: 30s }
+faults:
+  - leave: { nodes: [n3], at: 100ms, lasting: 8s }
+  - disk: { nodes: [n3], trouble: full, at: 250ms, lasting: 3s }
+";
+
 /// To rebuild the west takes four changes over a slow link, which outlast the clients.
 const LATE_REBUILD: &str = "
 suite: late-rebuild
@@ -103,6 +121,12 @@ fn run(name: &str, suite: &str, code: i32) -> (History, String) {
     let run = scratch.path().join(format!("runs/{name}/latest"));
     let history = std::fs::File::open(run.join("history.jsonl")).expect("a history");
     (History::parse(BufReader::new(history)).expect("well-formed"), said.concat())
+}
+
+#[test]
+fn a_leaving_node_whose_disk_failed_is_restarted_and_hands_over_its_keys() {
+    let faults = valid_run("full-disk", FULL_DISK).faults();
+    assert!(faults[0].evidence.contains_key("ms until it was complete"), "{faults:?}");
 }
 
 #[test]
