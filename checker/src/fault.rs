@@ -160,6 +160,14 @@ pub(crate) fn phases(events: &[Event]) -> Vec<(String, u64, Option<u64>)> {
 }
 
 impl FaultWindow {
+    /// The name of the evidence that [`FaultWindow::incomplete`] returns.
+    pub const NOT_COMPLETE: &str = "not complete";
+
+    /// Returns what a change of members waited for when the harness gave up on it, if it did.
+    pub fn incomplete(&self) -> Option<&str> {
+        self.evidence.get(Self::NOT_COMPLETE)?.as_str()
+    }
+
     /// Returns why the fault was called off, if it was.
     pub fn called_off(&self) -> Option<&str> {
         let why = self.evidence.get("called off")?.as_str();

@@ -138,7 +138,8 @@ fn the_smaller_of_two_data_centres_is_rebuilt_after_the_clients_have_stopped() {
 #[test]
 fn a_join_that_is_rightly_refused_leaves_the_run_unknown_with_the_reason() {
     let (_, output) = run("refused-join", REFUSED_JOIN, 2);
-    assert!(output.contains("`join n4` is not complete: failed to join"), "{output}");
+    let output = output.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(output.contains("(join n4) was not completed: failed to join"), "{output}");
     assert!(output.contains("keyspace `register` has 4 replicas"), "{output}");
 }
 

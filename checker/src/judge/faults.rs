@@ -1,8 +1,8 @@
 //! Checks that every fault took effect, left evidence, and ended.
 //!
 //! A harness that injects nothing and reports *valid* is worse than none. So a fault that never
-//! began, never ended, or left no evidence makes a run `Unknown`. It is never a violation by the
-//! store.
+//! began, never ended, or left no evidence makes a run `Unknown`, and so does a change of members
+//! that was not completed. It is never a violation by the store.
 //!
 //! Two cases are tolerated. A fault may be called off with a reason, if others of its kind took
 //! effect: the run still tests what the suite is about. And a fault may end without effect if most
@@ -98,7 +98,7 @@ fn without_ineffective(due: Vec<&FaultWindow>) -> (usize, Vec<&FaultWindow>) {
     }
     let is_excused = |fault: &FaultWindow| {
         let [rest, idle] = counts[&alike(fault)];
-        is_idle(fault) && idle < rest
+        is_idle(fault) && idle < rest && fault.incomplete().is_none()
     };
     let (idle, due): (Vec<_>, Vec<_>) = due.into_iter().partition(|&fault| is_excused(fault));
     (idle.len(), due)
@@ -112,8 +112,11 @@ fn lack(fault: &FaultWindow) -> Option<String> {
             None => "never took effect".to_owned(),
         },
         (Some(_), None, _) => "never ended".to_owned(),
-        (Some(_), Some(_), false) => "left no evidence that it took effect".to_owned(),
-        (Some(_), Some(_), true) => return None,
+        (Some(_), Some(_), has_effect) => match fault.incomplete() {
+            Some(why) => format!("was not completed: {why}"),
+            None if has_effect => return None,
+            None => "left no evidence that it took effect".to_owned(),
+        },
     };
     let about = match (fault.kind.as_str(), fault.description.as_str()) {
         (kind, "") => kind.to_owned(),
@@ -156,6 +159,17 @@ mod tests {
         let (verdict, summary) = judged(&(struck(1, true) + &called_off(2)));
         assert_eq!(verdict, Verdict::Valid, "{summary}");
         assert_eq!(summary, "2 faults: 1 took effect, left evidence and ended, 1 called off");
+    }
+
+    #[test]
+    fn a_change_that_was_not_completed_is_never_excused() {
+        for bit in [false, true] {
+            let end = format!(r#","evidence":{{"not complete":"n1 refuses"}},"bit":{bit}"#);
+            let last = event(3, "info", "begin", "") + &event(3, "info", "end", &end);
+            let (verdict, summary) = judged(&(struck(1, true) + &struck(2, true) + &last));
+            assert_eq!(verdict, Verdict::Unknown, "{summary}");
+            assert!(summary.ends_with("was not completed: n1 refuses"), "{summary}");
+        }
     }
 
     #[test]

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! Spare -admit-> Joining -settled-> Member -let_leave-> Leaving -ended-> Spare
-//!                                      '------ lose (killed, disk erased) ---^
+//!   ^--- refused ---'                  '------ lose (killed, disk erased) ---^
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -117,15 +117,16 @@ impl Cluster {
         node.start().await
     }
 
-    /// Makes spare nodes of those that were refused, and are not in `map`. The error names a node that still
-    /// asks to join.
+    /// Makes spare nodes of those that were refused, and are not in `map`. The error names a node that is not in it,
+    /// but still runs.
     pub(crate) fn dismiss_refused(&mut self, map: &ClusterMap) -> Result<(), String> {
         let is_member = |name: &str| map.members.iter().any(|member| member.node == name);
         for (name, node) in self.nodes.iter_mut().filter(|(name, _)| !is_member(name)) {
             match node.role {
                 Role::Joining(Some(_)) => node.role = Role::Spare(None),
                 Role::Joining(None) => return Err(format!("{name} has yet to join")),
-                Role::Member | Role::Leaving | Role::Spare(_) => {}
+                Role::Leaving => return Err(format!("{name} is no member, but has yet to end")),
+                Role::Member | Role::Spare(_) => {}
             }
         }
         Ok(())

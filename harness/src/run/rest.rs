@@ -23,10 +23,12 @@ impl Conductor<'_> {
     /// Waits for the replicas to agree, and returns whether they do. If not, the reason is recorded and judged later.
     pub(super) async fn quiesce(&mut self) -> Result<bool> {
         self.within_phase(Self::await_changes).await?;
-        for why in self.nemesis.abandon_changes(&mut self.cluster).await? {
-            self.progress.note(&why);
-        }
+        self.nemesis.abandon_changes(&mut self.cluster).await?;
+        let start = Instant::now();
         let unrest = self.within_phase(Self::await_rest).await?;
+        if let Some(why) = &unrest {
+            self.progress.note(&format!("not at rest after {:.1?}: {why}", start.elapsed()));
+        }
         self.nemesis.quiesced(unrest.as_deref())?;
         self.record_reaped().await?;
         Ok(unrest.is_none())
@@ -43,12 +45,8 @@ impl Conductor<'_> {
             let before = self.cluster.waits();
             let Some(why) = wait(self, patience).await? else { return Ok(None) };
             let waited = longest_wait(&before, &self.cluster.waits());
-            let Some(more) = extension(phase, granted, waited) else {
-                self.progress.note(&format!("not at rest after {:.1?}: {why}", phase + granted));
-                return Ok(Some(why));
-            };
-            self.progress
-                .note(&format!("the machine is busy, so the replicas get {more:.0?} more"));
+            let Some(more) = extension(phase, granted, waited) else { return Ok(Some(why)) };
+            self.progress.note(&format!("the machine is busy, so the nodes get {more:.0?} more"));
             (patience, granted) = (more, granted + more);
         }
     }

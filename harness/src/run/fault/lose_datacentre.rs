@@ -14,6 +14,7 @@
 use std::collections::VecDeque;
 
 use anyhow::Result;
+use checker::FaultWindow;
 use futures_util::future::BoxFuture;
 use store::cluster::map::ClusterMap;
 use tokio::sync::watch;
@@ -21,7 +22,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
 use super::members::{ASK_AGAIN, ChangeOfMembers, DECISION, before};
-use super::{Evidence, FaultAction, Healed, NOT_COMPLETE, Target, millis};
+use super::{Evidence, FaultAction, Healed, Target, millis};
 use crate::cluster::members;
 use crate::cluster::members::{Addresses, Survey};
 use crate::plan::fault::{Act, LostDatacentre};
@@ -161,10 +162,12 @@ impl FaultAction for LoseDatacentre {
                 Stage::Joining(join, evidence) => {
                     let (fault, cluster) = (to.fault, &mut *to.cluster);
                     join.measure(Target { fault, cluster, evidence }).await?;
-                    let waits_for = evidence.notes().get(NOT_COMPLETE).cloned();
-                    to.evidence.note(NOT_COMPLETE, waits_for);
+                    let waits_for = evidence.notes().get(FaultWindow::NOT_COMPLETE).cloned();
+                    to.evidence.note(FaultWindow::NOT_COMPLETE, waits_for);
                 }
-                Stage::Removing(_) => to.evidence.note(NOT_COMPLETE, &*self.waits_for.borrow()),
+                Stage::Removing(_) => {
+                    to.evidence.note(FaultWindow::NOT_COMPLETE, &*self.waits_for.borrow())
+                }
                 Stage::Surveying(_) | Stage::Over => {}
             }
             Ok(())

@@ -62,9 +62,6 @@ pub(crate) use evidence::{Evidence, millis};
 pub(crate) use impair::measure_wan;
 pub(crate) use wipe::hindrance;
 
-/// The name of the evidence that says what an abandoned change of members waited for.
-pub(super) const NOT_COMPLETE: &str = "not complete";
-
 /// A fault that is applied to a cluster. *Order of calls*: `inject poll* heal measure?`.
 pub(crate) trait FaultAction: Send {
     /// Injects the fault.

@@ -7,7 +7,6 @@ use anyhow::Result;
 
 use super::{InForce, Nemesis};
 use crate::cluster::Cluster;
-use crate::run::fault::NOT_COMPLETE;
 
 impl Nemesis {
     /// Polls the changes that the cluster goes on with, and ends those that are complete.
@@ -27,18 +26,14 @@ impl Nemesis {
         self.behind.values().any(InForce::is_change)
     }
 
-    /// Stops following the changes that still go on. Returns a sentence for each that says what it waits for.
-    pub(crate) async fn abandon_changes(&mut self, cluster: &mut Cluster) -> Result<Vec<String>> {
+    /// Stops following the changes that still go on, and records what each waits for.
+    pub(crate) async fn abandon_changes(&mut self, cluster: &mut Cluster) -> Result<()> {
         let late: Vec<_> = self.behind.extract_if(.., |_, state| state.is_change()).collect();
-        let mut reasons = Vec::new();
         for (_, mut state) in late {
             let (action, target) = state.on(cluster);
             action.measure(target).await?;
             self.ended(&state)?;
-            let act = &state.fault.act;
-            let why = state.evidence.notes().get(NOT_COMPLETE).and_then(|why| why.as_str());
-            reasons.extend(why.map(|why| format!("`{} {act}` is not complete: {why}", act.kind())));
         }
-        Ok(reasons)
+        Ok(())
     }
 }

@@ -24,6 +24,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Result;
+use checker::FaultWindow;
 use futures_util::future::BoxFuture;
 use serde_json::json;
 use tokio::sync::watch;
@@ -32,7 +33,7 @@ use tokio::time::{Instant, sleep};
 
 pub(super) use self::change::{ASK_AGAIN, DECISION};
 use self::change::{Change, Follower};
-use super::{Evidence, FaultAction, Healed, NOT_COMPLETE, Target, millis};
+use super::{Evidence, FaultAction, Healed, Target, millis};
 use crate::cluster::members;
 use crate::cluster::members::{Addresses, Role, Survey};
 use crate::plan::fault::Act;
@@ -92,7 +93,7 @@ impl ChangeOfMembers {
             stage: Stage::Over,
             is_ending: Arc::default(),
             has_begun: Arc::default(),
-            waits_for: watch::Sender::default(),
+            waits_for: watch::Sender::new("the members have yet to answer".to_owned()),
             begun: None,
             before: None,
             refusals: 0,
@@ -285,7 +286,8 @@ impl FaultAction for ChangeOfMembers {
             if !self.is_over() {
                 let refusal =
                     self.last_refusal.as_ref().filter(|_| !self.has_begun.load(Ordering::Relaxed));
-                to.evidence.note(NOT_COMPLETE, refusal.unwrap_or(&self.waits_for.borrow()));
+                to.evidence
+                    .note(FaultWindow::NOT_COMPLETE, refusal.unwrap_or(&self.waits_for.borrow()));
             }
             to.cluster.mend(to.fault)
         })
