@@ -73,7 +73,7 @@ impl Family for LostDatacentres<'_> {
             let why = centres.keys().next().and_then(|name| obstacle(suite, name));
             let why = why.unwrap_or_else(|| "the cluster has no data centres".to_owned());
             return Err(Mistake::at(at, why)
-                .help("it takes three: datacentres: { east: [n1], west: [n2], north: [n3] }"));
+                .help("for example: datacentres: { east: [n1], west: [n2], north: [n3] }"));
         }
         self.pace().validate(suite, at)
     }

@@ -12,6 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::{fmt, slice};
 
+use itertools::Itertools as _;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
@@ -84,10 +85,30 @@ pub(crate) struct Membership {
 }
 
 impl Membership {
+    fn centre(&self, node: &str) -> &str {
+        self.sites.get(node).map_or("", |site| &site.datacentre)
+    }
+
+    /// Checks that the members who are not `lost` can still decide on a change.
+    fn keeps_majority(&self, lost: &[String]) -> Result<(), String> {
+        let all = self.weights.len();
+        let left = self.weights.keys().filter(|node| !lost.contains(node)).count();
+        if left * 2 > all {
+            return Ok(());
+        }
+        Err(format!("{left} of {all} members would be left, which is not more than half"))
+    }
+
+    /// Whether all keys keep their number of replicas if `spare` takes the place of `lost`.
+    fn can_replace(&self, lost: &str, spare: &str) -> bool {
+        self.centre(lost) == self.centre(spare)
+            || self.suffices_with(lost, 0) && self.suffices_with(spare, 0)
+    }
+
     /// Whether enough members in the data centre of `node` hold keys if it has this weight.
     fn suffices_with(&self, node: &str, weight: u32) -> bool {
-        let centre = |node: &str| self.sites.get(node).map_or("", |site| &site.datacentre);
-        let weights = self.weights.iter().filter(|(other, _)| centre(other) == centre(node));
+        let weights =
+            self.weights.iter().filter(|(other, _)| self.centre(other) == self.centre(node));
         let others = weights.filter(|(other, weight)| *other != node && **weight > 0).count();
         others + usize::from(weight > 0) >= self.replicas
     }
@@ -174,11 +195,17 @@ impl Act {
                 Ok(Act::Remove(vec![node.clone()]))
             }
             Act::Replace(Replacement { lost, by }) => {
-                let by = vec![now.spare(by)?];
-                let lost = now.free_members(lost).next();
-                let lost = vec![lost.ok_or_else(|| impossible("be lost"))?.clone()];
-                Ok(Act::Replace(Replacement { lost, by }))
+                now.spare(by)?;
+                now.free_members(lost).next().ok_or_else(|| impossible("be lost"))?;
+                let spares = by.iter().filter(|node| now.spares.contains(*node));
+                let mut pairs = now.free_members(lost).cartesian_product(spares);
+                let pair = pairs.find(|(lost, by)| now.can_replace(lost, by));
+                let (lost, by) =
+                    pair.ok_or("there is no spare node in the data centre of the member")?;
+                now.keeps_majority(slice::from_ref(lost))?;
+                Ok(Act::Replace(Replacement { lost: vec![lost.clone()], by: vec![by.clone()] }))
             }
+            Act::LoseDatacentre(lost) => now.keeps_majority(&lost.nodes).map(|()| self.clone()),
             Act::Reweigh(Reweighing { nodes, weight }) => {
                 let is_possible = |node: &&String| {
                     now.weights[*node] != *weight && now.suffices_with(node, *weight)
@@ -322,6 +349,7 @@ mod tests {
 
     use super::*;
     use crate::plan::Plan;
+    use crate::plan::fault::LostDatacentre;
     use crate::plan::grudge::Grudge;
     use crate::plan::suite::smoke_with;
 
@@ -369,6 +397,32 @@ mod tests {
         assert_eq!(chosen(&Act::Remove(all()), &busy), "no member can be removed now");
         let lost = Act::Replace(Replacement { lost: all(), by: names(&["n5"]) });
         assert_eq!(chosen(&lost, &busy), "no member can be lost now");
+    }
+
+    #[test]
+    fn members_are_lost_only_if_a_majority_is_left() {
+        let lose =
+            |nodes| Act::LoseDatacentre(LostDatacentre { datacentre: "west".to_owned(), nodes });
+        assert_eq!(chosen(&lose(names(&["n4", "n5"])), &now()), "west: n4 n5");
+        assert!(
+            chosen(&lose(names(&["n3", "n4"])), &now()).starts_with("2 of 4 members would be left")
+        );
+        let two = Membership { weights: now().weights.into_iter().take(2).collect(), ..now() };
+        let replace = Act::Replace(Replacement { lost: names(&["n1"]), by: names(&["n5"]) });
+        assert!(chosen(&replace, &two).starts_with("1 of 2 members would be left"));
+    }
+
+    #[test]
+    fn a_replacement_keeps_the_replicas_of_each_data_centre() {
+        let west = Site { datacentre: "west".to_owned(), ..Site::default() };
+        let sites = BTreeMap::from(["n3", "n5"].map(|node| (node.to_owned(), west.clone())));
+        let now = |replicas| Membership { sites: sites.clone(), replicas, ..now() };
+        let replace = |lost| Act::Replace(Replacement { lost, by: names(&["n5"]) });
+        assert_eq!(chosen(&replace(names(&["n1", "n3"])), &now(1)), "n1 by n5");
+        assert_eq!(chosen(&replace(names(&["n1", "n3"])), &now(2)), "n3 by n5");
+        assert!(
+            chosen(&replace(names(&["n1"])), &now(2)).contains("in the data centre of the member")
+        );
     }
 
     #[test]
