@@ -58,6 +58,13 @@ pub(crate) struct Survey {
     pub(crate) received_bytes: BTreeMap<String, u64>,
 }
 
+impl Survey {
+    /// Returns whether `node` is in the map.
+    pub(crate) fn has_member(&self, node: &str) -> bool {
+        self.map.members.iter().any(|member| member.node == node)
+    }
+}
+
 impl Cluster {
     /// Returns the entry for node `name` in the configuration of `seen_by`.
     pub(super) fn member(&self, name: &str, seen_by: &str, weight: u32) -> store::Member {

@@ -183,8 +183,7 @@ async fn remove(
     waits_for: watch::Sender<String>,
 ) -> ClusterMap {
     // Each request goes to another member, because one that is paused or cut off decides nothing.
-    let mut alive =
-        nodes.iter().filter(|(name, _)| !lost.contains(name)).map(|(_, it)| *it).cycle();
+    let mut alive = nodes.iter().filter(|(name, _)| !lost.contains(name)).cycle();
     loop {
         let why = match members::survey(&nodes).await {
             Err(why) => format!("{why:#}"),
@@ -194,7 +193,9 @@ async fn remove(
                 }
                 Some(member) => {
                     let request = ["REMOVE", member, "ACCEPT-LOSS"];
-                    let at = alive.next().expect("more than half of the members are left");
+                    let next =
+                        alive.by_ref().take(nodes.len()).find(|(name, _)| survey.has_member(name));
+                    let (_, &at) = next.expect("more than half of the members are left");
                     match members::change(at, &request, DECISION).await {
                         Ok(()) => format!("{member} has just been declared dead"),
                         Err(why) => why.to_string(),
@@ -217,8 +218,8 @@ async fn remove(
 /// Returns the first of the `lost` members that was not declared dead yet.
 fn next_to_remove<'l>(survey: &Survey, lost: &'l [String]) -> Option<&'l String> {
     let is_left = |node: &&String| {
-        let is_member = survey.map.members.iter().any(|member| member.node == **node);
-        is_member && !survey.map.dead.iter().any(|dead| dead.as_str() == node.as_str())
+        survey.has_member(node)
+            && !survey.map.dead.iter().any(|dead| dead.as_str() == node.as_str())
     };
     lost.iter().find(is_left)
 }

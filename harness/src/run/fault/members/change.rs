@@ -103,7 +103,7 @@ impl Follower {
         // harness had given up by then, the member that leaves would count as crashed.
         let mut may_have_begun = false;
         // Each request goes to another member, because one that is paused or cut off decides nothing.
-        for &node in self.nodes.values().cycle() {
+        for (name, &node) in self.nodes.iter().cycle() {
             let is_last = self.is_ending.load(Ordering::Relaxed) && !may_have_begun;
             let why = match members::survey(&self.nodes).await {
                 Err(why) => format!("{why:#}"),
@@ -114,6 +114,7 @@ impl Follower {
                         Err(why) => why,
                     }
                 }
+                Ok(survey) if !survey.has_member(name) => self.waits_for.borrow().clone(),
                 Ok(_) => match self.change.request() {
                     None => "the node has yet to join".to_owned(),
                     Some(_) if is_last => return Err(self.waits_for.borrow().clone()),
