@@ -178,8 +178,7 @@ impl Conductor<'_> {
         let open = OpenLoops::new(self.plan, start, self.recorder.clock())?;
         let mut workers = self.start_workers(seats, start, &open, &stopped);
         let followed = self.follow(start, &mut workers).await;
-        // Every fault has ended already, unless a step failed. This heals what is left in that
-        // case.
+        // Heals what a failed step has left in force, and waits for nodes that were restarted.
         let healed = self.nemesis.heal(&mut self.cluster).await;
         followed.and(healed)?;
         let end = Instant::now();
