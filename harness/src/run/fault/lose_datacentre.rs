@@ -166,7 +166,7 @@ impl FaultAction for LoseDatacentre {
                     to.evidence.note(FaultWindow::NOT_COMPLETE, waits_for);
                 }
                 Stage::Removing(_) => {
-                    to.evidence.note(FaultWindow::NOT_COMPLETE, &*self.waits_for.borrow())
+                    to.evidence.note(FaultWindow::NOT_COMPLETE, &*self.waits_for.borrow());
                 }
                 Stage::Surveying(_) | Stage::Over => {}
             }
