@@ -60,6 +60,12 @@ impl PlannedFault {
     pub fn end(&self) -> Duration {
         self.at + self.lasting
     }
+
+    /// Returns whether both faults may be in force at once. One with `after_operations` has no fixed time.
+    pub(crate) fn may_overlap(&self, other: &PlannedFault) -> bool {
+        let has_no_time = self.after_operations.or(other.after_operations).is_some();
+        has_no_time || other.at < self.end() && self.at < other.end()
+    }
 }
 
 /// Returns the faults of a run ordered by begin, and the indices of entries that could not be

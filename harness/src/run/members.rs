@@ -58,6 +58,6 @@ impl Conductor<'_> {
         {
             return Ok(fault.clone());
         }
-        Ok(fault.among_members(&self.cluster.membership(self.nemesis.held())?))
+        Ok(fault.among_members(&self.cluster.membership(self.nemesis.held())?, &self.plan.faults))
     }
 }

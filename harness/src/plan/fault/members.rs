@@ -149,7 +149,14 @@ impl FaultSpec {
 impl PlannedFault {
     /// Returns this fault with members in the place of spare nodes, on which it would have no effect.
     /// A spare node may still be on one side of a partition.
-    pub(crate) fn among_members(&self, now: &Membership) -> PlannedFault {
+    ///
+    /// A member that another of the `planned` faults will hold meanwhile is not taken: that fault would
+    /// restart it, for example on a disk whose fsync has failed.
+    pub(crate) fn among_members(&self, now: &Membership, planned: &[PlannedFault]) -> PlannedFault {
+        let is_reserved = |node: &String| {
+            let mut holders = planned.iter().filter(|other| other.may_hold(node));
+            !self.act.holds().is_empty() && holders.any(|other| self.may_overlap(other))
+        };
         let members: Vec<&String> = now.weights.keys().collect();
         let mut act = self.act.clone();
         for spare in &now.spares {
@@ -162,7 +169,8 @@ impl PlannedFault {
             let is_idle =
                 links.is_none_or(|it| !it.pairs().any(|(a, b)| is_member(a) && is_member(b)));
             let is_free = |node: &&&String| {
-                links.is_some() || !own.contains(node) && !now.busy.contains(**node)
+                links.is_some()
+                    || !own.contains(node) && !now.busy.contains(**node) && !is_reserved(node)
             };
             let free: Vec<&&String> = members.iter().filter(is_free).collect();
             if own.contains(spare) && is_idle && !free.is_empty() {
@@ -451,20 +459,25 @@ mod tests {
         }
     }
 
+    /// Returns a fault that lasts a second.
+    fn planned(act: Act, at_ms: u64) -> PlannedFault {
+        let (at, lasting) = (Duration::from_millis(at_ms), Duration::from_secs(1));
+        PlannedFault { fault: 1, spec: 0, at, after_operations: None, lasting, leader: None, act }
+    }
+
+    #[test]
+    fn a_member_that_a_later_fault_will_hold_is_not_hit_in_place_of_a_spare_node() {
+        let hit = |kill_at_ms| {
+            let kill = planned(Act::Kill(names(&["n2"])), kill_at_ms);
+            planned(Act::Pause(names(&["n5"])), 0).among_members(&now(), &[kill]).act
+        };
+        assert_eq!(hit(999), Act::Pause(names(&["n3"])));
+        assert_eq!(hit(1000), Act::Pause(names(&["n2"])));
+    }
+
     #[test]
     fn a_fault_of_a_spare_node_hits_a_member_in_its_place() {
-        let hit = |act: Act| {
-            let planned = PlannedFault {
-                fault: 1,
-                spec: 0,
-                at: Duration::ZERO,
-                after_operations: None,
-                lasting: Duration::from_secs(1),
-                leader: None,
-                act,
-            };
-            planned.among_members(&now()).act.to_string()
-        };
+        let hit = |act| planned(act, 0).among_members(&now(), &[]).act.to_string();
         assert_eq!(hit(Act::Kill(names(&["n1", "n5"]))), "n1 n3", "n1 is killed already");
         assert_eq!(hit(Act::Wipe("n2".to_owned())), "n2");
         let all = names(&["n1", "n2", "n3", "n4", "n5"]);
