@@ -61,10 +61,9 @@ impl PlannedFault {
         self.at + self.lasting
     }
 
-    /// Returns whether both faults may be in force at once. One with `after_operations` has no fixed time.
+    /// Returns whether `other` may be in force between `at` and the end of this fault.
     pub(crate) fn may_overlap(&self, other: &PlannedFault) -> bool {
-        let has_no_time = self.after_operations.or(other.after_operations).is_some();
-        has_no_time || other.at < self.end() && self.at < other.end()
+        other.after_operations.is_some() || other.at < self.end() && self.at < other.end()
     }
 }
 

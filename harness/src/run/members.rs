@@ -51,13 +51,20 @@ impl Conductor<'_> {
     }
 
     /// Returns `fault` with members in the place of spare nodes, unless the suite names its nodes.
-    pub(super) fn among_members(&mut self, fault: &PlannedFault) -> Result<PlannedFault> {
+    pub(super) fn among_members(
+        &mut self,
+        fault: &PlannedFault,
+        now: Duration,
+    ) -> Result<PlannedFault> {
         let spec = self.plan.suite.faults.get(fault.spec);
         if self.plan.suite.cluster.definition().is_some()
             || !spec.is_some_and(FaultSpec::affects_any)
         {
             return Ok(fault.clone());
         }
-        Ok(fault.among_members(&self.cluster.membership(self.nemesis.held())?, &self.plan.faults))
+        // With `after_operations`, a fault begins before its `at`.
+        let timed = PlannedFault { at: fault.at.min(now), ..fault.clone() };
+        let members = self.cluster.membership(self.nemesis.claimed())?;
+        Ok(PlannedFault { at: fault.at, ..timed.among_members(&members, &self.plan.faults) })
     }
 }

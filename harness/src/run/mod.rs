@@ -200,19 +200,19 @@ impl Conductor<'_> {
         let mut timeline = Timeline::of(self.plan);
         while self.wait(start, &mut timeline, workers).await? {
             if let Some(step) = timeline.take(start.elapsed()) {
-                self.step(step).await?;
+                self.step(step, start.elapsed()).await?;
             }
         }
         Ok(())
     }
 
-    async fn step(&mut self, step: Step) -> Result<()> {
+    async fn step(&mut self, step: Step, now: Duration) -> Result<()> {
         match step {
             Step::Phase(phase) => self.phase(phase.name()),
             Step::Begin(number) => {
                 let fault = self.plan.faults.iter().find(|fault| fault.fault == number);
                 let fault = fault.with_context(|| format!("fault {number} is not planned"))?;
-                let fault = self.among_members(fault)?;
+                let fault = self.among_members(fault, now)?;
                 self.nemesis.begin(&mut self.cluster, &fault).await?;
                 self.progress.fault();
                 Ok(())

@@ -116,6 +116,12 @@ impl Nemesis {
         open.cloned().collect()
     }
 
+    /// Returns the nodes that faults hold now, or will hold when they no longer have to wait.
+    pub(crate) fn claimed(&self) -> BTreeSet<String> {
+        let waiting = self.held_back.values().flat_map(|(fault, _)| fault.act.holds());
+        waiting.cloned().chain(self.held()).collect()
+    }
+
     /// Records a node that ended by itself. If a fault waits for that node to come back, the fault
     /// is over, except if the node's disk was lost: its data is still missing.
     pub fn crashed(&mut self, crash: &crate::cluster::Crash) -> Result<()> {
