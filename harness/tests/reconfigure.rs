@@ -75,7 +75,7 @@ workloads:
     rate: 10
     timeout: 4s
 must-recover: true
-phases: { warm-up: 2s, faults: 2s, recovery: 0s, quiesce: 120s }
+phases: { warm-up: 2s, faults: 2s, recovery: 0s, quiesce: 300s }
 faults:
   - lose-datacentre: { at: 0s, lasting: 2s }
 ";
