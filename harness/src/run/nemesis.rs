@@ -256,6 +256,8 @@ impl Nemesis {
             }
             self.follow_changes(cluster).await?;
         }
+        // The exit status of a node that ended during this wait belongs in the evidence of its fault.
+        cluster.crashes()?.iter().try_for_each(|crash| self.crashed(crash))?;
         let standings = catch_up::ask(&cluster.probes()).await;
         let left: Vec<_> = self.behind.extract_if(.., |_, state| !state.is_change()).collect();
         left.into_iter().try_for_each(|(_, mut state)| {
