@@ -98,6 +98,8 @@ pub enum EngineError {
         action: &'static str,
         /// The file or directory it was applied to.
         path: std::path::PathBuf,
+        /// The kind of the error.
+        kind: io::ErrorKind,
         /// The error message of the operating system.
         message: String,
     },
@@ -132,7 +134,12 @@ impl EngineError {
     /// Returns a converter for `map_err`: an I/O error that happened while doing `action` to `path`.
     pub(crate) fn io(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> EngineError {
         let path = path.to_owned();
-        move |error| EngineError::Io { action, path, message: error.to_string() }
+        move |error| EngineError::Io {
+            action,
+            path,
+            kind: error.kind(),
+            message: error.to_string(),
+        }
     }
 
     pub(crate) fn damaged(path: &Path, offset: u64, message: &str) -> EngineError {

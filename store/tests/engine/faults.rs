@@ -176,12 +176,12 @@ impl Run {
         }
     }
 
-    /// Restarts the process, after a proper close or a kill. After a failed sync the power is lost too: the
-    /// next process would read data from the page cache that is not on disk, which no program can detect
-    /// (Rebello et al., ATC 2020, §3).
+    /// Restarts the process, after a proper close or a kill. The power is lost too where the manual asks for
+    /// a remount: after a failed sync of the directory, or of a file if the disk may be full at the start.
     fn restart(&mut self) {
         self.read_snapshots();
-        if self.disk.failed_syncs() > 0 {
+        let may_be_full = self.faults.iter().any(|&operation| operation >= self.disk.operations());
+        if self.disk.has_lost_names() || self.disk.failed_syncs() > 0 && may_be_full {
             return self.lose_power();
         }
         let has_failed = self.faults.iter().any(|&operation| operation < self.disk.operations());
@@ -195,8 +195,10 @@ impl Run {
         }
         self.tree = None;
         let (latest, losses) = (self.latest().clone(), self.losses);
+        let in_doubt = self.in_doubt.clone();
         self.start();
-        assert!(self.losses > losses || *self.latest() == latest, "a restart must lose nothing");
+        let is_whole = *self.latest() == latest || Some(self.latest()) == in_doubt.as_ref();
+        assert!(self.losses > losses || is_whole, "a restart must lose nothing");
     }
 
     fn lose_power(&mut self) {

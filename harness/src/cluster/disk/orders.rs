@@ -15,9 +15,8 @@
 //!
 //! After a failed write the bundled engine accepts no more writes until it is restarted, so healing
 //! the disk is not enough. After a failed fsync, the power should be cut before that restart
-//! ([`lose_power`]). Otherwise the new process reads data from the page cache that the disk does
-//! not have, a second fsync succeeds, and the next power loss leaves a hole in the log, at which
-//! the engine rightly refuses to start.
+//! ([`lose_power`]). Otherwise the new process sees what the page cache has and the disk does not.
+//! That would hide a write that was acknowledged in spite of the failure.
 //!
 //! Source: Ganesan et al., "Redundancy Does Not Imply Fault Tolerance", FAST 2017, table 1.
 //!

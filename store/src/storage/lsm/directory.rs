@@ -144,6 +144,14 @@ impl Directory {
         Ok(self.sync()?)
     }
 
+    /// Frees the space that a failed attempt to publish `path` has taken, if it has taken any.
+    pub(super) fn discard_unpublished(&self, path: &Path) -> Result<(), EngineError> {
+        match self.remove(&path.with_extension(TEMPORARY)) {
+            Err(EngineError::Io { kind: std::io::ErrorKind::NotFound, .. }) => Ok(()),
+            removed => removed,
+        }
+    }
+
     /// Makes created, renamed and removed names durable. After one failure, every call fails: the failed sync
     /// may have lost names of other threads, whose own syncs would then succeed without having written them.
     pub(super) fn sync(&self) -> Result<(), EngineError> {

@@ -19,15 +19,13 @@
 //!   synced first; and the range that a sync covers is fixed when it begins ([`SyncTracker`]). This is why an
 //!   orderly close can mark the log as durable in every sync mode.
 //! - Recovery calls the records that it read durable, although a killed process may have left them in the
-//!   page cache. It therefore syncs the segments it replayed, except those that the next header calls synced.
+//!   page cache. It therefore rewrites the segments it replayed, except those that the next header calls
+//!   synced ([`rewrite()`]).
 //! - A segment header and its name are durable before a record follows it. So only the last segment can lack
 //!   a header, and the headers of later segments are known even if their records are lost.
 //!
 //! Limits: damage to records that no later record calls synced looks like a tear. A clean end therefore
-//! appends an empty record that calls all earlier ones synced. There is one more case: an fsync failed, and
-//! another process starts before the machine does. That process reads data from the page cache that is not on
-//! disk, its own fsync succeeds, and it calls the data durable. A power loss then leaves a hole that passes
-//! for damage.
+//! appends an empty record that calls all earlier ones synced.
 //!
 //! Source: Mohan et al., "ARIES", TODS 1992, §3, for the log; Gray and Reuter, "Transaction Processing",
 //! 1993, §9.2, for finding the end of the log by reading instead of storing it.
@@ -41,6 +39,7 @@ use crate::storage::engine::EngineError;
 mod end;
 mod reach;
 mod replay;
+mod rewrite;
 mod segment;
 mod sync_tracker;
 #[cfg(test)]
@@ -50,6 +49,7 @@ mod window;
 pub(super) use end::{End, require_droppable};
 use replay::Replay;
 pub(super) use replay::does_not_follow;
+use rewrite::rewrite;
 pub(super) use segment::Segment;
 pub(super) use sync_tracker::SyncTracker;
 use window::Window;
@@ -66,8 +66,8 @@ pub(super) struct Recovered {
 }
 
 /// Replays the segments `numbers`, oldest first, and passes every entry to `apply` in order, with the
-/// sequence number of its batch. Then it cuts off a torn tail, removes the segments after it, and syncs the
-/// rest, because after a process crash some of the records may only be in the page cache.
+/// sequence number of its batch. Then it cuts off a torn tail, removes the segments after it, and makes the
+/// rest durable, because some of the records may only be in the page cache.
 ///
 /// *Requires* at least one number. Holds one record in memory at a time.
 pub(super) fn recover(
@@ -93,8 +93,8 @@ pub(super) fn recover(
         replay.run(&mut apply)?;
         match End::of(&mut replay, directory, later)? {
             End::Goes { is_synced: true } => {}
-            End::Goes { is_synced: false } => replay.sync()?,
-            End::Stops { torn_bytes } => return stop(directory, replay, torn_bytes, later),
+            End::Goes { is_synced: false } => drop(rewrite(directory, &replay)?),
+            End::Stops { torn_bytes } => return stop(directory, &replay, torn_bytes, later),
         }
         next_sequence = Some(replay.sequence());
         rest = later;
@@ -104,7 +104,7 @@ pub(super) fn recover(
 /// Ends the log after the last complete record of `replay`.
 fn stop(
     directory: &Directory,
-    replay: Replay,
+    replay: &Replay,
     torn_bytes: u64,
     later: &[u64],
 ) -> Result<Recovered, EngineError> {
@@ -119,7 +119,7 @@ fn stop(
     }
     end::drop_segments(directory, later, next_sequence)?;
     let is_marked = replay.is_marked();
-    Ok(Recovered { segment: replay.resume()?, next_sequence, is_marked })
+    Ok(Recovered { segment: rewrite(directory, replay)?.resume()?, next_sequence, is_marked })
 }
 
 /// Contents of one segment.

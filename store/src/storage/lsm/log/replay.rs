@@ -131,15 +131,14 @@ impl Replay {
         Ok(header.filter(|it| (self.sequence..=furthest).contains(&it.sequence)))
     }
 
-    /// Makes the records durable that were read: a killed process may have left them in the page cache only.
-    pub(super) fn sync(&self) -> Result<(), EngineError> {
-        self.window.sync()
-    }
-
     /// Reopens the segment for writing after its last complete record.
     pub(super) fn resume(self) -> Result<Segment, EngineError> {
         let (file, path) = self.window.into_file();
         Segment::resume(file, path, self.header, self.offset)
+    }
+
+    pub(super) fn number(&self) -> u64 {
+        self.header.number
     }
 
     pub(super) fn path(&self) -> &Path {

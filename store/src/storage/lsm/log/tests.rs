@@ -344,6 +344,52 @@ fn what_a_killed_process_left_in_memory_is_durable_after_a_start() {
 }
 
 #[test]
+fn records_whose_sync_failed_are_durable_after_a_start() {
+    for number in [1, 2] {
+        let disk = ModelDisk::new();
+        let directory = open(&disk).unwrap();
+        unsynced_segments(&directory, [0, 0]);
+        disk.fail_operation(disk.operations(), ErrorKind::Other);
+        directory.vfs().open(&directory.log(number)).unwrap().sync().unwrap_err();
+
+        let mut segment = recover(&directory, &[1, 2], |_, _| ()).unwrap().segment;
+        append(&mut segment, 5, b"acknowledged").unwrap();
+        segment.file().sync().unwrap();
+
+        let left = open(&disk.after_power_loss(ALL_LOST)).unwrap();
+        assert_eq!(sequences(&left, &[1, 2]).unwrap(), [1, 2, 3, 4, 5], "segment {number}");
+    }
+}
+
+#[test]
+fn a_start_without_space_for_a_copy_syncs_the_segment() {
+    for (step, name) in (0..).zip(["create", "write", "sync", "rename"]) {
+        let disk = ModelDisk::new();
+        let directory = open(&disk).unwrap();
+        unsynced_segments(&directory, [0, 0]);
+        disk.fail_operation(disk.operations() + step, ErrorKind::StorageFull);
+        assert_eq!(sequences(&directory, &[1, 2]).unwrap(), [1, 2, 3, 4], "{name}");
+        assert!(directory.list().unwrap().temporary.is_empty(), "{name}");
+        let left = open(&disk.after_power_loss(ALL_LOST)).unwrap();
+        assert_eq!(sequences(&left, &[1, 2]).unwrap(), [1, 2, 3, 4], "{name}");
+    }
+}
+
+#[test]
+fn a_record_that_vanishes_between_replay_and_copy_fails_the_start() {
+    let disk = ModelDisk::new();
+    let directory = open(&disk).unwrap();
+    unsynced_segments(&directory, [0]);
+    let evict = |_, _: EntryRef<'_>| {
+        disk.truncate(&directory.log(1), content() - 3);
+        disk.truncate(&directory.log(1), content());
+    };
+    let error = recover(&directory, &[1], evict).unwrap_err();
+    assert!(error.to_string().contains("changed while it was read"), "{error}");
+    assert_eq!(sequences(&directory, &[1]).unwrap(), [1]);
+}
+
+#[test]
 fn a_tear_that_a_later_header_or_record_calls_synced_is_damage() {
     let torn = SEGMENT_HEADER_BYTES as u64 + record(0, 1, 0, b"value").len() as u64;
     let message = "a later segment says it was synced";

@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::super::directory::Directory;
+use super::super::directory::{Directory, TemporaryFile};
 use super::super::vfs::VfsFile;
 use crate::storage::engine::EngineError;
 
@@ -61,6 +61,19 @@ impl Window {
         }
         let at = usize::try_from(offset - self.begin).expect("the window covers the offset");
         Ok(Some(&self.bytes[at..at + bytes]))
+    }
+
+    /// Appends the bytes before `end` to `copy`.
+    pub(super) fn copy_to(
+        &mut self,
+        copy: &mut TemporaryFile<'_>,
+        end: u64,
+    ) -> Result<(), EngineError> {
+        for begin in (0..end.min(self.length)).step_by(WINDOW_BYTES) {
+            self.fill(begin, (end - begin).min(WINDOW_BYTES as u64) as usize)?;
+            copy.append(&self.bytes)?;
+        }
+        Ok(())
     }
 
     /// Offset after the last nonzero byte, or `from` if there is none at or after it.

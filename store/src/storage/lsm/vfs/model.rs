@@ -55,6 +55,7 @@ struct State {
     directories: BTreeMap<PathBuf, Directory>,
     locked: BTreeSet<PathBuf>,
     failed_syncs: u64,
+    has_lost_names: bool,
 }
 
 impl ModelDisk {
@@ -84,6 +85,11 @@ impl ModelDisk {
     /// Number of failed syncs. If it is not zero, reads may return data that can never become durable.
     pub fn failed_syncs(&self) -> u64 {
         self.state().failed_syncs
+    }
+
+    /// Whether the sync of a directory has failed, so that listings may show names that are not durable.
+    pub fn has_lost_names(&self) -> bool {
+        self.state().has_lost_names
     }
 
     /// Cuts the power once `operations` operations are done in total. Everything fails afterwards, including
@@ -219,6 +225,7 @@ impl Vfs for ModelDisk {
             Ok(()) => directory.sync(),
             Err(ref error) if !power::is_off(error) => {
                 directory.forget_unsynced();
+                state.has_lost_names = true;
                 state.failed_syncs += 1;
             }
             Err(_) => {}

@@ -1,0 +1,44 @@
+//! Makes a replayed segment durable by replacing it with a copy.
+//!
+//! An fsync is not enough. When one fails, Linux keeps the pages in the page cache and marks them as clean.
+//! The next process replays them, and its own fsync succeeds without writing them. That leaves a hole in the
+//! log, before records that are acknowledged later. Writing the records again in place would put those at
+//! risk that are durable already.
+//!
+//! Source: Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020, §3.
+
+use std::io::{self, ErrorKind};
+
+use super::super::directory::Directory;
+use super::replay::Replay;
+use super::window::Window;
+use crate::storage::engine::EngineError;
+
+/// Replaces the segment of `replayed` with a durable copy that ends after its last complete record. Returns
+/// the replay of that copy. On a full disk the segment is only synced, so that its data can still be read.
+pub(super) fn rewrite(directory: &Directory, replayed: &Replay) -> Result<Replay, EngineError> {
+    let path = replayed.path();
+    let mut original = Window::open(directory, path.to_owned())?;
+    match directory.publish_in_parts(path, |copy| original.copy_to(copy, replayed.offset())) {
+        Err(EngineError::Io {
+            kind: ErrorKind::StorageFull | ErrorKind::QuotaExceeded, ..
+        }) => {
+            directory.last_sync()?;
+            directory.discard_unpublished(path)?;
+            tracing::warn!(
+                path = %path.display(),
+                "no space to copy the log: if an fsync has failed before, free some space and restart"
+            );
+            original.sync()?;
+        }
+        published => published?,
+    }
+    // Pages that were never written may have left the page cache since they were replayed.
+    let mut copy = Replay::begin(directory, replayed.number(), None)?;
+    copy.run(&mut |_, _| ())?;
+    if copy.sequence() != replayed.sequence() {
+        let changed = io::Error::other("the file changed while it was read; start again");
+        return Err(EngineError::io("copy", path)(changed));
+    }
+    Ok(copy)
+}
