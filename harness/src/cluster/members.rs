@@ -58,13 +58,6 @@ pub(crate) struct Survey {
     pub(crate) received_bytes: BTreeMap<String, u64>,
 }
 
-impl Survey {
-    /// Returns whether `node` is in the map.
-    pub(crate) fn has_member(&self, node: &str) -> bool {
-        self.map.members.iter().any(|member| member.node == node)
-    }
-}
-
 impl Cluster {
     /// Returns the entry for node `name` in the configuration of `seen_by`.
     pub(super) fn member(&self, name: &str, seen_by: &str, weight: u32) -> store::Member {
@@ -127,8 +120,7 @@ impl Cluster {
     /// Makes spare nodes of those that were refused, and are not in `map`. The error names a node that is not in it,
     /// but still runs.
     pub(crate) fn dismiss_refused(&mut self, map: &ClusterMap) -> Result<(), String> {
-        let is_member = |name: &str| map.members.iter().any(|member| member.node == name);
-        for (name, node) in self.nodes.iter_mut().filter(|(name, _)| !is_member(name)) {
+        for (name, node) in self.nodes.iter_mut().filter(|(name, _)| !map.has_member(name)) {
             match node.role {
                 Role::Joining(Some(_)) => node.role = Role::Spare(None),
                 Role::Joining(None) => return Err(format!("{name} has yet to join")),

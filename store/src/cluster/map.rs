@@ -186,6 +186,11 @@ impl ClusterMap {
         self.change.is_none() && self.dead.is_empty()
     }
 
+    /// Whether `node` is a member, also one that joins, leaves or was declared dead.
+    pub fn has_member(&self, node: &str) -> bool {
+        self.members.iter().any(|member| member.node == node)
+    }
+
     /// The members with their current weights.
     fn weights(&self) -> BTreeMap<NodeId, u32> {
         self.members.iter().map(|member| (name(member), member.weight)).collect()
@@ -248,7 +253,7 @@ impl ClusterMap {
         }
         let mut members = self.members.clone();
         if let Some(member) = joins {
-            if members.iter().any(|it| it.node == member.node) {
+            if self.has_member(&member.node) {
                 return Err(Refusal::Known(member.node));
             }
             if member.datacentre.is_empty() && members.iter().all(|it| !it.datacentre.is_empty()) {
@@ -271,7 +276,7 @@ impl ClusterMap {
         if change.from.contains_key(node) || change.to.remove(node).is_none() {
             return None;
         }
-        if self.members.iter().any(|it| it.node == by.node) {
+        if self.has_member(&by.node) {
             return Some(Err(Refusal::Known(by.node.clone())));
         }
         change.to.insert(name(by), by.weight);

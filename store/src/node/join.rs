@@ -38,8 +38,7 @@ pub(super) async fn known(
         None if config.join => None,
         None => latest(config).await,
     };
-    let is_out = |map: &ClusterMap| !map.members.iter().any(|it| it.node == config.node);
-    if map.as_ref().is_some_and(is_out) {
+    if map.as_ref().is_some_and(|map| !map.has_member(&config.node)) {
         let way_on = "to add it, start it with an empty directory and `join: true`";
         return Err(StartError::Join(format!("it has left the cluster; {way_on}")));
     }

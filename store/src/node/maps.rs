@@ -122,8 +122,7 @@ impl Maps {
         if map.dead.iter().any(|dead| dead.as_str() == node) {
             return Some(format!("`{node}` was declared dead, and is no member"));
         }
-        let is_member = map.members.iter().any(|member| member.node == node);
-        (!is_member).then(|| format!("`{node}` is no member"))
+        (!map.has_member(node)).then(|| format!("`{node}` is no member"))
     }
 
     /// How long ago this node began to use its map, if that was while it worked.
@@ -196,7 +195,7 @@ impl Maps {
     /// Whether this node should propose `next`, which could have been decided since `waited`. Only
     /// members that stay do.
     fn is_my_turn(&self, next: &ClusterMap, waited: Duration) -> bool {
-        let stays = next.members.iter().any(|member| member.node == self.me().as_str());
+        let stays = next.has_member(self.me().as_str());
         let is_first = |member: &&Member| {
             let node = NodeId::new(&member.node);
             node.is_ok_and(|node| node == *self.me() || self.coordinator.view.is_up(&node))

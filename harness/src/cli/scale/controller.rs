@@ -132,9 +132,9 @@ impl Controller {
 
     /// Starts the first of the policy's nodes that is no member.
     fn grow(&mut self, map: &ClusterMap) -> Result<()> {
-        let is_member = |node: &str| map.members.iter().any(|member| member.node == node);
         let mut nodes = self.nodes.iter().zip(1..);
-        let Some(((node, &client), number)) = nodes.find(|((node, _), _)| !is_member(node)) else {
+        let Some(((node, &client), number)) = nodes.find(|((node, _), _)| !map.has_member(node))
+        else {
             return Ok(());
         };
         let started =
@@ -150,7 +150,7 @@ impl Controller {
 
     /// Asks the members to let the last of the policy's nodes leave.
     async fn shrink(&mut self, map: &ClusterMap) -> Result<()> {
-        let is_member = |node: &&String| map.members.iter().any(|member| member.node == **node);
+        let is_member = |node: &&String| map.has_member(node);
         let Some(node) = self.nodes.keys().rev().find(is_member).cloned() else { return Ok(()) };
         let (mut refusal, mut doubt) = ("no other member is known".to_owned(), None);
         for member in map.members.iter().filter(|member| member.node != node) {

@@ -79,7 +79,7 @@ pub(super) enum Progress {
 impl Started {
     /// Returns whether the node has joined the cluster, whose latest map is `map`.
     pub(super) fn look(&mut self, map: &ClusterMap) -> Result<Progress> {
-        if map.members.iter().any(|member| member.node == self.node) {
+        if map.has_member(&self.node) {
             return Ok(Progress::Joined);
         }
         let (node, log, took) = (&self.node, self.log.display(), self.since.elapsed());

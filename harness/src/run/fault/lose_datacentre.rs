@@ -193,8 +193,10 @@ async fn remove(
                 }
                 Some(member) => {
                     let request = ["REMOVE", member, "ACCEPT-LOSS"];
-                    let next =
-                        alive.by_ref().take(nodes.len()).find(|(name, _)| survey.has_member(name));
+                    let next = alive
+                        .by_ref()
+                        .take(nodes.len())
+                        .find(|(name, _)| survey.map.has_member(name));
                     let (_, &at) = next.expect("more than half of the members are left");
                     match members::change(at, &request, DECISION).await {
                         Ok(()) => format!("{member} has just been declared dead"),
@@ -202,7 +204,7 @@ async fn remove(
                     }
                 }
                 None => match members::settled(&nodes).await {
-                    Ok(map) if !map.members.iter().any(|it| lost.contains(&it.node)) => {
+                    Ok(map) if !lost.iter().any(|node| map.has_member(node)) => {
                         return map;
                     }
                     Ok(_) => "the lost members have yet to be taken out".to_owned(),
@@ -218,7 +220,7 @@ async fn remove(
 /// Returns the first of the `lost` members that was not declared dead yet.
 fn next_to_remove<'l>(survey: &Survey, lost: &'l [String]) -> Option<&'l String> {
     let is_left = |node: &&String| {
-        survey.has_member(node)
+        survey.map.has_member(node)
             && !survey.map.dead.iter().any(|dead| dead.as_str() == node.as_str())
     };
     lost.iter().find(is_left)

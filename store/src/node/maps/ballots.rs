@@ -151,7 +151,7 @@ impl Maps {
     /// The connected members that `next` takes out.
     fn leaving(&self, next: &ClusterMap) -> Vec<NodeId> {
         let peers = &self.coordinator.peers;
-        let stays = |node: &NodeId| next.members.iter().any(|it| it.node == node.as_str());
+        let stays = |node: &NodeId| next.has_member(node.as_str());
         let mut leaving = peers.nodes();
         leaving.retain(|node| !stays(node) && peers.is_connected(node));
         leaving

@@ -114,7 +114,7 @@ impl Follower {
                         Err(why) => why,
                     }
                 }
-                Ok(survey) if !survey.has_member(name) => self.waits_for.borrow().clone(),
+                Ok(survey) if !survey.map.has_member(name) => self.waits_for.borrow().clone(),
                 Ok(_) => match self.change.request() {
                     None => "the node has yet to join".to_owned(),
                     Some(_) if is_last => return Err(self.waits_for.borrow().clone()),
