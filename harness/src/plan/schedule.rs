@@ -13,6 +13,7 @@
 //! ([`crate::plan::fault`]). That no two disks are lost at once is ensured at run time, not here,
 //! because the time a node needs to catch up is not known in advance.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use rand::RngExt;
@@ -28,7 +29,7 @@ use crate::plan::suite::Suite;
 /// How often the faults of one entry are drawn anew if no nodes are free.
 const DRAWS: usize = 20;
 /// Factor by which faults of a swarm come and go faster than the suite says.
-const HASTE: std::ops::Range<f64> = 1.0..4.0;
+const HASTE: Range<f64> = 1.0..4.0;
 
 /// A fault with its time and duration.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -61,9 +62,9 @@ impl PlannedFault {
         self.at + self.lasting
     }
 
-    /// Returns whether `other` may be in force between `at` and the end of this fault.
-    pub(crate) fn may_overlap(&self, other: &PlannedFault) -> bool {
-        other.after_operations.is_some() || other.at < self.end() && self.at < other.end()
+    /// Returns whether this fault may be in force at some time of `period`.
+    pub(crate) fn may_overlap(&self, period: Range<Duration>) -> bool {
+        self.after_operations.is_some() || self.at < period.end && period.start < self.end()
     }
 }
 

@@ -10,7 +10,7 @@ use std::fmt;
 use rand::rngs::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
-use super::members::meets_change;
+use super::members::{keeps_majority, meets_change};
 use super::pace::timed;
 use super::{Act, Family, Pace, Scene, Stroke};
 use crate::plan::configuration::Configuration;
@@ -98,13 +98,8 @@ impl Family for LostDatacentres<'_> {
 /// some writes would be gone.
 fn obstacle(suite: &Suite, datacentre: &str) -> Option<String> {
     let nodes = &suite.cluster.datacentres[datacentre];
-    let members = suite.member_names();
-    let left = members.iter().filter(|member| !nodes.contains(member)).count();
-    if left * 2 <= members.len() {
-        let all = members.len();
-        return Some(format!(
-            "without `{datacentre}`, {left} of {all} members are left, which is not more than half"
-        ));
+    if let Err(why) = keeps_majority(suite.member_names().iter(), nodes) {
+        return Some(format!("without `{datacentre}`, {why}"));
     }
     let configuration = Configuration::initial(suite);
     let loses = |load: &&Load| {
@@ -176,7 +171,7 @@ mod tests {
         let two = text.replace("nodes: 6", "nodes: 4");
         let refused = Suite::parse("two.yaml", &two).expect_err("a mistake").to_string();
         assert!(
-            refused.contains("2 of 4 members are left, which is not more than half"),
+            refused.contains("2 of 4 members would be left, which is not more than half"),
             "{refused}"
         );
     }

@@ -53,9 +53,9 @@ timed! {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Replacement {
-    /// The first of these that is a member is lost.
+    /// The first of these that can be replaced is lost.
     pub lost: Vec<String>,
-    /// The first of these that is a spare node takes its place.
+    /// The first spare node of these with which all keys keep their number of replicas.
     pub by: Vec<String>,
 }
 
@@ -87,16 +87,6 @@ pub(crate) struct Membership {
 impl Membership {
     fn centre(&self, node: &str) -> &str {
         self.sites.get(node).map_or("", |site| &site.datacentre)
-    }
-
-    /// Checks that the members who are not `lost` can still decide on a change.
-    fn keeps_majority(&self, lost: &[String]) -> Result<(), String> {
-        let all = self.weights.len();
-        let left = self.weights.keys().filter(|node| !lost.contains(node)).count();
-        if left * 2 > all {
-            return Ok(());
-        }
-        Err(format!("{left} of {all} members would be left, which is not more than half"))
     }
 
     /// Whether all keys keep their number of replicas if `spare` takes the place of `lost`.
@@ -155,7 +145,7 @@ impl PlannedFault {
     pub(crate) fn among_members(&self, now: &Membership, planned: &[PlannedFault]) -> PlannedFault {
         let is_reserved = |node: &String| {
             let mut holders = planned.iter().filter(|other| other.may_hold(node));
-            !self.act.holds().is_empty() && holders.any(|other| self.may_overlap(other))
+            !self.act.holds().is_empty() && holders.any(|other| other.may_overlap(self.at..self.end()))
         };
         let members: Vec<&String> = now.weights.keys().collect();
         let mut act = self.act.clone();
@@ -210,10 +200,10 @@ impl Act {
                 let pair = pairs.find(|(lost, by)| now.can_replace(lost, by));
                 let (lost, by) =
                     pair.ok_or("there is no spare node in the data centre of the member")?;
-                now.keeps_majority(slice::from_ref(lost))?;
+                keeps_majority(now.weights.keys(), slice::from_ref(lost))?;
                 Ok(Act::Replace(Replacement { lost: vec![lost.clone()], by: vec![by.clone()] }))
             }
-            Act::LoseDatacentre(lost) => now.keeps_majority(&lost.nodes).map(|()| self.clone()),
+            Act::LoseDatacentre(lost) => keeps_majority(now.weights.keys(), &lost.nodes).map(|()| self.clone()),
             Act::Reweigh(Reweighing { nodes, weight }) => {
                 let is_possible = |node: &&String| {
                     now.weights[*node] != *weight && now.suffices_with(node, *weight)
@@ -338,6 +328,19 @@ impl Family for Reweighings<'_> {
         let weight = self.0.weight.unwrap_or(drawn);
         vec![scene.whole(Act::Reweigh(Reweighing { nodes, weight }))]
     }
+}
+
+/// Checks that the `members` who are not `lost` can still decide on a change.
+pub(super) fn keeps_majority<'a>(
+    members: impl ExactSizeIterator<Item = &'a String>,
+    lost: &[String],
+) -> Result<(), String> {
+    let all = members.len();
+    let left = members.filter(|node| !lost.contains(node)).count();
+    if left * 2 > all {
+        return Ok(());
+    }
+    Err(format!("{left} of {all} members would be left, which is not more than half"))
 }
 
 /// Returns whether another change of members is planned for the same time. Members carry out one at a

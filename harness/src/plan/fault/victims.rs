@@ -183,8 +183,7 @@ impl Scene<'_> {
     /// operations, because its time is not known in advance.
     pub(super) fn meets(&self, other: &PlannedFault) -> bool {
         let Window { at, lasting, after_operations } = self.window;
-        let is_open = after_operations.is_some() || other.after_operations.is_some();
-        is_open || other.at < at + lasting && at < other.end()
+        after_operations.is_some() || other.may_overlap(at..at + lasting)
     }
 }
 
