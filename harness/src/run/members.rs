@@ -18,7 +18,7 @@ impl Conductor<'_> {
         let deadline = Instant::now() + patience;
         while self.nemesis.has_late_change() {
             if Instant::now() > deadline {
-                return Ok(Some("a change of members goes on".to_owned()));
+                return Ok(Some("a change of members was not complete in time".to_owned()));
             }
             sleep(GLANCE).await;
             self.record_crashes()?;

@@ -22,7 +22,9 @@ const EXTENSIONS_MAX: u32 = 3;
 impl Conductor<'_> {
     /// Waits for the replicas to agree, and returns whether they do. If not, the reason is recorded and judged later.
     pub(super) async fn quiesce(&mut self) -> Result<bool> {
-        self.within_phase(Self::await_changes).await?;
+        if let Some(why) = self.within_phase(Self::await_changes).await? {
+            self.progress.note(&why);
+        }
         self.nemesis.abandon_changes(&mut self.cluster).await?;
         let start = Instant::now();
         let unrest = self.within_phase(Self::await_rest).await?;

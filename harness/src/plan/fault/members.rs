@@ -145,7 +145,8 @@ impl PlannedFault {
     pub(crate) fn among_members(&self, now: &Membership, planned: &[PlannedFault]) -> PlannedFault {
         let is_reserved = |node: &String| {
             let mut holders = planned.iter().filter(|other| other.may_hold(node));
-            !self.act.holds().is_empty() && holders.any(|other| other.may_overlap(self.at..self.end()))
+            !self.act.holds().is_empty()
+                && holders.any(|other| other.may_overlap(self.at..self.end()))
         };
         let members: Vec<&String> = now.weights.keys().collect();
         let mut act = self.act.clone();
@@ -203,7 +204,9 @@ impl Act {
                 keeps_majority(now.weights.keys(), slice::from_ref(lost))?;
                 Ok(Act::Replace(Replacement { lost: vec![lost.clone()], by: vec![by.clone()] }))
             }
-            Act::LoseDatacentre(lost) => keeps_majority(now.weights.keys(), &lost.nodes).map(|()| self.clone()),
+            Act::LoseDatacentre(lost) => {
+                keeps_majority(now.weights.keys(), &lost.nodes).map(|()| self.clone())
+            }
             Act::Reweigh(Reweighing { nodes, weight }) => {
                 let is_possible = |node: &&String| {
                     now.weights[*node] != *weight && now.suffices_with(node, *weight)

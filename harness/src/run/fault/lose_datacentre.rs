@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
-use super::members::{ASK_AGAIN, ChangeOfMembers, DECISION, before};
+use super::members::{ASK_AGAIN, ChangeOfMembers, DECISION, UNANSWERED, before};
 use super::{Evidence, FaultAction, Healed, Target, millis};
 use crate::cluster::members;
 use crate::cluster::members::{Addresses, Survey};
@@ -60,7 +60,7 @@ impl Drop for LoseDatacentre {
 
 impl LoseDatacentre {
     pub(super) fn new(what: LostDatacentre) -> LoseDatacentre {
-        let (waits_for, lost) = (watch::Sender::default(), VecDeque::new());
+        let (waits_for, lost) = (watch::Sender::new(UNANSWERED.to_owned()), VecDeque::new());
         LoseDatacentre { what, stage: Stage::Over, waits_for, lost, begun: Instant::now() }
     }
 

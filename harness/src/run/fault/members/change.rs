@@ -46,6 +46,13 @@ impl Change {
         }
     }
 
+    /// Returns the node that joins, goes, or gets another weight.
+    fn node(&self) -> &str {
+        use Change::{Join, Leave, Remove, Reweigh};
+        let (Join { node, .. } | Leave { node } | Remove { node } | Reweigh { node, .. }) = self;
+        node
+    }
+
     /// Returns whether `map` is that of a cluster in which this change was begun, or is complete.
     fn is_in(&self, map: &ClusterMap) -> bool {
         let weight = |name: &str| match &map.change {
@@ -116,7 +123,7 @@ impl Follower {
                 }
                 Ok(survey) if !survey.map.has_member(name) => self.waits_for.borrow().clone(),
                 Ok(_) => match self.change.request() {
-                    None => "the node has yet to join".to_owned(),
+                    None => format!("{} has yet to join", self.change.node()),
                     Some(_) if is_last => return Err(self.waits_for.borrow().clone()),
                     Some(request) => {
                         let request: Vec<&str> = request.iter().map(String::as_str).collect();

@@ -39,6 +39,9 @@ use crate::cluster::members::{Addresses, Role, Survey};
 use crate::plan::fault::Act;
 use crate::plan::grudge::Grudge;
 
+/// What a change waits for at first.
+pub(super) const UNANSWERED: &str = "the members have yet to answer";
+
 /// How far a change has got.
 enum Stage {
     /// The members are asked for their map before the change.
@@ -93,7 +96,7 @@ impl ChangeOfMembers {
             stage: Stage::Over,
             is_ending: Arc::default(),
             has_begun: Arc::default(),
-            waits_for: watch::Sender::new("the members have yet to answer".to_owned()),
+            waits_for: watch::Sender::new(UNANSWERED.to_owned()),
             begun: None,
             before: None,
             refusals: 0,
