@@ -80,7 +80,8 @@ impl Cluster {
         for (name, node) in &mut self.nodes {
             node.update_role()?;
             if let Role::Spare(_) = node.role {
-                now.spares.insert(name.clone());
+                let own = read_config(node)?.members.into_iter().find(|it| it.node == *name);
+                now.spares.insert(name.clone(), own.map_or(1, |it| it.weight));
                 continue;
             }
             now.weights.insert(name.clone(), weights.get(name).copied().unwrap_or(1));

@@ -74,8 +74,8 @@ pub struct Reweighing {
 pub(crate) struct Membership {
     /// The weight of each member.
     pub(crate) weights: Weights,
-    /// Nodes that are no members, and could join.
-    pub(crate) spares: BTreeSet<String>,
+    /// Nodes that are no members, and the weight with which each would join.
+    pub(crate) spares: Weights,
     /// Members that are not running, or that other faults hold.
     pub(crate) busy: BTreeSet<String>,
     /// The largest number of replicas that any keyspace has in each data centre.
@@ -91,7 +91,7 @@ impl Membership {
 
     /// Whether all keys keep their number of replicas if `spare` takes the place of `lost`.
     fn can_replace(&self, lost: &str, spare: &str) -> bool {
-        self.centre(lost) == self.centre(spare)
+        self.centre(lost) == self.centre(spare) && self.spares[spare] > 0
             || self.suffices_with(lost, 0) && self.suffices_with(spare, 0)
     }
 
@@ -113,7 +113,7 @@ impl Membership {
     }
 
     fn spare(&self, nodes: &[String]) -> Result<String, String> {
-        let spare = nodes.iter().find(|node| self.spares.contains(*node));
+        let spare = nodes.iter().find(|node| self.spares.contains_key(*node));
         spare.cloned().ok_or_else(|| "there is no spare node".to_owned())
     }
 }
@@ -150,7 +150,7 @@ impl PlannedFault {
         };
         let members: Vec<&String> = now.weights.keys().collect();
         let mut act = self.act.clone();
-        for spare in &now.spares {
+        for spare in now.spares.keys() {
             let own = act.nodes();
             let links = match &act {
                 Act::Partition(links) | Act::Impair(Impaired { links, .. }) => Some(links),
@@ -196,11 +196,11 @@ impl Act {
             Act::Replace(Replacement { lost, by }) => {
                 now.spare(by)?;
                 now.free_members(lost).next().ok_or_else(|| impossible("be lost"))?;
-                let spares = by.iter().filter(|node| now.spares.contains(*node));
+                let spares = by.iter().filter(|node| now.spares.contains_key(*node));
                 let mut pairs = now.free_members(lost).cartesian_product(spares);
                 let pair = pairs.find(|(lost, by)| now.can_replace(lost, by));
                 let (lost, by) =
-                    pair.ok_or("there is no spare node in the data centre of the member")?;
+                    pair.ok_or("no spare node in the data centre of the member would hold keys")?;
                 keeps_majority(now.weights.keys(), slice::from_ref(lost))?;
                 Ok(Act::Replace(Replacement { lost: vec![lost.clone()], by: vec![by.clone()] }))
             }
@@ -376,7 +376,7 @@ mod tests {
         let weights = BTreeMap::from([("n1", 1), ("n2", 1), ("n3", 2), ("n4", 0)]);
         Membership {
             weights: weights.into_iter().map(|(node, weight)| (node.to_owned(), weight)).collect(),
-            spares: BTreeSet::from(["n5".to_owned()]),
+            spares: Weights::from([("n5".to_owned(), 1)]),
             busy: BTreeSet::new(),
             replicas: 3,
             sites: BTreeMap::new(),
@@ -437,6 +437,14 @@ mod tests {
         assert!(
             chosen(&replace(names(&["n1"])), &now(2)).contains("in the data centre of the member")
         );
+    }
+
+    #[test]
+    fn a_spare_node_without_weight_replaces_only_a_member_that_could_leave() {
+        let now = Membership { spares: Weights::from([("n5".to_owned(), 0)]), ..now() };
+        let replace = |lost| Act::Replace(Replacement { lost, by: names(&["n5"]) });
+        assert_eq!(chosen(&replace(names(&["n1", "n4"])), &now), "n4 by n5");
+        assert!(chosen(&replace(names(&["n1"])), &now).ends_with("would hold keys"));
     }
 
     #[test]
