@@ -43,6 +43,10 @@ pub(crate) struct TemporaryFile<'f> {
 }
 
 impl TemporaryFile<'_> {
+    pub(super) fn path(&self) -> &Path {
+        self.path
+    }
+
     /// Writes `bytes` at the end, without buffering.
     pub(crate) fn append(&mut self, bytes: &[u8]) -> Result<(), EngineError> {
         self.file.write_at(bytes, self.length).map_err(EngineError::io("write", self.path))?;

@@ -25,7 +25,8 @@
 //!   a header, and the headers of later segments are known even if their records are lost.
 //!
 //! Limits: damage to records that no later record calls synced looks like a tear. A clean end therefore
-//! appends an empty record that calls all earlier ones synced.
+//! appends an empty record that calls all earlier ones synced. A start after a failed fsync that has no space
+//! for the rewrite can leave a hole, which passes for damage.
 //!
 //! Source: Mohan et al., "ARIES", TODS 1992, §3, for the log; Gray and Reuter, "Transaction Processing",
 //! 1993, §9.2, for finding the end of the log by reading instead of storing it.
@@ -93,7 +94,7 @@ pub(super) fn recover(
         replay.run(&mut apply)?;
         match End::of(&mut replay, directory, later)? {
             End::Goes { is_synced: true } => {}
-            End::Goes { is_synced: false } => drop(rewrite(directory, &replay)?),
+            End::Goes { is_synced: false } => rewrite(directory, &replay)?,
             End::Stops { torn_bytes } => return stop(directory, &replay, torn_bytes, later),
         }
         next_sequence = Some(replay.sequence());
@@ -118,8 +119,9 @@ fn stop(
         );
     }
     end::drop_segments(directory, later, next_sequence)?;
+    rewrite(directory, replay)?;
     let is_marked = replay.is_marked();
-    Ok(Recovered { segment: rewrite(directory, replay)?.resume()?, next_sequence, is_marked })
+    Ok(Recovered { segment: replay.resume(directory)?, next_sequence, is_marked })
 }
 
 /// Contents of one segment.

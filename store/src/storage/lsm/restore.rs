@@ -47,7 +47,8 @@ pub(super) fn restore(
     let recovered = log::recover(directory, &logs, |sequence, entry| active.put(sequence, entry))?;
     let active = Arc::new(active.visible_at(recovered.next_sequence - 1));
     // Files are removed only after everything that the manifest names was found: with an outdated manifest,
-    // the files it does not name may be the only data. Recovery has changed the temporary files.
+    // the files it does not name may be the only data. They are listed again, because recovery may have
+    // renamed or removed a temporary file.
     for path in leftovers(directory, &manifest, &directory.list()?) {
         Mark::OrphanRemoved.hit();
         tracing::info!(path = %path.display(), "removing a file that the manifest does not name");

@@ -35,19 +35,23 @@ impl Replay {
         number: u64,
         expected: Option<u64>,
     ) -> Result<Replay, EngineError> {
-        let path = directory.log(number);
-        let mut window = Window::open(directory, path.clone())?;
+        let replay = Replay::of(Window::open(directory, directory.log(number))?, number)?;
+        if expected.is_some_and(|sequence| sequence != replay.sequence) {
+            return Err(does_not_follow(directory, number));
+        }
+        Ok(replay)
+    }
+
+    /// Reads the header of a file that holds segment `number`.
+    pub(super) fn of(mut window: Window, number: u64) -> Result<Replay, EngineError> {
         let header = window.get(0, SEGMENT_HEADER_BYTES)?.and_then(SegmentHeader::decode);
         // Real sequence numbers stay far below this limit, so that adding to them never overflows.
         let is_possible = |it: &SegmentHeader| {
             (1..=u64::MAX / 2).contains(&it.first_sequence) && it.synced < it.first_sequence
         };
         let header = header.filter(|header| header.number == number && is_possible(header));
-        let wrong = || EngineError::damaged(&path, 0, "the segment's header is wrong");
+        let wrong = || EngineError::damaged(window.path(), 0, "the segment's header is wrong");
         let header = header.ok_or_else(wrong)?;
-        if expected.is_some_and(|sequence| sequence != header.first_sequence) {
-            return Err(does_not_follow(directory, number));
-        }
         let sequence = header.first_sequence;
         let (stated_synced, last_nonempty) = (header.synced, sequence - 1);
         let offset = SEGMENT_HEADER_BYTES as u64;
@@ -132,8 +136,9 @@ impl Replay {
     }
 
     /// Reopens the segment for writing after its last complete record.
-    pub(super) fn resume(self) -> Result<Segment, EngineError> {
-        let (file, path) = self.window.into_file();
+    pub(super) fn resume(&self, directory: &Directory) -> Result<Segment, EngineError> {
+        // The name may refer to a copy by now.
+        let (file, path) = Window::open(directory, self.path().to_owned())?.into_file();
         Segment::resume(file, path, self.header, self.offset)
     }
 

@@ -14,12 +14,18 @@ use super::replay::Replay;
 use super::window::Window;
 use crate::storage::engine::EngineError;
 
-/// Replaces the segment of `replayed` with a durable copy that ends after its last complete record. Returns
-/// the replay of that copy. On a full disk the segment is only synced, so that its data can still be read.
-pub(super) fn rewrite(directory: &Directory, replayed: &Replay) -> Result<Replay, EngineError> {
+/// Replaces the segment of `replayed` with a durable copy that ends after its last complete record.
+///
+/// Without space for a copy the segment is only synced. That can leave the hole, but refusing would also keep
+/// every node from starting whose fsyncs have all succeeded.
+pub(super) fn rewrite(directory: &Directory, replayed: &Replay) -> Result<(), EngineError> {
     let path = replayed.path();
     let mut original = Window::open(directory, path.to_owned())?;
-    match directory.publish_in_parts(path, |copy| original.copy_to(copy, replayed.offset())) {
+    let published = directory.publish_in_parts(path, |copy| {
+        original.copy_to(copy, replayed.offset())?;
+        verify(Window::open(directory, copy.path().to_owned())?, replayed)
+    });
+    match published {
         Err(EngineError::Io {
             kind: ErrorKind::StorageFull | ErrorKind::QuotaExceeded, ..
         }) => {
@@ -27,18 +33,22 @@ pub(super) fn rewrite(directory: &Directory, replayed: &Replay) -> Result<Replay
             directory.discard_unpublished(path)?;
             tracing::warn!(
                 path = %path.display(),
-                "no space to copy the log: if an fsync has failed before, free some space and restart"
+                "no space to copy the log: if an fsync has failed before, free space and restart the node now"
             );
-            original.sync()?;
+            original.sync()
         }
-        published => published?,
+        published => published,
     }
-    // Pages that were never written may have left the page cache since they were replayed.
-    let mut copy = Replay::begin(directory, replayed.number(), None)?;
+}
+
+/// Fails unless `copy` has all records of `replayed`. Pages that were never written may have left the page
+/// cache since the replay.
+fn verify(copy: Window, replayed: &Replay) -> Result<(), EngineError> {
+    let mut copy = Replay::of(copy, replayed.number())?;
     copy.run(&mut |_, _| ())?;
     if copy.sequence() != replayed.sequence() {
         let changed = io::Error::other("the file changed while it was read; start again");
-        return Err(EngineError::io("copy", path)(changed));
+        return Err(EngineError::io("copy", replayed.path())(changed));
     }
-    Ok(copy)
+    Ok(())
 }
