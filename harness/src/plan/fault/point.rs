@@ -56,7 +56,7 @@ impl Point {
         Point::LogRemoved,
     ];
 
-    /// Returns a description, the affected files (a trailing `*` matches any suffix), and the
+    /// Returns a description, the affected files (a trailing `*` matches any number), and the
     /// operation.
     fn meaning(self) -> (&'static str, &'static str, Step) {
         match self {
@@ -80,7 +80,8 @@ impl Point {
     pub(crate) fn is_at(self, step: Step, path: &Path) -> bool {
         let (_, files, done) = self.meaning();
         let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-        let is_one = files.strip_suffix('*').map_or(name == files, |begin| name.starts_with(begin));
+        let is_numbered = |kind| name.trim_end_matches(char::is_numeric) == kind;
+        let is_one = files.strip_suffix('*').map_or(name == files, is_numbered);
         step == done && is_one
     }
 }
@@ -106,6 +107,7 @@ mod tests {
         assert_eq!(at(Step::Synced, "MANIFEST"), []);
         assert_eq!(at(Step::Renamed, "MANIFEST"), [Point::ManifestRenamed]);
         assert_eq!(at(Step::Synced, "log-00000000000000000007"), [Point::LogSynced]);
+        assert_eq!(at(Step::Synced, "log-00000000000000000007.tmp"), []);
         assert_eq!(at(Step::Written, "table-00000000000000000007"), []);
     }
 }
