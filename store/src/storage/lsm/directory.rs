@@ -134,6 +134,7 @@ impl Directory {
     }
 
     /// Atomically replaces the file at `path` by what `write` appends, durable when this returns.
+    /// A file that could not be finished is removed, because it may have filled the disk.
     pub(crate) fn publish_in_parts<E: From<EngineError>>(
         &self,
         path: &Path,
@@ -142,18 +143,18 @@ impl Directory {
         let temporary = path.with_extension(TEMPORARY);
         let created = self.vfs.create(&temporary);
         let file = created.map_err(EngineError::io("create", &temporary))?;
-        write(&mut TemporaryFile { file: &*file, path: &temporary, length: 0 })?;
-        file.sync().map_err(EngineError::io("sync", &temporary))?;
-        self.vfs.rename(&temporary, path).map_err(EngineError::io("rename", &temporary))?;
-        Ok(self.sync()?)
-    }
-
-    /// Frees the space that a failed attempt to publish `path` has taken, if it has taken any.
-    pub(super) fn discard_unpublished(&self, path: &Path) -> Result<(), EngineError> {
-        match self.remove(&path.with_extension(TEMPORARY)) {
-            Err(EngineError::Io { kind: std::io::ErrorKind::NotFound, .. }) => Ok(()),
-            removed => removed,
+        let written = write(&mut TemporaryFile { file: &*file, path: &temporary, length: 0 });
+        let renamed = written.and_then(|()| {
+            file.sync().map_err(EngineError::io("sync", &temporary))?;
+            Ok(self.vfs.rename(&temporary, path).map_err(EngineError::io("rename", &temporary))?)
+        });
+        if renamed.is_err()
+            && let Err(error) = self.remove(&temporary)
+        {
+            tracing::warn!(%error, "an unfinished file stays until the next start");
         }
+        renamed?;
+        Ok(self.sync()?)
     }
 
     /// Makes created, renamed and removed names durable. After one failure, every call fails: the failed sync
@@ -269,6 +270,20 @@ mod tests {
         }
         let lost = whole.after_power_loss(Remains { data: Data::Lost, names: Names::Lost });
         assert!(lost.files().contains(&(at().join("MANIFEST"), vec![2; 2000])));
+    }
+
+    #[test]
+    fn a_failed_publish_leaves_the_files_as_they_were() {
+        for (before, step) in (0..).zip(["create", "write", "sync", "rename"]) {
+            let disk = Arc::new(ModelDisk::new());
+            let directory = Directory::open(disk.clone(), at()).unwrap();
+            directory.publish(&directory.manifest(), b"old").unwrap();
+            let files = disk.files();
+            disk.fail_operation(disk.operations() + before, std::io::ErrorKind::StorageFull);
+            let error = directory.publish(&directory.manifest(), b"new").unwrap_err();
+            assert!(matches!(error, EngineError::Io { action, .. } if action == step), "{error}");
+            assert_eq!(disk.files(), files, "{step}");
+        }
     }
 
     #[test]

@@ -30,7 +30,6 @@ pub(super) fn rewrite(directory: &Directory, replayed: &Replay) -> Result<(), En
             kind: ErrorKind::StorageFull | ErrorKind::QuotaExceeded, ..
         }) => {
             directory.last_sync()?;
-            directory.discard_unpublished(path)?;
             tracing::warn!(
                 path = %path.display(),
                 "no space to copy the log: if an fsync has failed before, free space and restart the node now"
