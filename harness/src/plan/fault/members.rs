@@ -141,7 +141,7 @@ impl PlannedFault {
     /// A spare node may still be on one side of a partition.
     ///
     /// A member that another of the `planned` faults will hold meanwhile is not taken: that fault would
-    /// restart it, for example on a disk whose fsync has failed.
+    /// restart it before this one has ended.
     pub(crate) fn among_members(&self, now: &Membership, planned: &[PlannedFault]) -> PlannedFault {
         let is_reserved = |node: &String| {
             let mut holders = planned.iter().filter(|other| other.may_hold(node));
