@@ -340,3 +340,20 @@ fn a_start_after_any_tear_is_foretold_and_leaves_nothing_to_do() {
     let [none, one, two, three, _] = dropped;
     assert!(none > 500 && one > 500 && two > 500 && three > 500, "{dropped:?} segments dropped");
 }
+
+#[test]
+fn a_start_frees_the_space_of_leftovers_before_it_writes() {
+    let disk = ModelDisk::new();
+    drop(open_by_hand(&disk, by_hand(Sync::Always)).unwrap());
+    let orphan = (Path::new(DIRECTORY).join("table-00000000000000009999"), b"half".to_vec());
+    let files = [disk.files(), vec![orphan]].concat();
+    let is_copying = |operations: &u64| {
+        let disk = ModelDisk::from_files(files.clone());
+        disk.cut_after(*operations);
+        drop(open_by_hand(&disk, by_hand(Sync::Always)));
+        let has = |part| disk.files().iter().any(|(path, _)| path.to_string_lossy().contains(part));
+        assert!(!(has(".tmp") && has("table-")), "cut after {operations}");
+        has(".tmp")
+    };
+    assert!((0..20).filter(is_copying).count() > 0, "no cut met the copy of the log");
+}

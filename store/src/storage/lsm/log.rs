@@ -19,8 +19,8 @@
 //!   synced first; and the range that a sync covers is fixed when it begins ([`SyncTracker`]). This is why an
 //!   orderly close can mark the log as durable in every sync mode.
 //! - Recovery calls the records that it read durable, although a killed process may have left them in the
-//!   page cache. It therefore rewrites the segments it replayed, except those that the next header calls
-//!   synced ([`rewrite()`]).
+//!   page cache. It therefore rewrites the segments it replayed ([`rewrite`]). That includes those that a later
+//!   header calls synced: a start without space for the rewrite may have written that header.
 //! - A segment header and its name are durable before a record follows it. So only the last segment can lack
 //!   a header, and the headers of later segments are known even if their records are lost.
 //!
@@ -34,11 +34,11 @@
 use super::cursor::EntryRef;
 use super::directory::Directory;
 use super::format::{SEGMENT_HEADER_BYTES, SegmentHeader};
-use crate::mark::Mark;
 use crate::storage::engine::EngineError;
 
 mod end;
 mod reach;
+mod recovery;
 mod replay;
 mod rewrite;
 mod segment;
@@ -48,81 +48,12 @@ mod tests;
 mod window;
 
 pub(super) use end::{End, require_droppable};
+pub(super) use recovery::{Recovered, Recovery};
 use replay::Replay;
 pub(super) use replay::does_not_follow;
-use rewrite::rewrite;
 pub(super) use segment::Segment;
 pub(super) use sync_tracker::SyncTracker;
 use window::Window;
-
-/// The log after recovery.
-#[derive(Debug)]
-pub(super) struct Recovered {
-    /// The segment that takes new records.
-    pub(super) segment: Segment,
-    /// Sequence number of the next batch; all batches before it are synced.
-    pub(super) next_sequence: u64,
-    /// Whether the log itself states that, so that later damage cannot pass for a torn tail.
-    pub(super) is_marked: bool,
-}
-
-/// Replays the segments `numbers`, oldest first, and passes every entry to `apply` in order, with the
-/// sequence number of its batch. Then it cuts off a torn tail, removes the segments after it, and makes the
-/// rest durable, because some of the records may only be in the page cache.
-///
-/// *Requires* at least one number. Holds one record in memory at a time.
-pub(super) fn recover(
-    directory: &Directory,
-    numbers: &[u64],
-    mut apply: impl FnMut(u64, EntryRef<'_>),
-) -> Result<Recovered, EngineError> {
-    Mark::SeveralLogsReplayed.hit_if(|| numbers.len() > 1);
-    let mut next_sequence = None;
-    let mut rest = numbers;
-    loop {
-        let (&number, later) = rest.split_first().expect("recovery stops at the last segment");
-        if let Some(next_sequence) = next_sequence
-            && later.is_empty()
-            && is_without_header(directory, number)?
-        {
-            Mark::LogRecreated.hit();
-            tracing::warn!(number, "recreating a segment whose creation was interrupted");
-            let segment = Segment::create(directory, number, next_sequence, next_sequence - 1)?;
-            return Ok(Recovered { segment, next_sequence, is_marked: true });
-        }
-        let mut replay = Replay::begin(directory, number, next_sequence)?;
-        replay.run(&mut apply)?;
-        match End::of(&mut replay, directory, later)? {
-            End::Goes { is_synced: true } => {}
-            End::Goes { is_synced: false } => rewrite(directory, &replay)?,
-            End::Stops { torn_bytes } => return stop(directory, &replay, torn_bytes, later),
-        }
-        next_sequence = Some(replay.sequence());
-        rest = later;
-    }
-}
-
-/// Ends the log after the last complete record of `replay`.
-fn stop(
-    directory: &Directory,
-    replay: &Replay,
-    torn_bytes: u64,
-    later: &[u64],
-) -> Result<Recovered, EngineError> {
-    let next_sequence = replay.sequence();
-    if torn_bytes > 0 || !later.is_empty() {
-        Mark::TornLogCut.hit();
-        let (path, offset) = (replay.path().display(), replay.offset());
-        tracing::warn!(
-            %path, offset, torn_bytes, next_sequence, segments = ?later,
-            "cutting off a torn tail, which no sync had covered"
-        );
-    }
-    end::drop_segments(directory, later, next_sequence)?;
-    rewrite(directory, replay)?;
-    let is_marked = replay.is_marked();
-    Ok(Recovered { segment: replay.resume(directory)?, next_sequence, is_marked })
-}
 
 /// Contents of one segment.
 #[derive(Clone, Debug)]
@@ -137,8 +68,8 @@ pub(super) struct Inspection {
     pub(super) end: Result<End, EngineError>,
 }
 
-/// Reads one segment, followed by the segments `later`, as [`recover`] would, without changing anything. Does
-/// not check that the segment continues the one before it.
+/// Reads one segment, followed by the segments `later`, as [`Recovery::read`] would. Does not
+/// check that the segment continues the one before it.
 pub(super) fn inspect(
     directory: &Directory,
     number: u64,

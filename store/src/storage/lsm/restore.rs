@@ -1,5 +1,5 @@
-//! Opening a data directory: read the manifest, open its tables, replay the log, then remove files that the
-//! manifest does not name.
+//! Opening a data directory: read the manifest, open its tables, replay the log, remove files that the
+//! manifest does not name, then make the log durable.
 //!
 //! A damaged table makes only its own keys unreadable; a missing table fails the start. A directory without a
 //! manifest is new, or its first start was interrupted. If it contains more than an interrupted first start
@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use super::directory::{Directory, Listing};
 use super::levels::Levels;
-use super::log::{self, Recovered, Segment};
+use super::log::{self, Recovered, Recovery, Segment};
 use super::manifest::Manifest;
 use super::memtable::Memtable;
 use super::state::State;
@@ -44,16 +44,16 @@ pub(super) fn restore(
     let levels = open_tables(directory, &manifest, shared)?;
     let logs = segments(directory, &manifest, &listing)?;
     let active = Memtable::default();
-    let recovered = log::recover(directory, &logs, |sequence, entry| active.put(sequence, entry))?;
-    let active = Arc::new(active.visible_at(recovered.next_sequence - 1));
+    let recovery = Recovery::read(directory, &logs, |sequence, entry| active.put(sequence, entry))?;
     // Files are removed only after everything that the manifest names was found: with an outdated manifest,
-    // the files it does not name may be the only data. They are listed again, because recovery may have
-    // renamed or removed a temporary file.
-    for path in leftovers(directory, &manifest, &directory.list()?) {
+    // the files it does not name may be the only data. The rest of recovery needs their space.
+    for path in leftovers(directory, &manifest, &listing) {
         Mark::OrphanRemoved.hit();
         tracing::info!(path = %path.display(), "removing a file that the manifest does not name");
         directory.remove(&path)?;
     }
+    let recovered = recovery.finish(directory)?;
+    let active = Arc::new(active.visible_at(recovered.next_sequence - 1));
     let state = State { active, frozen: Vec::new(), levels: Arc::new(levels) };
     Ok(Restored { manifest, state, recovered })
 }

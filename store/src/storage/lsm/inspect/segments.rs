@@ -124,7 +124,7 @@ fn look(
     };
     let torn_bytes = match seen.end {
         Ok(End::Stops { torn_bytes }) => torn_bytes,
-        Ok(End::Goes { .. }) | Err(_) => 0,
+        Ok(End::Goes) | Err(_) => 0,
     };
     let facts = SegmentFacts {
         first_sequence: seen.first_sequence,

@@ -25,10 +25,7 @@ use crate::storage::engine::EngineError;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in super::super) enum End {
     /// After its last record; the log continues in the next segment.
-    Goes {
-        /// Whether the next segment's header states that all of this one was synced.
-        is_synced: bool,
-    },
+    Goes,
     /// The log ends here. Nothing after the last complete record, here or in later segments, was promised to
     /// be durable.
     Stops {
@@ -50,8 +47,7 @@ impl End {
             // An unreadable header is reported when recovery continues with that segment.
             let follows = next.as_ref().is_none_or(|next| next.sequence() <= replay.sequence());
             if torn_bytes == 0 && follows {
-                let is_synced = next.is_some_and(|next| next.synced() + 1 >= replay.sequence());
-                return Ok(End::Goes { is_synced });
+                return Ok(End::Goes);
             }
             if next.is_some() && follows {
                 return Err(replay.damaged("no valid record, and yet the next segment goes on"));
@@ -106,19 +102,11 @@ pub(in super::super) fn require_droppable(
     if follows { Ok(()) } else { Err(does_not_follow(directory, number)) }
 }
 
-/// Removes the segments `later` after a log that ends before `sequence`.
+/// Removes the segments `later`, which have passed [`require_droppable`].
 ///
 /// Removes the last one first and makes that durable before it removes the one before, because POSIX does not
 /// order two changes of a directory, and a gap between segments would fail the next start.
-pub(super) fn drop_segments(
-    directory: &Directory,
-    later: &[u64],
-    sequence: u64,
-) -> Result<(), EngineError> {
-    for &number in later {
-        let is_last = later.last() == Some(&number);
-        require_droppable(directory, number, is_last, sequence)?;
-    }
+pub(super) fn drop_segments(directory: &Directory, later: &[u64]) -> Result<(), EngineError> {
     for &number in later.iter().rev() {
         directory.remove(&directory.log(number))?;
         directory.sync()?;

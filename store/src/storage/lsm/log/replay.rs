@@ -150,11 +150,6 @@ impl Replay {
         self.window.path()
     }
 
-    /// The last durable sequence when the segment was created.
-    pub(super) fn synced(&self) -> u64 {
-        self.header.synced
-    }
-
     pub(super) fn offset(&self) -> u64 {
         self.offset
     }

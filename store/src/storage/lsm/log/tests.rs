@@ -42,6 +42,14 @@ fn two_segments(directory: &Directory) {
     }
 }
 
+fn recover(
+    directory: &Directory,
+    numbers: &[u64],
+    apply: impl FnMut(u64, EntryRef<'_>),
+) -> Result<Recovered, EngineError> {
+    Recovery::read(directory, numbers, apply)?.finish(directory)
+}
+
 /// Recovers the log and returns the sequences found. Asserts that each comes with its own key.
 fn sequences(directory: &Directory, numbers: &[u64]) -> Result<Vec<u64>, EngineError> {
     let mut sequences = Vec::new();
@@ -108,7 +116,7 @@ fn zeros_at_the_end_are_room_and_no_damage() {
     disk.truncate(&directory.log(1), 1 << 20);
     let found = inspect(&directory, 1, &[2], |_, _| ()).unwrap();
     assert_eq!((found.first_sequence, found.next_sequence), (1, 3));
-    assert_eq!((found.bytes, found.end.unwrap()), (content(), End::Goes { is_synced: true }));
+    assert_eq!((found.bytes, found.end.unwrap()), (content(), End::Goes));
     assert_eq!(sequences(&directory, &[1, 2]).unwrap(), [1, 2, 3, 4]);
 }
 
@@ -335,20 +343,19 @@ fn what_a_killed_process_left_in_memory_is_durable_after_a_start() {
     let directory = open(&disk).unwrap();
     unsynced_segments(&directory, [0, 0, 2]);
     assert_eq!(sequences(&directory, &[1, 2, 3]).unwrap(), [1, 2, 3, 4, 5, 6]);
-    // Segment 1 was not synced by recovery, because a later header calls it synced. Only that one may be
-    // lost.
     let lost = disk.after_power_loss(ALL_LOST);
-    for number in [2, 3] {
+    for number in [1, 2, 3] {
         assert_eq!(length(&lost, &directory.log(number)), content());
     }
 }
 
 #[test]
 fn records_whose_sync_failed_are_durable_after_a_start() {
-    for number in [1, 2] {
+    // In the last case, a start without space for a copy has called segment 1 synced.
+    for (number, synced) in [(1, 0), (2, 0), (1, 2)] {
         let disk = ModelDisk::new();
         let directory = open(&disk).unwrap();
-        unsynced_segments(&directory, [0, 0]);
+        unsynced_segments(&directory, [0, synced]);
         disk.fail_operation(disk.operations(), ErrorKind::Other);
         directory.vfs().open(&directory.log(number)).unwrap().sync().unwrap_err();
 
