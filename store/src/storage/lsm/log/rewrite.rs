@@ -43,11 +43,15 @@ pub(super) fn rewrite(directory: &Directory, replayed: &Replay) -> Result<(), En
 /// Fails unless `copy` has all records of `replayed`. Pages that were never written may have left the page
 /// cache since the replay.
 fn verify(copy: Window, replayed: &Replay) -> Result<(), EngineError> {
-    let mut copy = Replay::of(copy, replayed.number())?;
-    copy.run(&mut |_, _| ())?;
-    if copy.sequence() != replayed.sequence() {
-        let changed = io::Error::other("the file changed while it was read; start again");
-        return Err(EngineError::io("copy", replayed.path())(changed));
+    let end = Replay::of(copy, replayed.number())
+        .and_then(|mut copy| copy.run(&mut |_, _| ()).map(|()| copy.sequence()));
+    match end {
+        Ok(sequence) if sequence == replayed.sequence() => Ok(()),
+        // The next start tells whether the segment itself is damaged.
+        Ok(_) | Err(EngineError::Damaged { .. }) => {
+            let changed = io::Error::other("the file changed while it was read; start again");
+            Err(EngineError::io("copy", replayed.path())(changed))
+        }
+        Err(error) => Err(error),
     }
-    Ok(())
 }

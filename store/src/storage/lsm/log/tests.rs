@@ -397,6 +397,17 @@ fn a_record_that_vanishes_between_replay_and_copy_fails_the_start() {
 }
 
 #[test]
+fn a_copy_with_a_wrong_header_is_not_reported_as_damage() {
+    let disk = ModelDisk::new();
+    let directory = open(&disk).unwrap();
+    unsynced_segments(&directory, [0]);
+    let recovery = Recovery::read(&directory, &[1], |_, _| ()).unwrap();
+    disk.flip_bit(&directory.log(1), 0);
+    let error = recovery.finish(&directory).unwrap_err();
+    assert!(error.to_string().contains("changed while it was read"), "{error}");
+}
+
+#[test]
 fn a_tear_that_a_later_header_or_record_calls_synced_is_damage() {
     let torn = SEGMENT_HEADER_BYTES as u64 + record(0, 1, 0, b"value").len() as u64;
     let message = "a later segment says it was synced";
