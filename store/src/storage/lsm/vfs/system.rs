@@ -60,16 +60,17 @@ impl Vfs for SystemDisk {
     fn create(&self, path: &Path) -> io::Result<Arc<dyn VfsFile>> {
         let mut options = File::options();
         options.read(true).write(true).create(true).truncate(true);
-        Ok(Arc::new(SystemFile(in_turn(|| options.open(path))?)))
+        Ok(Arc::new(SystemFile { file: in_turn(|| options.open(path))?, read_only: None }))
     }
 
     fn open(&self, path: &Path) -> io::Result<Arc<dyn VfsFile>> {
-        let opened = in_turn(|| match File::options().read(true).write(true).open(path) {
-            // Inspecting a directory must work without write permission and on a read-only file system.
-            Err(error) if is_read_only(&error) => File::open(path),
-            opened => opened,
-        });
-        Ok(Arc::new(SystemFile(opened?)))
+        let (file, read_only) =
+            in_turn(|| match File::options().read(true).write(true).open(path) {
+                // Inspecting a directory must work without write permission and on a read-only file system.
+                Err(error) if is_read_only(&error) => Ok((File::open(path)?, Some(error.kind()))),
+                opened => Ok((opened?, None)),
+            })?;
+        Ok(Arc::new(SystemFile { file, read_only }))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -126,15 +127,26 @@ impl Vfs for SystemDisk {
 }
 
 #[derive(Debug)]
-struct SystemFile(File);
+struct SystemFile {
+    file: File,
+    /// Why the file could not be opened for writing.
+    read_only: Option<ErrorKind>,
+}
+
+impl SystemFile {
+    /// Returns the file, or why it cannot be changed. The system would only say `EBADF` or `EINVAL`.
+    fn writable(&self) -> io::Result<&File> {
+        self.read_only.map_or(Ok(&self.file), |why| Err(why.into()))
+    }
+}
 
 impl VfsFile for SystemFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
-        self.0.read_exact_at(buffer, offset)
+        self.file.read_exact_at(buffer, offset)
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
-        self.0.write_all_at(bytes, offset)
+        self.writable()?.write_all_at(bytes, offset)
     }
 
     /// If the file system cannot allocate, the file is extended without reserving space. A later write may
@@ -144,7 +156,7 @@ impl VfsFile for SystemFile {
         let bytes = i64::try_from(length).map_err(|_| ErrorKind::FileTooLarge)?;
         // Retried, because a signal is not a reason to fail a write.
         let allocated = loop {
-            match posix_fallocate(&self.0, 0, bytes) {
+            match posix_fallocate(self.writable()?, 0, bytes) {
                 Err(Errno::EINTR) => {}
                 allocated => break allocated,
             }
@@ -167,15 +179,15 @@ impl VfsFile for SystemFile {
     }
 
     fn set_len(&self, length: u64) -> io::Result<()> {
-        self.0.set_len(length)
+        self.writable()?.set_len(length)
     }
 
     fn len(&self) -> io::Result<u64> {
-        Ok(self.0.metadata()?.len())
+        Ok(self.file.metadata()?.len())
     }
 
     fn sync(&self) -> io::Result<()> {
-        self.0.sync_data()
+        self.file.sync_data()
     }
 }
 
