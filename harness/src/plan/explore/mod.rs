@@ -86,7 +86,7 @@ impl Space {
             let plan = alone.draw(&mut Choices::new(Seed(0).stream("validate"), None));
             ensure!(
                 !plan.faults.is_empty(),
-                "the fault `{kind}` needs more nodes, or other servers than {}",
+                "the fault `{kind}` needs more nodes, or does not work with {}",
                 self.name()
             );
         }

@@ -200,7 +200,7 @@ impl Act {
                 let mut pairs = now.free_members(lost).cartesian_product(spares);
                 let pair = pairs.find(|(lost, by)| now.can_replace(lost, by));
                 let (lost, by) =
-                    pair.ok_or("no spare node in the data centre of the member would hold keys")?;
+                    pair.ok_or("each spare node has weight 0 or is in another data centre, so too few would hold keys")?;
                 keeps_majority(now.weights.keys(), slice::from_ref(lost))?;
                 Ok(Act::Replace(Replacement { lost: vec![lost.clone()], by: vec![by.clone()] }))
             }
