@@ -1,7 +1,7 @@
 //! Recovery of the log in two steps: read it without changing a file, then make what was read durable.
 //!
-//! All damage is found in the first step. Before the second, the caller can therefore remove files that the
-//! log makes unnecessary, and so free the space that the second needs.
+//! All damage is found in the first step. Before the second, the caller can therefore remove leftovers,
+//! and so free the space that the second needs.
 
 use super::super::cursor::EntryRef;
 use super::super::directory::Directory;
@@ -79,7 +79,7 @@ impl<'n> Recovery<'n> {
             );
             drop_segments(directory, segments)?;
         }
-        // Each is dropped before the next is copied: a replaced file takes up space while it is open.
+        // Each is dropped before more is written: a replaced file takes up space while it is open.
         for replay in earlier {
             rewrite(directory, &replay)?;
         }
@@ -87,6 +87,7 @@ impl<'n> Recovery<'n> {
         let (segment, is_marked) = match tail {
             Tail::Torn { .. } => (last.resume(directory)?, last.is_marked()),
             Tail::WithoutHeader(number) => {
+                drop(last);
                 Mark::LogRecreated.hit();
                 tracing::warn!(number, "recreating a segment whose creation was interrupted");
                 (Segment::create(directory, number, next_sequence, next_sequence - 1)?, true)
