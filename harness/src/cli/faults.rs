@@ -5,7 +5,8 @@ use clap::Args;
 use super::{Failure, say, style};
 use crate::plan::fault::{Entry, Parameter, catalogue};
 
-const INDENT: usize = 13;
+/// Width of the column of names.
+const INDENT: usize = 17;
 
 /// The beginning of the page `docs/faults.md`.
 const PREFACE: &str = "\
@@ -69,7 +70,7 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
 pub(crate) fn summary() -> String {
     let line = |entry: &Entry| {
         let first = entry.what.split('.').next().unwrap_or(entry.what);
-        format!("\n  {:<12} {first}", entry.kind)
+        format!("\n  {:<INDENT$}{first}", entry.kind)
     };
     let lines: String = catalogue().iter().map(line).collect();
     format!("Faults that a suite can inject (`schism faults` describes their parameters):{lines}")
@@ -109,6 +110,13 @@ fn section(entry: &Entry) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_name_is_set_apart_from_its_description() {
+        for entry in catalogue() {
+            assert_eq!(described(entry).split(' ').next(), Some(entry.kind));
+        }
+    }
 
     #[test]
     fn the_page_in_the_manual_is_this_catalogue() {
