@@ -434,9 +434,7 @@ mod tests {
         let replace = |lost| Act::Replace(Replacement { lost, by: names(&["n5"]) });
         assert_eq!(chosen(&replace(names(&["n1", "n3"])), &now(1)), "n1 by n5");
         assert_eq!(chosen(&replace(names(&["n1", "n3"])), &now(2)), "n3 by n5");
-        assert!(
-            chosen(&replace(names(&["n1"])), &now(2)).contains("in the data centre of the member")
-        );
+        assert!(chosen(&replace(names(&["n1"])), &now(2)).contains("in another data centre"));
     }
 
     #[test]
