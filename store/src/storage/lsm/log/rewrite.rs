@@ -30,6 +30,8 @@ pub(super) fn rewrite(directory: &Directory, replayed: &Replay) -> Result<(), En
             kind: ErrorKind::StorageFull | ErrorKind::QuotaExceeded, ..
         }) => {
             directory.last_sync()?;
+            // If the removal of the unfinished copy failed too, it still fills the disk.
+            directory.list()?.temporary.iter().try_for_each(|copy| directory.remove(copy))?;
             tracing::warn!(
                 path = %path.display(),
                 "no space to copy the log: if an fsync has failed before, free space and restart the node now"
