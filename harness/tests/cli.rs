@@ -50,12 +50,14 @@ fn help_on_checking_fits_two_screens() {
 }
 
 #[test]
-fn help_on_running_names_every_fault() {
+fn help_on_running_names_every_fault_in_a_column_of_its_own() {
     let output = schism(&["run", "--help"], scratch().path());
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    for fault in harness::plan::fault::catalogue().iter().map(|entry| entry.kind) {
-        assert!(text.contains(&format!("  {fault} ")), "no `{fault}` in:\n{text}");
-    }
+    let list = text.lines().skip_while(|line| !line.starts_with("Faults")).skip(1);
+    let first_column =
+        list.filter(|line| !line.starts_with("   ")).filter_map(|it| it.split_whitespace().next());
+    let faults = harness::plan::fault::catalogue().iter().map(|entry| entry.kind);
+    assert!(first_column.eq(faults), "{text}");
 }
 
 #[test]

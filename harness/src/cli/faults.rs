@@ -70,10 +70,10 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
 pub(crate) fn summary() -> String {
     let line = |entry: &Entry| {
         let first = entry.what.split('.').next().unwrap_or(entry.what);
-        format!("\n  {:<INDENT$}{first}", entry.kind)
+        style().wrap(&format!("  {:<INDENT$}", entry.kind), first)
     };
     let lines: String = catalogue().iter().map(line).collect();
-    format!("Faults that a suite can inject (`schism faults` describes their parameters):{lines}")
+    format!("Faults that a suite can inject (`schism faults` describes their parameters):\n{lines}")
 }
 
 fn described(entry: &Entry) -> String {
