@@ -151,7 +151,7 @@ impl Directory {
         if renamed.is_err()
             && let Err(error) = self.remove(&temporary)
         {
-            tracing::warn!(%error, "an unfinished file stays until the next start");
+            tracing::warn!(%error, "an unfinished file could not be removed");
         }
         renamed?;
         Ok(self.sync()?)

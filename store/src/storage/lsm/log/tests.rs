@@ -383,6 +383,22 @@ fn a_start_without_space_for_a_copy_syncs_the_segment() {
 }
 
 #[test]
+fn a_start_succeeds_only_if_its_unfinished_copy_is_removed() {
+    for (failed_removals, starts) in [(1, true), (2, false)] {
+        let disk = ModelDisk::new();
+        let directory = open(&disk).unwrap();
+        unsynced_segments(&directory, [0]);
+        let write = disk.operations() + 1;
+        disk.fail_operation(write, ErrorKind::StorageFull);
+        for removal in 1..=failed_removals {
+            disk.fail_operation(write + removal, ErrorKind::Other);
+        }
+        assert_eq!(sequences(&directory, &[1]).is_ok(), starts);
+        assert_eq!(directory.list().unwrap().temporary.is_empty(), starts);
+    }
+}
+
+#[test]
 fn a_record_that_vanishes_between_replay_and_copy_fails_the_start() {
     let disk = ModelDisk::new();
     let directory = open(&disk).unwrap();
