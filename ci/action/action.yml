@@ -38,16 +38,16 @@ inputs:
     description: Where schism runs. Relative paths of suites, and in suites, start there
     default: .
   package:
-    description: Path or URL of an archive that `cargo ci package` has made. If empty, schism is compiled
+    description: Path or URL of an archive that `cargo ci package` has made. If empty, a release or a build
     default: ""
   sha256:
-    description: The checksum that the package must have
+    description: The checksum that the package or release must have
     default: ""
   repository:
-    description: The git URL from which to compile schism. If empty, that of this action
+    description: The git URL from which to install schism. If empty, that of this action
     default: ""
   revision:
-    description: The commit, tag or branch to compile. If empty, that of this action
+    description: The commit, tag or branch to install. If empty, that of this action
     default: ""
 
 outputs:
@@ -59,6 +59,7 @@ runs:
   using: composite
   steps:
     - name: Install schism
+      id: install
       shell: bash
       env:
         PACKAGE: ${{ inputs.package }}
@@ -68,6 +69,29 @@ runs:
         ACTION_REPOSITORY: ${{ github.action_repository }}
         ACTION_REVISION: ${{ github.action_ref }}
       run: bash "$GITHUB_ACTION_PATH/install.sh"
+
+    - name: Restore an earlier build
+      if: steps.install.outputs.build == 'true'
+      uses: actions/cache/restore@v5
+      with:
+        key: ${{ steps.install.outputs.cache-key }}
+        path: ${{ steps.install.outputs.root }}
+
+    - name: Build schism
+      id: build
+      if: steps.install.outputs.build == 'true'
+      shell: bash
+      env:
+        INSTALL_ROOT: ${{ steps.install.outputs.root }}
+      run: bash "$GITHUB_ACTION_PATH/build.sh"
+
+    # Saved now, because `actions/cache` would save nothing in a job that finds a violation.
+    - name: Cache the build
+      if: steps.build.outputs.compiled == 'true'
+      uses: actions/cache/save@v5
+      with:
+        key: ${{ steps.install.outputs.cache-key }}
+        path: ${{ steps.install.outputs.root }}
 
     # Ubuntu refuses namespaces to ordinary users. Only machines that are discarded after the job are changed.
     - name: Allow network namespaces

@@ -4,6 +4,7 @@
 //! other tool checks, such as which crate may import which. [`mutants`] tests whether the tests of
 //! the checker notice when a checker loses a condition.
 
+mod command;
 pub mod gate;
 pub mod manifest;
 pub mod mutants;

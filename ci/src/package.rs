@@ -1,6 +1,7 @@
 //! `cargo ci package`: builds an archive for users who do not want to compile.
 //!
 //! ```text
+//! target/package/schism-VERSION-TARGET.tar.gz.sha256
 //! target/package/schism-VERSION-TARGET.tar.gz
 //!   schism-VERSION-TARGET/
 //!     schism  README.md  LICENSE-APACHE  LICENSE-MIT
@@ -12,7 +13,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result};
+
+use crate::command::{cargo, output, run};
 
 /// The cargo profile of packages: link-time optimisation, and no debug symbols.
 pub const PROFILE: &str = "dist";
@@ -22,13 +25,28 @@ const SHELLS: [&str; 3] = ["bash", "fish", "zsh"];
 
 /// Builds the archive with this cargo profile. *Returns* its path.
 pub fn package(root: &Path, profile: &str) -> Result<PathBuf> {
-    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    run(Command::new(cargo)
-        .args(["build", "--package", "schism", "--bin", "schism", "--profile", profile])
-        .current_dir(root))?;
-    let target =
-        std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), PathBuf::from);
-    pack(root, &target.join(profile).join("schism"), &target.join("package"))
+    run(cargo(root, "build --package schism --bin schism --profile").arg(profile))?;
+    pack_build(root, profile)
+}
+
+/// Builds the archive with a statically linked binary, which runs on any Linux. *Returns* its path.
+///
+/// It links glibc and not musl, because nodes tune glibc's allocator. Only the last step of the build
+/// differs from that of [`package`].
+pub fn static_package(root: &Path, profile: &str) -> Result<PathBuf> {
+    let mut build = cargo(root, "rustc --package schism --bin schism --profile");
+    run(build.args([profile, "--", "-C", "target-feature=+crt-static"]))?;
+    pack_build(root, profile)
+}
+
+fn pack_build(root: &Path, profile: &str) -> Result<PathBuf> {
+    let target = root.join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()));
+    let folder = match profile {
+        "dev" | "test" => "debug",
+        "bench" => "release",
+        other => other,
+    };
+    pack(root, &target.join(folder).join("schism"), &target.join("package"))
 }
 
 /// Makes an archive of `binary` and the documents in `root`, in the directory `packages`. *Returns* its path.
@@ -56,6 +74,10 @@ pub fn pack(root: &Path, binary: &Path, packages: &Path) -> Result<PathBuf> {
     }
     let archive = packages.join(format!("{name}.tar.gz"));
     run(Command::new("tar").arg("-czf").arg(&archive).arg("-C").arg(packages).arg(&name))?;
+    let checksum =
+        output(Command::new("sha256sum").arg(format!("{name}.tar.gz")).current_dir(packages))?;
+    fs::write(archive.with_added_extension("sha256"), checksum + "\n")
+        .context("failed to write the checksum")?;
     Ok(archive)
 }
 
@@ -71,18 +93,4 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
     fs::copy(from, to)
         .with_context(|| format!("failed to copy {} to {}", from.display(), to.display()))?;
     Ok(())
-}
-
-fn run(command: &mut Command) -> Result<()> {
-    let status = command.status().with_context(|| format!("failed to start {command:?}"))?;
-    ensure!(status.success(), "{command:?} ended with {status}");
-    Ok(())
-}
-
-fn output(command: &mut Command) -> Result<String> {
-    let output = command.output().with_context(|| format!("failed to start {command:?}"))?;
-    if !output.status.success() {
-        bail!("{command:?} ended with {}", output.status);
-    }
-    Ok(String::from_utf8_lossy(&output.stdout).trim_end().to_owned())
 }

@@ -4,7 +4,7 @@ on: [push, pull_request, workflow_dispatch]
 jobs:
   shard:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 40
     strategy:
       fail-fast: false
       matrix:
