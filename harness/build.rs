@@ -1,17 +1,23 @@
 //! Compiles `src/cluster/skew/shim.c`, a library for `LD_PRELOAD` that skews the clock of other programs.
 //!
-//! The compiler is `CC`, or `cc`, which Rust needs for linking anyway. If it fails, the build continues with an
+//! The compiler is the one for the target, which zstd needs anyway. If it fails, the build continues with an
 //! empty file in place of the library, and its use is refused at run time (`src/cluster/skew/preload.rs`).
+//!
+//! It also passes the optimization level to `src/cli/profile.rs`.
 
 use std::env;
 use std::path::Path;
-use std::process::Command;
 
 const SOURCE: &str = "src/cluster/skew/shim.c";
 
 fn main() -> std::io::Result<()> {
     println!("cargo::rerun-if-changed={SOURCE}");
-    println!("cargo::rerun-if-env-changed=CC");
+    let level = env::var("OPT_LEVEL").expect("cargo sets OPT_LEVEL for build scripts");
+    println!("cargo::rustc-env=SCHISM_OPT_LEVEL={level}");
+    if env::var("CARGO_CFG_TARGET_OS").is_ok_and(|system| system != "linux") {
+        // The build script of `store` reports this.
+        return Ok(());
+    }
     let folder = env::var_os("OUT_DIR").expect("cargo sets OUT_DIR for build scripts");
     let shim = Path::new(&folder).join("skew-shim.so");
     if let Err(why) = compile(&shim) {
@@ -22,11 +28,8 @@ fn main() -> std::io::Result<()> {
 }
 
 fn compile(shim: &Path) -> Result<(), String> {
-    let compiler = env::var("CC").unwrap_or_else(|_| "cc".to_owned());
-    // `CC` may hold a wrapper and a compiler, such as `ccache gcc`.
-    let mut words = compiler.split_whitespace();
-    let mut command = Command::new(words.next().unwrap_or("cc"));
-    command.args(words);
+    let tool = cc::Build::new().try_get_compiler().map_err(|error| error.to_string())?;
+    let (compiler, mut command) = (tool.path().display(), tool.to_command());
     command.args(["-shared", "-fPIC", "-O2", "-Wall", "-o"]).arg(shim).args([SOURCE, "-ldl"]);
     let output =
         command.output().map_err(|error| format!("failed to start {compiler}: {error}"))?;

@@ -69,6 +69,7 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     let (mut info, origin) = (info(arguments, &benchmark, &plan), tokio::time::Instant::now());
     let directory = RunDirectory::create(&arguments.runs, &info.suite, info.started, plan.seed);
     let directory = directory.map_err(Failure::usage)?;
+    super::profile::warn_about_measurements();
     print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
     let (steps, measured) = mpsc::channel();
     let session = Session { benchmark, seed: Seed(plan.seed), origin, report: print_error, steps };

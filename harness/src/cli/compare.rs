@@ -49,6 +49,7 @@ pub(crate) struct CompareArguments {
 
 /// Compares two sides, and prints what differs.
 pub(crate) fn compare(arguments: &CompareArguments) -> Result<u8, Failure> {
+    super::profile::warn_about_measurements();
     let names = [&arguments.before, &arguments.after];
     let [before, after] = match [command(names[0])?, command(names[1])?] {
         [None, None] => names.map(PathBuf::from),

@@ -23,6 +23,7 @@ mod marks;
 mod matrix;
 mod members;
 mod node;
+mod profile;
 mod replays;
 mod run;
 mod scale;

@@ -8,6 +8,8 @@ use std::sync::Arc;
 use anyhow::Context;
 use clap::Args;
 use tokio::runtime::{Builder, Runtime};
+use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::prelude::*;
 
 use super::{Failure, allocator, text_file};
 use crate::cluster::disk::FaultyDisk;
@@ -60,14 +62,9 @@ pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
         Some(path) => read_config(path)?,
         None => single(arguments),
     };
-    tracing_subscriber::fmt()
-        .with_env_filter(
-            tracing_subscriber::EnvFilter::try_from_env("SCHISM_LOG")
-                .unwrap_or_else(|_| "info".into()),
-        )
-        .with_writer(std::io::stderr)
-        .with_ansi(false)
-        .init();
+    let filter = log_filter(&std::env::var("SCHISM_LOG").unwrap_or_else(|_| "info".to_owned()));
+    let format = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(false);
+    tracing_subscriber::registry().with(filter).with(format).init();
     if let Some(bug) = arguments.bug {
         bug.plant();
     }
@@ -87,6 +84,12 @@ pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
     })?;
     store::mark::finish();
     Ok(0)
+}
+
+/// Parses levels such as `debug` or `warn,store::peer=trace`. Anything else means `info`.
+fn log_filter(directives: &str) -> Targets {
+    let parsed = directives.trim_matches(',').parse();
+    parsed.unwrap_or_else(|_| Targets::new().with_default(LevelFilter::INFO))
 }
 
 /// Returns the clock and disk for the node: those of the system, or ones that faults control.
@@ -164,5 +167,18 @@ async fn stop_signal() {
     tokio::select! {
         _ = interrupt.recv() => {}
         _ = terminate.recv() => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_log_level_can_be_set_for_all_modules_and_for_one() {
+        assert_eq!(log_filter("debug,").default_level(), Some(LevelFilter::DEBUG));
+        assert_eq!(log_filter("store=loud").default_level(), Some(LevelFilter::INFO));
+        let filter = log_filter("warn,store::peer=trace");
+        assert!(filter.iter().eq([("store::peer", LevelFilter::TRACE)]), "{filter}");
     }
 }

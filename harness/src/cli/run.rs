@@ -244,7 +244,8 @@ pub(super) fn seed(asked: Option<u64>) -> Result<u64, Failure> {
 /// Returns how the user started this program, so that printed commands can be copied.
 pub(crate) fn command_name() -> String {
     match std::env::var_os("CARGO") {
-        Some(_) => "cargo run --release --".to_owned(),
+        Some(_) if super::profile::IS_OPTIMIZED => "cargo run --release --".to_owned(),
+        Some(_) => "cargo run --".to_owned(),
         None => std::env::args_os().next().map_or_else(|| "schism".to_owned(), shell_word),
     }
 }

@@ -71,6 +71,7 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Result<u8, Failure> {
         say(serde_yaml::to_string(&table).map_err(Failure::harness)?.trim_end())?;
         return Ok(0);
     }
+    super::profile::warn_about_measurements();
     let runner = Runner {
         seeds: (0..arguments.seeds).map(|it| arguments.first_seed.wrapping_add(it)).collect(),
         jobs: arguments.jobs.into(),

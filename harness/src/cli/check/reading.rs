@@ -8,10 +8,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use checker::{Format, History, HistoryError, Independent, Options, Order};
 
-use crate::cli::print_error;
+use crate::cli::{print_error, profile};
 
 /// Interval at which progress is printed.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
+
+/// An unoptimized build needs seconds for a history of this size. A compressed file may exceed only the second limit.
+const LARGE_BYTES: u64 = 10_000_000;
+const LARGE_OPERATIONS: usize = 50_000;
 
 /// The path that stands for standard input.
 const STANDARD_INPUT: &str = "-";
@@ -71,6 +75,9 @@ fn read_in(
     let options = Options { format, name: Some(&name), independent, order };
     let history = History::read(BufReader::with_capacity(1 << 16, &mut counting), &options)
         .with_context(|| format!("failed to read {name} as a history"))?;
+    if history.ledger().entries().len() > LARGE_OPERATIONS {
+        profile::warn_about_large_history();
+    }
     Ok(Reading { history, bytes: counting.bytes, took: began.elapsed() })
 }
 
@@ -102,6 +109,9 @@ impl Read for ProgressReader {
     fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
         let read = self.source.read(buffer)?;
         self.bytes += read as u64;
+        if self.bytes > LARGE_BYTES {
+            profile::warn_about_large_history();
+        }
         if self.told.elapsed() > PROGRESS_INTERVAL && std::io::stderr().is_terminal() {
             self.told = Instant::now();
             print_error(&format!("… {} MB read", self.bytes / 1_000_000));

@@ -1,0 +1,117 @@
+//! Tests that the files, options and Rust paths of earlier releases still work. The fixtures are in
+//! `harness/tests/compat`.
+
+#[rustfmt::skip]
+#[path = "../compat/97ef80c/paths.rs"]
+mod paths_97ef80c;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use harness::plan::Plan;
+use itertools::Itertools as _;
+
+use crate::require;
+use crate::workspace::{Workspace, assert_has, expect, project};
+
+const RELEASES: [&str; 2] = ["f72168b", "97ef80c"];
+
+fn fixture(release: &str, name: &str) -> PathBuf {
+    project("harness/tests/compat").join(release).join(name)
+}
+
+/// Returns the distinct lines of a file that every release has.
+fn lines(name: &str) -> Vec<String> {
+    let texts = RELEASES.map(|release| fs::read_to_string(fixture(release, name)).unwrap());
+    texts.iter().flat_map(|text| text.lines()).unique().map(str::to_owned).collect()
+}
+
+/// Returns the files in a folder that every release has.
+fn files(folder: &str) -> Vec<PathBuf> {
+    let entries = RELEASES.iter().flat_map(|it| fs::read_dir(fixture(it, folder)).unwrap());
+    entries.map(|entry| entry.unwrap().path()).sorted().collect()
+}
+
+/// Returns a workspace with the contents of `folder`.
+fn copy_of(folder: &Path) -> Workspace {
+    let here = Workspace::new();
+    expect(here.program("cp").arg("-r").arg(folder.join(".")).arg("."), 0);
+    here
+}
+
+#[test]
+fn a_run_directory_is_checked_and_reported_again() {
+    for release in RELEASES {
+        let run = copy_of(&fixture(release, "run"));
+        run.schism("check .", 1);
+        run.schism("report .", 1);
+        assert_has(&run.read("report.html"), "stale read");
+    }
+}
+
+#[test]
+fn every_plan_is_read() {
+    for path in files("plans") {
+        let plan = Plan::parse(&path.to_string_lossy(), &fs::read_to_string(&path).unwrap());
+        assert_eq!(plan.err().map(|error| error.to_string()), None);
+    }
+}
+
+#[test]
+fn a_plan_is_replayed() {
+    for release in RELEASES {
+        let (here, plan) = (Workspace::new(), fixture(release, "plans/stale-reads.yaml"));
+        let output = here.command("replay --runs runs").arg(plan).output().unwrap();
+        // Whether the anomaly returns depends on timing, so any verdict will do.
+        assert!(matches!(output.status.code(), Some(0..=2)), "{output:?}");
+    }
+}
+
+#[test]
+fn every_suite_is_accepted() {
+    let here = Workspace::new();
+    for path in files("suites") {
+        expect(here.command("run --plan-only").arg(path), 0);
+    }
+    for path in files("tables") { expect(here.command("matrix --print").arg(path), 0); }
+}
+
+#[test]
+fn a_benchmark_file_is_run() {
+    let line = "bench --records 10 --rates 20 --warm-up 0s --duration 1s --timeout 1m";
+    expect(Workspace::new().command(line).arg(fixture("97ef80c", "bench.yaml")), 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_client_protocol_and_test_templates_still_find_a_race() {
+    require::target(&["python3"]);
+    let here = copy_of(&fixture("97ef80c", "own-server"));
+    assert_has(&here.schism("run suite.yaml --seed 1", 1).out, "stale read");
+    assert_has(&here.schism("run template.yaml --seed 1", 1).out, "failed test command");
+}
+
+#[test]
+fn every_option_is_still_there() {
+    let (here, lines) = (Workspace::new(), lines("flags.tsv"));
+    for (command, options) in lines.iter().map(|it| it.split_once('\t').unwrap()).into_group_map() {
+        let help = here.schism(&format!("{} --help", command.trim_start_matches("top")), 0).out;
+        for option in options {
+            assert!(
+                help.split([' ', ',', '\n']).contains(&option),
+                "`schism {command}` has no {option}"
+            );
+        }
+    }
+}
+
+#[test]
+fn every_property_and_model_can_be_asked_for() {
+    let run = copy_of(&fixture("f72168b", "run"));
+    for (option, list) in [("-p", "promises.txt"), ("-m", "models.txt")] {
+        for value in lines(list).iter().flat_map(|line| line.split_whitespace()).unique() {
+            let output = run.command("check history.jsonl").args([option, value]).output().unwrap();
+            assert!(matches!(output.status.code(), Some(0..=2)), "{option} {value}: {output:?}");
+        }
+    }
+}

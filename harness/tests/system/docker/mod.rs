@@ -1,0 +1,7 @@
+//! Tests schism in containers, and on containers as hosts, with a real Docker engine.
+//!
+//! The options of `docker run` are read from `docs/containers.md`, so the manual is what is tested.
+
+mod engine;
+mod hosts;
+mod inside;

@@ -1,0 +1,9 @@
+//! Tests faults on real processes.
+
+mod crashes;
+pub(crate) mod disk;
+mod effects;
+mod rate;
+mod reconfigure;
+mod skew;
+mod wipes;

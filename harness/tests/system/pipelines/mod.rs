@@ -1,0 +1,11 @@
+//! Tests schism as pipelines use it: batches, shards, reports for GitHub, the action and the example pipelines.
+
+mod action;
+mod batches;
+mod github;
+mod install;
+mod lint;
+mod merges;
+mod package;
+mod runner;
+mod stops;

@@ -1,0 +1,72 @@
+//! Prerequisites of tests. Each function returns if the machine meets one, and else skips the test.
+
+use std::env;
+use std::fs::File;
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::Command;
+
+use crate::runner::skip;
+
+/// Requires a program, given by an absolute path or found on `PATH`. Returns its path.
+pub(crate) fn program(name: &str) -> PathBuf {
+    let path = env::var_os("PATH").unwrap_or_default();
+    let found =
+        env::split_paths(&path).map(|directory| directory.join(name)).find(|it| it.is_file());
+    found.unwrap_or_else(|| skip(format!("{name} is not installed")))
+}
+
+pub(crate) fn programs(names: &[&str]) {
+    for name in names {
+        program(name);
+    }
+}
+
+/// Requires that runs can isolate their nodes in network namespaces.
+pub(crate) fn namespaces() {
+    let doctor = Command::new(env!("CARGO_BIN_EXE_schism")).arg("doctor").output().unwrap();
+    let report = String::from_utf8(doctor.stdout).unwrap();
+    if report.contains("relays (loopback)") {
+        skip("this machine refuses network namespaces; see `schism doctor`");
+    }
+}
+
+/// Requires the programs of an external target, and the namespaces in which it runs.
+pub(crate) fn target(names: &[&str]) {
+    programs(names);
+    namespaces();
+}
+
+/// Requires that the current user has all capabilities in a new user namespace.
+pub(crate) fn user_namespaces() {
+    unshare(&mut Command::new("unshare"), "this machine refuses user namespaces");
+}
+
+/// Requires that root can become `user`, and that this user can create namespaces.
+pub(crate) fn namespaces_for(user: u32) {
+    unshare(
+        Command::new("unshare").uid(user).gid(user),
+        "this machine refuses namespaces to ordinary users",
+    );
+}
+
+fn unshare(command: &mut Command, reason: &str) {
+    programs(&["unshare"]);
+    let output = command.args(["--map-root-user", "--mount", "true"]).output();
+    if !output.is_ok_and(|it| it.status.success()) {
+        skip(reason);
+    }
+}
+
+/// Requires FUSE, through which disk faults reach external targets.
+pub(crate) fn fuse() {
+    if let Err(error) = File::options().read(true).write(true).open("/dev/fuse") {
+        skip(format!("failed to open /dev/fuse: {error}"));
+    }
+}
+
+pub(crate) fn root() {
+    if !nix::unistd::getuid().is_root() {
+        skip("this test needs root");
+    }
+}

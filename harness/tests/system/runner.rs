@@ -1,0 +1,142 @@
+//! Runs the system tests, with the options and the output of libtest.
+//!
+//! Unlike libtest, it reports tests that skip themselves at run time, and runs more tests at once
+//! than there are CPUs, because clusters mostly wait. Each test has its own process, so it owns all
+//! its descendants and may enter namespaces.
+
+use std::process::{Command, ExitCode, Stdio};
+use std::{env, fs, panic, thread};
+
+use libtest_mimic::{Arguments, Completion, Failed, Trial};
+use tempfile::NamedTempFile;
+
+/// Tells a child process which test to run.
+const TEST_NAME: &str = "SCHISM_TEST_NAME";
+/// Names the file in which a child process leaves its reason to skip.
+const SKIP_FILE: &str = "SCHISM_TEST_SKIP_FILE";
+/// If this variable is `1`, a skipped test fails.
+const STRICT: &str = "SCHISM_TEST_STRICT";
+
+const TESTS_PER_CPU: usize = 2;
+/// More clusters than this contend for the disk and for the kernel's network lock.
+const MAX_CONCURRENT_TESTS: usize = 16;
+/// A test that hangs is ended by SIGALRM.
+const TIMEOUT_SECONDS: u32 = 20 * 60;
+
+/// A function with the `#[test]` attribute.
+pub(crate) struct Test {
+    pub(crate) path: &'static str,
+    pub(crate) is_slow: bool,
+    pub(crate) function: fn(),
+}
+
+inventory::collect!(Test);
+
+/// The payload with which [`skip`] unwinds.
+struct Skip(String);
+
+/// Ends the current test as skipped. *Requires* the test's main thread.
+pub(crate) fn skip(reason: impl Into<String>) -> ! {
+    panic::resume_unwind(Box::new(Skip(reason.into())))
+}
+
+/// Runs an `async` test.
+pub(crate) fn block_on(test: impl Future<Output = ()>) {
+    let mut runtime = tokio::runtime::Builder::new_multi_thread();
+    runtime.worker_threads(2).enable_all().build().unwrap().block_on(test);
+}
+
+pub(crate) fn main() -> ExitCode {
+    let mut tests: Vec<&Test> = inventory::iter::<Test>().collect();
+    if let Ok(name) = env::var(TEST_NAME) {
+        tests.iter().find(|test| test.name() == name).expect("the test exists").run_here();
+        return ExitCode::SUCCESS;
+    }
+    tests.sort_by_key(|test| test.path);
+    let mut arguments = Arguments::from_args();
+    arguments.test_threads.get_or_insert_with(default_concurrency);
+    let trials = tests.into_iter().map(|test| test.trial(&arguments)).collect();
+    libtest_mimic::run(&arguments, trials).exit_code()
+}
+
+fn default_concurrency() -> usize {
+    let cpus = thread::available_parallelism().map_or(1, usize::from);
+    let requested = env::var("RUST_TEST_THREADS").ok().and_then(|count| count.parse().ok());
+    requested.unwrap_or(MAX_CONCURRENT_TESTS.min(cpus * TESTS_PER_CPU))
+}
+
+impl Test {
+    /// Returns the path without the crate.
+    fn name(&self) -> &'static str {
+        self.path.split_once("::").unwrap().1
+    }
+
+    fn trial(&'static self, arguments: &Arguments) -> Trial {
+        // The flag `ignored` of a trial cannot carry a reason.
+        if self.is_slow && !(arguments.ignored || arguments.include_ignored) {
+            return Trial::ignorable_test(self.name(), || {
+                Ok(Completion::ignored_with("slow tier"))
+            });
+        }
+        let capture = !arguments.nocapture;
+        Trial::ignorable_test(self.name(), move || self.run_in_child(capture))
+            .with_ignored_flag(self.is_slow)
+    }
+
+    fn run_in_child(&self, capture: bool) -> Result<Completion, Failed> {
+        // Files, because a process that the test has leaked would keep a pipe open.
+        let (output, skip_file) = (NamedTempFile::new()?, NamedTempFile::new()?);
+        let mut child = Command::new(env::current_exe()?);
+        child.env(TEST_NAME, self.name()).env(SKIP_FILE, skip_file.path()).stdin(Stdio::null());
+        // Violations that tests provoke do not belong in the job summary of the project's own CI.
+        child.env_remove("GITHUB_ACTIONS");
+        if capture {
+            child.stdout(output.as_file().try_clone()?).stderr(output.as_file().try_clone()?);
+        }
+        let status = child.status()?;
+        let reason = fs::read_to_string(&skip_file)?;
+        if !status.success() {
+            Err(format!("{}{status}", String::from_utf8_lossy(&fs::read(&output)?)).into())
+        } else if reason.is_empty() {
+            Ok(Completion::Completed)
+        } else if env::var_os(STRICT).is_some_and(|value| value == "1") {
+            Err(format!("{reason}, and {STRICT}=1 forbids skipping").into())
+        } else {
+            Ok(Completion::ignored_with(format!("skipped: {reason}")))
+        }
+    }
+
+    fn run_here(&self) {
+        nix::unistd::alarm::set(TIMEOUT_SECONDS);
+        if let Err(payload) = panic::catch_unwind(self.function) {
+            let skip = payload.downcast::<Skip>().unwrap_or_else(|it| panic::resume_unwind(it));
+            fs::write(env::var_os(SKIP_FILE).unwrap(), skip.0).unwrap();
+        }
+    }
+}
+
+/// Runs the tests that match `filter` on a machine without programs. Returns exit code and output.
+fn run_without_programs(filter: &str, strict: &str) -> (Option<i32>, String) {
+    let mut runner = Command::new(env::current_exe().unwrap());
+    runner.args([filter, "--include-ignored"]).env_remove(TEST_NAME);
+    let output = runner.env("PATH", "/nonexistent").env(STRICT, strict).output().unwrap();
+    (output.status.code(), String::from_utf8(output.stdout).unwrap())
+}
+
+#[test]
+fn a_skipped_test_is_reported_with_its_reason_and_fails_in_strict_mode() {
+    let (code, output) = run_without_programs("shellcheck_accepts", "0");
+    assert_eq!(code, Some(0), "{output}");
+    assert!(output.contains("skipped: shellcheck is not installed"), "{output}");
+    assert!(output.contains("0 passed; 0 failed; 1 ignored"), "{output}");
+    let (code, output) = run_without_programs("shellcheck_accepts", "1");
+    assert_eq!(code, Some(101), "{output}");
+}
+
+#[test]
+fn a_test_that_panics_fails_with_its_output() {
+    // This test expects `date` on the path.
+    let (code, output) = run_without_programs("a_foreign_program_is_shown", "0");
+    assert_eq!(code, Some(101), "{output}");
+    assert!(output.contains("panicked at") && output.contains("0 passed; 1 failed"), "{output}");
+}

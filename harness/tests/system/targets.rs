@@ -1,0 +1,384 @@
+//! Tests runs against servers other than the bundled store: the example of a server of one's own, and
+//! real ones where these are installed (Debian: etcd-server, redis-server, postgresql, nats-server).
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use crate::require;
+
+/// A client that answers reads with text.
+const TEXT_FOR_NUMBERS: &str = r#"[python3, -c, 'import json, sys; [print(json.dumps(
+  {"type": m["type"] + "_ok", "in_reply_to": m["msg_id"], "value": "7"}), flush=True)
+  for m in map(json.loads, sys.stdin)]']"#;
+
+fn schism(arguments: &[&str], directory: &Path) -> Output {
+    Command::new(env!("CARGO_BIN_EXE_schism"))
+        .args(arguments)
+        .current_dir(directory)
+        .env("SCHISM_RUN", "targets-test")
+        .output()
+        .expect("the binary can be started")
+}
+
+fn said(output: &Output) -> String {
+    let (out, err) = (&output.stdout, &output.stderr);
+    format!("{}\n{}", String::from_utf8_lossy(err), String::from_utf8_lossy(out))
+}
+
+/// Runs the example suite in `ci/examples/own-server` after `edit`.
+fn own_server(edit: impl Fn(String) -> String) -> (Option<i32>, String) {
+    let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("../ci/examples/own-server");
+    let scratch = tempfile::tempdir().expect("a scratch directory");
+    for file in ["server.py", "client.py"] {
+        fs::copy(example.join(file), scratch.path().join(file)).expect("the example has this file");
+    }
+    let suite = fs::read_to_string(example.join("suite.yaml")).expect("the example has a suite");
+    fs::write(scratch.path().join("suite.yaml"), edit(suite)).expect("a suite");
+    let output = schism(&["run", "suite.yaml", "--seed", "1"], scratch.path());
+    (output.status.code(), said(&output))
+}
+
+/// Returns `text` with `from`, which must be there, replaced by `to`.
+fn replaced(text: &str, from: &str, to: &str) -> String {
+    assert!(text.contains(from), "{from} is not in {text}");
+    text.replace(from, to)
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_violation_counts_although_the_run_fails_later() {
+    require::target(&["python3"]);
+    let (code, said) = own_server(|suite| {
+        let breaking = r#"[sh, -c, "python3 client.py | sed -u '400a stray line'"]"#;
+        replaced(&replaced(&suite, "[python3, client.py]", breaking), "warm-up: 3s", "warm-up: 2m")
+    });
+    assert_eq!(code, Some(1), "{said}");
+    assert!(said.contains("the run did not complete") && said.contains("stray line"), "{said}");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_race_in_a_server_of_ones_own_is_found_and_gone_once_it_is_mended() {
+    require::target(&["python3"]);
+    let (code, said) = own_server(|suite| suite);
+    assert_eq!(code, Some(1), "{said}");
+    assert!(said.contains("stale read of register:"), "{said}");
+    let address = "\"{{ip}}:{{port}}\"";
+    let mended = |suite: String| replaced(&suite, address, &format!("{address}, --fixed"));
+    let (code, said) = own_server(mended);
+    assert_eq!(code, Some(0), "{said}");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_timeline_waits_for_clients_that_start_slowly() {
+    require::target(&["python3"]);
+    let slow = r#"[sh, -c, "sleep 3; exec python3 client.py"]"#;
+    let (code, said) = own_server(|suite| {
+        assert!(suite.contains("warm-up: 3s"), "the client must sleep through the warm-up");
+        replaced(&suite, "[python3, client.py]", slow)
+    });
+    assert_eq!(code, Some(1), "{said}");
+    assert!(said.contains("stale read of register:"), "{said}");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_test_template_finds_the_same_race_and_passes_once_it_is_mended() {
+    require::target(&["python3"]);
+    let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("../ci/examples/own-server");
+    let text = fs::read_to_string(example.join("template.yaml")).expect("the example has a suite");
+    let directory = example.join("template");
+    let text =
+        replaced(&text, "directory: template", &format!("directory: '{}'", directory.display()));
+    let address = "\"{{ip}}:{{port}}\"";
+    let mended = replaced(&text, address, &format!("{address}, --fixed"));
+    let (code, said) = own_server(|_| text.clone());
+    assert_eq!(code, Some(1), "{said}");
+    assert!(said.contains("failed test command of parallel_driver_read_your_writes.py"), "{said}");
+    assert!(said.contains(", and read "), "{said}");
+    let (code, said) = own_server(|_| mended.clone());
+    assert_eq!(code, Some(0), "{said}");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_server_or_client_that_fails_is_no_outcome_of_the_store() {
+    require::target(&["python3"]);
+    let start = "[python3, server.py, \"{{ip}}:{{port}}\"]";
+    let client = "[python3, client.py]";
+    for (from, to, told) in [
+        (start, "[sh, -c, 'echo no licence >&2; exit 3']", "no licence"),
+        (start, "[no-such-server]", "there is no program no-such-server"),
+        (client, "[sh, -c, 'echo hello; sleep 60']", "wrote \"hello\", where a reply was expected"),
+        (client, "[sh, -c, 'exit 4']", "has ended"),
+        (client, TEXT_FOR_NUMBERS, "the value \"7\", where a number"),
+        (client, "[no-such-client]", "cannot be started"),
+    ] {
+        let (code, said) = own_server(|suite| replaced(&suite, from, to));
+        assert_eq!(code, Some(255), "{to}: {said}");
+        assert!(said.contains(told), "{to}: {said}");
+    }
+}
+
+#[test]
+fn a_target_that_cannot_be_is_refused_with_its_line() {
+    for (from, to, told) in [
+        ("{{port}}", "{{prot}}", "suite.yaml:11"),
+        ("    start:", "    begin:", "unknown field `begin`"),
+        ("register: { keyspace: register }", "mv-register: {}", "has no data of the kind"),
+        ("phases:", "bug: ack-one-short\nphases:", "only the bundled store has planted bugs"),
+    ] {
+        let (code, said) = own_server(|suite| replaced(&suite, from, to));
+        assert_eq!(code, Some(254), "{to}: {said}");
+        assert!(said.contains(told), "{to}: {said}");
+    }
+}
+
+/// A server that keeps its values in a log, which it syncs only when asked to.
+const WITH_LOG: &str = r#"
+import os, socketserver, sys, threading
+address, path = sys.argv[1:3]
+values, lock, log = {}, threading.Lock(), open(path, "ab+")
+log.seek(0)
+lines = log.read().decode().split("\n")[:-1]  # the last one may be torn
+log.truncate(sum(len(line) + 1 for line in lines))
+values.update(line.split() for line in lines)
+
+class Connection(socketserver.StreamRequestHandler):
+    def handle(self):
+        for line in self.rfile:
+            command, key, *value = line.decode().split()
+            with lock:
+                if command == "SET":
+                    log.write(f"{key} {value[0]}\n".encode())
+                    log.flush()
+                    if "--sync" in sys.argv:
+                        os.fsync(log.fileno())
+                    values[key] = value[0]
+                self.wfile.write(f"{values.get(key, '-')}\n".encode())
+
+ip, port = address.split(":")
+socketserver.ThreadingTCPServer.allow_reuse_address = True
+socketserver.ThreadingTCPServer((ip, int(port)), Connection).serve_forever()
+"#;
+
+/// A suite with one server of one's own, which is started by `start`, and with these faults.
+fn alone(start: &str, faults: &str) -> String {
+    format!(
+        "suite: alone\ncluster:\n  nodes: 1\n  target:\n    start: {start}\n    client: {{ command: \
+         [python3, client.py] }}\nworkloads:\n  - workload: {{ register: {{ keyspace: register }} }}\n    \
+         clients: 4\n    rate: 200\nphases: {{ warm-up: 500ms, faults: 4s, recovery: 500ms, quiesce: 5s }}\n\
+         faults:\n{faults}"
+    )
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_server_that_does_not_sync_loses_writes_with_its_power() {
+    require::fuse();
+    require::target(&["python3"]);
+    let faults = "  - power-loss: { every: 1200ms, lasting: 200ms }\n";
+    let start = |more: &str| {
+        let script =
+            format!("cat > log.py <<'END'\n{WITH_LOG}\nEND\nexec python3 log.py $0 $1 {more}");
+        let words = ["sh".to_owned(), "-c".to_owned(), script, "{{ip}}:{{port}}".to_owned()];
+        serde_json::to_string(&[&words[..], &["{{data}}/log".to_owned()]].concat()).expect("words")
+    };
+    let (code, said) = own_server(|_| alone(&start(""), faults));
+    assert_eq!(code, Some(1), "{said}");
+    let (code, said) = own_server(|_| alone(&start("--sync"), faults));
+    assert_eq!(code, Some(0), "{said}");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_server_is_no_root_and_its_children_die_with_it() {
+    require::target(&["python3"]);
+    // One child has left the server's session, and holds a lock until it is dead. Another is dead
+    // soon, and nobody waits for it.
+    let script = "test $(id -u) != 0 || exit 3; exec 9> lock; flock -n 9 || exit 4; setsid sleep 1000 & \
+                  sleep 0 9>&- & exec python3 server.py $0 --fixed 9>&-";
+    let start = serde_json::to_string(&["sh", "-c", script, "{{ip}}:{{port}}"]).expect("words");
+    let (code, said) =
+        own_server(|_| alone(&start, "  - pause: { every: 800ms, lasting: 200ms }\n"));
+    assert_eq!(code, Some(0), "{said}");
+    // It keeps its values in memory, so a kill loses them; what counts is that it starts again.
+    let (code, said) =
+        own_server(|_| alone(&start, "  - kill: { every: 800ms, lasting: 200ms }\n"));
+    assert_eq!(code, Some(1), "{said}");
+    assert!(said.contains("no node ended without being asked to"), "{said}");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_server_that_does_not_end_when_asked_to_does_not_keep_the_disks_of_others_mounted() {
+    require::fuse();
+    require::target(&["python3"]);
+    let script = "{% if number == 2 %}trap '' TERM; {% endif %}exec python3 server.py $0 --fixed";
+    let start = serde_json::to_string(&["sh", "-c", script, "{{ip}}:{{port}}"]).expect("words");
+    let suite = alone(&start, "  - power-loss: { nodes: [n1], at: 1s, lasting: 200ms }\n");
+    let (code, said) = own_server(|_| replaced(&suite, "nodes: 1", "nodes: 2"));
+    // Neither node knows what the other has.
+    assert_eq!(code, Some(1), "{said}");
+}
+
+/// Runs an embedded suite after `edit`, and returns the exit code and the output.
+fn embedded(name: &str, edit: impl Fn(String) -> String) -> (Option<i32>, String) {
+    let scratch = tempfile::tempdir().expect("a scratch directory");
+    let suite = schism(&["suites", name], scratch.path()).stdout;
+    let suite = edit(String::from_utf8_lossy(&suite).into_owned());
+    fs::write(scratch.path().join("suite.yaml"), suite).expect("a suite");
+    let output = schism(&["run", "suite.yaml", "--seed", "1"], scratch.path());
+    (output.status.code(), said(&output))
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn healthy_replicas_of_postgres_show_long_forks_and_its_primary_alone_does_not() {
+    require::target(&["postgres"]);
+    // Beside other tests, clients get a tenth of their usual rate.
+    let longer = |suite: String| replaced(&suite, "warm-up: 10s", "warm-up: 25s");
+    let (code, said) = embedded("postgres-long-fork", longer);
+    assert_eq!(code, Some(1), "{said}");
+    assert!(said.contains("(long fork)"), "{said}");
+    let (code, said) =
+        embedded("postgres-long-fork", |suite| replaced(&suite, ", replica-reads: true", ""));
+    assert_eq!(code, Some(0), "{said}");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn postgres_shows_write_skew_at_repeatable_read_and_none_at_serializable() {
+    require::target(&["postgres"]);
+    let (code, said) = embedded("postgres-write-skew", |suite| suite);
+    assert_eq!(code, Some(1), "{said}");
+    assert!(said.contains("(write skew)"), "{said}");
+    let stronger = |suite: String| replaced(&suite, "repeatable-read", "serializable");
+    let (code, said) = embedded("postgres-write-skew", stronger);
+    assert_eq!(code, Some(0), "{said}");
+}
+
+#[test]
+fn a_server_without_transactions_is_refused_before_it_starts() {
+    for (target, told) in
+        [("schism", "the bundled store"), ("nats", "nats"), ("redis-cluster", "redis-cluster")]
+    {
+        let other =
+            |suite: String| replaced(&suite, "target: postgres", &format!("target: {target}"));
+        let (code, said) = embedded("postgres-write-skew", other);
+        assert_eq!(code, Some(254), "{said}");
+        assert!(
+            said.contains(&format!("needs transactions over several keys, which {told}")),
+            "{said}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn etcd_keeps_its_promises_whatever_the_faults_are() {
+    require::fuse();
+    require::target(&["etcd"]);
+    let scratch = tempfile::tempdir().expect("a scratch directory");
+    let run = |seed: u32| {
+        let output = schism(&["run", "etcd-swarm", "--seed", &seed.to_string()], scratch.path());
+        // A fault may have found nothing to strike; then not everything could be judged.
+        let (found, said) = (output.status.code(), said(&output));
+        assert!(matches!(found, Some(0 | 2)), "seed {seed}: {said}");
+    };
+    // They mostly wait.
+    std::thread::scope(|scope| (1..=5).for_each(|seed| drop(scope.spawn(move || run(seed)))));
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn redis_loses_what_a_primary_acknowledged_while_it_was_cut_off() {
+    require::target(&["redis-server"]);
+    let scratch = tempfile::tempdir().expect("a scratch directory");
+    let output = schism(&["run", "redis", "--seed", "1"], scratch.path());
+    assert_eq!(output.status.code(), Some(1), "{}", said(&output));
+    assert!(said(&output).contains("lost acknowledged write of register:"), "{}", said(&output));
+}
+
+/// Asserts the exit code of an embedded suite whose target needs `program`.
+fn assert_verdict(program: &str, suite: &str, expected: i32) {
+    require::target(&[program]);
+    let scratch = tempfile::tempdir().expect("a scratch directory");
+    let output = schism(&["run", suite, "--seed", "1"], scratch.path());
+    assert_eq!(output.status.code(), Some(expected), "{}", said(&output));
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn postgres_with_asynchronous_replicas_is_invalid() {
+    assert_verdict("postgres", "postgres", 1);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn postgres_with_synchronous_replicas_is_valid() {
+    assert_verdict("postgres", "postgres-sync", 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn postgres_is_invalid_if_clients_cancel_their_commits() {
+    assert_verdict("postgres", "postgres-impatient", 1);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn postgres_transactions_keep_their_isolation() {
+    assert_verdict("postgres", "postgres-isolation", 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn redis_is_invalid_despite_wait() {
+    assert_verdict("redis-server", "redis-wait", 1);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn redis_cluster_is_invalid() {
+    assert_verdict("redis-server", "redis-cluster", 1);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn redis_loses_transactions_in_a_failover() {
+    assert_verdict("redis-server", "redis-append", 1);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn nats_is_invalid_after_a_power_loss() {
+    require::fuse();
+    assert_verdict("nats-server", "nats", 1);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn etcd_is_valid() {
+    assert_verdict("etcd", "etcd", 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn etcd_is_invalid_with_serializable_reads() {
+    assert_verdict("etcd", "etcd-serializable", 1);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn etcd_is_valid_under_disk_faults() {
+    assert_verdict("etcd", "etcd-disks", 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn etcd_transactions_keep_their_isolation() {
+    assert_verdict("etcd", "etcd-isolation", 0);
+}

@@ -1,0 +1,128 @@
+//! A directory with tiny suites in which `schism` is called, and what a call has printed.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+use serde_json::Value;
+
+pub(crate) struct Workspace(tempfile::TempDir);
+
+/// What a command has printed.
+pub(crate) struct Printed {
+    pub(crate) out: String,
+    pub(crate) err: String,
+}
+
+impl Workspace {
+    /// Creates a directory with the suites `good.yaml` and `bad.yaml`, whose runs are valid and invalid.
+    pub(crate) fn new() -> Workspace {
+        let workspace = Workspace(tempfile::tempdir().unwrap());
+        workspace.suite("good", "200ms", "true");
+        workspace.suite("bad", "200ms", "echo the balance is wrong; false");
+        workspace
+    }
+
+    /// Writes `NAME.yaml`, whose one client runs `script` in this directory again and again. A failure of the script is a
+    /// violation, so the verdict does not depend on timing.
+    pub(crate) fn suite(&self, name: &str, lasting: &str, script: &str) {
+        let script = format!("cd '{}'\n{script}", self.0.path().display());
+        self.script(&format!("{name}.template/parallel_driver_test"), &script);
+        self.script(&format!("{name}.template/finally_test"), &script);
+        let suite = format!(
+            "suite: {name}
+cluster:
+  nodes: 1
+  keyspaces:
+    register: {{ policy: register, n: 1, r: 1, w: 1 }}
+workloads:
+  - workload: {{ test-template: {{ directory: {name}.template }} }}
+    clients: 1
+    rate: 20
+    timeout: 60s
+phases: {{ warm-up: {lasting}, faults: 0s, recovery: 0s, quiesce: 60s }}
+"
+        );
+        self.write(&format!("{name}.yaml"), &suite);
+    }
+
+    pub(crate) fn path(&self, file: &str) -> PathBuf {
+        self.0.path().join(file)
+    }
+
+    #[track_caller]
+    pub(crate) fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.path(file)).unwrap_or_else(|error| panic!("{file}: {error}"))
+    }
+
+    pub(crate) fn write(&self, file: &str, text: &str) {
+        fs::create_dir_all(self.path(file).parent().unwrap()).unwrap();
+        fs::write(self.path(file), text).unwrap();
+    }
+
+    pub(crate) fn script(&self, file: &str, lines: &str) {
+        self.write(file, &format!("#!/bin/sh\n{lines}\n"));
+        fs::set_permissions(self.path(file), fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
+    /// Returns the names in a directory, in order.
+    pub(crate) fn list(&self, directory: &str) -> Vec<String> {
+        let name = |entry: std::io::Result<fs::DirEntry>| {
+            entry.unwrap().file_name().into_string().unwrap()
+        };
+        itertools::sorted(fs::read_dir(self.path(directory)).unwrap().map(name)).collect()
+    }
+
+    /// Returns the record in `directory`.
+    pub(crate) fn record(&self, directory: &str) -> Value {
+        serde_json::from_str(&self.read(&format!("{directory}/batch.json"))).unwrap()
+    }
+
+    /// Returns the totals in `directory` that are not zero: `1 invalid, 2 valid`.
+    pub(crate) fn totals(&self, directory: &str) -> String {
+        let record = self.record(directory);
+        let totals = record["totals"].as_object().unwrap().iter().filter(|(_, runs)| **runs != 0);
+        let by_status = itertools::sorted(totals.map(|(status, runs)| (status, runs.to_string())));
+        itertools::join(by_status.map(|(status, runs)| format!("{runs} {status}")), ", ")
+    }
+
+    /// Returns a command that runs here, as it would outside of cargo and of GitHub.
+    pub(crate) fn program(&self, program: impl AsRef<std::ffi::OsStr>) -> Command {
+        let mut command = Command::new(program);
+        command.current_dir(&self.0).env_remove("CARGO").env("SCHISM_RUN", "pipelines-test");
+        command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_WORKSPACE");
+        command
+    }
+
+    pub(crate) fn command(&self, line: &str) -> Command {
+        let mut command = self.program(env!("CARGO_BIN_EXE_schism"));
+        command.args(line.split_whitespace());
+        command
+    }
+
+    /// Calls `schism`, which must end with `code`.
+    #[track_caller]
+    pub(crate) fn schism(&self, line: &str, code: i32) -> Printed {
+        expect(&mut self.command(line), code)
+    }
+}
+
+/// Runs `command`, which must end with `code`.
+#[track_caller]
+pub(crate) fn expect(command: &mut Command, code: i32) -> Printed {
+    let Output { status, stdout, stderr } = command.output().unwrap();
+    let [out, err] = [stdout, stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+    assert_eq!(status.code(), Some(code), "{command:?}\n{err}\n{out}");
+    Printed { out, err }
+}
+
+#[track_caller]
+pub(crate) fn assert_has(text: &str, part: &str) {
+    assert!(text.contains(part), "no `{part}` in:\n{text}");
+}
+
+/// Returns the path of a file of this project.
+pub(crate) fn project(file: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join(file)
+}

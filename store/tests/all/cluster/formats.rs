@@ -1,0 +1,121 @@
+//! Data directories of earlier releases can be opened, with all their data.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use store::client::resp::Reply;
+
+use super::fleet::{Fleet, eventually, version_and_values};
+
+/// The configuration with which they were written.
+const KEYSPACES: &str = "sync: 20ms
+keyspaces: { reg: { policy: register, n: 3, r: 2, w: 2 }, sib: { policy: siblings, n: 3, r: 2, w: 2 }, \
+     vec: { policy: siblings, n: 3, r: 2, w: 2, causality: server-vector } }
+default: { policy: lww, n: 3, r: 2, w: 2 }
+limits: { memtable-bytes: 65536 }";
+
+/// The result of reading a key.
+#[derive(Debug, PartialEq, serde::Deserialize)]
+#[serde(untagged)]
+enum Held {
+    Nothing,
+    Value(String),
+    Siblings(Vec<String>),
+}
+
+/// The keys in these directories.
+fn keys() -> BTreeMap<String, Held> {
+    let at = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/format-1");
+    let text = std::fs::read_to_string(at.join("keys.json")).unwrap();
+    let keys: BTreeMap<String, Held> = serde_yaml::from_str(&text).unwrap();
+    assert_eq!(keys.len(), 2400);
+    keys
+}
+
+async fn all_are_held(fleet: &Fleet, node: usize) {
+    for (key, expected) in keys() {
+        let read = eventually(&key, async || held(fleet, node, &key).await).await;
+        assert_eq!(read, expected, "{key} through n{node}");
+    }
+}
+
+async fn held(fleet: &Fleet, node: usize, key: &str) -> Result<Held, Reply> {
+    let has_siblings = key.starts_with("sib:") || key.starts_with("vec:");
+    let reply = fleet.ask(node, &[if has_siblings { "KV.GET" } else { "GET" }, key]).await;
+    match reply {
+        Reply::Nil => Ok(Held::Nothing),
+        Reply::Bulk(value) => Ok(Held::Value(String::from_utf8(value.to_vec()).unwrap())),
+        Reply::Array(_) => Ok(Held::Siblings(version_and_values(reply).1)),
+        error => Err(error),
+    }
+}
+
+#[tokio::test]
+async fn directories_of_format_1_open_and_hold_all_they_held() {
+    assert_opens_whole("format-1").await;
+}
+
+#[tokio::test]
+async fn directories_of_format_2_open_and_hold_all_they_held() {
+    assert_opens_whole("format-2").await;
+}
+
+async fn assert_opens_whole(fixture: &str) {
+    let at = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata").join(fixture);
+    let mut fleet = Fleet::prepare(3, KEYSPACES).await;
+    fleet.reconfigure(|config| "compat".clone_into(&mut config.cluster));
+    for node in 1..=3 {
+        fleet.fill(node, &at.join(format!("n{node}")));
+    }
+    for _ in 0..2 {
+        fleet.restart(&[1, 2, 3], |_| {}).await;
+        all_are_held(&fleet, 2).await;
+        fleet.until_settled(&[1, 2, 3]).await;
+    }
+}
+
+#[tokio::test]
+async fn a_node_joins_a_cluster_on_directories_of_format_1() {
+    let at = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/format-1");
+    let mut fleet = Fleet::prepare(4, KEYSPACES).await;
+    fleet.reconfigure(|config| match config.node.as_str() {
+        "n4" => config.join = true,
+        _ => config.members.truncate(3),
+    });
+    for node in 1..=3 {
+        fleet.fill(node, &at.join(format!("n{node}")));
+        fleet.begin(node).await;
+    }
+    fleet.until_settled(&[1, 2, 3]).await;
+    fleet.begin(4).await;
+    fleet.until_complete(&[1, 2, 3, 4]).await;
+    all_are_held(&fleet, 4).await;
+    // Now the directories have format 3.
+    fleet.restart(&[1, 2, 3, 4], |_| {}).await;
+    all_are_held(&fleet, 1).await;
+}
+
+/// The release that wrote these directories left such records where they were, and reaped
+/// tombstones of deleted keys without asking the nodes that had them.
+#[tokio::test]
+async fn records_that_format_1_left_with_former_replicas_are_set_aside() {
+    let at = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/format-1");
+    let mut fleet = Fleet::prepare(3, &KEYSPACES.replace("n: 3", "n: 2")).await;
+    fleet.reconfigure(|config| config.sync = store::Sync::Always);
+    for node in 1..=3 {
+        fleet.fill(node, &at.join(format!("n{node}")));
+    }
+    fleet.restart(&[1, 2, 3], |_| {}).await;
+    fleet.until_settled(&[1, 2, 3]).await;
+    for node in 1..=3 {
+        let commands = fleet.files(node, "resp").concat();
+        assert!(
+            commands.starts_with(b"*3\r\n$10\r\nKV.RESTORE\r\n$"),
+            "n{node} must have set its misplaced records aside"
+        );
+        assert_eq!(fleet.count(node, "misplaced_records").await, 0);
+    }
+    for key in ["reg:1", "plain1"] {
+        eventually(key, async || held(&fleet, 2, key).await).await;
+    }
+}

@@ -1,0 +1,17 @@
+//! Tests of whole clusters in one process, on loopback: what clients see while nodes stop and
+//! return.
+
+mod absence;
+mod alone;
+mod changes;
+mod convergence;
+mod datacentres;
+mod fleet;
+mod formats;
+mod partition;
+mod quorums;
+mod repair;
+mod siblings;
+mod tombstones;
+mod topology;
+mod wire;

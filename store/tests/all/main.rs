@@ -1,0 +1,12 @@
+//! Integration tests of the store, in one binary that is linked once.
+
+#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
+
+mod anti_entropy;
+mod cluster;
+mod engine;
+mod loopback;
+mod metrics;
+mod resp;
+mod server;
+mod start;
