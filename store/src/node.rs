@@ -34,6 +34,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use rand::SeedableRng;
 use rand::rngs::{ChaCha8Rng, SysRng};
 use tokio::net::TcpListener;
@@ -153,6 +154,19 @@ impl Node {
 
     /// [`Node::start`] with another clock or file system.
     pub async fn start_on(machine: Machine, config: Config) -> Result<Node, StartError> {
+        Node::start_boxed(machine, config).await
+    }
+
+    // The body of an `async fn` is compiled in each crate that awaits it, with all that it awaits
+    // or spawns. A box keeps the code of a node in this crate.
+    fn start_boxed(
+        machine: Machine,
+        config: Config,
+    ) -> BoxFuture<'static, Result<Node, StartError>> {
+        Box::pin(Node::open_and_listen(machine, config))
+    }
+
+    async fn open_and_listen(machine: Machine, config: Config) -> Result<Node, StartError> {
         check(&config)?;
         warn_of_lost_writes(&config);
         let me = config.members.iter().find(|member| member.node == config.node);
@@ -223,6 +237,15 @@ impl Node {
         self,
         shutdown: impl Future<Output = ()> + Send,
     ) -> Result<(), EndError> {
+        self.run_boxed(Box::pin(shutdown)).await
+    }
+
+    // Boxed for the same reason as `start_boxed`.
+    fn run_boxed(self, shutdown: BoxFuture<'_, ()>) -> BoxFuture<'_, Result<(), EndError>> {
+        Box::pin(self.serve_and_close(shutdown))
+    }
+
+    async fn serve_and_close(self, shutdown: BoxFuture<'_, ()>) -> Result<(), EndError> {
         let Node { name, data, coordinator, front, engine, clients, maps, mut loops, stop } = self;
         let (peers, mut outdated, mut failed) = (coordinator.peers.clone(), None, None);
         let shutdown = async {
