@@ -1,8 +1,8 @@
 //! The checks that must pass before a change is merged, the fastest first.
 
 use std::path::Path;
-use std::process::Command;
 
+use crate::command::{cargo, run};
 use crate::tidy::tidy;
 
 /// One check.
@@ -16,32 +16,33 @@ pub struct Step {
 #[derive(Debug)]
 enum Act {
     /// A `cargo` command, with these additional environment variables.
-    Cargo(&'static [&'static str], &'static [(&'static str, &'static str)]),
+    Cargo(&'static str, &'static [(&'static str, &'static str)]),
     /// The rules in [`tidy`].
     Tidy,
 }
 
 /// Every check, the fastest first.
 pub const STEPS: &[Step] = &[
-    Step { name: "fmt", act: Act::Cargo(&["fmt", "--all", "--check"], &[]) },
+    Step { name: "fmt", act: Act::Cargo("fmt --all --check", &[]) },
     Step { name: "tidy", act: Act::Tidy },
+    // `--all-targets` would leave out the tests that have `test = false`.
     Step {
         name: "clippy",
         act: Act::Cargo(
-            &["clippy", "--workspace", "--all-targets", "--quiet", "--", "--deny", "warnings"],
+            "clippy --lib --bins --examples --benches --test * --quiet -- --deny warnings",
             &[],
         ),
     },
     Step {
         name: "docs",
         act: Act::Cargo(
-            &["doc", "--workspace", "--no-deps", "--quiet"],
+            "doc --workspace --no-deps --quiet",
             &[("RUSTDOCFLAGS", "--deny warnings")],
         ),
     },
     // A snapshot that differs is an error. This step never updates snapshots.
-    Step { name: "tests", act: Act::Cargo(&["test", "--workspace"], &[("INSTA_UPDATE", "no")]) },
-    Step { name: "smoke", act: Act::Cargo(&["run", "--release", "--quiet"], &[]) },
+    Step { name: "tests", act: Act::Cargo("test --workspace", &[("INSTA_UPDATE", "no")]) },
+    Step { name: "smoke", act: Act::Cargo("run --quiet", &[]) },
 ];
 
 impl Step {
@@ -53,14 +54,8 @@ impl Step {
                 complaints => Err(format!("\n  {}", complaints.join("\n  "))),
             },
             Act::Cargo(arguments, variables) => {
-                let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-                let status = Command::new(cargo)
-                    .args(*arguments)
-                    .envs(variables.iter().copied())
-                    .current_dir(root)
-                    .status()
-                    .map_err(|error| format!("cargo could not be started: {error}"))?;
-                if status.success() { Ok(()) } else { Err(status.to_string()) }
+                run(cargo(root, arguments).envs(variables.iter().copied()))
+                    .map_err(|error| format!("{error:#}"))
             }
         }
     }

@@ -1,64 +1,77 @@
-//! `cargo ci`: runs every check of the project, the fastest first.
-//!
-//! `cargo ci` runs all checks, and `cargo ci tidy clippy` only the named ones. `cargo ci mutants`
-//! tests the tests: it removes conditions from the checkers, and a test must fail for each of them.
-//! `cargo ci package` builds an archive for download.
+//! `cargo ci`: runs the checks of the project, and builds its packages.
+
+#![expect(clippy::print_stderr, reason = "a command that reports to people")]
 
 use std::io::Write;
 use std::path::Path;
 use std::process::ExitCode;
 
-use ci::gate::{STEPS, Step};
-use ci::package::{PROFILE, package};
+use anyhow::{Result, anyhow};
+use ci::gate::STEPS;
+use ci::package::{PROFILE, package, static_package};
 
-#[expect(clippy::print_stderr, reason = "a command that reports to people")]
+const EXIT_USAGE: u8 = 254;
+
 fn main() -> ExitCode {
-    let asked: Vec<String> = std::env::args().skip(1).collect();
-    if asked.iter().any(|word| word == "--help" || word == "-h") {
-        let known: Vec<&str> = STEPS.iter().map(|step| step.name).collect();
-        eprintln!(
-            "cargo ci runs every check: {}\ncargo ci NAME… runs those named\n\
-             cargo ci mutants [WORD…] tests the tests: removes conditions from the checkers\n\
-             cargo ci package [PROFILE] builds an archive of the program, by default with the profile {PROFILE}",
-            known.join(", ")
-        );
-        return ExitCode::SUCCESS;
-    }
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap_or(Path::new("."));
-    if let Some(("mutants", words)) = asked.split_first().map(|(first, rest)| (&first[..], rest)) {
-        return match ci::mutants::run(root, words, |line| eprintln!("{line}")) {
-            Ok(()) => ExitCode::SUCCESS,
-            Err(error) => {
-                eprintln!("ci: mutants: {error:#}");
-                ExitCode::FAILURE
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    let report = |line: &str| eprintln!("{line}");
+    let result = match words[..] {
+        _ if words.contains(&"--help") || words.contains(&"-h") => {
+            report(&usage());
+            Ok(())
+        }
+        ["slow", ..] => ci::slow::run(root, &arguments[1..]),
+        ["soak", ..] => ci::soak::run(root, &arguments[1..], report),
+        ["mutants", ..] => ci::mutants::run(root, &arguments[1..], report),
+        ["package", ..] => build_package(root, &words[1..]),
+        _ => match words.iter().find(|word| STEPS.iter().all(|step| step.name != **word)) {
+            None => run_checks(root, &words),
+            Some(unknown) => {
+                eprintln!("there is no check `{unknown}`\n\n{}", usage());
+                return ExitCode::from(EXIT_USAGE);
             }
-        };
-    }
-    if let Some(("package", more)) = asked.split_first().map(|(first, rest)| (&first[..], rest)) {
-        return match package(root, more.first().map_or(PROFILE, |profile| profile)) {
-            Ok(archive) => match writeln!(std::io::stdout(), "{}", archive.display()) {
-                Ok(()) => ExitCode::SUCCESS,
-                Err(_) => ExitCode::FAILURE,
-            },
-            Err(error) => {
-                eprintln!("ci: package: {error:#}");
-                ExitCode::FAILURE
-            }
-        };
-    }
-    if let Some(unknown) = asked.iter().find(|name| STEPS.iter().all(|step| step.name != **name)) {
-        let known: Vec<&str> = STEPS.iter().map(|step| step.name).collect();
-        eprintln!("there is no check `{unknown}`; there are: {}", known.join(", "));
-        return ExitCode::from(254);
-    }
-    let chosen = |step: &&Step| asked.is_empty() || asked.iter().any(|name| name == step.name);
-    for step in STEPS.iter().filter(chosen) {
-        eprintln!("ci: {}", step.name);
-        if let Err(why) = step.run(root) {
-            eprintln!("ci: {} failed: {why}", step.name);
-            return ExitCode::FAILURE;
+        },
+    };
+    match result {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("ci: {error:#}");
+            ExitCode::FAILURE
         }
     }
+}
+
+fn usage() -> String {
+    let checks: Vec<&str> = STEPS.iter().map(|step| step.name).collect();
+    format!(
+        "\
+cargo ci [CHECK…]                      runs these checks, or all: {}
+cargo ci slow [FILTER] [OPTION…]       runs the slow tier of tests, with the options of libtest
+cargo ci soak [PART…]                  runs these long tests, or all: {}
+cargo ci mutants [WORD…]               removes conditions from the checkers, and expects tests to fail
+cargo ci semver                        compares the public Rust API with earlier releases
+cargo ci package [PROFILE] [--static]  builds an archive of the program; the default profile is {PROFILE}",
+        checks.join(", "),
+        ci::soak::PARTS.join(", "),
+    )
+}
+
+/// Runs the checks with these names, or all if there are none.
+fn run_checks(root: &Path, names: &[&str]) -> Result<()> {
+    for step in STEPS.iter().filter(|step| names.is_empty() || names.contains(&step.name)) {
+        eprintln!("ci: {}", step.name);
+        step.run(root).map_err(|reason| anyhow!("{} failed: {reason}", step.name))?;
+    }
     eprintln!("ci: all checks passed");
-    ExitCode::SUCCESS
+    Ok(())
+}
+
+/// Builds a package and prints its path.
+fn build_package(root: &Path, arguments: &[&str]) -> Result<()> {
+    let build = if arguments.contains(&"--static") { static_package } else { package };
+    let profile = arguments.iter().find(|word| **word != "--static").unwrap_or(&PROFILE);
+    let archive = build(root, profile)?;
+    Ok(writeln!(std::io::stdout(), "{}", archive.display())?)
 }

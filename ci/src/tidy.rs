@@ -6,7 +6,8 @@
 //! - Each file begins with a `//!` comment, has at most 400 lines without tests, and a name that
 //!   says what it holds.
 //! - The checker uses no clock, no async and no randomness.
-//! - Declared dependencies are used, and no test is ignored.
+//! - Declared dependencies are used.
+//! - Every test belongs to a tier that runs it.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -35,6 +36,11 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("store", &["storage", "cluster", "metrics", "peer", "client", "replication", "node"]),
     ("harness", &["plan", "cluster", "run", "trials", "cli"]),
 ];
+
+const DEPENDENCY_SECTIONS: [&str; 3] = ["dependencies", "dev-dependencies", "build-dependencies"];
+
+/// The attribute that moves a test to the slow tier.
+const SLOW_TIER: &str = r#"#[ignore = "slow tier"]"#;
 
 /// Largest number of lines of a file, without tests. A longer file should be split.
 const LINES_MAX: usize = 400;
@@ -66,7 +72,7 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
         }
         complaints.extend(edge_complaints(krate, &manifest));
         complaints.extend(unused(krate, &manifest, &text));
-        for section in ["dependencies", "dev-dependencies"] {
+        for section in DEPENDENCY_SECTIONS {
             used.extend(names(&manifest, section));
         }
     }
@@ -110,7 +116,7 @@ fn layer_complaint(name: &str, source: &str) -> Option<String> {
 
 /// Returns dependencies that a crate declares but never uses.
 fn unused(krate: &str, manifest: &str, text: &str) -> Vec<String> {
-    let declared = ["dependencies", "dev-dependencies"].map(|section| names(manifest, section));
+    let declared = DEPENDENCY_SECTIONS.map(|section| names(manifest, section));
     declared
         .into_iter()
         .flatten()
@@ -121,6 +127,9 @@ fn unused(krate: &str, manifest: &str, text: &str) -> Vec<String> {
 
 /// Returns whether `text` uses the crate `name`, as opposed to one whose name only ends with it.
 fn names_crate(text: &str, name: &str) -> bool {
+    if text.contains(&format!("extern crate {name};")) {
+        return true;
+    }
     let path = format!("{name}::");
     text.match_indices(&path).any(|(at, _)| {
         let before = text[..at].chars().next_back();
@@ -154,11 +163,19 @@ fn file_complaints(name: &str, source: &str) -> Vec<String> {
     {
         complaints.push(format!("{name}: the checker must not know `{word}`"));
     }
-    let ignore = concat!("#[", "ignore");
-    if source.contains(ignore) {
-        complaints.push(format!("{name}: tests must not be ignored: remove {ignore}]"));
-    }
+    complaints.extend(source.lines().filter_map(|line| attribute_complaint(name, line.trim())));
     complaints
+}
+
+/// Returns a complaint if `line` is an attribute with which no tier would run a test.
+fn attribute_complaint(name: &str, line: &str) -> Option<String> {
+    if line.starts_with("#[ignore") && line != SLOW_TIER {
+        Some(format!("{name}: a test may only be ignored with {SLOW_TIER}"))
+    } else if line.starts_with("#[tokio::test") && name.starts_with("harness/tests/system/") {
+        Some(format!("{name}: the runner of system tests does not see {line}; use #[test]"))
+    } else {
+        None
+    }
 }
 
 /// Collects every source file below `folder`, in order of path.
@@ -233,6 +250,15 @@ mod tests {
         let tested = format!("//! A file.\n#[cfg(test)]\n{}", "let a = 1;\n".repeat(LINES_MAX));
         assert!(file_complaints("store/src/ring.rs", &tested).is_empty());
         assert_eq!(file_complaints("store/src/utils.rs", "//! A file.").len(), 1);
+    }
+
+    #[test]
+    fn a_test_that_no_tier_would_run_is_named() {
+        let count = |name, line| file_complaints(name, &format!("//! Tests.\n  {line}\n")).len();
+        assert_eq!(count("store/src/ring.rs", SLOW_TIER), 0);
+        assert_eq!(count("store/src/ring.rs", "#[ignore]"), 1);
+        assert_eq!(count("store/src/ring.rs", "#[tokio::test]"), 0);
+        assert_eq!(count("harness/tests/system/targets.rs", "#[tokio::test]"), 1);
     }
 
     #[test]

@@ -9,6 +9,7 @@ use anyhow::{Context, Result, bail, ensure};
 
 use super::list::Mutant;
 use super::weave::{Copy, LOST, PATIENCE};
+use crate::command::cargo;
 
 /// The test programs of the checker.
 pub(super) struct Programs {
@@ -38,10 +39,9 @@ impl fmt::Display for Outcome {
 impl Programs {
     /// Builds the programs. An error names the conditions that do not compile.
     pub(super) fn build(copy: &Copy, mutants: &[Mutant]) -> Result<Programs> {
-        let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-        let mut command = Command::new(cargo);
-        command.args(["test", "--package", "checker", "--lib", "--tests", "--no-run"]);
-        command.current_dir(&copy.tree).env("CARGO_TARGET_DIR", &copy.target);
+        let mut command =
+            cargo(&copy.tree, "test --profile soak --package checker --lib --tests --no-run");
+        command.env("CARGO_TARGET_DIR", &copy.target);
         let built = command.output().context("cargo could not be started")?;
         let said = String::from_utf8_lossy(&built.stderr);
         if !built.status.success() {
@@ -60,7 +60,8 @@ impl Programs {
         let mut passed = 0;
         for program in &self.all {
             let mut command = Command::new(program);
-            command.args(filters).current_dir(&self.folder).env("INSTA_UPDATE", "no");
+            command.arg("--include-ignored").args(filters);
+            command.current_dir(&self.folder).env("INSTA_UPDATE", "no");
             command.env("RUST_BACKTRACE", "0").env_remove(LOST);
             if let Some((number, seconds)) = lost {
                 command.env(LOST, number.to_string()).env(PATIENCE, seconds.to_string());

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! Cargo also compiles a benchmark without a test harness as a test, but never calls its tests.
-//! `harness/tests/contest.rs` runs them.
+//! `harness/tests/benchmarks/` runs them.
 
 #![cfg_attr(test, allow(dead_code, unused_imports, reason = "tests are compiled, not called"))]
 

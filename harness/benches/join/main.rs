@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Cargo also compiles a benchmark without a test harness as a test, but never calls its tests.
-//! `harness/tests/join.rs` does a small run.
+//! `harness/tests/benchmarks/join.rs` does a small run.
 
 #![cfg_attr(test, allow(dead_code, unused_imports, reason = "tests are compiled, not called"))]
 

@@ -73,7 +73,9 @@ fn every_suite_is_accepted() {
     for path in files("suites") {
         expect(here.command("run --plan-only").arg(path), 0);
     }
-    for path in files("tables") { expect(here.command("matrix --print").arg(path), 0); }
+    for path in files("tables") {
+        expect(here.command("matrix --print").arg(path), 0);
+    }
 }
 
 #[test]

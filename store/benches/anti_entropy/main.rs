@@ -9,7 +9,7 @@
 //! over a network. Half of the differing keys are newer on one node, half on the other. The output shows the
 //! bytes sent each way, the number of keys listed and the CPU time of each node. For comparison, it also
 //! shows the cost of a start, which builds the Merkle trees from all records. Nothing is asserted;
-//! `store/tests/anti_entropy.rs` checks that the traffic is proportional to the difference.
+//! `store/tests/all/anti_entropy.rs` checks that the traffic is proportional to the difference.
 
 #![cfg_attr(test, allow(dead_code, unused_imports, reason = "tests are compiled, not called"))]
 #![expect(clippy::print_stdout, reason = "a benchmark prints what it measured")]

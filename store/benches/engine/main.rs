@@ -8,7 +8,7 @@
 //! separate workspace, so that building the store does not compile RocksDB, and includes `contest` by path.
 //!
 //! Cargo also compiles a benchmark without a harness as a test, but nothing runs its tests.
-//! `store/tests/contest.rs` does.
+//! `store/tests/benchmarks.rs` does.
 
 #![cfg_attr(test, allow(dead_code, unused_imports, reason = "tests are compiled, not called"))]
 

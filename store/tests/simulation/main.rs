@@ -25,7 +25,7 @@
 //! `judge` lists the guarantees. Variants of the store that each break one rule (`flaw`) must be
 //! caught, which shows that the simulation would notice such a bug in the store.
 //!
-//! *To repeat one seed alone*, with a log of all its events: `SCHISM_SEED=1234 cargo test -p store
+//! *To repeat one seed alone*, with a log of all its events: `SCHISM_SEED=1234 cargo test
 //! --test simulation seeds`.
 //!
 //! *Not simulated*: gossip and Merkle trees (beliefs about which nodes are down are random, and
@@ -75,16 +75,27 @@ use shortcuts::Shortcuts;
 /// The environment variable that selects one seed to run.
 const SEED: &str = "SCHISM_SEED";
 
+/// The number of seeds that `cargo test` runs.
+const QUICK_SEEDS: u64 = 200;
+
+/// The number of seeds that both tiers run together, unless `SCHISM_TEST_SEEDS` asks for more.
+const SLOW_SEEDS: u64 = 1_000;
+
+fn number_from_environment(variable: &str) -> Option<u64> {
+    let text = std::env::var(variable).ok()?;
+    Some(text.parse().unwrap_or_else(|_| panic!("{variable} must be a number, not {text:?}")))
+}
+
+/// Returns the seeds of the slow tier in two halves, which run in parallel.
+fn further_seeds() -> [Range<u64>; 2] {
+    let end = number_from_environment("SCHISM_TEST_SEEDS").unwrap_or(0).max(SLOW_SEEDS);
+    let middle = QUICK_SEEDS.midpoint(end);
+    [QUICK_SEEDS..middle, middle..end]
+}
+
 /// Runs these seeds without a flaw; each must keep every guarantee.
 fn all_is_well(seeds: Range<u64>) {
     let runs = seeds.end - seeds.start;
-    if let Ok(seed) = std::env::var(SEED) {
-        let seed = seed.parse().expect("SCHISM_SEED must be a number");
-        if seeds.contains(&seed) {
-            is_well_alone(seed);
-        }
-        return;
-    }
     let (mut written, mut forgotten, mut guests) = (0, 0, 0);
     let (mut changes, mut refused, mut lost_in_turn) = (0, 0, 0);
     let (mut begun, mut cancelled, mut epochs) = (0, 0, 0);
@@ -94,7 +105,7 @@ fn all_is_well(seeds: Range<u64>) {
         assert!(
             violations.is_empty(),
             "seed {seed}: {}\nto repeat it alone: \
-             {SEED}={seed} cargo test -p store --test simulation seeds",
+             {SEED}={seed} cargo test --test simulation seeds",
             violations.join("\n")
         );
         shortcuts.written_alone += world.shortcuts.written_alone;
@@ -142,11 +153,16 @@ fn is_well_alone(seed: u64) {
 
 /// Checks that a variant with this flaw is caught within so many seeds, by a violation that
 /// contains the text `by`.
-fn is_caught(flaw: Flaw, by: &str, within: u64) {
+///
+/// The search begins at `hint`, a seed that is known to catch it. A change to the simulation can
+/// outdate a hint, which only costs time; `--nocapture` shows the new one.
+#[expect(clippy::print_stderr, reason = "the test runner captures it")]
+fn is_caught(flaw: Flaw, by: &str, hint: u64, within: u64) {
     let mut others = Vec::new();
-    for seed in 0..within {
+    for seed in (hint..within).chain(0..hint) {
         let run = Run::of(Plan::new(seed, Some(flaw)), Journal::default());
         if run.violations.iter().any(|violation| violation.contains(by)) {
+            eprintln!("{flaw:?}, {by:?}: caught by seed {seed}");
             return;
         }
         others.extend(run.violations);
@@ -156,144 +172,146 @@ fn is_caught(flaw: Flaw, by: &str, within: u64) {
 }
 
 #[test]
-fn seeds_of_the_first_quarter_keep_every_promise() {
-    all_is_well(0..2_500);
+fn the_first_seeds_violate_no_property() {
+    match number_from_environment(SEED) {
+        Some(seed) => is_well_alone(seed),
+        None => all_is_well(0..QUICK_SEEDS),
+    }
 }
 
 #[test]
-fn seeds_of_the_second_quarter_keep_every_promise() {
-    all_is_well(2_500..5_000);
+#[ignore = "slow tier"]
+fn the_lower_half_of_further_seeds_violates_no_property() {
+    let [lower, _] = further_seeds();
+    all_is_well(lower);
 }
 
 #[test]
-fn seeds_of_the_third_quarter_keep_every_promise() {
-    all_is_well(5_000..7_500);
-}
-
-#[test]
-fn seeds_of_the_last_quarter_keep_every_promise() {
-    all_is_well(7_500..10_000);
+#[ignore = "slow tier"]
+fn the_upper_half_of_further_seeds_violates_no_property() {
+    let [_, upper] = further_seeds();
+    all_is_well(upper);
 }
 
 #[test]
 fn a_read_that_does_not_write_back_is_caught() {
-    is_caught(Flaw::NoWriteBack, "register: invalid", 1000);
+    is_caught(Flaw::NoWriteBack, "register: invalid", 0, 1000);
 }
 
 #[test]
 fn an_acknowledgement_before_the_disk_has_it_is_caught() {
-    is_caught(Flaw::AckBeforeDurable, "was acknowledged, and is on", 50);
-    is_caught(Flaw::AckBeforeDurable, "was acknowledged, and is lost", 1000);
+    is_caught(Flaw::AckBeforeDurable, "was acknowledged, and is on", 0, 50);
+    is_caught(Flaw::AckBeforeDurable, "was acknowledged, and is lost", 0, 1000);
 }
 
 #[test]
 fn a_stand_in_that_keeps_nothing_is_caught() {
-    is_caught(Flaw::StandInForgets, "was acknowledged, and is on", 50);
-    is_caught(Flaw::StandInForgets, "the replicas differ in the end", 500);
+    is_caught(Flaw::StandInForgets, "was acknowledged, and is on", 0, 50);
+    is_caught(Flaw::StandInForgets, "the replicas differ in the end", 0, 500);
 }
 
 #[test]
 fn a_hint_dropped_before_its_owner_has_it_is_caught() {
-    is_caught(Flaw::HintDroppedWhenSent, "the replicas differ in the end", 500);
+    is_caught(Flaw::HintDroppedWhenSent, "the replicas differ in the end", 0, 500);
 }
 
 #[test]
 fn an_epoch_used_again_after_a_disk_was_lost_is_caught() {
-    is_caught(Flaw::EpochReused, "was given to", 500);
-    is_caught(Flaw::EpochReused, "was acknowledged, and is lost", 1000);
+    is_caught(Flaw::EpochReused, "was given to", 0, 500);
+    is_caught(Flaw::EpochReused, "was acknowledged, and is lost", 0, 1000);
 }
 
 #[test]
 fn a_dot_that_a_coordinator_gives_twice_is_caught() {
-    is_caught(Flaw::GuestNumbersAgain, "was given to", 1000);
-    is_caught(Flaw::GuestNumbersAgain, "was acknowledged, and is lost", 10_000);
+    is_caught(Flaw::GuestNumbersAgain, "was given to", 0, 1000);
+    is_caught(Flaw::GuestNumbersAgain, "was acknowledged, and is lost", 0, 10_000);
 }
 
 #[test]
 fn an_update_forwarded_again_is_caught() {
-    is_caught(Flaw::ForwardRepeated, "was done as", 50);
-    is_caught(Flaw::ForwardRepeated, "left a trace, and yet", 1000);
+    is_caught(Flaw::ForwardRepeated, "was done as", 0, 50);
+    is_caught(Flaw::ForwardRepeated, "left a trace, and yet", 0, 1000);
 }
 
 #[test]
 fn a_node_that_answers_reads_before_it_has_caught_up_is_caught() {
-    is_caught(Flaw::WipedAnswersAtOnce, "register: invalid", 2000);
+    is_caught(Flaw::WipedAnswersAtOnce, "register: invalid", 0, 2000);
 }
 
 #[test]
 fn a_node_that_catches_up_while_its_former_life_still_counts_is_caught() {
-    is_caught(Flaw::WipedCatchesUpAtOnce, "register: invalid", 10_000);
+    is_caught(Flaw::WipedCatchesUpAtOnce, "register: invalid", 0, 10_000);
 }
 
 #[test]
 fn tombstones_forgotten_at_once_are_caught() {
-    is_caught(Flaw::ReapsAtOnce, "is back", 500);
-    is_caught(Flaw::ReapsAtOnce, "register: invalid", 500);
+    is_caught(Flaw::ReapsAtOnce, "is back", 0, 500);
+    is_caught(Flaw::ReapsAtOnce, "register: invalid", 0, 500);
 }
 
 #[test]
 fn tombstones_forgotten_while_hints_are_kept_are_caught() {
-    is_caught(Flaw::ReapsDespiteHints, "register: invalid", 10_000);
-    is_caught(Flaw::ReapsDespiteHints, "is back", 10_000);
+    is_caught(Flaw::ReapsDespiteHints, "register: invalid", 0, 10_000);
+    is_caught(Flaw::ReapsDespiteHints, "is back", 0, 10_000);
 }
 
 #[test]
 fn tombstones_forgotten_while_messages_are_on_their_way_are_caught() {
-    is_caught(Flaw::ReapsDespiteMessages, "is back", 10_000);
+    is_caught(Flaw::ReapsDespiteMessages, "is back", 0, 10_000);
 }
 
 #[test]
 fn a_counter_given_again_after_a_tombstone_was_forgotten_is_caught() {
-    is_caught(Flaw::FloorForgotten, "was given to", 1000);
-    is_caught(Flaw::FloorForgotten, "was acknowledged, and is lost", 10_000);
+    is_caught(Flaw::FloorForgotten, "was given to", 0, 1000);
+    is_caught(Flaw::FloorForgotten, "was acknowledged, and is lost", 0, 10_000);
 }
 
 #[test]
 fn a_directory_taken_to_be_complete_for_keys_it_never_held_is_caught() {
-    is_caught(Flaw::CompleteForAll, "register: invalid", 1000);
+    is_caught(Flaw::CompleteForAll, "register: invalid", 0, 1000);
 }
 
 #[test]
 fn misplaced_records_that_are_not_handed_over_are_caught() {
-    is_caught(Flaw::MisplacedForgotten, "was acknowledged, and is lost", 1000);
+    is_caught(Flaw::MisplacedForgotten, "was acknowledged, and is lost", 0, 1000);
 }
 
 #[test]
 fn a_copy_of_a_sloppy_quorum_dropped_once_one_replica_has_it_is_caught() {
-    is_caught(Flaw::HintForOne, "was acknowledged, and is lost", 2000);
+    is_caught(Flaw::HintForOne, "was acknowledged, and is lost", 0, 2000);
 }
 
 #[test]
 fn a_node_that_counts_as_caught_up_while_hints_are_kept_from_before_is_caught() {
-    is_caught(Flaw::CaughtUpDespiteHints, "was acknowledged, and is lost", 2000);
+    is_caught(Flaw::CaughtUpDespiteHints, "was acknowledged, and is lost", 0, 2000);
 }
 
 #[test]
 fn writes_that_do_not_wait_for_the_replicas_that_keys_move_to_are_caught() {
-    is_caught(Flaw::PendingOwnersIgnored, "register: invalid", 5000);
+    is_caught(Flaw::PendingOwnersIgnored, "register: invalid", 0, 5000);
 }
 
 #[test]
 fn a_node_that_answers_for_keys_that_move_to_it_before_it_has_them_is_caught() {
-    is_caught(Flaw::MovedServedEarly, "register: invalid", 5000);
+    is_caught(Flaw::MovedServedEarly, "register: invalid", 0, 5000);
 }
 
 #[test]
 fn members_that_work_with_one_that_was_declared_dead_are_caught() {
-    is_caught(Flaw::DeadKeepAcknowledging, "register: invalid", 5000);
+    is_caught(Flaw::DeadKeepAcknowledging, "register: invalid", 0, 5000);
 }
 
 #[test]
 fn quorums_that_ignore_data_centres_are_caught() {
-    is_caught(Flaw::QuorumOfAnyCentre, "register: invalid", 500);
+    is_caught(Flaw::QuorumOfAnyCentre, "register: invalid", 0, 500);
 }
 
 #[test]
 fn a_write_by_the_only_replica_before_it_has_caught_up_is_caught() {
-    is_caught(Flaw::WritesAloneAtOnce, "register: invalid", 1000);
+    is_caught(Flaw::WritesAloneAtOnce, "register: invalid", 0, 1000);
 }
 
 #[test]
 fn an_actor_that_goes_on_after_it_handed_over_a_key_is_caught() {
-    is_caught(Flaw::ActorKept, "was acknowledged, and is lost", 1000);
+    is_caught(Flaw::ActorKept, "was acknowledged, and is lost", 0, 1000);
 }

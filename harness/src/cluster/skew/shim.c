@@ -9,7 +9,7 @@
  * handlers and from any number of threads. The file is mapped instead of kept open, because daemons close
  * descriptors that they did not open themselves.
  *
- * `format.rs` documents the words, and `bend.rs` has the same formula; `harness/tests/skew.rs` checks both
+ * `format.rs` documents the words, and `bend.rs` has the same formula; a system test checks both
  * implementations against one table.
  */
 #define _GNU_SOURCE

@@ -4,7 +4,7 @@
 //! levels and the defaults of workloads are added from the catalogues that the program itself uses.
 //!
 //! The schema is not derived from the types: those span three crates, and many have parsers of their own that a derive
-//! macro cannot see into. Instead `harness/tests/schema/` asks the parser for its keys and names at every place of the
+//! macro cannot see into. Instead `harness/tests/system/schema/` asks the parser for its keys and names at every place of the
 //! schema, and fails if the two differ. The schema checks the form of a suite; what depends on other values, such as
 //! `w` being at most `n`, is left to the parser.
 

@@ -1,0 +1,41 @@
+//! `cargo ci slow`: runs the tests that `cargo test` leaves out.
+//!
+//! They take long, or need servers, SSH, Docker or a browser. The system tests mostly wait, so the
+//! others, which mostly compute, run at the same time. Their output follows at the end.
+
+use std::io::{Write, stderr, stdout};
+use std::path::Path;
+use std::thread;
+
+use anyhow::{Context, Result, ensure};
+
+use crate::command::{self, cargo};
+
+const SYSTEM_TESTS: &str = "--test system -- --ignored";
+const OTHER_TESTS: [&str; 2] =
+    ["--lib --test all --test reports --test simulation -- --ignored", "--test benchmarks --"];
+
+/// Runs the slow tier. Every test binary gets `arguments`, such as a filter.
+pub fn run(root: &Path, arguments: &[String]) -> Result<()> {
+    let test = |selection: &str| {
+        let mut command = cargo(root, &format!("test --no-fail-fast {selection}"));
+        command.args(arguments);
+        command
+    };
+    command::run(&mut cargo(root, "test --no-run --lib --test *"))?;
+    let (system, others) = thread::scope(|scope| {
+        let others = scope.spawn(|| OTHER_TESTS.map(|selection| test(selection).output()));
+        (test(SYSTEM_TESTS).status(), others.join().expect("waiting for cargo does not panic"))
+    });
+    let mut passed = system.context("failed to start cargo")?.success();
+    for output in others {
+        let output = output.context("failed to start cargo")?;
+        stdout().write_all(&output.stdout)?;
+        if !output.status.success() {
+            stderr().write_all(&output.stderr)?;
+            passed = false;
+        }
+    }
+    ensure!(passed, "tests of the slow tier failed; search the output for FAILED");
+    Ok(())
+}

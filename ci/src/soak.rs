@@ -1,0 +1,55 @@
+//! `cargo ci soak`: runs the tests that are too long for CI.
+
+use std::path::Path;
+
+use anyhow::{Context, Result, bail};
+
+use crate::command::{self, cargo, output};
+use crate::mutants;
+
+/// The parts of a soak, in the order in which they run.
+pub const PARTS: &[&str] = &["seeds", "kills", "mutants", "fuzz"];
+
+const SEEDS: &str = "10000";
+const KILLS: &str = "100";
+const FUZZ_SECONDS_PER_TARGET: u32 = 120;
+
+/// Runs the parts with these names, or all if there are none. Progress goes to `report`.
+pub fn run(root: &Path, parts: &[String], report: impl Fn(&str)) -> Result<()> {
+    if let Some(unknown) = parts.iter().find(|part| !PARTS.contains(&part.as_str())) {
+        bail!("a soak has no part `{unknown}`; its parts are {}", PARTS.join(", "));
+    }
+    let includes = |name: &str| parts.is_empty() || parts.iter().any(|part| part == name);
+    let store = root.join("store");
+    // First, so that a missing tool does not end the soak after an hour.
+    let fuzz_targets = if includes("fuzz") { list_fuzz_targets(&store)? } else { String::new() };
+    if includes("seeds") {
+        report(&format!("soak: {SEEDS} seeds of the simulated cluster"));
+        let line = "test --profile soak --package store --test simulation -- --include-ignored";
+        command::run(cargo(root, line).env("SCHISM_TEST_SEEDS", SEEDS))?;
+    }
+    if includes("kills") {
+        for tests in ["runs::killed::", "hosts::deaths::"] {
+            report(&format!("soak: {KILLS} kills in {tests}"));
+            let mut test = cargo(root, "test --test system -- --include-ignored");
+            command::run(test.arg(tests).env("SCHISM_TEST_KILLS", KILLS))?;
+        }
+    }
+    if includes("mutants") {
+        report("soak: mutants of the checkers");
+        mutants::run(root, &[], &report)?;
+    }
+    for target in fuzz_targets.lines() {
+        report(&format!("soak: fuzzing `{target}` for {FUZZ_SECONDS_PER_TARGET} s"));
+        // A sanitizer needs a nightly compiler, and finds little in safe Rust.
+        let mut fuzz = cargo(&store, &format!("fuzz run --sanitizer none {target} --"));
+        command::run(fuzz.arg(format!("-max_total_time={FUZZ_SECONDS_PER_TARGET}")))?;
+    }
+    Ok(())
+}
+
+fn list_fuzz_targets(store: &Path) -> Result<String> {
+    output(&mut cargo(store, "fuzz list")).context(
+        "fuzzing needs cargo-fuzz: run `cargo install cargo-fuzz`, or name the other parts",
+    )
+}
