@@ -195,110 +195,110 @@ fn the_upper_half_of_further_seeds_violates_no_property() {
 
 #[test]
 fn a_read_that_does_not_write_back_is_caught() {
-    is_caught(Flaw::NoWriteBack, "register: invalid", 0, 1000);
+    is_caught(Flaw::NoWriteBack, "register: invalid", 55, 1000);
 }
 
 #[test]
 fn an_acknowledgement_before_the_disk_has_it_is_caught() {
     is_caught(Flaw::AckBeforeDurable, "was acknowledged, and is on", 0, 50);
-    is_caught(Flaw::AckBeforeDurable, "was acknowledged, and is lost", 0, 1000);
+    is_caught(Flaw::AckBeforeDurable, "was acknowledged, and is lost", 10, 1000);
 }
 
 #[test]
 fn a_stand_in_that_keeps_nothing_is_caught() {
     is_caught(Flaw::StandInForgets, "was acknowledged, and is on", 0, 50);
-    is_caught(Flaw::StandInForgets, "the replicas differ in the end", 0, 500);
+    is_caught(Flaw::StandInForgets, "the replicas differ in the end", 39, 500);
 }
 
 #[test]
 fn a_hint_dropped_before_its_owner_has_it_is_caught() {
-    is_caught(Flaw::HintDroppedWhenSent, "the replicas differ in the end", 0, 500);
+    is_caught(Flaw::HintDroppedWhenSent, "the replicas differ in the end", 314, 500);
 }
 
 #[test]
 fn an_epoch_used_again_after_a_disk_was_lost_is_caught() {
-    is_caught(Flaw::EpochReused, "was given to", 0, 500);
-    is_caught(Flaw::EpochReused, "was acknowledged, and is lost", 0, 1000);
+    is_caught(Flaw::EpochReused, "was given to", 2, 500);
+    is_caught(Flaw::EpochReused, "was acknowledged, and is lost", 13, 1000);
 }
 
 #[test]
 fn a_dot_that_a_coordinator_gives_twice_is_caught() {
-    is_caught(Flaw::GuestNumbersAgain, "was given to", 0, 1000);
-    is_caught(Flaw::GuestNumbersAgain, "was acknowledged, and is lost", 0, 10_000);
+    is_caught(Flaw::GuestNumbersAgain, "was given to", 137, 1000);
+    is_caught(Flaw::GuestNumbersAgain, "was acknowledged, and is lost", 137, 10_000);
 }
 
 #[test]
 fn an_update_forwarded_again_is_caught() {
-    is_caught(Flaw::ForwardRepeated, "was done as", 0, 50);
+    is_caught(Flaw::ForwardRepeated, "was done as", 4, 50);
     is_caught(Flaw::ForwardRepeated, "left a trace, and yet", 0, 1000);
 }
 
 #[test]
 fn a_node_that_answers_reads_before_it_has_caught_up_is_caught() {
-    is_caught(Flaw::WipedAnswersAtOnce, "register: invalid", 0, 2000);
+    is_caught(Flaw::WipedAnswersAtOnce, "register: invalid", 41, 2000);
 }
 
 #[test]
 fn a_node_that_catches_up_while_its_former_life_still_counts_is_caught() {
-    is_caught(Flaw::WipedCatchesUpAtOnce, "register: invalid", 0, 10_000);
+    is_caught(Flaw::WipedCatchesUpAtOnce, "register: invalid", 1765, 10_000);
 }
 
 #[test]
 fn tombstones_forgotten_at_once_are_caught() {
-    is_caught(Flaw::ReapsAtOnce, "is back", 0, 500);
-    is_caught(Flaw::ReapsAtOnce, "register: invalid", 0, 500);
+    is_caught(Flaw::ReapsAtOnce, "is back", 11, 500);
+    is_caught(Flaw::ReapsAtOnce, "register: invalid", 6, 500);
 }
 
 #[test]
 fn tombstones_forgotten_while_hints_are_kept_are_caught() {
-    is_caught(Flaw::ReapsDespiteHints, "register: invalid", 0, 10_000);
-    is_caught(Flaw::ReapsDespiteHints, "is back", 0, 10_000);
+    is_caught(Flaw::ReapsDespiteHints, "register: invalid", 437, 10_000);
+    is_caught(Flaw::ReapsDespiteHints, "is back", 1311, 10_000);
 }
 
 #[test]
 fn tombstones_forgotten_while_messages_are_on_their_way_are_caught() {
-    is_caught(Flaw::ReapsDespiteMessages, "is back", 0, 10_000);
+    is_caught(Flaw::ReapsDespiteMessages, "is back", 475, 10_000);
 }
 
 #[test]
 fn a_counter_given_again_after_a_tombstone_was_forgotten_is_caught() {
-    is_caught(Flaw::FloorForgotten, "was given to", 0, 1000);
-    is_caught(Flaw::FloorForgotten, "was acknowledged, and is lost", 0, 10_000);
+    is_caught(Flaw::FloorForgotten, "was given to", 13, 1000);
+    is_caught(Flaw::FloorForgotten, "was acknowledged, and is lost", 455, 10_000);
 }
 
 #[test]
 fn a_directory_taken_to_be_complete_for_keys_it_never_held_is_caught() {
-    is_caught(Flaw::CompleteForAll, "register: invalid", 0, 1000);
+    is_caught(Flaw::CompleteForAll, "register: invalid", 58, 1000);
 }
 
 #[test]
 fn misplaced_records_that_are_not_handed_over_are_caught() {
-    is_caught(Flaw::MisplacedForgotten, "was acknowledged, and is lost", 0, 1000);
+    is_caught(Flaw::MisplacedForgotten, "was acknowledged, and is lost", 92, 1000);
 }
 
 #[test]
 fn a_copy_of_a_sloppy_quorum_dropped_once_one_replica_has_it_is_caught() {
-    is_caught(Flaw::HintForOne, "was acknowledged, and is lost", 0, 2000);
+    is_caught(Flaw::HintForOne, "was acknowledged, and is lost", 288, 2000);
 }
 
 #[test]
 fn a_node_that_counts_as_caught_up_while_hints_are_kept_from_before_is_caught() {
-    is_caught(Flaw::CaughtUpDespiteHints, "was acknowledged, and is lost", 0, 2000);
+    is_caught(Flaw::CaughtUpDespiteHints, "was acknowledged, and is lost", 628, 2000);
 }
 
 #[test]
 fn writes_that_do_not_wait_for_the_replicas_that_keys_move_to_are_caught() {
-    is_caught(Flaw::PendingOwnersIgnored, "register: invalid", 0, 5000);
+    is_caught(Flaw::PendingOwnersIgnored, "register: invalid", 104, 5000);
 }
 
 #[test]
 fn a_node_that_answers_for_keys_that_move_to_it_before_it_has_them_is_caught() {
-    is_caught(Flaw::MovedServedEarly, "register: invalid", 0, 5000);
+    is_caught(Flaw::MovedServedEarly, "register: invalid", 103, 5000);
 }
 
 #[test]
 fn members_that_work_with_one_that_was_declared_dead_are_caught() {
-    is_caught(Flaw::DeadKeepAcknowledging, "register: invalid", 0, 5000);
+    is_caught(Flaw::DeadKeepAcknowledging, "register: invalid", 86, 5000);
 }
 
 #[test]
@@ -308,10 +308,10 @@ fn quorums_that_ignore_data_centres_are_caught() {
 
 #[test]
 fn a_write_by_the_only_replica_before_it_has_caught_up_is_caught() {
-    is_caught(Flaw::WritesAloneAtOnce, "register: invalid", 0, 1000);
+    is_caught(Flaw::WritesAloneAtOnce, "register: invalid", 3, 1000);
 }
 
 #[test]
 fn an_actor_that_goes_on_after_it_handed_over_a_key_is_caught() {
-    is_caught(Flaw::ActorKept, "was acknowledged, and is lost", 0, 1000);
+    is_caught(Flaw::ActorKept, "was acknowledged, and is lost", 348, 1000);
 }

@@ -12,13 +12,15 @@ fn measurements_and_large_histories_warn_once_unless_the_binary_is_optimized() {
     let read = "0\t:invoke\t:read\tnil\n0\t:ok\t:read\tnil\n";
     here.write("small.txt", read);
     here.write("large.txt", &read.repeat(50_001));
-    std::os::unix::fs::symlink(project("harness/tests/compat/97ef80c/run"), here.path("run"))
-        .unwrap();
+    for release in ["f72168b", "97ef80c"] {
+        let run = project("harness/tests/compat").join(release).join("run");
+        std::os::unix::fs::symlink(run, here.path(release)).unwrap();
+    }
     for (line, needs_speed) in [
         ("check small.txt", false),
         ("run good.yaml", false),
         ("check large.txt large.txt", true),
-        ("compare run run", true),
+        ("compare f72168b 97ef80c", true),
         ("bench --records 1 --rates 10 --warm-up 0s --duration 100ms", true),
         ("sweep --nodes 3 --r 1 --w 1 --rate 20 --fault calm --lasting 100ms --seeds 1", true),
     ] {

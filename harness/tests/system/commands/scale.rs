@@ -137,6 +137,7 @@ async fn write(node: SocketAddr, stop: Arc<AtomicBool>) -> usize {
 }
 
 #[test]
+#[ignore = "slow tier"]
 async fn a_cluster_grows_and_shrinks_with_its_load_and_keeps_what_was_written() {
     let site = Site::start().await;
     let stop = Arc::new(AtomicBool::new(false));

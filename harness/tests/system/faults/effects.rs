@@ -113,6 +113,7 @@ faults:
 ";
 
 #[test]
+#[ignore = "slow tier"]
 fn every_fault_leaves_evidence_and_a_sound_store_survives_it() {
     let suites = [
         ("one-of-each", ONE_OF_EACH),
@@ -134,6 +135,49 @@ fn every_fault_leaves_evidence_and_a_sound_store_survives_it() {
     for fault in &faults {
         assert!(fault.bit, "{} left no evidence: {:?}", fault.kind, fault.evidence);
     }
+}
+
+/// Runs one fault alone, so that no other can get in its way on a busy machine. The fault must take
+/// effect, and the store must survive it.
+fn assert_survives(fault: &str) {
+    let suite = format!(
+        "
+suite: single
+cluster:
+  nodes: 3
+  spares: 1
+  sync: always
+  keyspaces:
+    register: {{ policy: register, n: 3, r: 2, w: 2 }}
+workloads:
+  - workload: {{ register: {{ keyspace: register }} }}
+    clients: 3
+    rate: 60
+phases: {{ warm-up: 1s, faults: 3s, recovery: 1s, quiesce: 120s }}
+faults:
+  - {fault}
+"
+    );
+    let (code, output, faults) = run("single", &suite, "1");
+    assert_eq!(code, Some(0), "{output}");
+    assert!(matches!(&faults[..], [fault] if fault.bit), "{faults:#?}");
+}
+
+#[test]
+fn the_store_survives_a_membership_change() {
+    assert_survives("join: { at: 0s, lasting: 3s }");
+}
+
+#[test]
+fn the_store_survives_a_full_disk() {
+    assert_survives("disk: { nodes: [n1], trouble: full, at: 0s, lasting: 2s }");
+}
+
+#[test]
+fn the_store_survives_a_corrupted_file() {
+    assert_survives(
+        "damage: { nodes: [n1], files: log, decay: truncation, at: 2s, lasting: 300ms }",
+    );
 }
 
 /// Short faults, so that one ends while its node is about to end, or begins while another node

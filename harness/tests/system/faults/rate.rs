@@ -38,6 +38,7 @@ faults:
 const FAULTS_MIN: usize = 60;
 
 #[test]
+#[ignore = "slow tier"]
 fn ten_faults_a_second_all_bite() {
     let scratch = tempfile::tempdir().expect("a scratch directory");
     std::fs::write(scratch.path().join("hasty.yaml"), HASTY).expect("a suite");

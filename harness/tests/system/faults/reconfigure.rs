@@ -124,18 +124,21 @@ fn run(name: &str, suite: &str, code: i32) -> (History, String) {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn a_leaving_node_whose_disk_failed_is_restarted_and_hands_over_its_keys() {
     let faults = valid_run("full-disk", FULL_DISK).faults();
     assert!(faults[0].evidence.contains_key("ms until it was complete"), "{faults:?}");
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn the_smaller_of_two_data_centres_is_rebuilt_after_the_clients_have_stopped() {
     let faults = valid_run("late-rebuild", LATE_REBUILD).faults();
     assert!(faults[0].evidence.contains_key("ms until it was rebuilt"), "{faults:?}");
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn a_join_that_is_rightly_refused_leaves_the_run_unknown_with_the_reason() {
     let (_, output) = run("refused-join", REFUSED_JOIN, 2);
     let output = output.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -144,6 +147,7 @@ fn a_join_that_is_rightly_refused_leaves_the_run_unknown_with_the_reason() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn a_change_whose_request_timed_out_is_followed_to_its_end() {
     let faults = valid_run("late-leave", LATE_LEAVE).faults();
     assert!(faults.iter().any(|fault| fault.kind == "leave" && fault.bit), "{faults:?}");

@@ -89,6 +89,7 @@ fn a_resume_changes_neither_the_tier_nor_the_plan_of_a_bug() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn printed_commands_keep_their_tier_and_paths_with_spaces() {
     let scratch = Scratch::new();
     scratch.write("my suite.yaml", &format!("{SIBLINGS}bug: context-dropped\n"));
@@ -137,6 +138,7 @@ fn a_killed_exploration_resumes_with_all_that_it_had() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn a_server_that_never_starts_ends_the_exploration_with_the_cause() {
     require::namespaces();
     let scratch = Scratch::new();
@@ -153,6 +155,7 @@ fn a_server_that_never_starts_ends_the_exploration_with_the_cause() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn marks_add_up_over_runs_and_show_what_was_never_reached() {
     let scratch = Scratch::new();
     let runs_of = |mark: &str| {

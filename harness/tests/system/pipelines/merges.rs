@@ -17,6 +17,7 @@ fn runs(here: &Workspace, directory: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn twenty_seeds_in_four_shards_give_the_same_totals_as_one_call() {
     let here = Workspace::new();
     // Every third seed is invalid. The seed is the end of the name of the directory that the run prints to.

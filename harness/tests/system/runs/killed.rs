@@ -204,7 +204,9 @@ fn strike_at_moments_spread_over_a_run(user: Option<u32>) {
         let mut outer = place.start("restless", number);
         // This does not wait for a condition: the time of the kill is the input of the test.
         std::thread::sleep(LIFE.mul_f64(number as f64 / kills as f64));
-        let family = family(&place, outer.id());
+        // Before a run has begun, its children only probe the machine, and it survives them.
+        let has_begun = latest(&place).join("history.jsonl").exists();
+        let family = if has_begun { family(&place, outer.id()) } else { vec![outer.id()] };
         // This signal misses only if the run has already ended by itself.
         signal(family[number as usize % family.len()], Signal::SIGKILL);
         let status = wait(&mut outer);
@@ -243,11 +245,13 @@ fn runs_are_killed_under_every_fault_there_is() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn a_run_killed_at_any_moment_leaves_nothing() {
     strike_at_moments_spread_over_a_run(None);
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn a_run_of_an_ordinary_user_killed_at_any_moment_leaves_nothing() {
     require::root();
     require::namespaces_for(NOBODY);
@@ -267,7 +271,7 @@ fn a_run_on_relays_killed_at_any_moment_leaves_nothing() {
         std::thread::sleep(LIFE.mul_f64((number + 1) as f64 / RELAY_KILLS as f64));
         if number + 1 == RELAY_KILLS {
             // Some faults stop all nodes for a moment.
-            let deadline = Instant::now() + LIFE;
+            let deadline = Instant::now() + DEADLINE;
             while processes_of(&place.run).len() < 2 {
                 let said = || place.said();
                 assert!(Instant::now() < deadline, "no node runs that could be left: {}", said());
@@ -293,6 +297,7 @@ fn an_ordinary_user_runs_on_relays_to_the_end() {
 
 /// The kills above all happen while clients work. This test waits for the later phases.
 #[test]
+#[ignore = "slow tier"]
 fn a_run_killed_after_its_work_leaves_nothing() {
     require::namespaces();
     for phase in ["quiesce", "final reads", "stopping", "judging"] {

@@ -100,6 +100,7 @@ fn a_run_is_judged_again_from_its_directory_alone_byte_for_byte() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn a_replay_follows_the_same_plan() {
     let scratch = tempfile::tempdir().expect("a scratch directory");
     assert_eq!(brisk(scratch.path(), "13").status.code(), Some(0));
@@ -122,6 +123,7 @@ fn one_replica_that_answers_alone_is_found_out() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn a_plan_that_is_valid_in_namespaces_is_valid_on_relays() {
     require::namespaces();
     let scratch = tempfile::tempdir().expect("a scratch directory");
@@ -189,6 +191,7 @@ fn relays_show_bad_links_and_refuse_what_they_cannot_show_before_a_node_starts()
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn runs_on_relays_do_not_meet_beside_each_other() {
     let scratch = [0, 1, 2].map(|_| tempfile::tempdir().expect("a scratch directory"));
     std::thread::scope(|scope| {

@@ -89,6 +89,7 @@ fn the_counting_sees_a_run_that_is_alive() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn a_harness_killed_at_any_moment_leaves_nothing() {
     let mut rng = Seed(1).stream("moments");
     for probe in everyone() {

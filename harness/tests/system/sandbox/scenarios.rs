@@ -246,6 +246,10 @@ fn all_stopped(states: &str) -> bool {
 #[test]
 fn a_freeze_shows_even_where_proc_bears_the_outer_ids() {
     require::user_namespaces();
+    let mounts = std::fs::read_to_string("/proc/mounts").unwrap();
+    if mounts.lines().any(|line| line.starts_with("proc ") && !line.starts_with("proc /proc")) {
+        crate::runner::skip("a second mount of /proc, as in a chroot, cannot be hidden");
+    }
     for probe in everyone() {
         let seen = probe.observe("masked");
         assert_eq!(
