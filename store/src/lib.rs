@@ -77,6 +77,7 @@ pub mod bug;
 pub mod client;
 pub mod clock;
 pub mod cluster;
+mod compat;
 pub mod config;
 mod incoming;
 pub mod mark;
@@ -94,6 +95,7 @@ mod turn;
 
 pub use bug::Bug;
 pub use client::command::Command;
+pub use compat::*;
 pub use config::{Causality, Config, Keyspace, Level, Limits, Member, Policy, Sync};
 pub use node::machine::Machine;
 pub use node::{EndError, Node, StartError};

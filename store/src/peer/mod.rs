@@ -30,6 +30,7 @@ mod turn;
 mod update;
 mod vetting;
 
+pub use crate::compat::in_peer::*;
 pub use link::{CallError, Link, Timing};
 pub use listener::{Asker, Handler, listen};
 pub use outbox::Urgency;

@@ -296,7 +296,7 @@ impl CatchUp {
     }
 
     /// The nodes with which this node must still exchange data for its own sake.
-    fn open_exchanges(&self) -> impl Iterator<Item = &NodeId> {
+    pub(crate) fn open_exchanges(&self) -> impl Iterator<Item = &NodeId> {
         let is_open = |began: Option<Duration>| self.is_behind && !self.counts(began);
         self.exchanges.iter().filter(move |(_, began)| is_open(**began)).map(|(node, _)| node)
     }
