@@ -41,6 +41,7 @@
 //! verify a verdict. Start reading with [`zones`], which decides registers with unique values, then
 //! [`search`], which decides everything else.
 
+mod compat;
 mod cut;
 mod durability;
 mod explanation;

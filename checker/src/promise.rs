@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::compat::in_promise::*;
 use crate::level::Level;
 
 /// The default time within which a system must answer again after the last fault has healed.

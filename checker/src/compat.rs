@@ -1,0 +1,174 @@
+//! Deprecated names that keep programs written against commit f72168b compiling.
+//!
+//! `cargo ci semver` checks that none is missing. `ci/semver-exceptions.txt` lists the changes that
+//! an alias cannot undo.
+
+#![expect(non_upper_case_globals, reason = "constants replace renamed variants")]
+
+use crate::event::Function;
+use crate::ledger::{Datum, Entry, Ledger};
+use crate::model::ModelName;
+use crate::promise::Promise;
+
+/// Former items of [`crate::promise`], which re-exports them.
+pub(crate) mod in_promise {
+    #[doc(hidden)]
+    #[deprecated = "use `checker::Terms`"]
+    pub type Terms = crate::Terms;
+}
+
+impl Promise {
+    #[doc(hidden)]
+    #[deprecated = "use `Promise::Linearizability`"]
+    pub const Linearizable: Promise = Promise::Linearizability;
+
+    #[doc(hidden)]
+    #[deprecated = "use `Promise::LostWrites`"]
+    pub const Durable: Promise = Promise::LostWrites;
+
+    #[doc(hidden)]
+    #[deprecated = "use `Promise::Resurrection`"]
+    pub const Deleted: Promise = Promise::Resurrection;
+
+    #[doc(hidden)]
+    #[deprecated = "use `Promise::Convergence`"]
+    pub const Convergent: Promise = Promise::Convergence;
+
+    #[doc(hidden)]
+    #[deprecated = "use `Promise::Liveness`"]
+    pub const Live: Promise = Promise::Liveness;
+
+    #[doc(hidden)]
+    #[deprecated = "use `all`"]
+    pub const ALL: [Promise; 11] = [
+        Promise::Linearizability,
+        Promise::Sequential,
+        Promise::Causal,
+        Promise::Sessions,
+        Promise::Set,
+        Promise::LostWrites,
+        Promise::Resurrection,
+        Promise::Convergence,
+        Promise::Staleness,
+        Promise::Service,
+        Promise::Liveness,
+    ];
+
+    #[doc(hidden)]
+    #[deprecated = "use `is_certified`"]
+    pub const CERTIFIED: [Promise; 6] = [
+        Promise::Linearizability,
+        Promise::Sequential,
+        Promise::Causal,
+        Promise::Sessions,
+        Promise::Set,
+        Promise::Liveness,
+    ];
+
+    #[doc(hidden)]
+    #[deprecated = "use `name`"]
+    pub fn about(self) -> &'static str {
+        match self {
+            Promise::Linearizability => {
+                "each operation takes effect at one moment while it is open"
+            }
+            Promise::Sequential => "of each key, one order that agrees with every process",
+            Promise::Causal => "what caused a write is seen before it (unique values)",
+            Promise::Sessions => {
+                "read your writes, monotonic reads and writes, writes follow reads"
+            }
+            Promise::Set => "elements added stay: Jepsen's set-full",
+            Promise::LostWrites => "what was acknowledged is still there in the end",
+            Promise::Resurrection => "what was deleted stays away",
+            Promise::Convergence => "all replicas hold the same in the end (needs replica reads)",
+            Promise::Staleness => "how many versions and milliseconds reads were behind: measured",
+            Promise::Service => {
+                "operations answered per second and fault, longest outage: measured"
+            }
+            Promise::Liveness => "operations are answered again within 5 s of the last heal",
+            // Later properties never had a description here.
+            _ => self.name(),
+        }
+    }
+}
+
+impl ModelName {
+    #[doc(hidden)]
+    #[deprecated = "use `ModelName::FifoQueue`"]
+    pub const Queue: ModelName = ModelName::FifoQueue;
+
+    /// Infers a model from the functions of `entries`. Unlike the checker, it guesses when in doubt.
+    #[doc(hidden)]
+    #[deprecated = "leave `Terms::model` unset, and the checker infers the model"]
+    pub fn of(ledger: &Ledger, entries: &[u32]) -> ModelName {
+        let entries = || entries.iter().map(|number| ledger.entry(*number));
+        let calls = |f: Function| entries().any(|entry| *ledger.function(entry) == f);
+        let replies = |fits: fn(Datum) -> bool| {
+            let read = |entry: &&Entry| *ledger.function(entry) == Function::Read;
+            entries().filter(read).filter_map(Entry::replied).any(fits)
+        };
+        if calls(Function::Acquire) || calls(Function::Release) {
+            ModelName::Mutex
+        } else if calls(Function::Enqueue) || calls(Function::Dequeue) {
+            ModelName::FifoQueue
+        } else if calls(Function::Append) {
+            ModelName::KeyValue
+        } else if calls(Function::Remove) {
+            ModelName::Set
+        } else if calls(Function::Add) {
+            let is_sum = replies(|reply| matches!(reply, Datum::Int(_)));
+            if is_sum { ModelName::Counter } else { ModelName::Set }
+        } else if calls(Function::Write) || calls(Function::Cas) || calls(Function::Delete) {
+            ModelName::Register
+        } else if replies(|reply| matches!(reply, Datum::List(_))) {
+            ModelName::Set
+        } else {
+            ModelName::Register
+        }
+    }
+}
+
+#[cfg(test)]
+#[expect(deprecated, reason = "tests the deprecated names")]
+mod tests {
+    use super::*;
+    use crate::{Event, History};
+
+    #[test]
+    fn a_renamed_variant_is_the_one_that_its_former_name_parses_to() {
+        assert!(matches!("linearizable".parse(), Ok(Promise::Linearizable)));
+        assert!(matches!("durable".parse(), Ok(Promise::Durable)));
+        assert!(matches!("deleted".parse(), Ok(Promise::Deleted)));
+        assert!(matches!("convergent".parse(), Ok(Promise::Convergent)));
+        assert!(matches!("live".parse(), Ok(Promise::Live)));
+        assert!(matches!("queue".parse(), Ok(ModelName::Queue)));
+    }
+
+    #[test]
+    fn every_former_property_keeps_its_description_and_certificate() {
+        for promise in Promise::ALL {
+            assert_ne!(promise.about(), promise.name());
+            assert_eq!(Promise::CERTIFIED.contains(&promise), promise.is_certified());
+        }
+    }
+
+    /// Returns the model inferred from successful operations, each a function and a JSON value.
+    fn infer(operations: &[(&str, &str)]) -> ModelName {
+        let steps = operations.iter().flat_map(|it| [("invoke", it), ("ok", it)]);
+        let events = steps.enumerate().map(|(index, (kind, (f, value)))| {
+            let head = format!(r#""time":{index},"process":0,"key":"k""#);
+            let line = format!(r#"{{{head},"type":"{kind}","f":"{f}","value":{value}}}"#);
+            serde_json::from_str::<Event>(&line).unwrap()
+        });
+        let entries: Vec<u32> = (0..).take(operations.len()).collect();
+        ModelName::of(History::from_events(events).unwrap().ledger(), &entries)
+    }
+
+    #[test]
+    fn the_model_follows_from_functions_and_replies() {
+        assert_eq!(infer(&[("write", "1")]), ModelName::Register);
+        assert_eq!(infer(&[("enqueue", "1")]), ModelName::Queue);
+        assert_eq!(infer(&[("add", "1"), ("read", "1")]), ModelName::Counter);
+        assert_eq!(infer(&[("add", "1"), ("read", "[1]")]), ModelName::Set);
+    }
+}
