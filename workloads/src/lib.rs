@@ -25,6 +25,7 @@
 
 pub mod bench;
 pub mod client;
+mod compat;
 pub mod connection;
 pub mod elements;
 pub mod etcd;

@@ -20,8 +20,11 @@ pub trait Workload: Send + Sync {
     fn keyspace(&self) -> &str;
     /// Returns a new generator that takes all its random choices from `rng`.
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator>;
-    /// Returns the type of data that its keys hold.
-    fn datatype(&self) -> Datatype;
+    /// Returns the type of data that its keys hold. The default is [`Datatype::Siblings`], which no
+    /// external target has, so that the workload runs only with its own [`Workload::connector`].
+    fn datatype(&self) -> Datatype {
+        Datatype::Siblings
+    }
     /// Returns the connector for clients of the bundled store that carry out its operations.
     fn connector(&self) -> Arc<dyn Connector>;
     /// Returns the connector for clients that speak to another server, or `None` if that server has
