@@ -24,6 +24,7 @@ pub mod batch;
 pub mod bench;
 pub mod browse;
 mod chart;
+mod compat;
 mod cycle;
 mod directory;
 mod evidence;
@@ -59,6 +60,7 @@ mod witness;
 mod wording;
 
 pub use annotation::{Annotation, Severity};
+pub use compat::*;
 pub use directory::{DirectoryError, RunDirectory, mark_as_latest, write_atomically};
 pub use junit::{JunitError, junit};
 pub use latency_log::{LatencyLog, LatencyLogError};

@@ -22,7 +22,7 @@ impl Style {
 
     /// Returns this style with colours, as ANSI escape sequences.
     #[must_use]
-    pub fn coloured(self) -> Style {
+    pub const fn coloured(self) -> Style {
         Style { is_coloured: true, ..self }
     }
 

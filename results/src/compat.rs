@@ -1,0 +1,43 @@
+//! Deprecated names that keep programs written against commit f72168b compiling.
+//!
+//! `cargo ci semver` checks that none is missing. `ci/semver-exceptions.txt` lists the changes that
+//! an alias cannot undo.
+
+#![expect(non_upper_case_globals, reason = "constants replace renamed variants")]
+
+use checker::{Anomaly, FaultWindow};
+
+use crate::picture::witness_svg;
+use crate::plain::Style;
+
+#[doc(hidden)]
+#[deprecated = "use `witness_svg`"]
+pub fn witness_picture(anomaly: &Anomaly, faults: &[FaultWindow]) -> Option<String> {
+    witness_svg(anomaly, faults)
+}
+
+#[doc(hidden)]
+#[deprecated = "use `Style`"]
+pub type Paint = Style;
+
+impl Style {
+    #[doc(hidden)]
+    #[deprecated = "use `Style::PLAIN`"]
+    pub const Plain: Style = Style::PLAIN;
+
+    #[doc(hidden)]
+    #[deprecated = "use `Style::PLAIN.coloured()`"]
+    pub const Ansi: Style = Style::PLAIN.coloured();
+}
+
+#[cfg(test)]
+#[expect(deprecated, reason = "tests the deprecated names")]
+mod tests {
+    use crate::Paint;
+
+    #[test]
+    fn only_ansi_paint_emits_escape_sequences() {
+        assert_eq!(Paint::Plain.bold("a"), "a");
+        assert_eq!(Paint::Ansi.bold("a"), "\u{1b}[1ma\u{1b}[0m");
+    }
+}
