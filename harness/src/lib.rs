@@ -16,8 +16,10 @@
 
 pub mod cli;
 pub mod cluster;
+mod compat;
 pub mod plan;
 pub mod run;
 mod trials;
 
+pub use compat::*;
 pub use trials::compare::Ratio;

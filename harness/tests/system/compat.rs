@@ -4,6 +4,9 @@
 #[rustfmt::skip]
 #[path = "../compat/97ef80c/paths.rs"]
 mod paths_97ef80c;
+#[rustfmt::skip]
+#[path = "../compat/f72168b/paths.rs"]
+mod paths_f72168b;
 
 use std::fs;
 use std::path::{Path, PathBuf};
