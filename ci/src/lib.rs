@@ -10,6 +10,7 @@ pub mod gate;
 pub mod manifest;
 pub mod mutants;
 pub mod package;
+pub mod semver;
 pub mod slow;
 pub mod soak;
 pub mod tidy;

@@ -25,6 +25,7 @@ fn main() -> ExitCode {
         ["slow", ..] => ci::slow::run(root, &arguments[1..]),
         ["soak", ..] => ci::soak::run(root, &arguments[1..], report),
         ["mutants", ..] => ci::mutants::run(root, &arguments[1..], report),
+        ["semver"] => ci::semver::run(root),
         ["package", ..] => build_package(root, &words[1..]),
         _ => match words.iter().find(|word| STEPS.iter().all(|step| step.name != **word)) {
             None => run_checks(root, &words),

@@ -24,8 +24,11 @@ pub fn run(root: &Path, parts: &[String], report: impl Fn(&str)) -> Result<()> {
     // First, so that a missing tool does not end the soak after an hour.
     let fuzz_targets = if includes("fuzz") { list_fuzz_targets(&store)? } else { String::new() };
     if includes("seeds") {
-        report(&format!("soak: {SEEDS} seeds of the simulated cluster"));
-        let line = "test --profile soak --package store --test simulation -- --include-ignored";
+        report(&format!(
+            "soak: {SEEDS} seeds of the simulated cluster, and all cases of other tests"
+        ));
+        let line =
+            "test --profile soak --package store --package checker --tests -- --include-ignored";
         command::run(cargo(root, line).env("SCHISM_TEST_SEEDS", SEEDS))?;
     }
     if includes("kills") {

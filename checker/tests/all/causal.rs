@@ -9,6 +9,7 @@ use std::collections::HashMap;
 use crate::stores::{Act, Deed, Draw, deed, deeds, history_of, seen};
 use crate::support::rng;
 use checker::{Causal, Checker, Finding, Function, Verdict, canonical};
+use test_size::{sample, scaled};
 
 /// A strict partial order of at most eight operations: for each, the set of those before it.
 type Order = [u8; 8];
@@ -119,7 +120,7 @@ fn in_rows(mut deeds: Vec<Deed>) -> Vec<Deed> {
 fn agree(draw: Draw, seeds: std::ops::Range<u64>) -> [usize; 3] {
     let mut orders = HashMap::new();
     let mut counts = [0; 3];
-    for seed in seeds {
+    for seed in sample(seeds) {
         let operations = 1 + seed as usize % draw.operations;
         let drawn = deeds(Draw { operations, ..draw }, &mut rng(seed));
         let known = in_rows(seen(&drawn));
@@ -147,20 +148,26 @@ const DRAW: Draw =
 #[test]
 fn registers_are_judged_as_by_every_partial_order() {
     let [bad, diverged, good] = agree(DRAW, 0..60_000);
-    assert!(bad > 10_000 && diverged > 20 && good > 10_000, "{bad} {diverged} {good}");
+    assert!(
+        bad > scaled(10_000) && diverged > scaled(20) && good > scaled(10_000),
+        "{bad} {diverged} {good}"
+    );
 }
 
 #[test]
 fn one_register_is_judged_as_by_every_partial_order() {
     let [bad, diverged, good] = agree(Draw { keys: 1, sessions: 2, ..DRAW }, 60_000..90_000);
-    assert!(bad > 5_000 && diverged > 50 && good > 5_000, "{bad} {diverged} {good}");
+    assert!(
+        bad > scaled(5_000) && diverged > scaled(50) && good > scaled(5_000),
+        "{bad} {diverged} {good}"
+    );
 }
 
 #[test]
 fn crashes_and_compare_and_sets_are_judged_as_by_every_partial_order() {
     let draw = Draw { cas: 250, crashed: 150, ..DRAW };
     let [bad, diverged, good] = agree(draw, 100_000..120_000);
-    assert!(bad > 3_000 && good > 3_000, "{bad} {diverged} {good}");
+    assert!(bad > scaled(3_000) && good > scaled(3_000), "{bad} {diverged} {good}");
 }
 
 fn names(deeds: &[Deed]) -> (Vec<String>, Vec<String>) {
@@ -270,7 +277,7 @@ fn a_key_that_is_no_register_is_left_out_and_said() {
 
 #[test]
 fn relabelling_changes_nothing_that_is_said() {
-    for seed in 0..2_000 {
+    for seed in sample(0..2_000) {
         let drawn = deeds(Draw { operations: 12, cas: 100, crashed: 50, ..DRAW }, &mut rng(seed));
         let history = canonical::rename(&history_of(&drawn));
         let moved: Vec<Deed> = drawn

@@ -6,6 +6,7 @@ use crate::support::{Plan, Shape, Story, rng};
 use checker::certificate::{Certificate, Claim, Kind, OfKey, Refuted, verify};
 use checker::model::FailedCas;
 use checker::{Checker, History, Keyspace, Linearizability, Promise, Terms, Value, Verdict};
+use test_size::{sample, scaled};
 
 /// Parses a history: `0 write 1` invokes an operation of process 0, `0 ok 1` completes it.
 fn history(lines: &str) -> History {
@@ -274,7 +275,7 @@ fn judge(kind: Made) -> Linearizability {
 fn every_verdict_on_made_up_histories_is_proven() {
     for kind in KINDS {
         let (mut valid, mut invalid) = (0, 0);
-        for seed in 0..1_500_u64 {
+        for seed in sample(0..1_500_u64) {
             let lies = [0, 150, 400][seed as usize % 3];
             let (operations, clients) = (2 + seed as usize % 9, 2 + seed as u32 % 3);
             let history = Tale { kind, operations, clients, info: 150, lies }.tell(&mut rng(seed));
@@ -287,7 +288,10 @@ fn every_verdict_on_made_up_histories_is_proven() {
             valid += usize::from(proven == Verdict::Valid);
             invalid += usize::from(proven == Verdict::Invalid);
         }
-        assert!(valid > 200 && invalid > 100, "{kind:?}: {valid} valid, {invalid} not");
+        assert!(
+            valid > scaled(200) && invalid > scaled(100),
+            "{kind:?}: {valid} valid, {invalid} not"
+        );
     }
 }
 
@@ -391,7 +395,7 @@ fn proven(promise: Promise, history: &History, seed: u64) -> Verdict {
 fn what_is_said_of_stores_of_registers_is_proven() {
     for promise in [Promise::Sequential, Promise::Causal, Promise::Sessions] {
         let (mut valid, mut invalid) = (0, 0);
-        for seed in 0..4_000_u64 {
+        for seed in sample(0..4_000_u64) {
             let operations = 3 + seed as usize % 7;
             let (cas, crashed) = ([0, 200][seed as usize % 2], [0, 150][seed as usize / 2 % 2]);
             let draw =
@@ -403,14 +407,17 @@ fn what_is_said_of_stores_of_registers_is_proven() {
                 Verdict::Unknown => {}
             }
         }
-        assert!(valid > 500 && invalid > 500, "{promise}: {valid} valid, {invalid} not");
+        assert!(
+            valid > scaled(500) && invalid > scaled(500),
+            "{promise}: {valid} valid, {invalid} not"
+        );
     }
 }
 
 #[test]
 fn what_is_said_of_the_elements_of_a_set_is_proven() {
     let (mut valid, mut invalid) = (0, 0);
-    for seed in 0..4_000_u64 {
+    for seed in sample(0..4_000_u64) {
         let (operations, lies) = (4 + seed as usize % 12, [0, 60, 200][seed as usize % 3]);
         let shape = Shape::Set { unique: seed % 2 == 0 };
         let plan = Plan { shape, key: "s:1", operations, clients: 3, info: 100, fail: 50, lies };
@@ -421,5 +428,5 @@ fn what_is_said_of_the_elements_of_a_set_is_proven() {
             Verdict::Unknown => {}
         }
     }
-    assert!(valid > 500 && invalid > 500, "{valid} valid, {invalid} not");
+    assert!(valid > scaled(500) && invalid > scaled(500), "{valid} valid, {invalid} not");
 }

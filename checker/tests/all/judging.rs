@@ -9,6 +9,7 @@ use checker::{
     Activity, Budget, Checker, Convergence, Event, Faults, Finding, History, Keyspace,
     Linearizability, LostWrites, StaleReads, Terms, Verdict, check_all, for_history,
 };
+use test_size::{sample, scaled};
 
 fn parse(text: &str) -> History {
     History::parse(text.as_bytes()).unwrap()
@@ -287,7 +288,7 @@ fn a_stale_read_is_told_alike_by_both_its_judges() {
 #[test]
 fn whatever_is_linearizable_has_no_stale_read() {
     let mut stale = 0;
-    for seed in 0..3_000 {
+    for seed in sample(0..3_000) {
         let registers = [true, false].map(|unique| Shape::Register { unique });
         for shape in registers.into_iter().chain([Shape::Erased]) {
             let lies = if seed % 2 == 0 { 0 } else { 300 };
@@ -302,5 +303,5 @@ fn whatever_is_linearizable_has_no_stale_read() {
             }
         }
     }
-    assert!(stale > 500, "only {stale} histories with a stale read");
+    assert!(stale > scaled(500), "only {stale} histories with a stale read");
 }

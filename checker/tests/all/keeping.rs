@@ -12,6 +12,7 @@ use checker::{
 };
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
+use test_size::{sample, scaled};
 
 use crate::support::rng;
 
@@ -246,7 +247,7 @@ fn sources_are_named(names: &BTreeSet<&str>) -> bool {
 #[test]
 fn every_element_of_a_set_fares_as_the_definitions_say() {
     let mut seen = [0; 3];
-    for seed in 0..100_000 {
+    for seed in sample(0..100_000) {
         let history = story(Use::Set, seed);
         let told = told_of_a_set(history.operations());
         let finding = SetFull::new("k").check(&history);
@@ -284,7 +285,7 @@ fn every_element_of_a_set_fares_as_the_definitions_say() {
         }
         seen[verdict as usize] += 1;
     }
-    assert!(seen.iter().all(|count| *count > 5_000), "{seen:?}");
+    assert!(seen.iter().all(|count| *count > scaled(5_000)), "{seen:?}");
 }
 
 // ---------------------------------------------------------------- lost writes
@@ -351,7 +352,7 @@ fn lacks_a_source(all: &[Operation], read: &Operation) -> bool {
 
 fn writes_are_kept_as_defined(used: Use, seeds: u64) {
     let mut seen = [0; 3];
-    for seed in 0..seeds {
+    for seed in sample(0..seeds) {
         let history = story(used, seed);
         let all = history.operations();
         let (copies, silent) = copies(all);
@@ -374,7 +375,7 @@ fn writes_are_kept_as_defined(used: Use, seeds: u64) {
         assert_eq!(finding.verdict, verdict, "{}", context());
         seen[verdict as usize] += 1;
     }
-    assert!(seen.iter().all(|count| *count as u64 > seeds / 20), "{seen:?}");
+    assert!(seen.iter().all(|count| *count as u64 > scaled(seeds / 20)), "{seen:?}");
 }
 
 #[test]
@@ -411,7 +412,7 @@ fn is_gone(all: &[Operation], value: &Value, read: &Operation) -> bool {
 
 fn what_is_gone_stays_away_as_defined(used: Use) {
     let mut seen = [0; 3];
-    for seed in 0..50_000 {
+    for seed in sample(0..50_000) {
         let history = story(used, seed);
         let all = history.operations();
         let (copies, silent) = copies(all);
@@ -431,7 +432,7 @@ fn what_is_gone_stays_away_as_defined(used: Use) {
         assert_eq!(finding.verdict, verdict, "seed {seed}: {finding:#?} {all:#?}");
         seen[verdict as usize] += 1;
     }
-    assert!(seen.iter().all(|count| *count > 200), "{seen:?}");
+    assert!(seen.iter().all(|count| *count > scaled(200)), "{seen:?}");
 }
 
 #[test]
@@ -447,7 +448,7 @@ fn what_was_replaced_among_siblings_stays_away_as_defined() {
 #[test]
 fn replicas_converge_as_defined() {
     let mut seen = [0; 3];
-    for seed in 0..50_000 {
+    for seed in sample(0..50_000) {
         let history = story(Use::Register, seed);
         let all = history.operations();
         let (copies, silent) = copies(all);
@@ -474,5 +475,5 @@ fn replicas_converge_as_defined() {
         assert_eq!(finding.verdict, verdict, "seed {seed}: {finding:#?} {all:#?}");
         seen[verdict as usize] += 1;
     }
-    assert!(seen.iter().all(|count| *count > 200), "{seen:?}");
+    assert!(seen.iter().all(|count| *count > scaled(200)), "{seen:?}");
 }

@@ -13,6 +13,7 @@ use checker::{
     Budget, Checker, Event, Function, History, Kind, Linearizability, Operation, Outcome, Value,
     Verdict, canonical,
 };
+use test_size::{sample, scaled};
 
 /// The state of a register or a grow-only set.
 #[derive(Clone, Default)]
@@ -104,7 +105,7 @@ fn plan(shape: Shape, seed: u64) -> Plan {
 fn agree(shape: Shape, seeds: std::ops::Range<u64>) -> (usize, usize) {
     let checker = checker_for(shape);
     let (mut good, mut bad) = (0, 0);
-    for seed in seeds {
+    for seed in sample(seeds) {
         let history = history(plan(shape, seed), &mut rng(seed));
         let truth = oracle(&history);
         assert_eq!(by_search(shape, &history), truth, "search, seed {seed}: {history:#?}");
@@ -150,19 +151,19 @@ fn witness_is_guilty_alone(checker: &Linearizability, anomaly: &checker::Anomaly
 #[test]
 fn registers_of_unique_values_are_judged_as_by_every_order() {
     let (good, bad) = agree(Shape::Register { unique: true }, 0..40_000);
-    assert!(good > 10_000 && bad > 7_000, "{good} linearizable, {bad} not");
+    assert!(good > scaled(10_000) && bad > scaled(7_000), "{good} linearizable, {bad} not");
 }
 
 #[test]
 fn registers_of_repeated_values_are_judged_as_by_every_order() {
     let (good, bad) = agree(Shape::Register { unique: false }, 100_000..140_000);
-    assert!(good > 10_000 && bad > 7_000, "{good} linearizable, {bad} not");
+    assert!(good > scaled(10_000) && bad > scaled(7_000), "{good} linearizable, {bad} not");
 }
 
 #[test]
 fn registers_deleted_now_and_then_are_judged_as_by_every_order() {
     let (good, bad) = agree(Shape::Erased, 400_000..440_000);
-    assert!(good > 10_000 && bad > 7_000, "{good} linearizable, {bad} not");
+    assert!(good > scaled(10_000) && bad > scaled(7_000), "{good} linearizable, {bad} not");
 }
 
 /// Exchanges nil and 1 in `history`, so that its registers begin with 1.
@@ -205,7 +206,7 @@ fn registers_that_began_with_a_value_are_judged_as_by_every_order() {
         [Shape::Register { unique: true }, Shape::Register { unique: false }, Shape::Erased];
     for shape in shapes {
         let mut seen = [0, 0];
-        for seed in 0..20_000 {
+        for seed in sample(0..20_000) {
             let history = history(plan(shape, seed), &mut rng(seed));
             if !history.operations().iter().any(Operation::is_ok) {
                 continue;
@@ -217,18 +218,18 @@ fn registers_that_began_with_a_value_are_judged_as_by_every_order() {
             assert_eq!(finding.verdict, verdict, "{shape:?}, seed {seed}: {finding:#?} {begun:#?}");
             seen[usize::from(truth)] += 1;
         }
-        assert!(seen.iter().all(|count| *count > 3_000), "{shape:?}: {seen:?}");
+        assert!(seen.iter().all(|count| *count > scaled(3_000)), "{shape:?}: {seen:?}");
     }
 }
 
 #[test]
 fn sets_of_unique_elements_are_judged_as_by_every_order() {
     let (good, bad) = agree(Shape::Set { unique: true }, 200_000..240_000);
-    assert!(good > 10_000 && bad > 7_000, "{good} linearizable, {bad} not");
+    assert!(good > scaled(10_000) && bad > scaled(7_000), "{good} linearizable, {bad} not");
 }
 
 #[test]
 fn sets_of_repeated_elements_are_judged_as_by_every_order() {
     let (good, bad) = agree(Shape::Set { unique: false }, 300_000..340_000);
-    assert!(good > 10_000 && bad > 7_000, "{good} linearizable, {bad} not");
+    assert!(good > scaled(10_000) && bad > scaled(7_000), "{good} linearizable, {bad} not");
 }

@@ -5,7 +5,8 @@ use checker::{
     Checker, Event, Function, History, Kind, Linearizability, Operation, Value, Verdict,
 };
 
-const KEYS: usize = 200;
+const KEYS: usize = test_size::quick_or_full(20, 200);
+const LAST_KEY: &str = test_size::quick_or_full("register:19", "register:199");
 
 fn run(shape: Shape, seed: u64) -> History {
     let mut rng = rng(seed);
@@ -60,7 +61,7 @@ fn with_one_lost_value(history: &History) -> History {
 }
 
 #[test]
-fn two_hundred_keys_of_unique_values_are_judged_and_one_stale_read_is_found() {
+fn many_keys_of_unique_values_are_judged_and_one_stale_read_is_found() {
     let history = run(Shape::Register { unique: true }, 1);
     let checker = Linearizability::register("register");
     let started = std::time::Instant::now();
@@ -75,11 +76,11 @@ fn two_hundred_keys_of_unique_values_are_judged_and_one_stale_read_is_found() {
     assert_eq!(finding.verdict, Verdict::Invalid);
     assert_eq!(finding.anomalies.len(), 1);
     assert_eq!(finding.anomalies[0].name, "stale read");
-    assert_eq!(finding.anomalies[0].key.as_deref(), Some("register:199"));
+    assert_eq!(finding.anomalies[0].key.as_deref(), Some(LAST_KEY));
 }
 
 #[test]
-fn two_hundred_keys_of_repeated_values_are_judged_by_search() {
+fn many_keys_of_repeated_values_are_judged_by_search() {
     let history = run(Shape::Register { unique: false }, 2);
     let started = std::time::Instant::now();
     let finding = Linearizability::register("register").check(&history);
@@ -88,7 +89,7 @@ fn two_hundred_keys_of_repeated_values_are_judged_by_search() {
 }
 
 #[test]
-fn two_hundred_keys_deleted_now_and_then_are_judged_by_search() {
+fn many_keys_deleted_now_and_then_are_judged_by_search() {
     let history = run(Shape::Erased, 3);
     let started = std::time::Instant::now();
     let finding = Linearizability::register("register").check(&history);
@@ -100,7 +101,7 @@ fn two_hundred_keys_deleted_now_and_then_are_judged_by_search() {
     let finding = Linearizability::register("register").check(&broken);
     println!("one stale read with deletes: {:?}", started.elapsed());
     let found: Vec<_> = finding.anomalies.iter().map(|a| (&*a.name, a.key.as_deref())).collect();
-    assert_eq!(found, [("stale read", Some("register:199"))]);
+    assert_eq!(found, [("stale read", Some(LAST_KEY))]);
 
     let started = std::time::Instant::now();
     let finding = Linearizability::register("register").check(&with_one_lost_value(&history));

@@ -20,6 +20,7 @@ use checker::{
     Checker, Event, Function, History, Linearizability, Operation, Outcome, Process, Value,
     Verdict, canonical,
 };
+use test_size::{IS_FULL, quick_or_full, sample, scaled};
 
 /// Whether the operations in `left` have a valid order from `state` on.
 fn has_order(
@@ -135,7 +136,7 @@ fn checker_of(kind: Kind) -> Linearizability {
 /// Checks many small histories with all strategies, and that there are enough of both verdicts.
 fn agree(kind: Kind, seeds: u64) {
     let (mut good, mut bad) = (0_u64, 0_u64);
-    for seed in 0..seeds {
+    for seed in sample(0..seeds) {
         let history = tale(kind, seed).tell(&mut rng(seed));
         let truth = oracle(kind, &history);
         let (found, order) = by_search(kind, &history);
@@ -153,7 +154,10 @@ fn agree(kind: Kind, seeds: u64) {
             judged(kind, &history, truth, seed);
         }
     }
-    assert!(good > seeds / 5 && bad > seeds / 20, "{kind:?}: {good} linearizable, {bad} not");
+    assert!(
+        good > scaled(seeds / 5) && bad > scaled(seeds / 20),
+        "{kind:?}: {good} linearizable, {bad} not"
+    );
 }
 
 /// Checks that the checker agrees with the oracle, and that its witness alone has no valid order
@@ -258,7 +262,7 @@ fn the_searches_agree_on_longer_histories() {
     ];
     for kind in kinds {
         let (mut good, mut bad, mut undecided) = (0, 0, 0);
-        for seed in 0..40 {
+        for seed in 0..quick_or_full(6, 40) {
             let lies = [0, 8][seed as usize % 2];
             let tale = Tale { kind, operations: 80, clients: 4, info: 4, lies };
             let history = tale.tell(&mut rng(seed));
@@ -275,7 +279,7 @@ fn the_searches_agree_on_longer_histories() {
                 bad += usize::from(found[0] == Some(false));
             }
         }
-        let plenty = good >= 20 && bad >= 1 && undecided <= 4;
+        let plenty = good >= quick_or_full(3, 20) && (bad >= 1 || !IS_FULL) && undecided <= 4;
         assert!(plenty, "{kind:?}: {good} linearizable, {bad} not, {undecided} undecided");
     }
 }
@@ -350,7 +354,7 @@ fn what_two_hundred_thousand_clients_ask_at_once_is_no_reason_to_exceed_the_budg
 #[test]
 fn no_verdict_depends_on_the_names_of_processes_and_values() {
     for kind in [Kind::Register(FailedCas::DidNotHappen), Kind::Set, Kind::Queue, Kind::Lock] {
-        for seed in 0..2_000 {
+        for seed in sample(0..2_000) {
             let history = tale(kind, seed).tell(&mut rng(seed));
             let renamed = canonical::rename(&history);
             assert_eq!(by_search(kind, &history).0, by_search(kind, &renamed).0, "{kind:?} {seed}");

@@ -3,6 +3,7 @@
 use crate::stores::{Act, Deed, Draw, deed, deeds, history_of, seen};
 use crate::support::rng;
 use checker::{Budget, Checker, Finding, Sequential, Verdict, canonical};
+use test_size::{sample, scaled};
 
 /// Whether the operations that are not in `done` can be interleaved from `state` on.
 fn has_order(deeds: &[Deed], done: u32, state: [i64; 2]) -> bool {
@@ -34,7 +35,7 @@ fn word(good: bool) -> Verdict {
 
 fn agree(draw: Draw, seeds: std::ops::Range<u64>) -> (usize, usize, usize) {
     let (mut good, mut bad, mut unnamed) = (0, 0, 0);
-    for seed in seeds {
+    for seed in sample(seeds) {
         let drawn = deeds(draw, &mut rng(seed));
         let known = seen(&drawn);
         if known.is_empty() {
@@ -65,19 +66,19 @@ const DRAW: Draw =
 #[test]
 fn registers_are_judged_as_by_every_interleaving() {
     let (good, bad, _) = agree(DRAW, 0..60_000);
-    assert!(good > 3_000 && bad > 10_000, "{good} {bad}");
+    assert!(good > scaled(3_000) && bad > scaled(10_000), "{good} {bad}");
 }
 
 #[test]
 fn short_histories_are_judged_as_by_every_interleaving() {
     let (good, bad, _) = agree(Draw { operations: 5, ..DRAW }, 60_000..90_000);
-    assert!(good > 5_000 && bad > 5_000, "{good} {bad}");
+    assert!(good > scaled(5_000) && bad > scaled(5_000), "{good} {bad}");
 }
 
 #[test]
 fn crashes_and_compare_and_sets_are_judged_as_by_every_interleaving() {
     let (good, bad, _) = agree(Draw { cas: 200, crashed: 150, ..DRAW }, 100_000..130_000);
-    assert!(good > 3_000 && bad > 5_000, "{good} {bad}");
+    assert!(good > scaled(3_000) && bad > scaled(5_000), "{good} {bad}");
 }
 
 use Act::{Cas, Read, Write};

@@ -8,6 +8,7 @@
 use crate::stores::{Act, Deed, Draw, deed, deeds, history_of, seen};
 use crate::support::rng;
 use checker::{Causal, Checker, Finding, SessionPromise as Promise, Sessions, Verdict, canonical};
+use test_size::{sample, scaled};
 
 /// Returns the position of the write of `value` in `order`; zero for the initial state.
 fn place(order: &[Deed], value: i64) -> Option<usize> {
@@ -170,7 +171,7 @@ fn judge(deeds: &[Deed], promises: &[Promise], is_real_time: bool) -> Finding {
 
 fn agree(draw: Draw, seeds: std::ops::Range<u64>) -> (usize, usize) {
     let (mut good, mut bad) = (0, 0);
-    for seed in seeds {
+    for seed in sample(seeds) {
         let drawn = deeds(draw, &mut rng(seed));
         let (promises, is_real_time) = (subset(seed % 16), seed / 16 % 3 == 0);
         let known = seen(&drawn);
@@ -205,19 +206,19 @@ fn agree(draw: Draw, seeds: std::ops::Range<u64>) -> (usize, usize) {
 #[test]
 fn sessions_are_judged_as_by_every_order_of_versions() {
     let (good, bad) = agree(DRAW, 0..60_000);
-    assert!(good > 15_000 && bad > 10_000, "{good} {bad}");
+    assert!(good > scaled(15_000) && bad > scaled(10_000), "{good} {bad}");
 }
 
 #[test]
 fn sessions_on_one_key_are_judged_as_by_every_order_of_versions() {
     let (good, bad) = agree(Draw { keys: 1, sessions: 2, ..DRAW }, 60_000..90_000);
-    assert!(good > 5_000 && bad > 10_000, "{good} {bad}");
+    assert!(good > scaled(5_000) && bad > scaled(10_000), "{good} {bad}");
 }
 
 #[test]
 fn crashes_and_compare_and_sets_are_judged_as_by_every_order_of_versions() {
     let (good, bad) = agree(Draw { cas: 200, crashed: 150, ..DRAW }, 100_000..130_000);
-    assert!(good > 5_000 && bad > 5_000, "{good} {bad}");
+    assert!(good > scaled(5_000) && bad > scaled(5_000), "{good} {bad}");
 }
 
 fn names(deeds: &[Deed]) -> Vec<(String, usize)> {
@@ -423,7 +424,7 @@ fn what_sessions_do_besides_changes_nothing_of_what_is_told() {
         anomalies.map(|anomaly| (anomaly.name, proof(&anomaly.because))).collect::<Vec<_>>()
     };
     let mut bad = 0;
-    for seed in 0..2_000 {
+    for seed in sample(0..2_000) {
         let drawn = deeds(Draw { cas: 200, ..DRAW }, &mut rng(seed));
         // Each session also writes to a key of its own.
         let page = |session: u32, day: i64| deed(session, 10 + session, Write(day));
@@ -437,5 +438,5 @@ fn what_sessions_do_besides_changes_nothing_of_what_is_told() {
             bad += usize::from(!alone.is_empty());
         }
     }
-    assert!(bad > 1_000, "{bad}");
+    assert!(bad > scaled(1_000), "{bad}");
 }

@@ -15,6 +15,7 @@ use checker::{
 };
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
+use test_size::{sample, scaled};
 
 use crate::support::rng;
 
@@ -238,7 +239,7 @@ fn judges() -> [Box<dyn Checker>; 5] {
 #[test]
 fn no_honest_history_is_found_broken() {
     let mut removals = 0;
-    for seed in 0..6_000 {
+    for seed in sample(0..6_000) {
         let (history, ..) = live(Honesty::Honest, seed);
         for judge in judges() {
             let finding = judge.check(&history);
@@ -247,7 +248,7 @@ fn no_honest_history_is_found_broken() {
                 usize::from(judge.name() == "resurrection" && finding.verdict == Verdict::Valid);
         }
     }
-    assert!(removals > 4_000, "only {removals} histories with a removal prove little");
+    assert!(removals > scaled(4_000), "only {removals} histories with a removal prove little");
 }
 
 /// Returns every assignment of three operations to three roles.
@@ -259,7 +260,7 @@ fn roles(witness: &[Operation]) -> impl Iterator<Item = [&Operation; 3]> {
 /// Returns how many histories each checker finds invalid; calls `check` with every finding.
 fn found(honesty: Honesty, check: impl Fn(u64, &Finding)) -> BTreeMap<String, usize> {
     let mut counts = BTreeMap::new();
-    for seed in 0..3_000 {
+    for seed in sample(0..3_000) {
         let (history, ..) = live(honesty, seed);
         for finding in judges().iter().map(|judge| judge.check(&history)) {
             if finding.verdict == Verdict::Invalid {
@@ -295,14 +296,14 @@ fn forgotten_tombstones_bring_back_what_was_truly_deleted() {
             assert!(is_true, "seed {seed}: {finding:#?}");
         }
     });
-    assert!(counts.get("resurrection").is_some_and(|count| *count > 100), "{counts:?}");
+    assert!(counts.get("resurrection").is_some_and(|count| *count > scaled(100)), "{counts:?}");
 }
 
 #[test]
 fn a_value_lost_is_found_lost() {
     let counts = found(Honesty::Loses, |_, _| {});
-    assert!(counts.get("lost-writes").is_some_and(|count| *count > 100), "{counts:?}");
-    assert!(counts.get("stale-reads").is_some_and(|count| *count > 100), "{counts:?}");
+    assert!(counts.get("lost-writes").is_some_and(|count| *count > scaled(100)), "{counts:?}");
+    assert!(counts.get("stale-reads").is_some_and(|count| *count > scaled(100)), "{counts:?}");
 }
 
 #[test]
@@ -322,7 +323,7 @@ fn a_context_lost_leaves_false_siblings() {
             assert!(is_true, "seed {seed}: {because}");
         }
     });
-    assert!(counts.get("false-siblings").is_some_and(|count| *count > 100), "{counts:?}");
+    assert!(counts.get("false-siblings").is_some_and(|count| *count > scaled(100)), "{counts:?}");
 }
 
 /// Builds a history of sequential operations: what each process wrote, or `None` for a read, and

@@ -6,6 +6,7 @@ use std::time::Duration;
 use checker::judge::Distribution;
 use checker::pbs::PartialQuorum;
 use checker::{Checker, Function, History, Operation, Staleness, Value, Verdict};
+use test_size::{sample, scaled};
 
 use crate::support::rng;
 use crate::zones::{shorthand, tell, telling};
@@ -60,7 +61,7 @@ fn distribution(history: &History) -> Distribution {
 #[test]
 fn reads_are_as_far_behind_as_counting_says() {
     let (mut stale, mut most) = (0, 0);
-    for seed in 0..30_000 {
+    for seed in sample(0..30_000) {
         let history = tell(telling(seed), &mut rng(seed));
         // Reads of nil after a delete are not measured, and a compare-and-set from a value to
         // itself counts as a read.
@@ -97,7 +98,7 @@ fn reads_are_as_far_behind_as_counting_says() {
         stale += late;
         most = most.max(found.most());
     }
-    assert!(stale > 1_000 && most >= 3, "{stale} stale reads, at most {most} behind");
+    assert!(stale > scaled(1_000) && most >= 3, "{stale} stale reads, at most {most} behind");
 }
 
 #[test]

@@ -11,6 +11,7 @@ use checker::zones::{Unfit, Violation, Zoned, judge};
 use checker::{Event, Function, History, Kind, Operation, Outcome, Process, Value, canonical};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
+use test_size::{quick_or_full, sample, scaled};
 
 use crate::support::rng;
 
@@ -333,7 +334,7 @@ fn is_earliest(violation: &Violation, history: &History, seed: u64) {
 /// many zones could not decide.
 fn agree(seeds: std::ops::Range<u64>) -> [usize; 3] {
     let mut counts = [0; 3];
-    for seed in seeds {
+    for seed in sample(seeds) {
         let history = tell(telling(seed), &mut rng(seed));
         let (ledger, operations) = (history.ledger(), history.operations());
         let entries = numbers(ledger);
@@ -361,7 +362,7 @@ fn agree(seeds: std::ops::Range<u64>) -> [usize; 3] {
 fn registers_are_judged_as_by_every_order() {
     let [good, bad, unfit] = agree(0..120_000);
     assert!(
-        good > 80_000 && bad > 20_000 && unfit < 10_000,
+        good > scaled(80_000) && bad > scaled(20_000) && unfit < quick_or_full(300, 10_000),
         "{good} good, {bad} bad, {unfit} unfit"
     );
 }

@@ -17,7 +17,8 @@ const SKIP_FILE: &str = "SCHISM_TEST_SKIP_FILE";
 /// If this variable is `1`, a skipped test fails.
 const STRICT: &str = "SCHISM_TEST_STRICT";
 
-const TESTS_PER_CPU: usize = 2;
+/// Optimized nodes leave more of a CPU to others.
+const TESTS_PER_CPU: usize = if cfg!(debug_assertions) { 2 } else { 3 };
 /// More clusters than this contend for the disk and for the kernel's network lock.
 const MAX_CONCURRENT_TESTS: usize = 16;
 /// A test that hangs is ended by SIGALRM.

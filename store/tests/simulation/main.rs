@@ -79,7 +79,7 @@ const SEED: &str = "SCHISM_SEED";
 const QUICK_SEEDS: u64 = 200;
 
 /// The number of seeds that both tiers run together, unless `SCHISM_TEST_SEEDS` asks for more.
-const SLOW_SEEDS: u64 = 1_000;
+const SLOW_SEEDS: u64 = 2_000;
 
 fn number_from_environment(variable: &str) -> Option<u64> {
     let text = std::env::var(variable).ok()?;

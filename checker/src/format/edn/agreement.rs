@@ -1,6 +1,7 @@
 //! Tests that the fast path and the slow path of the EDN parser agree, on unusual events.
 
 use proptest::prelude::*;
+use test_size::quick_or_full;
 
 use crate::format::history_importer::HistoryImporter;
 use crate::format::scan::Scan;
@@ -141,7 +142,7 @@ fn event() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(4_000))]
+    #![proptest_config(ProptestConfig::with_cases(quick_or_full(400, 4_000)))]
 
     #[test]
     fn odd_events_are_read_alike(events in prop::collection::vec(event(), 1..4), choice in 0..3_usize) {

@@ -1,6 +1,7 @@
 //! Tests that the fast path and the slow path of the JSON lines parser agree, on unusual lines.
 
 use proptest::prelude::*;
+use test_size::quick_or_full;
 
 use super::block::{Parsed, event as event_of, is_blank};
 use super::quick::{Json, line as line_of};
@@ -120,7 +121,7 @@ fn line() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(4000))]
+    #![proptest_config(ProptestConfig::with_cases(quick_or_full(400, 4000)))]
 
     #[test]
     fn quick_and_slow_agree_on_any_lines(lines in prop::collection::vec(line(), 1..4)) {

@@ -8,6 +8,7 @@ use checker::{
     Budget, Checker, ClientOrder, History, Isolation, Keyspace, Kind, Level, Promise, Terms,
     Transactions, Value, Verdict,
 };
+use test_size::quick_or_full;
 
 use super::database::{Data, Plan, event};
 use super::{events, judge, level};
@@ -15,22 +16,26 @@ use super::{events, judge, level};
 fn plans() -> impl Iterator<Item = Plan> {
     let kinds = [Data::Lists, Data::Registers, Data::VersionedRegisters];
     let shapes = [(10, 10, 32), (30, 10, 32), (30, 200, 1_000), (5, 2, 1_000)];
-    (0..).zip(kinds).flat_map(move |(seed, data)| {
-        shapes.map(|(clients, keys, writes_per_key)| {
-            let (transactions, steps, aborted) = (3_000, (1, 5), 20);
-            Plan {
-                seed,
-                data,
-                transactions,
-                clients,
-                steps,
-                keys,
-                writes_per_key,
-                aborted,
-                ..Plan::default()
-            }
+    (0..)
+        .zip(kinds)
+        .flat_map(move |(seed, data)| {
+            shapes.map(|(clients, keys, writes_per_key)| {
+                let (transactions, steps, aborted) = (3_000, (1, 5), 20);
+                Plan {
+                    seed,
+                    data,
+                    transactions,
+                    clients,
+                    steps,
+                    keys,
+                    writes_per_key,
+                    aborted,
+                    ..Plan::default()
+                }
+            })
         })
-    })
+        // Every fifth plan has another kind of data and another shape.
+        .step_by(quick_or_full(5, 1))
 }
 
 #[test]

@@ -7,6 +7,7 @@ use checker::{Event, History, Isolation, Kind, Level, Promise, Terms, Value, Ver
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
+use test_size::{quick_or_full, sample, scaled};
 
 use super::database::{Data, Plan};
 use super::{events, judge, oracle};
@@ -82,12 +83,14 @@ fn falsify(step: &mut Vec<Value>, all: &[Event], data: Data, rng: &mut ChaCha8Rn
 }
 
 #[test]
-fn every_level_is_judged_as_the_oracle_does_on_a_hundred_thousand_histories() {
+fn every_level_is_judged_as_the_oracle_does_on_random_histories() {
     let (mut names, mut verdicts) = (BTreeMap::<String, usize>::new(), BTreeMap::new());
     let histories = (0..).map(|seed| (seed, small(seed)));
     let is_answered =
         |history: &History| history.operations().iter().any(checker::Operation::is_ok);
-    for (seed, (history, has_lists)) in histories.filter(|it| is_answered(&it.1.0)).take(100_000) {
+    for (seed, (history, has_lists)) in
+        histories.filter(|it| is_answered(&it.1.0)).take(quick_or_full(2_000, 100_000))
+    {
         let finding = judge(&history, Level::STRICT_SERIALIZABLE);
         let has_two_orders = finding.anomalies.iter().any(|it| it.name == "incompatible order");
         assert_eq!(finding.levels.len(), 12, "seed {seed}: {finding:#?}");
@@ -111,16 +114,19 @@ fn every_level_is_judged_as_the_oracle_does_on_a_hundred_thousand_histories() {
         let count = |verdict| verdicts.get(&(level, verdict)).copied().unwrap_or(0);
         let counts = [Verdict::Valid, Verdict::Invalid, Verdict::Unknown].map(count);
         assert!(
-            counts[0] > 10_000 && counts[1] > 10_000 && counts[2] < 1_000,
+            counts[0] > scaled(10_000)
+                && counts[1] > scaled(10_000)
+                && counts[2] < quick_or_full(40, 1_000),
             "{level}: {counts:?}"
         );
     }
-    insta::assert_debug_snapshot!("anomalies_in_random_histories", names);
+    let snapshot = quick_or_full("anomalies_in_a_sample", "anomalies_in_random_histories");
+    insta::assert_debug_snapshot!(snapshot, names);
 }
 
 #[test]
 fn the_verifier_accepts_the_certificate_of_every_verdict() {
-    for seed in 0..8_000 {
+    for seed in sample(0..8_000) {
         let (history, _) = small(seed);
         for own in judge(&history, Level::STRICT_SERIALIZABLE).levels {
             let promise = Promise::Isolation(own.level);
@@ -138,7 +144,7 @@ fn the_verifier_accepts_the_certificate_of_every_verdict() {
 
 #[test]
 fn the_verifier_refutes_every_false_claim() {
-    for seed in 0..3_000 {
+    for seed in sample(0..3_000) {
         let (history, _) = small(seed);
         let mut lines: Vec<usize> =
             history.operations().iter().map(checker::Operation::line).collect();
@@ -172,7 +178,7 @@ fn the_verifier_refutes_every_false_claim() {
 
 #[test]
 fn every_witness_shows_its_anomaly_by_itself() {
-    for seed in 0..20_000 {
+    for seed in sample(0..20_000) {
         let (history, _) = small(seed);
         for anomaly in judge(&history, Level::STRICT_SERIALIZABLE).anomalies {
             let lines: Vec<usize> = anomaly.witness.iter().map(checker::Operation::line).collect();

@@ -3,6 +3,7 @@
 //! Many faults at once hide each other's effects (Groce et al., "Swarm Testing", ISSTA 2012). Paces decide how the few
 //! overlap: a long cut with fast kills strikes a stand-in again and again.
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use indexmap::IndexMap;
@@ -29,9 +30,12 @@ pub(super) struct Offer {
 
 /// Returns the faults for runs that take none from a suite.
 pub(super) fn catalogue() -> Vec<Offer> {
-    let all: IndexMap<String, Offer> =
-        serde_yaml::from_str(include_str!("faults.yaml")).expect("tests draw from this file");
-    all.into_iter().map(|(label, offer)| Offer { label, ..offer }).collect()
+    static OFFERS: LazyLock<Vec<Offer>> = LazyLock::new(|| {
+        let all: IndexMap<String, Offer> =
+            serde_yaml::from_str(include_str!("faults.yaml")).expect("tests draw from this file");
+        all.into_iter().map(|(label, offer)| Offer { label, ..offer }).collect()
+    });
+    OFFERS.clone()
 }
 
 /// Returns the kinds of faults in the catalogue.

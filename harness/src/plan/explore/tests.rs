@@ -22,10 +22,10 @@ fn of(name: &str) -> Space {
     Space { suites: vec![suite], ..Space::default() }
 }
 
-#[test]
-fn every_fault_of_the_catalogue_is_drawn_and_none_that_must_lose_data() {
+/// Draws runs, asserts that none of them must lose data, and returns all options that were chosen.
+fn draw_survivable_runs(count: u64) -> BTreeSet<String> {
     let mut options = BTreeSet::new();
-    for seed in 0..2000 {
+    for seed in 0..count {
         let (plan, recipe) = drawn(&Space::default(), seed, None);
         let has = |kind| plan.faults.iter().any(|fault| fault.act.kind() == kind);
         let loses_power = has("power-loss") || has("disk") || has("crash-at");
@@ -45,6 +45,18 @@ fn every_fault_of_the_catalogue_is_drawn_and_none_that_must_lose_data() {
         }
         options.extend(recipe.into_values());
     }
+    options
+}
+
+#[test]
+fn no_fault_is_drawn_that_must_lose_data() {
+    assert!(draw_survivable_runs(150).contains("lww"));
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn every_fault_of_the_catalogue_is_drawn() {
+    let options = draw_survivable_runs(2000);
     for offer in faults::catalogue() {
         assert!(options.contains(&offer.label), "`{}` is never drawn", offer.label);
     }
@@ -126,16 +138,21 @@ fn a_variation_is_more_like_its_parent_than_a_new_run_is() {
 
 #[test]
 fn a_suite_keeps_its_keyspaces_and_gets_no_fault_of_another_kind() {
-    for (embedded, seed) in EMBEDDED.iter().chain(OF_TARGETS).cartesian_product(0..5) {
+    for embedded in EMBEDDED.iter().chain(OF_TARGETS) {
         let saved = serde_json::to_string(&of(embedded.name)).unwrap();
         let space: Space = serde_json::from_str(&saved).unwrap();
         space.validate().unwrap();
-        let (given, varied) = (&space.suites[0], drawn(&space, seed, None).0.suite);
-        assert_eq!(varied.cluster.keyspaces, given.cluster.keyspaces);
-        assert_eq!(varied.faults.is_empty(), given.faults.is_empty(), "{}", embedded.name);
-        assert!(
-            varied.faults.iter().all(|it| given.faults.iter().any(|own| own.kind() == it.kind()))
-        );
+        for seed in 0..5 {
+            let (given, varied) = (&space.suites[0], drawn(&space, seed, None).0.suite);
+            assert_eq!(varied.cluster.keyspaces, given.cluster.keyspaces);
+            assert_eq!(varied.faults.is_empty(), given.faults.is_empty(), "{}", embedded.name);
+            assert!(
+                varied
+                    .faults
+                    .iter()
+                    .all(|it| given.faults.iter().any(|own| own.kind() == it.kind()))
+            );
+        }
     }
 }
 

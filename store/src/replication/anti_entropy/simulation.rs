@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use bytes::Bytes;
+use test_size::{sample, scaled};
 
 use super::exchange::{Exchange, Found, Need};
 use crate::cluster::ring::Token;
@@ -336,13 +337,16 @@ fn run(mistake: Mistake, seed: u64) -> (World, Result<(), String>) {
 #[test]
 fn replicas_become_equal_and_lose_nothing_whatever_becomes_of_messages_and_nodes() {
     let (mut finished, mut writes) = (0, 0);
-    for seed in 0..500 {
+    for seed in sample(0..500) {
         let (world, rest) = run(Mistake::None, seed);
         assert_eq!(rest, Ok(()), "seed {seed}");
         // The last three exchanges of each run have no losses.
         (finished, writes) = (finished + world.finished - 3, writes + world.writes);
     }
-    assert!(finished > 2_000 && writes > 50_000, "{finished} exchanges, {writes} writes: too few");
+    assert!(
+        finished > scaled(2_000) && writes > scaled(50_000),
+        "{finished} exchanges, {writes} writes: too few"
+    );
 }
 
 #[test]

@@ -120,6 +120,7 @@ mod tests {
 
     use bytes::Bytes;
     use proptest::prelude::*;
+    use test_size::quick_or_full;
 
     use super::super::options::Options;
     use super::super::picker::Shape;
@@ -172,6 +173,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(ProptestConfig::with_cases(quick_or_full(24, 256)))]
+
         #[test]
         fn a_later_write_wins_and_all_else_that_was_loaded_is_there(
             steps in prop::collection::vec(step(), 1..80),

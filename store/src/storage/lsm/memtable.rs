@@ -314,6 +314,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use proptest::prelude::*;
+    use test_size::quick_or_full;
 
     use super::*;
 
@@ -422,7 +423,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+        #![proptest_config(ProptestConfig { cases: quick_or_full(24, 256), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
         fn each_snapshot_sees_what_was_there_when_it_was_taken(

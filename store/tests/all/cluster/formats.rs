@@ -33,7 +33,7 @@ fn keys() -> BTreeMap<String, Held> {
 }
 
 async fn all_are_held(fleet: &Fleet, node: usize) {
-    for (key, expected) in keys() {
+    for (key, expected) in keys().into_iter().step_by(test_size::quick_or_full(7, 1)) {
         let read = eventually(&key, async || held(fleet, node, &key).await).await;
         assert_eq!(read, expected, "{key} through n{node}");
     }
@@ -75,6 +75,7 @@ async fn assert_opens_whole(fixture: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn a_node_joins_a_cluster_on_directories_of_format_1() {
     let at = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/format-1");
     let mut fleet = Fleet::prepare(4, KEYSPACES).await;

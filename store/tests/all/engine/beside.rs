@@ -16,6 +16,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use store::storage::lsm::Tree;
 use store::storage::lsm::vfs::{Lock, ModelDisk, Remains, Vfs, VfsFile};
+use test_size::scaled;
 
 use super::by_hand::*;
 use super::crash::{Known, every_cut};
@@ -456,7 +457,7 @@ fn what_is_written_beside_a_sync_is_not_synced_by_it_wherever_the_power_is_lost(
         *known = client.notes.lock().unwrap().known.clone();
         worked
     });
-    assert!(tried > 5_000, "only {tried} crashes were tried");
+    assert!(tried > scaled(5_000), "only {tried} crashes were tried");
 }
 
 #[test]

@@ -15,6 +15,7 @@ use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use store::storage::lsm::vfs::{ModelDisk, Remains, Vfs};
 use store::storage::lsm::{SegmentSummary, Start, Tree, inspect};
+use test_size::{quick_or_full, sample, scaled};
 
 use super::by_hand::*;
 use super::*;
@@ -227,7 +228,7 @@ pub(super) fn every_cut(
     let merged = work(&whole, &mut Known::default()).unwrap();
     assert!(merged > 3, "the workload must merge, but did so only {merged} times");
     let mut tried = 0;
-    for cut in 0..whole.operations() {
+    for cut in sample(0..whole.operations()) {
         let disk = ModelDisk::new();
         disk.cut_after(cut);
         let mut known = Known::default();
@@ -252,7 +253,7 @@ fn cut_starts(left: &ModelDisk, sync: Sync, known: &Known, cut: u64) -> usize {
         let disk = ModelDisk::from_files(left.files());
         disk.cut_after(second);
         let opened = open_on(&disk, sync).map(drop);
-        for remains in Remains::all().step_by(7) {
+        for remains in Remains::all().step_by(quick_or_full(29, 7)) {
             let at =
                 format!("cut before operation {cut}, then before {second} of the start, {remains}");
             check(&disk.after_power_loss(remains), sync, known, &at);
@@ -271,7 +272,7 @@ fn every_kill(writes: usize) -> usize {
     let whole = ModelDisk::new();
     work(&whole, Sync::Always, writes, &mut Known::default()).unwrap();
     let mut tried = 0;
-    for kill in 0..whole.operations() {
+    for kill in sample(0..whole.operations()) {
         let disk = ModelDisk::new();
         disk.cut_after(kill);
         let mut known = Known::default();
@@ -295,32 +296,32 @@ fn every_kill(writes: usize) -> usize {
 #[test]
 fn what_is_built_on_what_a_killed_process_left_outlives_a_power_loss() {
     let tried = every_kill(60);
-    assert!(tried > 5_000, "only {tried} ends were tried");
+    assert!(tried > scaled(5_000), "only {tried} ends were tried");
 }
 
 #[test]
 fn no_power_loss_takes_what_was_acknowledged() {
     let tried = every_cut(Sync::Always, |disk, known| work(disk, Sync::Always, 120, known));
-    assert!(tried > 20_000, "only {tried} crashes were tried");
+    assert!(tried > scaled(20_000), "only {tried} crashes were tried");
 }
 
 #[test]
 fn between_syncs_a_power_loss_leaves_the_past_and_all_that_was_synced() {
     let sync = Sync::Every(0);
     let tried = every_cut(sync, |disk, known| work(disk, sync, 80, known));
-    assert!(tried > 10_000, "only {tried} crashes were tried");
+    assert!(tried > scaled(10_000), "only {tried} crashes were tried");
 }
 
 #[test]
 fn without_sync_a_power_loss_leaves_the_past_and_never_a_mixture() {
     let tried = every_cut(Sync::Never, |disk, known| work(disk, Sync::Never, 80, known));
-    assert!(tried > 10_000, "only {tried} crashes were tried");
+    assert!(tried > scaled(10_000), "only {tried} crashes were tried");
 }
 
 #[test]
 fn of_segments_never_synced_a_power_loss_leaves_the_first_records_and_what_tables_hold() {
     let tried = every_cut(Sync::Never, |disk, known| work_unsynced(disk, 68, known));
-    assert!(tried > 5_000, "only {tried} crashes were tried");
+    assert!(tried > scaled(5_000), "only {tried} crashes were tried");
 }
 
 #[test]
@@ -328,7 +329,7 @@ fn a_start_after_any_tear_is_foretold_and_leaves_nothing_to_do() {
     let whole = ModelDisk::new();
     work_unsynced(&whole, 68, &mut Known::default()).unwrap();
     let mut dropped = [0; 5];
-    for cut in 0..whole.operations() {
+    for cut in sample(0..whole.operations()) {
         let disk = ModelDisk::new();
         disk.cut_after(cut);
         let _power_is_off = work_unsynced(&disk, 68, &mut Known::default());
@@ -338,7 +339,10 @@ fn a_start_after_any_tear_is_foretold_and_leaves_nothing_to_do() {
         }
     }
     let [none, one, two, three, _] = dropped;
-    assert!(none > 500 && one > 500 && two > 500 && three > 500, "{dropped:?} segments dropped");
+    assert!(
+        none > scaled(500) && one > scaled(500) && two > scaled(500) && three > scaled(500),
+        "{dropped:?} segments dropped"
+    );
 }
 
 #[test]

@@ -11,6 +11,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use store::storage::lsm::vfs::{ModelDisk, Remains};
 use store::storage::lsm::{Snapshot, Tree};
+use test_size::{sample, scaled};
 
 use super::by_hand::*;
 use super::*;
@@ -267,14 +268,17 @@ impl Drop for SeedPrinter {
 #[test]
 fn whatever_fails_reads_stay_right_and_promises_are_kept() {
     let (mut errors, mut restarts, mut losses) = (0, 0, 0);
-    for seed in 0..600 {
+    for seed in sample(0..600) {
         let run = run(seed);
         errors += run.errors;
         restarts += run.restarts_after_errors;
         losses += run.losses;
     }
-    assert!(errors > 500 && losses > 1_500, "{errors} errors, {losses} losses of power");
-    assert!(restarts > 100, "{restarts} restarts after errors");
+    assert!(
+        errors > scaled(500) && losses > scaled(1_500),
+        "{errors} errors, {losses} losses of power"
+    );
+    assert!(restarts > scaled(100), "{restarts} restarts after errors");
 }
 
 #[test]

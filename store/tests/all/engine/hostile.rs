@@ -19,6 +19,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::{Rng, RngExt, SeedableRng};
 use store::storage::lsm::Tree;
 use store::storage::lsm::vfs::{Lock, ModelDisk, Vfs, VfsFile};
+use test_size::{IS_FULL, quick_or_full, sample, scaled};
 
 use super::by_hand::*;
 use super::*;
@@ -144,7 +145,11 @@ impl Victim {
 
     /// Whether enough damage was detected. In a log that was never synced, only unreadable headers can be.
     fn has_refused_enough(&self, tally: &Tally, unreadable: usize) -> bool {
-        if self.was_never_synced() { tally.refused == unreadable } else { tally.refused > 500 }
+        if self.was_never_synced() {
+            tally.refused == unreadable
+        } else {
+            tally.refused > scaled(500)
+        }
     }
 
     fn with(&self, path: &Path, bytes: Vec<u8>) -> Files {
@@ -331,10 +336,12 @@ fn cut_everywhere(victim: &Victim, kind: &str) -> Tally {
 }
 
 /// Returns every offset up to the last nonzero byte, and some in the zeros allocated ahead of the log.
+/// A sample includes the whole header.
 fn interesting(bytes: &[u8]) -> impl Iterator<Item = usize> + use<> {
     let end = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
     let border = bytes.len().min(end + 64);
-    (0..border).chain((border..bytes.len()).step_by(331))
+    let header = border.min(HEADER_BYTES);
+    (0..header).chain(sample((header..border).chain((border..bytes.len()).step_by(331))))
 }
 
 const ENDS: [(Sync, End); 4] = [
@@ -351,8 +358,9 @@ fn a_changed_byte_of_table_or_manifest_is_an_error_that_names_it() {
         let tally = change_every_byte(&victim, kind);
         let bytes: usize = victim.files_of(kind).map(|(_, bytes)| bytes.len()).sum();
         let seen = if kind == "MANIFEST" { tally.refused } else { tally.partly };
-        assert_eq!((tally.tried, seen), (bytes, bytes), "{kind}");
-        assert!(kind == "MANIFEST" || tally.tried > 4_000, "{tally:?}");
+        assert_eq!(tally.tried, seen, "{kind}");
+        assert!(tally.tried == bytes || !IS_FULL, "{kind}: {tally:?} of {bytes} bytes");
+        assert!(kind == "MANIFEST" || tally.tried > scaled(4_000), "{tally:?}");
     }
 }
 
@@ -365,7 +373,7 @@ fn a_changed_byte_of_the_log_is_an_error_that_names_it_or_a_tear_nobody_promised
         assert!(victim.has_refused_enough(&tally, 2 * HEADER_BYTES), "{sync:?} {end:?} {tally:?}");
         tried += tally.tried;
     }
-    assert!(tried > 4_000, "only {tried} changes were tried");
+    assert!(tried > scaled(4_000), "only {tried} changes were tried");
 }
 
 #[test]
@@ -375,7 +383,7 @@ fn a_cut_table_or_manifest_is_an_error_that_names_it() {
         let tally = cut_everywhere(&victim, kind);
         let seen = if kind == "MANIFEST" { tally.refused } else { tally.partly };
         assert_eq!(tally.tried, seen, "{kind}");
-        assert!(kind == "MANIFEST" || tally.tried > 4_000, "{tally:?}");
+        assert!(kind == "MANIFEST" || tally.tried > scaled(4_000), "{tally:?}");
     }
 }
 
@@ -388,7 +396,7 @@ fn a_cut_log_is_an_error_that_names_it_or_a_past_state() {
         assert!(victim.has_refused_enough(&tally, HEADER_BYTES), "{sync:?} {end:?} {tally:?}");
         tried += tally.tried;
     }
-    assert!(tried > 4_000, "only {tried} cuts were tried");
+    assert!(tried > scaled(4_000), "only {tried} cuts were tried");
 }
 
 /// Garbage in place of the newest log segment may pass for a segment whose creation was interrupted.
@@ -398,7 +406,7 @@ fn garbage_in_place_of_a_file_is_refused_by_name() {
         (Victim::make(Sync::Always, End::Finished), ChaCha8Rng::seed_from_u64(1));
     let mut tally = Tally::default();
     for (path, bytes) in &victim.files {
-        for round in 0..60 {
+        for round in 0..quick_or_full(6, 60) {
             let kept = if round % 2 == 0 { 0 } else { rng.random_range(0..=bytes.len()) };
             let mut garbage = vec![0; rng.random_range(0..2_000)];
             rng.fill_bytes(&mut garbage);
@@ -412,7 +420,11 @@ fn garbage_in_place_of_a_file_is_refused_by_name() {
         }
     }
     // A damaged table makes only its own keys unreadable, so the tree often opens.
-    assert!(tally.refused > 100 && tally.refused + tally.partly > 300, "{tally:?}");
+    assert!(
+        tally.refused > quick_or_full(5, 100)
+            && tally.refused + tally.partly > quick_or_full(20, 300),
+        "{tally:?}"
+    );
 }
 
 #[test]

@@ -8,6 +8,8 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 use std::sync::mpsc;
 
+use test_size::quick_or_full;
+
 use super::*;
 
 const DIRECTORY: &str = "ENGINE_KILL_DIRECTORY";
@@ -78,7 +80,7 @@ fn run_and_kill(directory: &Path, round: usize, wanted: usize) -> usize {
 #[test]
 fn a_killed_writer_loses_nothing_acknowledged() {
     let path = tempfile::tempdir().unwrap();
-    for round in 0..200 {
+    for round in 0..quick_or_full(12, 200) {
         // Varies the number of writes, so that kills hit all phases of filling a memtable.
         let acknowledged = run_and_kill(path.path(), round, 1 + round * 37 % 101);
         let engine = open(path.path(), options(round));

@@ -5,6 +5,7 @@ use std::sync::{Arc, mpsc};
 
 use proptest::collection::vec;
 use proptest::prelude::*;
+use test_size::quick_or_full;
 
 use super::*;
 
@@ -37,7 +38,7 @@ fn pages(engine: &Lsm, limit: usize) -> Vec<(Bytes, Bytes)> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: quick_or_full(12, 64), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn it_is_an_ordered_map_through_flushes_merges_and_starts(steps in vec(step(), 1..60)) {

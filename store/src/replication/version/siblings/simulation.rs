@@ -8,6 +8,8 @@
 
 use std::collections::BTreeSet;
 
+use test_size::quick_or_full;
+
 use super::*;
 use crate::config::Keyspace;
 use crate::random::Random;
@@ -16,6 +18,7 @@ use crate::replication::version::test_records::node;
 use crate::replication::version::{Record, Write};
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
+const SEEDS: u64 = quick_or_full(100, 1000);
 const STEPS: usize = 200;
 
 #[derive(Clone, Copy)]
@@ -176,7 +179,7 @@ impl World {
 }
 
 fn seeds_that_lose(setting: Setting) -> Vec<u64> {
-    (0..1000).filter(|seed| !World::run(setting, *seed).missing().is_empty()).collect()
+    (0..SEEDS).filter(|seed| !World::run(setting, *seed).missing().is_empty()).collect()
 }
 
 #[test]
@@ -186,14 +189,14 @@ fn no_acknowledged_addition_is_lost() {
         let world = World::run(HEALTHY, seed);
         world.acknowledged.difference(&world.deleted).count()
     };
-    let kept: usize = (0..1000).map(kept).sum();
-    assert!(kept > 10_000, "only {kept} additions were acknowledged and not deleted");
+    let kept: usize = (0..SEEDS).map(kept).sum();
+    assert!(kept as u64 > 10 * SEEDS, "only {kept} additions were acknowledged and not deleted");
 }
 
 #[test]
 fn no_dot_is_given_twice_unless_a_node_lost_its_data_and_keeps_its_epoch() {
     let twice = |setting| {
-        (0..1000).filter(move |seed| !World::run(setting, *seed).given_twice.is_empty()).count()
+        (0..SEEDS).filter(move |seed| !World::run(setting, *seed).given_twice.is_empty()).count()
     };
     assert_eq!(twice(HEALTHY), 0);
     assert!(twice(Setting { renews_epoch: false, ..HEALTHY }) > 0);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bytes::BufMut;
 use proptest::prelude::*;
+use test_size::quick_or_full;
 
 use super::super::format::{RECORD_HEADER_BYTES, put_record, seal};
 use super::super::vfs::{Data, ModelDisk, Names, Remains, SystemDisk};
@@ -587,7 +588,7 @@ fn a_power_loss_at_any_operation_loses_nothing_that_was_synced() {
 fn a_power_loss_during_recovery_loses_nothing_that_was_synced() {
     let whole = ModelDisk::new();
     workload(&whole, &mut 0).unwrap();
-    for operation in (0..whole.operations()).step_by(3) {
+    for operation in (0..whole.operations()).step_by(quick_or_full(19, 3)) {
         let disk = ModelDisk::new();
         disk.cut_after(operation);
         let mut acked = 0;

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use proptest::prelude::*;
 use rand::{RngExt, SeedableRng, rngs::ChaCha8Rng};
+use test_size::quick_or_full;
 
 use super::*;
 
@@ -227,6 +228,8 @@ fn entries(sequence: u64, (keys, removed): &(BTreeSet<u32>, u32)) -> Entries {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(quick_or_full(24, 256)))]
+
     #[test]
     fn every_key_reads_its_newest_value_after_every_task(shape in shapes(), memtables in memtables()) {
         let mut tree = Tree::new(shape);

@@ -1,5 +1,7 @@
 //! Properties of an inspection: it finds every damaged byte, predicts a start exactly and changes nothing.
 
+use test_size::{sample, scaled};
+
 use super::*;
 use crate::storage::lsm::inspect::{Progress, Start};
 use crate::storage::lsm::vfs::Remains;
@@ -42,7 +44,7 @@ fn every_flipped_byte_of_tables_and_manifest_is_found_in_its_file() {
     let disk = example();
     let mut flipped = 0;
     for (path, length) in files(&disk).into_iter().filter(|(path, _)| !is(path, "log-")) {
-        for byte in 0..length {
+        for byte in sample(0..length) {
             disk.flip_bit(&path, byte * 8 + byte % 8);
             let seen = verified(&disk);
             assert!(seen.is_damaged(), "byte {byte} of {}", path.display());
@@ -53,7 +55,7 @@ fn every_flipped_byte_of_tables_and_manifest_is_found_in_its_file() {
             flipped += 1;
         }
     }
-    assert!(flipped > 3_000, "only {flipped} bytes were tested");
+    assert!(flipped > scaled(3_000), "only {flipped} bytes were tested");
 }
 
 fn is_of(error: &EngineError, path: &Path) -> bool {
@@ -69,7 +71,7 @@ fn every_flipped_byte_of_the_log_is_found_up_to_the_last_synced_record() {
     for (path, length) in files(&disk).into_iter().filter(|(path, _)| is(path, "log-")) {
         // The last record states that all records before it are synced, but no record states that of itself.
         let length = if path == log(last.number) { end } else { length };
-        for byte in 0..length {
+        for byte in sample(0..length) {
             disk.flip_bit(&path, byte * 8 + byte % 8);
             let seen = verified(&disk);
             assert!(seen.is_damaged(), "byte {byte} of {}", path.display());
@@ -78,7 +80,7 @@ fn every_flipped_byte_of_the_log_is_found_up_to_the_last_synced_record() {
             flipped += 1;
         }
     }
-    assert!(flipped > 2_000, "only {flipped} bytes were tested");
+    assert!(flipped > scaled(2_000), "only {flipped} bytes were tested");
 }
 
 #[test]
@@ -87,12 +89,12 @@ fn what_a_start_would_say_is_what_it_says() {
         foretold(&disk, "sound");
         for (path, length) in files(&disk) {
             foretold(&without(&disk, &path), &format!("without {}", path.display()));
-            for byte in (0..length).step_by(7) {
+            for byte in sample((0..length).step_by(7)) {
                 disk.flip_bit(&path, byte * 8 + byte % 8);
                 foretold(&disk, &format!("byte {byte} of {}", path.display()));
                 disk.flip_bit(&path, byte * 8 + byte % 8);
             }
-            for cut in (0..length).step_by(13) {
+            for cut in sample((0..length).step_by(13)) {
                 let cut_off = copy(&disk);
                 cut_off.truncate(&path, cut);
                 foretold(&cut_off, &format!("{} cut to {cut}", path.display()));

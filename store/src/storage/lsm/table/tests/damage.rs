@@ -3,6 +3,8 @@
 
 use std::sync::atomic::Ordering::Relaxed;
 
+use test_size::sample;
+
 use super::super::format::{FOOTER_BYTES, MAGIC, Place, TRAILER_BYTES, seal};
 use super::*;
 use crate::storage::lsm::quarantine::DamagedRange;
@@ -59,7 +61,7 @@ fn every_flipped_byte_is_an_error_or_does_no_harm() {
         assert!(!errors_in(&disk, &model), "reads of an intact table must not fail");
         let file = disk.file(&path()).unwrap();
         let length = file.bytes.lock().unwrap().len();
-        for at in 0..length {
+        for at in sample(0..length) {
             for flip in [0x01, 0x80, 0xff] {
                 file.bytes.lock().unwrap()[at] ^= flip;
                 assert!(
@@ -374,7 +376,7 @@ fn a_forged_block_with_the_right_checksum_brings_nobody_down() {
             forged
         };
         assert_eq!(reseal(payload.to_vec()), whole[begin..end], "{place:?}");
-        for at in 0..payload.len() {
+        for at in sample(0..payload.len()) {
             for byte in [0, 1, 0x7f, 0xff] {
                 let mut forged = payload.to_vec();
                 forged[at] = byte;

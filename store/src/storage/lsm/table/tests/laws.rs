@@ -1,6 +1,7 @@
 //! Property tests: a table returns the same entries as the map it was written from.
 
 use proptest::prelude::*;
+use test_size::quick_or_full;
 
 use super::*;
 
@@ -29,6 +30,8 @@ fn shape() -> impl Strategy<Value = TableShape> {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(quick_or_full(24, 256)))]
+
     #[test]
     fn a_table_answers_like_the_map_it_was_written_from(
         model in model(),
