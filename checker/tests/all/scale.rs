@@ -6,7 +6,7 @@ use checker::{
 };
 
 const KEYS: usize = test_size::quick_or_full(20, 200);
-const LAST_KEY: &str = test_size::quick_or_full("register:19", "register:199");
+const LAST_KEY: &str = test_size::quick_or_full("register:019", "register:199");
 
 fn run(shape: Shape, seed: u64) -> History {
     let mut rng = rng(seed);

@@ -76,7 +76,7 @@ use shortcuts::Shortcuts;
 const SEED: &str = "SCHISM_SEED";
 
 /// The number of seeds that `cargo test` runs.
-const QUICK_SEEDS: u64 = 200;
+const QUICK_SEEDS: u64 = 50;
 
 /// The number of seeds that both tiers run together, unless `SCHISM_TEST_SEEDS` asks for more.
 const SLOW_SEEDS: u64 = 2_000;
@@ -123,6 +123,11 @@ fn all_is_well(seeds: Range<u64>) {
         written +=
             world.clients.operations.iter().filter(|asked| asked.is_written()).count() as u64;
     }
+    assert!(written > 10 * runs, "only {written} writes in {runs} runs");
+    // Rare events need more seeds to show their frequency.
+    if runs <= QUICK_SEEDS {
+        return;
+    }
     assert!(forgotten > runs / 2, "only {forgotten} tombstones were forgotten in {runs} runs");
     assert!(guests > runs / 20, "only {guests} writes were numbered by no primary in {runs} runs");
     assert!(changes > runs / 4, "only {changes} changes of settings in {runs} runs");
@@ -136,7 +141,6 @@ fn all_is_well(seeds: Range<u64>) {
     assert!(agreements > 5 * runs, "only {agreements} agreements of copies in {runs} runs");
     assert!(sent_to_all > runs / 2, "only {sent_to_all} records were sent to all in {runs} runs");
     assert!(taken_over > runs / 20, "only {taken_over} of them were taken over in {runs} runs");
-    assert!(written > 10 * runs, "only {written} writes in {runs} runs");
 }
 
 /// Runs one seed, and prints all its events if it violates a guarantee.

@@ -144,7 +144,7 @@ fn assert_survives(fault: &str) {
         "
 suite: single
 cluster:
-  nodes: 3
+  nodes: 4
   spares: 1
   sync: always
   keyspaces:

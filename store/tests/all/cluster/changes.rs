@@ -71,6 +71,7 @@ async fn all_are_there(fleet: &Fleet, nodes: &[usize], written: &[String]) {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn a_node_joins_and_another_leaves_while_clients_write() {
     let mut fleet = cluster(4, 3).await;
     fleet.begin(4).await;
@@ -159,6 +160,7 @@ async fn a_change_goes_on_after_all_nodes_were_stopped_in_it() {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn a_node_with_an_empty_directory_starts_by_the_latest_map() {
     let mut fleet = cluster(4, 3).await;
     // n4 keeps `join: true` in its configuration.
@@ -177,6 +179,7 @@ async fn a_node_with_an_empty_directory_starts_by_the_latest_map() {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn two_dead_members_are_removed_one_after_the_other() {
     let mut fleet = cluster(5, 5).await;
     for number in 0..20 {
