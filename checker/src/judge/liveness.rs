@@ -13,7 +13,8 @@
 //! An operation counts once it is over: it failed, its outcome is unknown, or it was pending for
 //! longer than the deadline before the last line. A failed compare-and-set was answered: the
 //! register held another value. The verdict is `Unknown` if there were no requests after the
-//! deadline, if no fault healed, or if a fault never ended.
+//! deadline, if no fault healed, or if a fault never ended. Missing answers are also `Unknown` if
+//! the harness itself stalled for as long as the deadline.
 //!
 //! Source: Alpern and Schneider, "Defining Liveness", 1985. The deadline turns liveness into a
 //! safety property, which a finite history can violate.
@@ -21,6 +22,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::starvation::stalled;
 use crate::durability::Act;
 use crate::event::Function;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
@@ -67,7 +69,8 @@ impl Liveness {
             told.iter().filter(|act| is_answered(act)).count()
         );
         let anomalies = self.stuck(&told, &answered);
-        Ok((summary, anomalies))
+        let stall = stalled(history, self.deadline / 1_000_000).filter(|_| !anomalies.is_empty());
+        stall.map_or(Ok((summary, anomalies)), Err)
     }
 
     /// Returns the first operation that shows that no requests are answered: in the whole keyspace,

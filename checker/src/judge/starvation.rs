@@ -11,6 +11,7 @@
 //! ```
 //!
 //! With nodes on other machines, `"latest host ms"` says how late any of them answered a heartbeat.
+//! `"harness stall ms"` is the longest time for which the harness itself did not run.
 //!
 //! Promises must hold on slow machines too. So this changes no verdict, except that of
 //! [`Availability`](super::Availability) about requests without an answer. It helps to interpret
@@ -71,8 +72,15 @@ pub(crate) fn starved(history: &History) -> Option<String> {
     let disk = disk.map(|took| format!("the disk took {took} ms for a sync"));
     let link = note.get("latest host ms").and_then(Json::as_u64).filter(|&late| late >= LONG_MS);
     let link = link.map(|late| format!("a host answered the harness {late} ms late"));
-    let why: Vec<String> = processor.into_iter().chain(disk).chain(link).collect();
+    let why: Vec<String> =
+        processor.into_iter().chain(disk).chain(link).chain(stalled(history, LONG_MS)).collect();
     (!why.is_empty()).then(|| why.join(", and "))
+}
+
+/// Describes the longest stall of the harness, if it lasted at least `least_ms`.
+pub(crate) fn stalled(history: &History, least_ms: u64) -> Option<String> {
+    let stall_ms = noted(history)?.get("harness stall ms")?.as_u64()?;
+    (stall_ms >= least_ms).then(|| format!("the harness did not run for {stall_ms} ms"))
 }
 
 /// How long a node waited for a processor.

@@ -23,6 +23,7 @@ pub(crate) mod probe;
 pub mod process;
 pub mod sandbox;
 pub mod skew;
+pub(crate) mod stall_watch;
 mod startup;
 pub(crate) mod starvation;
 pub(crate) mod survey;

@@ -39,6 +39,8 @@ pub(crate) struct Starvation {
     nodes: BTreeMap<String, Wait>,
     /// The other delays of machines.
     pub(crate) delays: Delays,
+    /// The longest time for which the harness did not run.
+    pub(crate) stall: Option<Duration>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -82,6 +84,7 @@ impl Starvation {
         let Delays { sync, link } = self.delays;
         note.extend(sync.map(|took| ("slowest sync ms".to_owned(), millis(took))));
         note.extend(link.map(|late| ("latest host ms".to_owned(), millis(late))));
+        note.extend(self.stall.map(|stall| ("harness stall ms".to_owned(), millis(stall))));
         note
     }
 }

@@ -44,6 +44,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 use workloads::{Invocation, Workload};
 
+use crate::cluster::stall_watch::StallWatch;
 use crate::cluster::starvation::Starvation;
 use crate::cluster::{Cluster, disk, marks};
 use crate::plan::Plan;
@@ -173,6 +174,7 @@ impl Conductor<'_> {
     async fn work(&mut self) -> Result<()> {
         let seats = self.take_seats().await;
         let delays = self.cluster.watch_delays(self.directory.path()).await?;
+        let stalls = StallWatch::start();
         let start = Instant::now();
         let (stop, stopped) = watch::channel(false);
         let open = OpenLoops::new(self.plan, start, self.recorder.clock())?;
@@ -188,6 +190,7 @@ impl Conductor<'_> {
         }
         self.nemesis.arrivals(open.finish(self.plan, end).await)?;
         self.starvation.delays = delays.finish().await?;
+        self.starvation.stall = Some(stalls.finish().await?);
         self.nemesis.starved(&self.starvation)?;
         let wan = self.plan.suite.wan();
         wan.map_or(Ok(()), |wan| {

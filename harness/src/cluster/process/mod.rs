@@ -22,6 +22,7 @@ mod evidence;
 mod files;
 mod proc_stat;
 pub(super) mod spawner;
+mod thread_waits;
 mod tree;
 
 use std::collections::BTreeMap;
@@ -30,6 +31,7 @@ use std::io;
 use std::os::fd::BorrowedFd;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use nix::errno::Errno;
@@ -42,6 +44,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::cluster::sandbox::{container, fork_setup};
 pub use evidence::{ExitEvidence, FilesEvidence, ProcessError, StateEvidence};
+use thread_waits::ThreadWaits;
 
 /// How long the kernel may take to pause, continue or kill a node. It takes microseconds, unless
 /// the node hangs in disk I/O or the machine is overloaded.
@@ -59,6 +62,7 @@ pub struct NodeProcess {
     exit: Option<ExitEvidence>,
     /// The original limits of open files, while a lower one is in force.
     files_max: Option<Rlimit>,
+    waits: Mutex<ThreadWaits>,
 }
 
 /// How a process is started.
@@ -106,7 +110,15 @@ impl NodeProcess {
         let id = child.id().expect("a child that was not reaped has an id");
         let pid = Pid::from_raw(i32::try_from(id).expect("Linux keeps process ids below 2^22"));
         let (name, is_contained) = (name.into(), container.is_some());
-        Ok(NodeProcess { name, pid, child, is_contained, exit: None, files_max: None })
+        Ok(NodeProcess {
+            name,
+            pid,
+            child,
+            is_contained,
+            exit: None,
+            files_max: None,
+            waits: Mutex::default(),
+        })
     }
 
     /// Returns the name of the node.
@@ -245,9 +257,15 @@ impl NodeProcess {
         Ok(StateEvidence { pid: self.pid.as_raw(), states })
     }
 
-    /// Returns how long the main thread of the server was ready to run but waited for a processor.
+    /// Returns how long the server was runnable but waited for a CPU.
     pub fn waited(&self) -> Result<Duration, ProcessError> {
-        let waited = self.server().and_then(proc_stat::waited);
+        let waited = if self.is_contained {
+            let mut waits = self.waits.lock().unwrap_or_else(PoisonError::into_inner);
+            self.processes().map(|processes| waits.sample(&processes))
+        } else {
+            // The bundled store's main thread serves requests; its background threads are meant to wait.
+            proc_stat::waited(self.pid)
+        };
         waited.map_err(|source| self.system("look at", source))
     }
 

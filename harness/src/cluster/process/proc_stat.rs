@@ -26,7 +26,12 @@ pub(super) fn states(pid: Pid) -> io::Result<String> {
 
 /// Returns how long the main thread of `pid` was ready to run but waited for a processor.
 pub(super) fn waited(pid: Pid) -> io::Result<Duration> {
-    let counts = fs::read_to_string(directory_of(pid)?.join("schedstat"))?;
+    thread_wait(&directory_of(pid)?)
+}
+
+/// Returns how long the thread with this directory in `/proc` was runnable but waited for a CPU.
+pub(super) fn thread_wait(thread: &Path) -> io::Result<Duration> {
+    let counts = fs::read_to_string(thread.join("schedstat"))?;
     let waited = counts.split_whitespace().nth(1).and_then(|nanos| nanos.parse().ok());
     waited.map(Duration::from_nanos).ok_or_else(|| io::ErrorKind::InvalidData.into())
 }
