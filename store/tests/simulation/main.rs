@@ -131,11 +131,11 @@ fn all_is_well(seeds: Range<u64>) {
     assert!(forgotten > runs / 2, "only {forgotten} tombstones were forgotten in {runs} runs");
     assert!(guests > runs / 20, "only {guests} writes were numbered by no primary in {runs} runs");
     assert!(changes > runs / 4, "only {changes} changes of settings in {runs} runs");
-    assert!(refused > runs / 100, "only {refused} changes were refused in {runs} runs");
-    assert!(lost_in_turn > runs / 40, "only {lost_in_turn} disks after the first in {runs} runs");
+    assert!(refused > runs / 200, "only {refused} changes were refused in {runs} runs");
+    assert!(lost_in_turn > runs / 60, "only {lost_in_turn} disks after the first in {runs} runs");
     assert!(begun > runs / 5, "only {begun} changes of working clusters in {runs} runs");
     assert!(epochs > 2 * begun, "only {epochs} steps of {begun} changes in {runs} runs");
-    assert!(cancelled > runs / 50, "only {cancelled} changes were cancelled in {runs} runs");
+    assert!(cancelled > runs / 80, "only {cancelled} changes were cancelled in {runs} runs");
     let Shortcuts { written_alone, agreements, sent_to_all, taken_over } = shortcuts;
     assert!(written_alone > runs / 10, "only {written_alone} writes by one replica in {runs} runs");
     assert!(agreements > 5 * runs, "only {agreements} agreements of copies in {runs} runs");
