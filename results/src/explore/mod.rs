@@ -100,6 +100,14 @@ pub struct Undecided {
     pub directory: String,
 }
 
+impl Undecided {
+    /// Whether random plans often leave `checker` without a verdict, because it only asks whether
+    /// the plan took effect. Such runs do not make the exploration undecided.
+    pub fn is_expected(checker: &str) -> bool {
+        matches!(checker, "faults" | "reaping")
+    }
+}
+
 impl Exploration {
     /// Adds the operations, marks and faults of a run.
     pub fn add(&mut self, run: &Summary) {
@@ -125,7 +133,11 @@ impl Exploration {
 
     /// Returns the verdict. Random faults leave some runs undecided, which counts only if they are half of all.
     pub fn verdict(&self) -> Verdict {
-        let is_decided = self.errors == 0 && self.valid > self.undecided_runs();
+        let is_expected =
+            |it: &&Undecided| it.directory.rsplit('/').next().is_some_and(Undecided::is_expected);
+        let expected: u64 = self.undecided.iter().filter(is_expected).map(|it| it.runs).sum();
+        let is_decided =
+            self.errors == 0 && self.valid + expected > self.undecided_runs() - expected;
         let had_effect =
             self.overlaps.is_empty() || self.faults_without_effect().count() < self.overlaps.len();
         match (self.bugs.is_empty(), is_decided && had_effect) {

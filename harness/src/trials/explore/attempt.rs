@@ -18,10 +18,6 @@ use crate::plan::explore::Choices;
 use crate::trials::shrink::write_plan;
 use crate::trials::{Outcome, carry_out, latest, read};
 
-/// These checkers ask whether a run did what its author meant. A random run has no author: the page counts the faults
-/// that took effect and the marks that were reached.
-const OF_INTENT: [&str; 2] = ["faults", "reaping"];
-
 /// How the directory of a run that did not complete begins.
 pub(super) const ERROR: &str = "error-";
 
@@ -49,12 +45,12 @@ impl Attempt {
         self.count_coverage(&summary, state);
         let target = self.plan.suite.cluster.definition().map(|it| it.name).unwrap_or_default();
         let symptoms = symptoms(&target, &outcome.findings);
-        let is_open =
-            |it: &&Finding| it.verdict != Verdict::Valid && !OF_INTENT.contains(&&*it.checker);
+        let open = outcome.findings.iter().filter(|it| it.verdict != Verdict::Valid);
+        let reason = open.min_by_key(|it| Undecided::is_expected(&it.checker));
         if !symptoms.is_empty() {
             return self.count_bug(&symptoms, (outcome, summary.run), explorer, state);
         }
-        if let Some(Finding { checker, summary, .. }) = outcome.findings.iter().find(is_open) {
+        if let Some(Finding { checker, summary, .. }) = reason {
             return self.count_undecided(checker, format!("{checker}: {summary}"), explorer, state);
         }
         state.results.valid += 1;
