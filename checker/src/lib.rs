@@ -87,8 +87,8 @@ pub use finding::{Anomaly, Checker, Dependency, DependencyKind, Finding, LevelVe
 pub use format::{Format, Independent, Keys, Options, Order, write_edn, write_subhistory};
 pub use history::{History, HistoryError};
 pub use judge::{
-    Activity, Availability, Bank, Causal, Commands, Convergence, Crashes, Distribution, Eventual,
-    FalseSiblings, Faults, Linearizability, Liveness, LostWrites, Overdrafts, Pipelines,
+    Activity, Assertions, Availability, Bank, Causal, Commands, Convergence, Crashes, Distribution,
+    Eventual, FalseSiblings, Faults, Linearizability, Liveness, LostWrites, Overdrafts, Pipelines,
     Quiescence, Reaping, Recovery, Resurrection, Scaling, Sequential, Service, Sessions, SetFull,
     StaleReads, Staleness, Starvation, Transactions, Uninterrupted,
 };

@@ -63,6 +63,9 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
     if noted("crash") {
         checkers.push(Box::new(Crashes));
     }
+    if noted("assertions") {
+        checkers.push(Box::new(crate::judge::Assertions));
+    }
     if noted("quiesce") {
         checkers.push(Box::new(Quiescence));
     }

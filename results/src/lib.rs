@@ -37,6 +37,7 @@ mod load;
 mod markdown;
 pub mod marks;
 mod measured;
+mod not_checked;
 mod operation_row;
 mod percentile_distribution;
 mod percentiles;

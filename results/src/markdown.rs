@@ -32,6 +32,10 @@ pub fn markdown(summary: &Summary, findings: &[Finding]) -> String {
         writeln!(text, "| **{word}** | {checker} | {} |", escape(&wording::summary(finding)))
             .expect(IN_MEMORY);
     }
+    if !summary.not_checked.is_empty() {
+        text.push_str("\n### Not checked\n\n");
+        text.extend(summary.not_checked.iter().map(|entry| format!("- {}\n", escape(entry))));
+    }
     text.extend(LevelTable::all(findings).iter().map(levels_section));
     let Selection { shown, more } = Selection::of(findings, &summary.faults, ON_A_PAGE);
     for found in &shown {

@@ -15,7 +15,7 @@ use crate::measured::{Measured, due, latency};
 use crate::quantiles::Quantiles;
 use crate::run_info::RunInfo;
 use crate::under_faults::under_faults;
-use crate::{load, windows, wording};
+use crate::{load, not_checked, windows, wording};
 
 /// The summary of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -41,6 +41,9 @@ pub struct Summary {
     /// How often the nodes reached each coverage mark.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub marks: Marks,
+    /// What the verdict does not cover.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_checked: Vec<String>,
 }
 
 /// Numbers of operations by outcome.
@@ -148,6 +151,7 @@ impl Summary {
             latency_us: Quantiles::of(&mut latencies),
             faults: history.faults(),
             marks: marks::recorded(history),
+            not_checked: not_checked::list(history),
         }
     }
 }

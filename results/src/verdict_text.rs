@@ -47,6 +47,11 @@ pub fn verdict_text(
     }
     text.push('\n');
     text.push_str(&in_full(findings, &summary.faults, "findings.json", style));
+    if !summary.not_checked.is_empty() {
+        text.push_str("\nNot checked\n");
+        let entries = summary.not_checked.iter();
+        text.extend(entries.map(|entry| style.wrap("  - ", &replace_control_characters(entry))));
+    }
     let (report, repeat) = (
         replace_control_characters(&report_path.display().to_string()),
         replace_control_characters(&summary.run.repeat),

@@ -23,6 +23,7 @@
 //! | [`foreign`] | clients for other servers: Redis, etcd, and programs of the user |
 //! | [`connection`] | a connection with one request at a time, unusable after a missing reply |
 
+pub mod antithesis;
 pub mod bench;
 pub mod client;
 mod compat;

@@ -73,7 +73,7 @@ impl WorkloadSpec {
             WorkloadSpec::MvRegister(options) => Arc::new(MvRegister(options)),
             WorkloadSpec::Set(options) => Arc::new(Set(options)),
             WorkloadSpec::Pipeline(options) => Arc::new(Pipeline(options)),
-            WorkloadSpec::TestTemplate(options) => Arc::new(TestTemplate(options)),
+            WorkloadSpec::TestTemplate(options) => Arc::new(TestTemplate::new(options)),
             WorkloadSpec::Append(options) => Arc::new(options.workload()),
             WorkloadSpec::RwRegister(options) => Arc::new(options.workload()),
             WorkloadSpec::LongFork(options) => Arc::new(options.workload()),

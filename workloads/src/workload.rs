@@ -7,6 +7,7 @@ use std::sync::Arc;
 use checker::{Budget, Checker, Function, History, Value};
 use rand::rngs::ChaCha8Rng;
 
+use crate::antithesis::Assertions;
 use crate::client::Connector;
 use crate::foreign::Speaks;
 use crate::generator::{Generator, Invocation};
@@ -49,6 +50,18 @@ pub trait Workload: Send + Sync {
     }
     /// Returns operations that are carried out once, before all others and before any fault.
     fn first(&self) -> Vec<Invocation> {
+        Vec::new()
+    }
+    /// Returns those of [`Workload::first`] that one run carries out, if they are alternatives.
+    fn choose_first(&self, _rng: ChaCha8Rng) -> Vec<Invocation> {
+        self.first()
+    }
+    /// Returns the assertions that its clients have reported so far.
+    fn assertions(&self) -> Assertions {
+        Assertions::default()
+    }
+    /// Describes what its checkers cannot tell from `history`, for the report.
+    fn not_checked(&self, _history: &History) -> Vec<String> {
         Vec::new()
     }
     /// Returns operations that are carried out once, after all others and after the last fault.

@@ -33,9 +33,17 @@ impl Checker for Commands {
         let failed = runs.iter().filter(|run| run.outcome == Outcome::Fail);
         let anomalies: Vec<Anomaly> = failed.map(|run| anomaly(run)).collect();
         let ended = runs.iter().filter(|run| run.outcome != Outcome::Info).count();
-        let programs: BTreeSet<_> = runs.iter().map(|run| run.key.as_deref()).collect();
+        let programs: BTreeSet<_> = runs.iter().map(|run| program(run)).collect();
+        let mut unfinished = programs.clone();
+        for run in runs.iter().filter(|run| run.outcome != Outcome::Info) {
+            unfinished.remove(program(run));
+        }
         let (verdict, how) = match (anomalies.len(), ended) {
             (0, 0) => (Verdict::Unknown, "none ended".to_owned()),
+            (0, _) if !unfinished.is_empty() => {
+                let names = Vec::from_iter(unfinished).join(", ");
+                (Verdict::Unknown, format!("{names} never ended within the template's `seconds`"))
+            }
             (0, _) if ended == runs.len() => (Verdict::Valid, "all ended well".to_owned()),
             (0, _) => (Verdict::Valid, format!("{ended} ended well, and no other in time")),
             (failed, _) => (Verdict::Invalid, format!("{failed} failed")),
@@ -46,8 +54,12 @@ impl Checker for Commands {
     }
 }
 
+fn program(run: &Operation) -> &str {
+    run.key.as_deref().and_then(|key| key.split_once(':')).map_or("", |(_, name)| name)
+}
+
 fn anomaly(run: &Operation) -> Anomaly {
-    let name = run.key.as_deref().and_then(|key| key.split_once(':')).map_or("", |(_, name)| name);
+    let name = program(run);
     let said = run.error.as_deref().unwrap_or("it said nothing");
     Anomaly {
         name: "failed test command".to_owned(),

@@ -1,6 +1,7 @@
 //! The checkers: each checks one promise and has the name that suites and reports use.
 
 mod activity;
+mod assertions;
 mod availability;
 mod bank;
 mod causal;
@@ -31,6 +32,7 @@ mod transactions;
 mod uninterrupted;
 
 pub use activity::Activity;
+pub use assertions::Assertions;
 pub use availability::Availability;
 pub use bank::{Bank, Overdrafts};
 pub use causal::Causal;

@@ -5,6 +5,7 @@
 //!
 //! ```text
 //! info quiesce {"at rest":true}
+//! info quiesce {"at rest":true,"compared":false}
 //! info quiesce {"at rest":false,"because":"n2 has 3 hints to hand over"}
 //! ```
 //!
@@ -26,6 +27,10 @@ impl Checker for Quiescence {
     fn check(&self, history: &History) -> Finding {
         let (verdict, summary) = match history.notes("quiesce").last() {
             None => (Verdict::Unknown, "not observed whether the replicas came to rest".to_owned()),
+            Some(note) if note.get("compared").is_some_and(|compared| compared == false) => (
+                Verdict::Valid,
+                "every node was ready at the end; no replicas were compared".to_owned(),
+            ),
             Some(note) if note.get("at rest").is_some_and(|rest| rest == true) => {
                 (Verdict::Valid, "the replicas were at rest before they were read".to_owned())
             }

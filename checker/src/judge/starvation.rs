@@ -178,6 +178,14 @@ mod tests {
     }
 
     #[test]
+    fn a_stall_of_the_harness_counts_like_a_busy_machine() {
+        assert!(
+            told(r#"{"harness stall ms":4000}"#).contains("the harness did not run for 4000 ms")
+        );
+        assert!(told(r#"{"harness stall ms":20}"#).starts_with("not measured"));
+    }
+
+    #[test]
     fn what_was_not_measured_is_not_called_calm() {
         for value in ["{}", r#"{"of ms":0,"nodes":{}}"#, r#"{"of ms":9,"nodes":{"n1":7}}"#] {
             assert!(told(value).starts_with("not measured"), "{value}");

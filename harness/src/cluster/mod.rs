@@ -22,6 +22,7 @@ mod node;
 pub(crate) mod probe;
 pub mod process;
 pub mod sandbox;
+mod setup;
 pub mod skew;
 pub(crate) mod stall_watch;
 mod startup;
@@ -39,6 +40,7 @@ use futures_util::future::{join_all, pending};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use store::cluster::ring::Site;
 use tokio::task::JoinHandle;
+use workloads::antithesis::Assertions;
 
 use crate::cluster::instance::{ProcessOrder, Request};
 pub(crate) use crate::cluster::network::Carriage;
@@ -53,6 +55,7 @@ use crate::plan::fault::Impaired;
 use crate::plan::grudge::Grudge;
 use crate::plan::seed::Seed;
 use crate::plan::skew::Skew;
+use crate::plan::suite::Timeouts;
 pub(crate) use maintenance::FirstSteps;
 use node::{Excuse, Node};
 
@@ -66,6 +69,7 @@ pub struct Cluster {
     network: Network,
     network_faults: NetworkFaults,
     seed: Seed,
+    pub(crate) timeouts: Timeouts,
     /// The data centre and rack of each node.
     sites: BTreeMap<String, Site>,
     nodes: BTreeMap<String, Node>,
@@ -274,13 +278,24 @@ impl Cluster {
     }
 
     /// Shuts down all nodes at the same time, and writes how each ended beside its log.
-    pub async fn stop(mut self) -> Result<()> {
+    pub async fn stop(self) -> Result<()> {
+        self.stop_with_assertions().await.map(drop)
+    }
+
+    /// Stops the cluster, and returns the assertions of each node that has reported any.
+    pub(crate) async fn stop_with_assertions(mut self) -> Result<BTreeMap<String, Assertions>> {
         let stops = self.nodes.iter_mut().map(|(name, node)| async move {
             node.stop().await.with_context(|| format!("failed to stop node {name}"))
         });
         join_all(stops).await.into_iter().collect::<Result<()>>()?;
         self.nodes.values_mut().try_for_each(|node| node.runner.ask(Request::Unmount))?;
-        self.network.close().await
+        let mut assertions = BTreeMap::new();
+        for (name, node) in &mut self.nodes {
+            let reported: Option<Assertions> = node.runner.ask(Request::Assertions)?;
+            assertions.extend(reported.filter(|it| !it.is_empty()).map(|it| (name.clone(), it)));
+        }
+        self.network.close().await?;
+        Ok(assertions)
     }
 }
 

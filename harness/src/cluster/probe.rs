@@ -17,10 +17,8 @@ use workloads::{Speaks, Standing};
 use crate::cluster::control;
 use crate::cluster::control::BackgroundWork;
 use crate::cluster::machine::Machine;
+use crate::plan::suite::Timeouts;
 use crate::plan::targets::Check;
-
-/// How long a command may take that shows whether a node is ready.
-const COMMAND_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Where and how a node is asked.
 #[derive(Clone, Debug)]
@@ -43,6 +41,7 @@ pub(crate) struct Other {
     pub(crate) leader: Option<Check>,
     /// The URL of its metrics.
     pub(crate) metrics: Option<String>,
+    pub(crate) timeouts: Timeouts,
 }
 
 impl Probe {
@@ -53,10 +52,14 @@ impl Probe {
             Probe::Other(other) => {
                 // To start a program takes longer than to ask a server.
                 let is_command = matches!(other.ready, Some(Check::Command(_)));
-                let patience = if is_command { patience.max(COMMAND_PATIENCE) } else { patience };
+                let (patience, key) = if is_command {
+                    (other.timeouts.command(), "command")
+                } else {
+                    (other.timeouts.connect.unwrap_or(patience), "connect")
+                };
                 timeout(patience, other.is_ready())
                     .await
-                    .with_context(|| format!("no answer within {patience:?}"))?
+                    .with_context(|| format!("no answer within {patience:?} (`timeouts.{key}`)"))?
             }
         }
     }
@@ -83,6 +86,7 @@ impl Probe {
             }
             Probe::Other(other) => {
                 self.answers(patience).await?;
+                let patience = other.timeouts.connect.unwrap_or(patience);
                 let standing = other.speaks.standing(other.client, patience).await?;
                 let all = standing.map(|standing| (standing.group, standing.progress));
                 Ok((BackgroundWork::default(), all.into_iter().collect()))
@@ -96,7 +100,7 @@ impl Other {
         let failed = || format!("failed to connect to {}", self.client);
         match &self.ready {
             None => self.speaks.greet(self.client).await.with_context(failed),
-            Some(check) => shows(check, &self.machine).await,
+            Some(check) => shows(check, self).await,
         }
     }
 
@@ -105,13 +109,13 @@ impl Other {
         let standing = self.speaks.standing(self.client, patience).await?.unwrap_or_default();
         let Some(check) = &self.leader else { return Ok(standing) };
         let leads =
-            timeout(patience.max(COMMAND_PATIENCE), shows(check, &self.machine)).await?.is_ok();
+            timeout(patience.max(self.timeouts.command()), shows(check, self)).await?.is_ok();
         Ok(Standing { leads, ..standing })
     }
 }
 
 /// Returns an error unless a node shows what `check` asks for.
-async fn shows(check: &Check, machine: &Machine) -> Result<()> {
+async fn shows(check: &Check, server: &Other) -> Result<()> {
     match check {
         Check::Tcp(address) => {
             let failed = || format!("failed to connect to {address}");
@@ -119,7 +123,7 @@ async fn shows(check: &Check, machine: &Machine) -> Result<()> {
         }
         Check::Http(url) => get(url, 1024).await.map(drop),
         // The deadline of the caller comes first, and means that the node has not answered.
-        Check::Command(words) => machine.run(words, COMMAND_PATIENCE * 2).await,
+        Check::Command(words) => server.machine.run(words, server.timeouts.command() * 2).await,
     }
 }
 
@@ -175,6 +179,7 @@ mod tests {
             let client = SocketAddr::from(([127, 0, 0, 1], 1));
             let (ready, leader) = (Some(Check::Command(words)), None);
             Probe::Other(Arc::new(Other {
+                timeouts: Timeouts::default(),
                 client,
                 speaks: Speaks::Redis,
                 machine: Machine::Local,

@@ -18,14 +18,12 @@ use super::node::{Node, Place, Runner, Server};
 use super::{Cluster, GREETING_PATIENCE, catch_up};
 use crate::plan::Plan;
 use crate::plan::seed::Seed;
+use crate::plan::suite::Timeouts;
 
-/// How long a node may take from its start to its first answer.
-const START_DEADLINE: Duration = Duration::from_secs(20);
 /// How long a node whose data directory is a mounted disk may take to its first answer. Creating
 /// many files takes longer there.
 const START_DEADLINE_MOUNTED: Duration = Duration::from_mins(1);
-/// How long the nodes of a new cluster may then take to catch up, and how much longer for each pair of them.
-const CATCH_UP_DEADLINE: Duration = Duration::from_secs(20);
+/// How much longer than `timeouts.startup` a new cluster may take to catch up, for each pair of nodes.
 const CATCH_UP_PAIR: Duration = Duration::from_millis(40);
 
 impl Cluster {
@@ -35,8 +33,8 @@ impl Cluster {
         let network = Network::build(plan, directory).await?;
         let network_faults = NetworkFaults { wan: plan.suite.wan(), ..NetworkFaults::default() };
         let sites = names.iter().map(|name| (name.clone(), plan.suite.site(name))).collect();
-        let (seed, nodes) = (Seed(plan.seed), BTreeMap::new());
-        let mut cluster = Cluster { network, network_faults, seed, sites, nodes };
+        let (seed, timeouts, nodes) = (Seed(plan.seed), plan.suite.timeouts, BTreeMap::new());
+        let mut cluster = Cluster { network, network_faults, seed, timeouts, sites, nodes };
         cluster.apply_impairments()?;
         for name in &names {
             let node = cluster.prepare(plan, name, directory.node(name)).await?;
@@ -48,23 +46,25 @@ impl Cluster {
             }
         }
         for name in &members {
-            if let Some(why) = await_answer(cluster.node(name)?).await? {
+            if let Some(why) = await_answer(cluster.node(name)?, &timeouts).await? {
                 let log = directory.node(name).join(LOG);
                 bail!("node {name} did not start: {why} (see {})", log.display());
             }
         }
-        cluster.set_up().await.context("`setup` did not make a cluster of the nodes")?;
+        cluster.set_up(&plan.suite).await.context("`setup` did not make a cluster of the nodes")?;
         Ok(cluster)
     }
 
     /// Waits until all nodes have caught up with each other. Before that they refuse reads.
     pub async fn ready(&self) -> Result<()> {
         let (probes, pairs) = (self.probes(), self.nodes.len() * self.nodes.len() / 2);
-        let deadline = CATCH_UP_DEADLINE + CATCH_UP_PAIR * pairs as u32;
+        let deadline = self.timeouts.startup() + CATCH_UP_PAIR * pairs as u32;
         let ready = catch_up::wait(&probes, deadline).await;
         let is_on_hosts = matches!(self.network, Network::Hosts(_));
         let hint = if is_on_hosts { " (the hosts must reach the ports of each other)" } else { "" };
-        ready.map_err(|why| anyhow!("the cluster did not get ready: {why}{hint}"))
+        ready.map_err(|why| {
+            anyhow!("the cluster did not get ready (`timeouts.startup`): {why}{hint}")
+        })
     }
 
     /// Writes the files of a node, without starting it.
@@ -101,18 +101,15 @@ impl Cluster {
         let known = known.iter().map(|it| self.member(it, name, plan.suite.weight(it)));
         Server::bundled(plan, name, known.collect(), self.network.client(name), place)
     }
-
-    /// Runs the command that makes one cluster of the nodes, if the target has one.
-    async fn set_up(&self) -> Result<()> {
-        let first = self.nodes.values().next();
-        let Some(node) = first.filter(|node| !node.setup.is_empty()) else { return Ok(()) };
-        node.runner.machine().run(&node.setup, START_DEADLINE).await
-    }
 }
 
 /// Waits for the first answer of a node. Returns `None` when it came, else why it did not.
-async fn await_answer(node: &mut Node) -> Result<Option<String>> {
-    let patience = if node.is_mounted { START_DEADLINE_MOUNTED } else { START_DEADLINE };
+async fn await_answer(node: &mut Node, timeouts: &Timeouts) -> Result<Option<String>> {
+    let patience = if node.is_mounted {
+        timeouts.startup.unwrap_or(START_DEADLINE_MOUNTED)
+    } else {
+        timeouts.startup()
+    };
     let deadline = Instant::now() + patience;
     loop {
         if let Some(exit) = node.ended()? {
@@ -127,7 +124,7 @@ async fn await_answer(node: &mut Node) -> Result<Option<String>> {
                     Machine::Host(_) => format!(" (this machine must reach {client} directly)"),
                 };
                 return Ok(Some(format!(
-                    "not ready within {patience:?}: {error:#}{hint}; end of its log: {log}"
+                    "not ready within {patience:?} (`timeouts.startup`): {error:#}{hint}; end of its log: {log}"
                 )));
             }
             Err(_) => sleep(Duration::from_millis(5)).await,

@@ -21,6 +21,9 @@ pub(crate) fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> 
         checkers.extend(load.workload.build().checkers(replicas, budget));
     }
     checkers.push(Box::new(checker::Crashes));
+    if everywhere.is_some() {
+        checkers.push(Box::<checker::Assertions>::default());
+    }
     if suite.must_recover {
         checkers.push(Box::new(checker::Recovery));
     }

@@ -3,13 +3,16 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use checker::History;
+use checker::{History, Value};
+use futures_util::future::join_all;
+use itertools::Itertools as _;
 use tokio::time::{Instant, sleep, timeout};
-use workloads::{BrokenClient, Client, Completion, Connector, Speaks, Workload};
+use workloads::{BrokenClient, Client, Completion, Connector, Invocation, Speaks, Workload};
 
-use super::{ASK_PATIENCE, GLANCE, JOIN_PATIENCE, owned};
+use super::{GLANCE, owned};
 use crate::plan::Plan;
 
 /// The workloads of a run, and the nodes they use.
@@ -19,13 +22,19 @@ pub(super) struct Clients {
     pub(super) workloads: Vec<Arc<dyn Workload>>,
     /// The protocol of the nodes.
     speaks: Speaks,
+    /// The timeout of clients that the harness opens for itself.
+    pub(super) timeout: Duration,
+    /// The longest time that the first client of a workload took to start and connect.
+    pub(super) connect_time: Duration,
+    startup: Duration,
 }
 
 impl Clients {
     pub(super) fn new(plan: &Plan, nodes: BTreeMap<String, SocketAddr>) -> Clients {
         let speaks = plan.suite.cluster.definition().map_or(Speaks::Schism, |it| it.client);
         let workloads = plan.suite.workloads.iter().map(|load| load.workload.build()).collect();
-        Clients { nodes, workloads, speaks }
+        let (timeout, startup) = (plan.suite.connect_timeout(), plan.suite.timeouts.startup());
+        Clients { nodes, workloads, speaks, timeout, connect_time: Duration::ZERO, startup }
     }
 
     /// Whether clients are programs of the user.
@@ -49,15 +58,19 @@ impl Clients {
 
     /// Prepares the servers for clients, once they can be.
     pub(super) async fn prepare_servers(&self) -> Result<()> {
-        let deadline = Instant::now() + JOIN_PATIENCE;
+        let deadline = Instant::now() + self.startup;
         for (name, &address) in self.nodes.iter().cycle() {
             let prepared = self.speaks.prepare(address, self.nodes.len());
-            match timeout(ASK_PATIENCE, prepared).await {
+            match timeout(self.timeout, prepared).await {
                 Ok(Ok(())) => break,
                 Ok(Err(error)) if Instant::now() > deadline => {
-                    return Err(error).with_context(|| format!("{name} takes no clients"));
+                    return Err(error).with_context(|| {
+                        format!("{name} takes no clients within `timeouts.startup`")
+                    });
                 }
-                Err(_) if Instant::now() > deadline => bail!("{name} does not answer clients"),
+                Err(_) if Instant::now() > deadline => {
+                    bail!("{name} does not answer clients within `timeouts.connect`")
+                }
                 _ => sleep(GLANCE).await,
             }
         }
@@ -66,18 +79,24 @@ impl Clients {
 
     /// Waits until a client of each workload can connect, so that a client that never can is an
     /// error and no run without operations.
-    pub(super) async fn can_connect(&self) -> Result<()> {
+    pub(super) async fn can_connect(&mut self) -> Result<()> {
         if self.speaks == Speaks::Schism {
             return Ok(());
         }
-        let deadline = Instant::now() + JOIN_PATIENCE;
+        let deadline = Instant::now() + self.startup;
         for workload in &self.workloads {
             let connector = self.connector(&**workload);
             for (node, &address) in self.nodes.iter().cycle() {
-                let Err(error) = connector.connect(address, ASK_PATIENCE).await else { break };
+                let start = Instant::now();
+                let Err(error) = connector.connect(address, self.timeout).await else {
+                    self.connect_time = self.connect_time.max(start.elapsed());
+                    break;
+                };
+                BrokenClient::of(&error).cloned().map_or(Ok(()), Err)?;
                 ensure!(
-                    Instant::now() < deadline && BrokenClient::of(&error).is_none(),
-                    "no client of `{}` could connect to {node} at {address}: {error}",
+                    Instant::now() < deadline,
+                    "no client of `{}` could connect to {node} at {address}: {error} (`timeouts.connect` \
+                     limits each attempt, and `timeouts.startup` all of them)",
                     workload.name()
                 );
                 sleep(GLANCE).await;
@@ -86,34 +105,39 @@ impl Clients {
         Ok(())
     }
 
-    /// Waits until the copies of all nodes are equal, where only clients can tell. Returns what
-    /// differs if they are not by the deadline. These reads are not recorded.
-    pub(super) async fn differing_copies(
+    /// Waits until the copies of all nodes are equal, where only clients can tell. Returns whether any
+    /// were compared, or what still differs after `limit`. These reads are not recorded.
+    pub(super) async fn await_equal_copies(
         &self,
         history: &History,
-        deadline: Instant,
-    ) -> Option<String> {
-        for workload in &self.workloads {
-            let connector = self.connector(&**workload);
-            let mut clients = Vec::new();
-            for &address in self.nodes.values() {
-                clients.extend(connector.connect(address, ASK_PATIENCE).await.ok());
-            }
-            for read in workload.final_reads(&owned(&history.keys(workload.keyspace()))) {
-                while !are_equal(&mut clients, &read).await {
+        limit: Duration,
+    ) -> Result<bool, String> {
+        let mut has_compared = false;
+        for workload in self.workloads.iter().filter(|_| self.nodes.len() > 1) {
+            let connector = self.final_connector(&**workload);
+            let clients = self.nodes.values().map(|&node| connector.connect(node, self.timeout));
+            let mut clients: Vec<_> = join_all(clients).await.into_iter().flatten().collect();
+            let mut reads = workload.final_reads(&owned(&history.keys(workload.keyspace())));
+            reads.extend(workload.final_transactions(history));
+            let deadline = Instant::now() + limit;
+            for read in reads {
+                let mut copies = read_copies(&mut clients, &read).await;
+                while !copies.iter().all_equal() {
                     if Instant::now() > deadline {
-                        return Some(format!("the copies of {} differ", read.key));
+                        return Err(format!("the copies of {} differ", read.key));
                     }
                     sleep(GLANCE).await;
+                    copies = read_copies(&mut clients, &read).await;
                 }
+                has_compared |= copies.len() > 1;
             }
         }
-        None
+        Ok(has_compared)
     }
 }
 
-/// Returns whether all clients that answer return the same.
-async fn are_equal(clients: &mut Vec<Box<dyn Client>>, read: &workloads::Invocation) -> bool {
+/// Returns the values of all clients that answer.
+async fn read_copies(clients: &mut Vec<Box<dyn Client>>, read: &Invocation) -> Vec<Value> {
     let mut copies = Vec::new();
     for client in clients.iter_mut() {
         if let Completion::Ok(value, _) = client.invoke(read).await {
@@ -122,5 +146,5 @@ async fn are_equal(clients: &mut Vec<Box<dyn Client>>, read: &workloads::Invocat
     }
     // The final reads ask the node of a failed client again, and report it.
     clients.retain(|client| client.is_usable());
-    copies.windows(2).all(|pair| pair[0] == pair[1])
+    copies
 }

@@ -25,8 +25,6 @@ use crate::run::nemesis::Nemesis;
 
 /// How long the primary may be missing.
 const PATIENCE: Duration = Duration::from_secs(1);
-/// How long a promotion may take.
-const PROMOTION_DEADLINE: Duration = Duration::from_secs(5);
 
 /// Appoints the primary of a cluster.
 pub(crate) struct Failover {
@@ -111,7 +109,7 @@ impl Failover {
                 return cluster.fence(&self.fenced);
             }
             cluster.appoint(&next)?;
-            let promotion = cluster.promotion(&next, PROMOTION_DEADLINE)?;
+            let promotion = cluster.promotion(&next, cluster.timeouts.command())?;
             self.promoted = Some((next, tokio::spawn(promotion)));
         }
         Ok(())

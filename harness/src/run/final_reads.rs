@@ -41,7 +41,7 @@ pub struct FinalReads {
     pub recorder: Recorder,
     /// Timeout of each attempt.
     pub timeout: Duration,
-    /// Timeout of all reads together.
+    /// How long a node may go without a successful read.
     pub patience: Duration,
 }
 
@@ -61,14 +61,13 @@ impl FinalReads {
     /// Sends every read to every node. *Requires* that all workers have ended. *Returns* the reads
     /// that were not answered within `patience`, in ascending order.
     pub async fn run(self) -> Result<Vec<Unread>> {
-        let deadline = Instant::now() + self.patience;
         let first = self.recorder.fresh_process();
         let mut lanes = Vec::new();
         for node in &self.nodes {
             let queue: Queue = Arc::new(Mutex::new(self.invocations.iter().cloned().collect()));
             for _ in 0..LANES {
                 let process = first + lanes.len() as u32;
-                lanes.push(self.lane(node.clone(), queue.clone(), process, deadline));
+                lanes.push(self.lane(node.clone(), queue.clone(), process));
             }
         }
         let mut unread: Vec<Unread> = try_join_all(lanes).await?.into_iter().flatten().collect();
@@ -83,18 +82,12 @@ impl FinalReads {
     }
 
     /// Executes reads from the queue until it is empty. Returns those that were not answered.
-    async fn lane(
-        &self,
-        node: Node,
-        queue: Queue,
-        mut process: u32,
-        deadline: Instant,
-    ) -> Result<Vec<Unread>> {
+    async fn lane(&self, node: Node, queue: Queue, mut process: u32) -> Result<Vec<Unread>> {
         // A lane ends by its deadline, never by this channel. The sender must exist until then.
         let (_running, mut never) = watch::channel(false);
         let name = node.0.clone();
         let mut seat = Seat::new(vec![node], 0, self.connector.clone(), self.timeout);
-        let mut unread = Vec::new();
+        let (mut unread, mut deadline) = (Vec::new(), Instant::now() + self.patience);
         while let Some(invocation) = take(&queue) {
             let answered = tokio::time::timeout_at(deadline, seat.client(&mut never)).await;
             let in_time = Instant::now() < deadline;
@@ -115,6 +108,8 @@ impl FinalReads {
             }
             if event.kind != Kind::Ok && !client.is_usable() {
                 put_back(&queue, invocation);
+            } else if event.kind == Kind::Ok {
+                deadline = Instant::now() + self.patience;
             }
         }
         Ok(unread)

@@ -10,6 +10,7 @@
 //! user.
 
 pub mod arrivals;
+mod assertions;
 pub(crate) mod bench;
 mod clients;
 pub mod clock;
@@ -17,6 +18,7 @@ mod failover;
 #[cfg(test)]
 mod fakes;
 pub(crate) mod fault;
+mod final_phase;
 pub mod final_reads;
 pub mod judge;
 mod members;
@@ -48,11 +50,11 @@ use crate::cluster::stall_watch::StallWatch;
 use crate::cluster::starvation::Starvation;
 use crate::cluster::{Cluster, disk, marks};
 use crate::plan::Plan;
+use crate::plan::seed::Seed;
 use crate::plan::timeline::{Step, Timeline};
 use crate::run::clients::Clients;
 use crate::run::clock::Clock;
 use crate::run::failover::Failover;
-use crate::run::final_reads::{FinalReads, Unread};
 use crate::run::nemesis::Nemesis;
 use crate::run::open_loops::OpenLoops;
 use crate::run::progress::Progress;
@@ -66,13 +68,6 @@ use crate::run::workers::Workers;
 /// operations.
 const GLANCE: Duration = Duration::from_millis(50);
 const QUICK_GLANCE: Duration = Duration::from_millis(5);
-/// How long servers may take to become one cluster.
-const JOIN_PATIENCE: Duration = Duration::from_secs(20);
-/// How long a node may take to accept a client, or to report its number of removed tombstones.
-const ASK_PATIENCE: Duration = Duration::from_secs(1);
-/// The longest time for the final reads of one workload, with all retries. It is shortened to the
-/// time that replicas may take to agree.
-const FINAL_READS_PATIENCE: Duration = Duration::from_secs(15);
 /// From which size on the user is told what the nodes leave on the disk.
 const LARGE_MEGABYTES: u64 = 100;
 
@@ -115,7 +110,9 @@ async fn conduct(
         looked: None,
     };
     conductor.clients.can_connect().await?;
-    conductor.alone("setup", |workload| workload.first()).await?;
+    conductor
+        .alone("setup", |workload| workload.choose_first(Seed(plan.seed).stream("first")))
+        .await?;
     conductor.work().await?;
     let is_at_rest = conductor.quiesce().await?;
     conductor.alone("checks", |workload| workload.last()).await?;
@@ -123,11 +120,12 @@ async fn conduct(
     if is_at_rest && plan.suite.must_recover {
         conductor.probe_service().await?;
     }
-    let Conductor { cluster, recorder, nemesis, .. } = conductor;
+    let Conductor { cluster, recorder, nemesis, clients, .. } = conductor;
     progress.phase("stopping");
     let counters = scrapers.finish().await;
-    cluster.stop().await?;
-    nemesis.marks(&marks::collect(&plan.suite, directory, &counters)?)?;
+    let mut marks = assertions::record(&nemesis, cluster.stop_with_assertions().await?, &clients)?;
+    marks.extend(marks::collect(&plan.suite, directory, &counters)?);
+    nemesis.marks(&marks)?;
     recorder.finish()?;
     let nodes = directory.path().join("nodes");
     let megabytes = disk::measure(&nodes).map_or(0, |found| found.bytes >> 20);
@@ -146,8 +144,11 @@ async fn await_service(plan: &Plan, cluster: &Cluster) -> Result<Clients> {
     if plan.suite.cluster.definition().is_some() {
         clients.prepare_servers().await?;
         // Servers answer before their replicas have found each other.
-        let joined = quiesce(&cluster.probes(), JOIN_PATIENCE, Duration::ZERO).await;
-        joined.map_err(|why| anyhow!("the servers did not become one cluster: {why}"))?;
+        let joined =
+            quiesce(&cluster.probes(), plan.suite.timeouts.startup(), Duration::ZERO).await;
+        joined.map_err(|why| {
+            anyhow!("the servers did not become one cluster within `timeouts.startup`: {why}")
+        })?;
     }
     Ok(clients)
 }
@@ -290,12 +291,13 @@ impl Conductor<'_> {
             }
             self.progress.phase(phase);
             let connector = self.clients.connector(&**workload);
-            let mut client = connector.connect(address, ASK_PATIENCE).await?;
+            let mut client = connector.connect(address, self.clients.timeout).await?;
             for invocation in invocations {
                 let mut event = invoked(self.recorder.fresh_process(), &node, &invocation);
                 self.recorder.record(&mut event)?;
                 complete(&mut event, client.invoke(&invocation).await);
                 self.recorder.record(&mut event)?;
+                client.broken().cloned().map_or(Ok(()), Err)?;
             }
         }
         Ok(())
@@ -310,49 +312,12 @@ impl Conductor<'_> {
         let mut reaped = BTreeMap::new();
         for (name, address) in self.members() {
             if let Ok(count) =
-                crate::cluster::control::tombstones_reaped(address, ASK_PATIENCE).await
+                crate::cluster::control::tombstones_reaped(address, self.clients.timeout).await
             {
                 reaped.insert(name, count);
             }
         }
         self.nemesis.reaped(&reaped)
-    }
-
-    /// Reads every key that was used from every node directly.
-    async fn final_reads(&mut self, is_at_rest: bool) -> Result<()> {
-        self.phase("final reads")?;
-        // The nemesis flushes what it records, and with it everything recorded before, so the file
-        // is complete here.
-        let history = crate::run::judge::read_history(&self.directory.history())?;
-        let nodes = self.members();
-        for (workload, load) in self.clients.workloads.iter().zip(&self.plan.suite.workloads) {
-            let mut invocations = workload.final_reads(&owned(&history.keys(workload.keyspace())));
-            // A replica that lags would answer a transaction with stale data, and so cause a false alarm.
-            // Nothing tells whether the replicas behind a program of the user lag.
-            if is_at_rest && !self.clients.are_programs() {
-                invocations.extend(workload.final_transactions(&history));
-            }
-            let reads = FinalReads {
-                recorder: self.recorder.clone(),
-                connector: self.clients.final_connector(&**workload),
-                nodes: nodes.clone(),
-                invocations,
-                timeout: load.timeout,
-                patience: FINAL_READS_PATIENCE.min(self.plan.suite.phases.quiesce),
-            };
-            let mut unread = BTreeMap::<String, Vec<String>>::new();
-            for Unread { node, key } in reads.run().await? {
-                unread.entry(node).or_default().push(key);
-            }
-            for (node, keys) in unread {
-                let (count, first) = (keys.len(), &keys[0]);
-                let note = format!(
-                    "{count} keys were not read from {node}, such as {first}: no client could connect in time"
-                );
-                self.progress.note(&note);
-            }
-        }
-        self.record_crashes()
     }
 }
 

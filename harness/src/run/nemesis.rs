@@ -35,8 +35,6 @@ use crate::plan::schedule::PlannedFault;
 use crate::run::fault::{self, Evidence, FaultAction, Healed, Target, hindrance, millis};
 use crate::run::recorder::Recorder;
 
-/// How long nodes may take to come back and to catch up after all faults are healed.
-const CATCH_UP_DEADLINE: Duration = Duration::from_secs(20);
 /// Interval between two checks whether the nodes that are waited for still run.
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
 
@@ -248,7 +246,7 @@ impl Nemesis {
         if self.behind.is_empty() {
             return Ok(());
         }
-        let deadline = Instant::now() + CATCH_UP_DEADLINE;
+        let deadline = Instant::now() + cluster.timeouts.startup();
         while Instant::now() < deadline && self.behind.values().any(|it| runs(cluster, it)) {
             match self.watch.next(LOOK_AGAIN).await {
                 Some(back) => self.back(cluster, &back).await?,

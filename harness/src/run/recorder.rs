@@ -141,6 +141,11 @@ impl Recorder {
         Ok(())
     }
 
+    /// Writes everything recorded to the file, so that it can be read.
+    pub(crate) fn flush(&self) -> Result<(), RecorderError> {
+        self.lock().flush().map_err(|closed| self.error("write", closed))
+    }
+
     /// Writes and syncs everything recorded. No event may follow.
     pub fn finish(&self) -> Result<Tally, RecorderError> {
         let mut tape = self.lock();

@@ -5,6 +5,7 @@
 //! waited for a processor is given back to them, up to a limit. A store that is stuck is idle and
 //! gets nothing; one that spins on a busy machine runs into the limit.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -27,11 +28,24 @@ impl Conductor<'_> {
         }
         self.nemesis.abandon_changes(&mut self.cluster).await?;
         let start = Instant::now();
-        let unrest = self.within_phase(Self::await_rest).await?;
+        let has_compared = AtomicBool::new(!self.clients.are_programs());
+        let wait = async |this: &mut Self, limit| this.await_rest(limit, &has_compared).await;
+        let unrest = self.within_phase(wait).await?;
         if let Some(why) = &unrest {
-            self.progress.note(&format!("not at rest after {:.1?}: {why}", start.elapsed()));
+            self.progress.note(&format!(
+                "not at rest after {:.1?} (`phases.quiesce`): {why}",
+                start.elapsed()
+            ));
         }
-        self.nemesis.quiesced(unrest.as_deref())?;
+        if unrest.is_some() || has_compared.into_inner() {
+            self.nemesis.quiesced(unrest.as_deref())?;
+        } else {
+            self.nemesis.ready_without_comparison()?;
+            if self.clients.nodes.len() > 1 {
+                self.nemesis
+                    .not_checked("whether replicas agree: no two nodes were read and compared")?;
+            }
+        }
         self.record_reaped().await?;
         Ok(unrest.is_none())
     }
@@ -54,7 +68,11 @@ impl Conductor<'_> {
     }
 
     /// Returns why the replicas are not at rest after `patience`, or `None` as soon as they are.
-    async fn await_rest(&mut self, patience: Duration) -> Result<Option<String>> {
+    async fn await_rest(
+        &mut self,
+        patience: Duration,
+        has_compared: &AtomicBool,
+    ) -> Result<Option<String>> {
         let deadline = Instant::now() + patience;
         while self.failover.as_ref().is_some_and(|it| !it.is_settled()) && Instant::now() < deadline
         {
@@ -67,7 +85,9 @@ impl Conductor<'_> {
         }
         if unrest.is_none() && self.clients.are_programs() {
             let history = super::judge::read_history(&self.directory.history())?;
-            unrest = self.clients.differing_copies(&history, Instant::now() + patience).await;
+            let result = self.clients.await_equal_copies(&history, patience).await;
+            has_compared.store(result == Ok(true), Ordering::Relaxed);
+            unrest = result.err();
         }
         Ok(unrest)
     }

@@ -4,6 +4,7 @@
 //! only a node that fails them for as long as the cluster may take to recover is recorded.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use anyhow::Result;
 use checker::{Function, Operation};
@@ -11,7 +12,7 @@ use itertools::Itertools as _;
 use tokio::time::{Instant, sleep};
 use workloads::{Completion, Connector, Invocation};
 
-use super::{ASK_PATIENCE, Conductor, GLANCE};
+use super::{Conductor, GLANCE};
 
 /// Keys of each workload that are read through each node, so that several sets of replicas take part.
 const KEYS: usize = 8;
@@ -20,7 +21,9 @@ impl Conductor<'_> {
     /// Reads some keys through each node, and records the first node that keeps refusing.
     pub(super) async fn probe_service(&self) -> Result<()> {
         if self.plan.suite.cluster.definition().is_some_and(|it| it.client.needs_primary()) {
-            return Ok(());
+            return self
+                .nemesis
+                .not_checked("whether every node serves clients again: only the primary does");
         }
         let history = super::judge::read_history(&self.directory.history())?;
         for workload in &self.clients.workloads {
@@ -31,7 +34,9 @@ impl Conductor<'_> {
             let connector = self.clients.connector(&**workload);
             for (asked, (node, address)) in reads.take(KEYS).cartesian_product(self.members()) {
                 let deadline = Instant::now() + self.plan.suite.phases.quiesce;
-                while let Err(error) = read(&*connector, address, &asked).await {
+                while let Err(error) =
+                    read(&*connector, address, &asked, self.clients.timeout).await
+                {
                     if Instant::now() > deadline {
                         return self.nemesis.unserved(&node, &asked.key, &error);
                     }
@@ -54,8 +59,9 @@ async fn read(
     connector: &dyn Connector,
     node: SocketAddr,
     read: &Invocation,
+    timeout: Duration,
 ) -> Result<(), String> {
-    let mut client = connector.connect(node, ASK_PATIENCE).await.map_err(|it| it.to_string())?;
+    let mut client = connector.connect(node, timeout).await.map_err(|it| it.to_string())?;
     match client.invoke(read).await {
         Completion::Ok(..) => Ok(()),
         Completion::Fail(error) | Completion::Info(error) => Err(error),

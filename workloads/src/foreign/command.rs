@@ -41,8 +41,10 @@ const GRACE: Duration = Duration::from_secs(5);
 const START_GRACE: Duration = Duration::from_secs(20);
 
 /// Numbers of errors after which an operation has certainly not happened: all of Maelstrom's but 0
-/// (timeout) and 13 (crash).
+/// (timeout) and 13 (crash), and 31, which only this protocol has.
 const DEFINITE: [u32; 10] = [1, 10, 11, 12, 14, 20, 21, 22, 30, 31];
+/// In reply to a read, this error is an observation: the key has no value.
+const KEY_DOES_NOT_EXIST: u32 = 20;
 
 /// A program of the user that does not keep to the protocol.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -53,6 +55,10 @@ pub struct BrokenClient {
 }
 
 impl BrokenClient {
+    pub(crate) fn new(program: &str, what: String) -> BrokenClient {
+        BrokenClient { program: program.to_owned(), what }
+    }
+
     /// Returns the failed client behind an error of [`Connector::connect`], if it is one.
     pub fn of(error: &io::Error) -> Option<&BrokenClient> {
         error.get_ref()?.downcast_ref()
@@ -197,7 +203,8 @@ impl CommandClient {
         let answer = answer.map_err(|_| {
             let limit = self.timeout;
             broken(format!(
-                "has not answered `{name}` within {patience:?}, although it may take {limit:?}"
+                "has not answered `{name}` within {patience:?}, although it may take {limit:?}; \
+                 the workload's `timeout` sets this limit"
             ))
         })?;
         let Some(answer) = answer.map_err(ended)? else {
@@ -241,7 +248,10 @@ impl CommandClient {
         if *value != Value::Nil {
             message["value"] = json!(value);
         }
-        let reply = self.request(&name, message).await?;
+        let mut reply = self.request(&name, message).await?;
+        if is_read(f) && reply.error().is_some() && reply.code == KEY_DOES_NOT_EXIST {
+            (reply.r#type, reply.value) = (format!("{name}_ok"), Some(Value::Nil));
+        }
         let Some((said, is_definite)) = reply.error() else {
             let value = if is_read(f) { self.read(&name, reply.value)? } else { value.clone() };
             let version = (*f == Function::ReadReplica)

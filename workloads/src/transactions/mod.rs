@@ -15,6 +15,7 @@
 
 mod bank;
 mod long_fork;
+mod lost_writes;
 pub(crate) mod micro_op;
 mod options;
 mod promise;
@@ -86,6 +87,15 @@ impl TransactionWorkload {
         Arc::new(TransactionConnector { server: server.clone(), pattern, isolation, replica_reads })
     }
 
+    fn promises(&self) -> Vec<TransactionPromise> {
+        let level = TransactionPromise::of(self.isolation, self.replica_reads);
+        self.promises.clone().unwrap_or_else(|| match self.pattern {
+            Pattern::Bank { .. } => vec![TransactionPromise::Bank],
+            Pattern::Random(_) => vec![level, TransactionPromise::LostWrites],
+            Pattern::LongFork { .. } | Pattern::WriteSkew => vec![level],
+        })
+    }
+
     /// Returns the keys that transactions wrote or tried to write, by database.
     fn written_keys<'h>(&self, history: &'h History) -> BTreeMap<&'h str, BTreeSet<i64>> {
         let prefix = format!("{}:", self.keyspace);
@@ -153,28 +163,40 @@ impl Workload for TransactionWorkload {
 
     fn final_transactions(&self, history: &History) -> Vec<Invocation> {
         let reads_of = |(database, keys): (&str, BTreeSet<i64>)| match self.pattern {
-            Pattern::Random(_) => Vec::from_iter(keys)
+            // Their anomalies are among concurrent transactions, and they write very many keys.
+            Pattern::LongFork { .. } | Pattern::WriteSkew
+                if !self.promises().contains(&TransactionPromise::LostWrites) =>
+            {
+                Vec::new()
+            }
+            Pattern::Bank { .. } => vec![bank::read(database)],
+            _ => Vec::from_iter(keys)
                 .chunks(FINAL_READ_KEYS)
                 .map(|keys| {
                     micro_op::transaction(database, keys.iter().copied().map(MicroOp::read))
                 })
                 .collect(),
-            Pattern::Bank { .. } => vec![bank::read(database)],
-            // Their anomalies are among concurrent transactions.
-            Pattern::LongFork { .. } | Pattern::WriteSkew => Vec::new(),
         };
         self.written_keys(history).into_iter().flat_map(reads_of).collect()
     }
 
-    fn checkers(&self, _: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
-        let accounts = self.pattern.accounts();
-        let default = match accounts {
-            Some(_) => TransactionPromise::Bank,
-            None => TransactionPromise::of(self.isolation, self.replica_reads),
+    fn not_checked(&self, _: &History) -> Vec<String> {
+        let gap = match self.pattern {
+            Pattern::Bank { .. } => "lost transfers, which leave the total unchanged",
+            _ if self.promises().contains(&TransactionPromise::LostWrites) => return Vec::new(),
+            Pattern::Random(_) => {
+                "lost writes that the isolation level allows; add `lost-writes` to `checkers`"
+            }
+            Pattern::LongFork { .. } | Pattern::WriteSkew => {
+                "lost writes, as there are no final reads; add `lost-writes` to `checkers`"
+            }
         };
-        let total = accounts.map_or(0, Accounts::total);
-        let promises = self.promises.clone().unwrap_or_else(|| vec![default]);
-        let judges = promises.into_iter().map(|it| it.judge(&self.keyspace, total, budget));
+        vec![format!("{}: {gap}", self.keyspace)]
+    }
+
+    fn checkers(&self, _: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
+        let total = self.pattern.accounts().map_or(0, Accounts::total);
+        let judges = self.promises().into_iter().map(|it| it.judge(&self.keyspace, total, budget));
         let activity: Box<dyn Checker> = Box::new(Activity::new(self.keyspace()).needing_updates());
         std::iter::once(activity).chain(judges).collect()
     }

@@ -4,6 +4,7 @@ use checker::{Bank, Budget, Checker, Isolation, Level, Liveness, Transactions, U
 use serde::{Deserialize, Serialize};
 
 use super::SqlIsolation;
+use super::lost_writes::LostWrites;
 use crate::promise::{OUTAGE_MAX, PROGRESS_WITHIN, Promise};
 
 /// A promise about transactions. In YAML it has the name of its checker.
@@ -18,12 +19,19 @@ pub enum TransactionPromise {
     Liveness,
     /// See [`Promise::Uninterrupted`].
     Uninterrupted,
+    /// The final reads show every committed write.
+    LostWrites,
 }
 
 impl TransactionPromise {
     /// Returns every promise.
     pub(super) fn all() -> impl Iterator<Item = TransactionPromise> {
-        Level::all().map(Self::Level).chain([Self::Bank, Self::Liveness, Self::Uninterrupted])
+        Level::all().map(Self::Level).chain([
+            Self::Bank,
+            Self::LostWrites,
+            Self::Liveness,
+            Self::Uninterrupted,
+        ])
     }
 
     /// Returns what clients may expect who ask for `isolation`.
@@ -47,6 +55,7 @@ impl TransactionPromise {
         match self {
             Self::Level(level) => level.name(),
             Self::Bank => "bank",
+            Self::LostWrites => Promise::LostWrites.name(),
             Self::Liveness => Promise::Liveness.name(),
             Self::Uninterrupted => Promise::Uninterrupted.name(),
         }
@@ -59,6 +68,7 @@ impl TransactionPromise {
                 Box::new(Transactions::new(keyspace, level).within(budget.clone()))
             }
             Self::Bank => Box::new(Bank::new(keyspace).with_total(total)),
+            Self::LostWrites => Box::new(LostWrites { keyspace: keyspace.to_owned() }),
             Self::Liveness => Box::new(Liveness::new(keyspace, PROGRESS_WITHIN)),
             Self::Uninterrupted => Box::new(Uninterrupted::new(keyspace, OUTAGE_MAX)),
         }

@@ -14,6 +14,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use workloads::antithesis::{AssertionLog, OUTPUT_VARIABLE};
 
 use crate::cluster::disk::MountedDisk;
 use crate::cluster::process::{ExitEvidence, NodeProcess, ProcessError, Start};
@@ -34,6 +35,8 @@ pub(super) struct Instance {
     /// Its network namespace. `None`: that of this process.
     network: Option<OwnedFd>,
     clock: Option<ClockController>,
+    /// The assertions of an external server, since its first start.
+    assertions: Option<AssertionLog>,
     /// Directory of the orders for its disk.
     orders: Option<PathBuf>,
     /// The process that was started last. It is declared before the disk, so that it ends first.
@@ -69,6 +72,7 @@ impl Instance {
     /// Carries out `order`. *Requires* a process that was started, unless it is to be started.
     pub(super) async fn carry_out(&mut self, order: ProcessOrder) -> Result<Value> {
         if let ProcessOrder::Start = order {
+            self.redirect_assertions().context("failed to collect the server's assertions")?;
             let (network, log) = (self.network.as_ref().map(AsFd::as_fd), self.home.join(LOG));
             self.process = Some(NodeProcess::spawn(&self.name, &self.start, network, &log).await?);
             return Ok(Value::Null);
@@ -82,6 +86,18 @@ impl Instance {
             ProcessOrder::Pause => unless_ended(process.pause().await, process),
             _ => unless_ended(process.resume().await, process),
         }
+    }
+
+    /// Gives the next process of an external server a new file for its assertions.
+    fn redirect_assertions(&mut self) -> Result<()> {
+        if self.start.container.is_some() && self.assertions.is_none() {
+            self.assertions = Some(AssertionLog::watch(&self.home)?);
+        }
+        if let Some(log) = &self.assertions {
+            let path = log.next_path()?.display().to_string();
+            self.start.environment.insert(OUTPUT_VARIABLE.to_owned(), path);
+        }
+        Ok(())
     }
 
     /// Returns how the last process ended, or `None` if it runs or none was started.

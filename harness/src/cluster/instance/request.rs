@@ -5,6 +5,7 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use workloads::antithesis::AssertionLog;
 
 use super::{Instance, own_program, unless_ended, write_file};
 use crate::cluster::disk::{self, Damage, Erased, Hits, Lost, Orders, Remains};
@@ -20,6 +21,8 @@ pub(in crate::cluster) enum Request {
     Write { file: String, text: String },
     /// Answered by a file of the node's directory, or `None` if there is none.
     Read { file: String },
+    /// Answered by the assertions of an external server, or `None` for the bundled store.
+    Assertions,
     /// Sets the `schism` for the next start; `None`: the one of this run.
     SetProgram(Option<String>),
     /// Answered by whether the process is prevented from opening files.
@@ -54,6 +57,9 @@ impl Instance {
         Ok(match request {
             Request::Write { file, text } => json!(write_file(&self.home.join(file), &text)?),
             Request::Read { file } => json!(std::fs::read_to_string(self.home.join(file)).ok()),
+            Request::Assertions => {
+                json!(self.assertions.as_ref().map(AssertionLog::read).transpose()?)
+            }
             Request::SetProgram(program) => {
                 self.start.program = program.map_or_else(own_program, |it| Ok(it.into()))?;
                 Value::Null

@@ -58,8 +58,17 @@ impl Instance {
         files.iter().try_for_each(|(file, text)| write_file(&home.join(file), text))?;
         let clock = has_clock_faults.then(|| create_clock(&home)).transpose()?;
         let orders = has_disk_faults.then(|| home.join("disk-faults"));
-        let mut instance =
-            Instance { name, home, start, network, clock, orders, process: None, mounted: None };
+        let mut instance = Instance {
+            name,
+            home,
+            start,
+            network,
+            clock,
+            orders,
+            assertions: None,
+            process: None,
+            mounted: None,
+        };
         match controls {
             Controls::Options => instance.pass_options(),
             Controls::Outside { program, .. } => instance.control_from_outside(&program)?,

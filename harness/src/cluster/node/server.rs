@@ -105,7 +105,15 @@ impl Server {
         };
         let client = SocketAddr::new(ip, target.port);
         let (speaks, machine) = (target.client.clone(), place.machine);
-        let other = Other { client, speaks, machine, ready, leader, metrics };
+        let other = Other {
+            client,
+            speaks,
+            machine,
+            ready,
+            leader,
+            metrics,
+            timeouts: plan.suite.timeouts,
+        };
         let (arguments, container) = (words.collect(), Some(home.clone()));
         let start = Start { program, arguments, environment, container };
         let instance = Setup { files, controls, ..instance(plan, name, home, start) };

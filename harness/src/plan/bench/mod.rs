@@ -23,8 +23,8 @@ pub(crate) use self::options::{Intervals, Options};
 pub(crate) use self::pace::{Pace, Ramp};
 pub(crate) use self::thresholds::Threshold;
 use crate::plan::suite::{
-    ClusterSpec, DURATION_MAX, Mistake, Phases, Step, Suite, SuiteError, known_keyspace, steps,
-    validate_cluster,
+    ClusterSpec, DURATION_MAX, Mistake, Phases, Step, Suite, SuiteError, Timeouts, known_keyspace,
+    steps, validate_cluster,
 };
 
 /// The generator visits every connection in each of its turns.
@@ -185,6 +185,7 @@ impl Document {
             cluster: self.cluster.clone(),
             workloads: Vec::new(),
             phases: Phases { warm_up, faults, recovery, quiesce },
+            timeouts: Timeouts::default(),
             must_recover: false,
             swarm: false,
             faults: Vec::new(),

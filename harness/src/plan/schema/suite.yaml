@@ -28,6 +28,15 @@ properties:
       quiesce:
         $ref: "#/definitions/duration"
         description: The longest time that replicas may take to agree after clients have stopped.
+  timeouts:
+    description: How long the harness waits for servers outside of the workloads' operations.
+    type: object
+    properties:
+      startup: { $ref: "#/definitions/duration", description: For each step of a node's start or restart. }
+      setup: { $ref: "#/definitions/duration", description: For the target's `setup` command. }
+      command: { $ref: "#/definitions/duration", description: "For the target's `ready`, `leader` and `promote` commands." }
+      connect: { $ref: "#/definitions/duration", description: For each connection and request of the harness itself. }
+      final-reads: { $ref: "#/definitions/duration", description: How long a node may leave the final reads without any answer. }
   must-recover:
     description: Whether it is a violation if the cluster is not at rest after `quiesce`, or refuses reads then.
     type: boolean
@@ -366,7 +375,7 @@ definitions:
             description: "What the transactions must keep. Absent: what `isolation` promises."
             type: array
             items:
-              anyOf: [{ $ref: "#/definitions/isolation-level" }, { enum: [bank, liveness, uninterrupted] }]
+              anyOf: [{ $ref: "#/definitions/isolation-level" }, { enum: [bank, lost-writes, liveness, uninterrupted] }]
       rw-register:
         description: Transactions that read and write registers.
         type: [object, "null"]

@@ -27,6 +27,7 @@ mod embedded;
 mod hosts;
 mod locate;
 mod rate;
+mod timeouts;
 mod validate;
 
 use std::collections::BTreeMap;
@@ -55,6 +56,7 @@ pub(crate) use locate::Step;
 pub(crate) use locate::display;
 pub(crate) use rate::HIGHEST_OPEN;
 pub use rate::{Moment, Rate};
+pub use timeouts::Timeouts;
 pub(crate) use validate::{
     DURATION_MAX, Mistake, different_nodes, known_keyspace, known_nodes, steps, validate,
     validate_cluster,
@@ -90,6 +92,9 @@ pub struct Suite {
     pub workloads: Vec<Load>,
     /// Duration of each phase of the run.
     pub phases: Phases,
+    /// How long the harness waits for servers outside of the workloads' operations.
+    #[serde(default, skip_serializing_if = "Timeouts::is_default")]
+    pub timeouts: Timeouts,
     /// Whether it is a violation if the cluster does not come to rest within the phase `quiesce`, or refuses clients
     /// then. Otherwise such a run is undecided.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -310,6 +315,12 @@ impl Suite {
         let mut names = self.node_names();
         names.truncate(self.cluster.nodes.saturating_sub(self.cluster.spares));
         names
+    }
+
+    /// Returns the timeout of the clients that the harness opens for itself.
+    pub(crate) fn connect_timeout(&self) -> Duration {
+        let of_workloads = self.workloads.iter().map(|load| load.timeout);
+        self.timeouts.connect.unwrap_or_else(|| of_workloads.fold(one_second(), Duration::max))
     }
 
     /// Returns whether links are cut with any seed.

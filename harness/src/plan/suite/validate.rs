@@ -71,6 +71,7 @@ pub(crate) fn validate(suite: &Suite) -> Result<(), Mistake> {
     validate_cluster(suite)?;
     workloads(suite)?;
     phases(suite)?;
+    suite.timeouts.validate()?;
     scale(suite)?;
     faults(suite)?;
     found_by(suite)

@@ -9,8 +9,8 @@ use futures_util::future::LocalBoxFuture;
 use tokio::time::{Instant, sleep, timeout};
 use workloads::bench::{Operation, Pipeline, Protocol, Records, Response};
 
+use super::CONNECT_TIMEOUT;
 use crate::plan::bench::Benchmark;
-use crate::run::JOIN_PATIENCE;
 
 /// Pause before a lost connection is opened again, so that a dead server costs no processor time.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
@@ -176,5 +176,5 @@ async fn connect(
     server: SocketAddr,
     patience: Duration,
 ) -> io::Result<Box<dyn Pipeline>> {
-    timeout(JOIN_PATIENCE, protocol.clone().connect(server, patience)).await?
+    timeout(CONNECT_TIMEOUT, protocol.clone().connect(server, patience)).await?
 }

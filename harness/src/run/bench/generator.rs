@@ -14,10 +14,10 @@ use futures_util::future::try_join_all;
 use tokio::time::{Instant, timeout};
 use workloads::bench::Records;
 
+use super::CONNECT_TIMEOUT;
 use super::connection::{Connection, Demand};
 use crate::plan::bench::Benchmark;
 use crate::plan::seed::Seed;
-use crate::run::JOIN_PATIENCE;
 use crate::run::precise_timer::PreciseTimer;
 
 /// How often requests are checked for their timeout.
@@ -40,7 +40,7 @@ impl Generator {
         seed: Seed,
     ) -> Result<Generator> {
         let prepared =
-            async { timeout(JOIN_PATIENCE, benchmark.protocol.prepare(servers[0])).await? };
+            async { timeout(CONNECT_TIMEOUT, benchmark.protocol.prepare(servers[0])).await? };
         prepared.await.with_context(|| format!("failed to prepare {}", servers[0]))?;
         let servers = servers.iter().cycle().take(benchmark.connections as usize);
         let opened = servers.map(async |&server| {

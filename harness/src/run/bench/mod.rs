@@ -25,11 +25,13 @@ use workloads::bench::Operations;
 use self::generator::Generator;
 use self::loading::Loading;
 use self::step::Measurement;
-use super::ASK_PATIENCE;
 use crate::cluster::Cluster;
 use crate::plan::Plan;
 use crate::plan::bench::{Benchmark, Pace, Ramp};
 use crate::plan::seed::Seed;
+
+/// How long a server may take to accept a connection before the measurement.
+const CONNECT_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20);
 
 /// A benchmark that is about to run.
 pub(crate) struct Session {
@@ -79,7 +81,7 @@ impl Session {
             return Ok(members);
         }
         for member in members {
-            if speaks.standing(member, ASK_PATIENCE).await?.is_some_and(|it| it.leads) {
+            if speaks.standing(member, CONNECT_TIMEOUT).await?.is_some_and(|it| it.leads) {
                 return Ok(vec![member]);
             }
         }

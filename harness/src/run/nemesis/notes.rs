@@ -3,17 +3,16 @@
 use checker::Note;
 use serde_json::json;
 
-use super::CATCH_UP_DEADLINE;
 use crate::plan::schedule::PlannedFault;
 
 /// Returns the last state of a node that did not come back in time.
 pub(super) fn given_up(standing: Option<&Result<u64, String>>) -> String {
     match standing {
         Some(Ok(0)) => {
-            format!("not within {CATCH_UP_DEADLINE:?} after all faults healed: its copy is behind")
+            "not within `timeouts.startup` after all faults healed: its copy is behind".to_owned()
         }
         Some(Ok(replicas)) => format!(
-            "not within {CATCH_UP_DEADLINE:?} after all faults healed: {replicas} replicas left"
+            "not within `timeouts.startup` after all faults healed: {replicas} replicas left"
         ),
         Some(Err(why)) => format!("never: it does not answer: {why}"),
         None => "never: its state is unknown".to_owned(),

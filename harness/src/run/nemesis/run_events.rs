@@ -6,6 +6,7 @@ use anyhow::Result;
 use checker::{Kind, Note};
 use results::marks::Marks;
 use serde_json::json;
+use workloads::antithesis::Assertions;
 
 use super::Nemesis;
 use crate::cluster::starvation::Starvation;
@@ -21,6 +22,31 @@ impl Nemesis {
         let mut note = Note::from([("at rest".to_owned(), json!(unrest.is_none()))]);
         note.extend(unrest.map(|why| ("because".to_owned(), json!(why))));
         self.record(Kind::Info, "quiesce", note)
+    }
+
+    /// Records that all nodes were ready before the final reads, but that no replicas were compared.
+    pub(crate) fn ready_without_comparison(&self) -> Result<()> {
+        let fields = [("at rest", true), ("compared", false)];
+        self.record(
+            Kind::Info,
+            "quiesce",
+            fields.map(|(name, it)| (name.to_owned(), json!(it))).into(),
+        )
+    }
+
+    /// Records something that the verdict does not cover. Reports list it.
+    pub(crate) fn not_checked(&self, what: &str) -> Result<()> {
+        self.record(Kind::Info, "limits", Note::from([("not checked".to_owned(), json!([what]))]))
+    }
+
+    /// Records the assertions inside a node.
+    pub(crate) fn assertions(&self, node: &str, assertions: &Assertions) -> Result<()> {
+        let passed = assertions.iter().filter(|(_, it)| !it.is_coverage && it.passes > 0).count();
+        let failed =
+            assertions.iter().filter_map(|(message, it)| Some((message, it.violation.as_ref()?)));
+        let failed: BTreeMap<_, _> = failed.collect();
+        let fields = [("node", json!(node)), ("passed", json!(passed)), ("failed", json!(failed))];
+        self.record(Kind::Info, "assertions", fields.map(|(name, it)| (name.to_owned(), it)).into())
     }
 
     /// Records that a node refuses a key although the cluster is at rest.

@@ -24,7 +24,8 @@ use serde_yaml::with::singleton_map_recursive;
 
 use crate::plan::fault::FaultSpec;
 use crate::plan::suite::{
-    ClusterSpec, Load, Mistake, Phases, Step, Suite, SuiteError, steps, validate, without_mark,
+    ClusterSpec, Load, Mistake, Phases, Step, Suite, SuiteError, Timeouts, steps, validate,
+    without_mark,
 };
 
 pub(crate) use grid::grid;
@@ -180,6 +181,7 @@ pub(super) fn together((row, of): (&str, &Row), (column, under): (&str, &Column)
         cluster: of.cluster.clone(),
         workloads: of.workloads.clone(),
         phases: under.phases.clone(),
+        timeouts: Timeouts::default(),
         must_recover: false,
         swarm: under.swarm,
         faults: under.faults.clone(),

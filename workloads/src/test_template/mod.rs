@@ -3,35 +3,36 @@
 //!
 //! | name begins with | is run | beside it run |
 //! |---|---|---|
-//! | `first_` | once, before faults and clients | nothing |
+//! | `first_` | one of them, before faults and clients | nothing |
 //! | `parallel_driver_` | under faults | other `parallel_driver_`, `anytime_` |
 //! | `serial_driver_` | under faults | `anytime_` |
 //! | `singleton_driver_` | under faults, as the only driver of the run | `anytime_` |
 //! | `anytime_` | under faults | everything but `first_` |
 //! | `eventually_`, `finally_` | once each, after the last fault | nothing |
 //!
-//! A program that ends with another exit code than 0 has found a violation. One that does not end
+//! An exit code other than 0 is a violation, and so is a failed [assertion](crate::antithesis). A
+//! program that does not end
 //! within its time is stopped, which proves nothing. Each finds the address of its client's node in
 //! `SCHISM_NODE`, and all addresses in `SCHISM_NODES`, separated by commas.
 //!
 //! Source: Antithesis, "Test commands" (test composer reference).
 
+mod runner;
+
 use std::io;
 use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::sync::Arc;
-use std::time::Duration;
 
-use checker::{Budget, Checker, Commands, Event, Function, Value};
+use checker::{Budget, Checker, Commands, Event, Function, History, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
-use tokio::process::Command;
-use tokio::sync::RwLock;
 
-use crate::client::{BoxFuture, Client, Completion, Connector};
+use self::runner::{Runners, Shared};
+use crate::antithesis::Assertions;
+use crate::client::Connector;
 use crate::foreign::Speaks;
 use crate::generator::{Generator, Invocation};
 use crate::options::OptionsError;
@@ -86,38 +87,47 @@ impl TestTemplateOptions {
     }
 }
 
-/// Returns the names of all executable files in `directory`, in order.
+/// Returns the names of all test commands in `directory`, in order.
+///
+/// A script that lacks the permission to execute is among them, so that a forgotten `chmod` is an
+/// error and no skipped check. It is not if it extends the name of an executable, as a backup does.
 fn programs(directory: &Path) -> io::Result<Vec<String>> {
-    let mut names = Vec::new();
+    let (mut names, mut scripts) = (Vec::new(), Vec::new());
     for entry in std::fs::read_dir(directory)? {
         let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let mut prefixes = [FIRST, PARALLEL, SERIAL, SINGLETON, ANYTIME].iter().chain(&LAST);
+        if !prefixes.any(|prefix| name.starts_with(prefix)) {
+            continue;
+        }
         let metadata = std::fs::metadata(entry.path())?;
         if metadata.is_file() && metadata.permissions().mode() & 0o111 != 0 {
-            names.push(entry.file_name().to_string_lossy().into_owned());
+            names.push(name);
+        } else if metadata.is_file() && std::fs::read(entry.path())?.starts_with(b"#!") {
+            scripts.push(name);
         }
     }
+    let is_copy = |script: &str, of: &String| {
+        script.strip_prefix(of).is_some_and(|it| it.starts_with(['.', '~']))
+    };
+    scripts.retain(|script| !names.iter().any(|name| is_copy(script, name)));
+    names.extend(scripts);
     names.sort();
     Ok(names)
 }
 
 /// The `test-template` workload.
-pub(crate) struct TestTemplate(pub(crate) TestTemplateOptions);
+pub(crate) struct TestTemplate(Arc<Shared>);
 
 impl TestTemplate {
     /// Returns the invocations of all programs with this prefix.
     fn with_prefix(&self, prefix: &str) -> Vec<Invocation> {
-        let names = programs(&self.0.directory).unwrap_or_default();
+        let names = programs(&self.0.options.directory).unwrap_or_default();
         names.iter().filter(|name| name.starts_with(prefix)).map(|name| run_of(name)).collect()
     }
 
-    fn commands(&self, nodes: &[SocketAddr]) -> CommandsConnector {
-        let nodes: Vec<String> = nodes.iter().map(SocketAddr::to_string).collect();
-        CommandsConnector(Setting {
-            directory: self.0.directory.clone(),
-            timeout: Duration::from_secs(self.0.seconds),
-            drivers: Arc::default(),
-            nodes: nodes.join(","),
-        })
+    pub(crate) fn new(options: TestTemplateOptions) -> TestTemplate {
+        TestTemplate(Arc::new(Shared::new(options)))
     }
 }
 
@@ -155,15 +165,32 @@ impl Workload for TestTemplate {
     }
 
     fn connector(&self) -> Arc<dyn Connector> {
-        Arc::new(self.commands(&[]))
+        Arc::new(Runners::new(&self.0, &[]))
     }
 
     fn connector_to(&self, _: &Speaks, nodes: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
-        Some(Arc::new(self.commands(nodes)))
+        Some(Arc::new(Runners::new(&self.0, nodes)))
     }
 
     fn first(&self) -> Vec<Invocation> {
         self.with_prefix(FIRST)
+    }
+
+    fn choose_first(&self, mut rng: ChaCha8Rng) -> Vec<Invocation> {
+        pick(&self.first(), &mut rng).into_iter().collect()
+    }
+
+    fn assertions(&self) -> Assertions {
+        self.0.assertions().clone()
+    }
+
+    fn not_checked(&self, history: &History) -> Vec<String> {
+        let (started, mut names) =
+            (history.keys(KEYSPACE), programs(&self.0.options.directory).unwrap_or_default());
+        names.retain(|name| !started.contains(&&*run_of(name).key));
+        let sentence =
+            || format!("test commands that this run did not choose: {}", names.join(", "));
+        (!names.is_empty()).then(sentence).into_iter().collect()
     }
 
     fn last(&self) -> Vec<Invocation> {
@@ -198,79 +225,6 @@ impl Generator for TemplateGenerator {
     fn observe(&mut self, _event: &Event) {}
 }
 
-/// What all clients share.
-#[derive(Clone)]
-struct Setting {
-    directory: PathBuf,
-    timeout: Duration,
-    /// Locked by a serial driver, and shared by parallel ones.
-    drivers: Arc<RwLock<()>>,
-    /// The addresses of all nodes.
-    nodes: String,
-}
-
-struct CommandsConnector(Setting);
-
-struct CommandsClient {
-    setting: Setting,
-    node: SocketAddr,
-}
-
-impl Connector for CommandsConnector {
-    fn connect(
-        &self,
-        address: SocketAddr,
-        _: Duration,
-    ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
-        let client = CommandsClient { setting: self.0.clone(), node: address };
-        Box::pin(async move { Ok(Box::new(client) as Box<dyn Client>) })
-    }
-}
-
-impl Client for CommandsClient {
-    fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> BoxFuture<'a, Completion> {
-        Box::pin(async move {
-            let name = invocation.key.split_once(':').map_or("", |(_, name)| name);
-            if name.starts_with(SERIAL) {
-                let _alone = self.setting.drivers.write().await;
-                self.run(name).await
-            } else if name.starts_with(PARALLEL) {
-                let _beside_others = self.setting.drivers.read().await;
-                self.run(name).await
-            } else {
-                self.run(name).await
-            }
-        })
-    }
-
-    fn is_usable(&self) -> bool {
-        true
-    }
-}
-
-impl CommandsClient {
-    async fn run(&self, name: &str) -> Completion {
-        let Setting { directory, timeout, nodes, .. } = &self.setting;
-        let mut command = Command::new(directory.join(name));
-        command.env("SCHISM_NODE", self.node.to_string()).env("SCHISM_NODES", nodes);
-        command.stdin(Stdio::null()).kill_on_drop(true);
-        let done = match tokio::time::timeout(*timeout, command.output()).await {
-            Err(_) => return Completion::Info(format!("stopped after {timeout:?}")),
-            Ok(Err(error)) => return Completion::Info(format!("not started: {error}")),
-            Ok(Ok(done)) => done,
-        };
-        if done.status.success() {
-            return Completion::Ok(Value::Int(0), None);
-        }
-        let last = |said: &[u8]| {
-            let said = String::from_utf8_lossy(said);
-            said.lines().rev().find(|line| !line.trim().is_empty()).map(str::to_owned)
-        };
-        let last = last(&done.stderr).or_else(|| last(&done.stdout)).unwrap_or_default();
-        Completion::Fail(format!("{}: {last}", done.status))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use rand::SeedableRng;
@@ -286,7 +240,7 @@ mod tests {
             std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).expect("mode");
         }
         let options = TestTemplateOptions { directory: directory.path().to_owned(), seconds: 9 };
-        (directory, TestTemplate(options))
+        (directory, TestTemplate::new(options))
     }
 
     fn drawn(template: &TestTemplate, seed: u64, count: usize) -> Vec<String> {
@@ -314,9 +268,11 @@ mod tests {
     #[test]
     fn a_directory_without_drivers_is_refused() {
         let (_directory, with) = template(&["serial_driver_a"]);
-        assert_eq!(with.0.validate(), Ok(()));
+        assert_eq!(with.0.options.validate(), Ok(()));
         let (_directory, without) = template(&["first_a", "finally_b"]);
-        assert!(without.0.validate().unwrap_err().to_string().contains("parallel_driver_*"));
+        assert!(
+            without.0.options.validate().unwrap_err().to_string().contains("parallel_driver_*")
+        );
         let nowhere = TestTemplateOptions { directory: "nowhere".into(), seconds: 9 };
         assert!(nowhere.validate().unwrap_err().to_string().contains("a directory that exists"));
     }

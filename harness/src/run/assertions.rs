@@ -1,0 +1,39 @@
+//! Records the Antithesis assertions of a run, and turns those about coverage into marks.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use itertools::Itertools as _;
+use results::marks::{Hits, Marks};
+use workloads::antithesis::Assertions;
+
+use super::clients::Clients;
+use super::nemesis::Nemesis;
+
+/// Records the assertions of `nodes`; those that failed in a client are operations already. Returns
+/// the coverage marks of both.
+pub(super) fn record(
+    nemesis: &Nemesis,
+    nodes: BTreeMap<String, Assertions>,
+    clients: &Clients,
+) -> Result<Marks> {
+    let mut all = Assertions::default();
+    for (node, assertions) in nodes {
+        nemesis.assertions(&node, &assertions)?;
+        all.merge(assertions);
+    }
+    for workload in &clients.workloads {
+        all.merge(workload.assertions());
+    }
+    let unevaluated = all
+        .iter()
+        .filter(|(_, it)| it.must_be_evaluated && it.passes == 0 && it.violation.is_none());
+    let messages = unevaluated.map(|(message, _)| format!("{message:?}")).join(", ");
+    if !messages.is_empty() {
+        nemesis.not_checked(&format!("assertions that were never evaluated: {messages}"))?;
+    }
+    let marks = all.iter().filter(|(_, it)| it.is_coverage).map(|(message, it)| {
+        (message.to_owned(), Hits { about: "an Antithesis assertion".to_owned(), hits: it.passes })
+    });
+    Ok(marks.collect())
+}

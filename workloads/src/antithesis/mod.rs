@@ -1,0 +1,141 @@
+//! Assertions of the Antithesis SDKs, from servers and from test templates.
+//!
+//! Outside Antithesis an SDK writes JSON lines to the file that [`OUTPUT_VARIABLE`] names: one for
+//! each assertion that the program declares, and one when it is first true and first false.
+//!
+//! Source: `assertions.py` and `_assertinfo.py` of the Python SDK 0.4.
+
+mod log;
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+pub use self::log::{AssertionLog, OUTPUT_VARIABLE};
+
+/// Details of a violation are cut to this many characters.
+const DETAILS_MAX: usize = 400;
+
+/// Assertions by their message.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Assertions(BTreeMap<String, Assertion>);
+
+/// What all processes have reported about one assertion.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Assertion {
+    /// Whether it names a situation that tests should reach: `sometimes` or `reachable`.
+    pub is_coverage: bool,
+    /// Whether it is an `always`, which is meant to be evaluated.
+    pub must_be_evaluated: bool,
+    /// How often it was reported as true.
+    pub passes: u64,
+    /// Describes the first violation.
+    pub violation: Option<String>,
+}
+
+impl Assertions {
+    /// Parses the output of an SDK. Other events and a line that a kill has torn are skipped.
+    fn parse(output: &str) -> Assertions {
+        let mut assertions = Assertions::default();
+        for line in output.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
+            // Early releases of the Rust SDK write the event without its wrapper.
+            let event = line.get("antithesis_assert").unwrap_or(&line);
+            let message = event["message"].as_str().or(event["id"].as_str()).unwrap_or_default();
+            if let Some(assertion) = Assertion::parse(message, event) {
+                assertions.add(message.to_owned(), assertion);
+            }
+        }
+        assertions
+    }
+
+    fn add(&mut self, message: String, new: Assertion) {
+        let known = self.0.entry(message).or_default();
+        known.is_coverage |= new.is_coverage;
+        known.must_be_evaluated |= new.must_be_evaluated;
+        known.passes += new.passes;
+        known.violation = known.violation.take().or(new.violation);
+    }
+
+    /// Adds the reports of other processes.
+    pub fn merge(&mut self, other: Assertions) {
+        for (message, assertion) in other.0 {
+            self.add(message, assertion);
+        }
+    }
+
+    /// Returns each message with its assertion, in order.
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &Assertion)> {
+        self.0.iter().map(|(message, assertion)| (message.as_str(), assertion))
+    }
+
+    /// Whether no assertion was reported.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+impl Assertion {
+    fn parse(message: &str, event: &Value) -> Option<Assertion> {
+        let (is_hit, must_hit) = (event["hit"] != false, event["must_hit"] == true);
+        let (is_coverage, holds) = match event["assert_type"].as_str()? {
+            "always" => (false, event["condition"] == true),
+            "sometimes" => (true, event["condition"] == true),
+            // Only `must_hit` tells `reachable` from `unreachable`.
+            "reachability" => (must_hit, must_hit),
+            _ => return None,
+        };
+        Some(Assertion {
+            is_coverage,
+            must_be_evaluated: must_hit && !is_coverage,
+            passes: u64::from(is_hit && holds),
+            violation: (is_hit && !holds && !is_coverage).then(|| describe(message, event)),
+        })
+    }
+}
+
+fn describe(message: &str, event: &Value) -> String {
+    let (location, details) = (&event["location"], &event["details"]);
+    let file = location["file"].as_str().filter(|file| !file.is_empty());
+    let place = file.map(|file| format!(" at {file}:{}", location["begin_line"]));
+    let has_details = details.as_object().is_some_and(|it| !it.is_empty());
+    let details = has_details.then(|| format!(": {:.DETAILS_MAX$}", details.to_string()));
+    format!(
+        "assertion {message:?} failed{}{}",
+        place.unwrap_or_default(),
+        details.unwrap_or_default()
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_a_false_always_and_a_reached_unreachable_are_violations() {
+        for (kind, [must_hit, hit, condition], expected) in [
+            ("always", [true, true, true], (1, false)),
+            ("always", [true, true, false], (0, true)),
+            ("always", [false, true, false], (0, true)),
+            ("always", [true, false, false], (0, false)),
+            ("sometimes", [true, true, false], (0, false)),
+            ("sometimes", [true, true, true], (1, false)),
+            ("reachability", [true, true, true], (1, false)),
+            ("reachability", [false, true, true], (0, true)),
+            ("reachability", [false, true, false], (0, true)),
+            ("reachability", [false, false, false], (0, false)),
+        ] {
+            let event = json!({"antithesis_assert": {
+                "assert_type": kind, "must_hit": must_hit, "hit": hit, "condition": condition, "message": "m",
+            }});
+            let parsed =
+                Assertions::parse(&format!("{{\"antithesis_sdk\":{{}}}}\n{event}\n{{\"anti"));
+            let found: Vec<_> =
+                parsed.iter().map(|(_, it)| (it.passes, it.violation.is_some())).collect();
+            assert_eq!(found, [expected], "{event}");
+        }
+    }
+}

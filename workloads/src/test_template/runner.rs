@@ -1,0 +1,164 @@
+//! Runs the programs of a test template, each in its own process group.
+
+use std::fs::File;
+use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::Stdio;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use checker::Value;
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use tokio::process::{Child, Command};
+use tokio::sync::RwLock;
+
+use super::{FIRST, PARALLEL, SERIAL, TestTemplateOptions};
+use crate::antithesis::{AssertionLog, Assertions, OUTPUT_VARIABLE};
+use crate::client::{BoxFuture, Client, Completion, Connector};
+use crate::foreign::command::BrokenClient;
+use crate::generator::Invocation;
+
+/// How much of the end of a program's output is searched for its last line.
+const TAIL_BYTES: u64 = 4096;
+
+/// What all clients of a template share.
+pub(super) struct Shared {
+    pub(super) options: TestTemplateOptions,
+    /// Locked by a serial driver, and shared by parallel ones.
+    drivers: RwLock<()>,
+    assertions: Mutex<Assertions>,
+}
+
+impl Shared {
+    pub(super) fn new(options: TestTemplateOptions) -> Shared {
+        Shared { options, drivers: RwLock::default(), assertions: Mutex::default() }
+    }
+
+    pub(super) fn assertions(&self) -> MutexGuard<'_, Assertions> {
+        self.assertions.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Opens the clients of a template.
+pub(super) struct Runners {
+    shared: Arc<Shared>,
+    nodes: String,
+}
+
+impl Runners {
+    pub(super) fn new(shared: &Arc<Shared>, nodes: &[SocketAddr]) -> Runners {
+        let nodes: Vec<String> = nodes.iter().map(SocketAddr::to_string).collect();
+        Runners { shared: Arc::clone(shared), nodes: nodes.join(",") }
+    }
+}
+
+impl Connector for Runners {
+    fn connect(&self, node: SocketAddr, _: Duration) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
+        let runner = Runner {
+            shared: Arc::clone(&self.shared),
+            node,
+            nodes: self.nodes.clone(),
+            broken: None,
+        };
+        Box::pin(async move { Ok(Box::new(runner) as Box<dyn Client>) })
+    }
+}
+
+struct Runner {
+    shared: Arc<Shared>,
+    node: SocketAddr,
+    nodes: String,
+    broken: Option<BrokenClient>,
+}
+
+impl Client for Runner {
+    fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> BoxFuture<'a, Completion> {
+        Box::pin(async move {
+            let name = invocation.key.split_once(':').map_or("", |(_, name)| name);
+            self.run_in_turn(name).await.unwrap_or_else(|error| {
+                let broken = BrokenClient::new(name, format!("cannot be run: {error}"));
+                Completion::Info(self.broken.insert(broken).to_string())
+            })
+        })
+    }
+
+    fn is_usable(&self) -> bool {
+        self.broken.is_none()
+    }
+
+    fn broken(&self) -> Option<&BrokenClient> {
+        self.broken.as_ref()
+    }
+}
+
+impl Runner {
+    async fn run_in_turn(&self, name: &str) -> io::Result<Completion> {
+        let drivers = &self.shared.drivers;
+        let _exclusive = if name.starts_with(SERIAL) { Some(drivers.write().await) } else { None };
+        let _shared = if name.starts_with(PARALLEL) { Some(drivers.read().await) } else { None };
+        self.run(name).await
+    }
+
+    async fn run(&self, name: &str) -> io::Result<Completion> {
+        let scratch = tempfile::tempdir()?;
+        let log = AssertionLog::watch(scratch.path())?;
+        let mut child = self.spawn(name, scratch.path(), &log)?;
+        let group = ProcessGroup(child.id().map(|id| Pid::from_raw(id.cast_signed())));
+        let timeout = Duration::from_secs(self.shared.options.seconds);
+        let status = tokio::time::timeout(timeout, child.wait()).await.ok().transpose()?;
+        if name.starts_with(FIRST) && status.is_some() {
+            // A setup may leave a service running for the other programs.
+            std::mem::forget(group);
+        } else {
+            drop(group);
+        }
+        let assertions = log.read()?;
+        let violation = assertions.iter().find_map(|(_, it)| it.violation.clone());
+        self.shared.assertions().merge(assertions);
+        Ok(match (violation, status) {
+            (Some(violation), _) => Completion::Fail(format!("a violation: {violation}")),
+            (None, None) => Completion::Info(format!("stopped after {timeout:?}")),
+            (None, Some(status)) if status.success() => Completion::Ok(Value::Int(0), None),
+            (None, Some(status)) => {
+                let line =
+                    ["stderr", "stdout"].iter().find_map(|it| last_line(&scratch.path().join(it)));
+                Completion::Fail(format!("{status}: {}", line.unwrap_or_default()))
+            }
+        })
+    }
+
+    /// Starts a program. Its output goes to files, because its children could keep a pipe open.
+    fn spawn(&self, name: &str, scratch: &Path, log: &AssertionLog) -> io::Result<Child> {
+        let mut command = Command::new(self.shared.options.directory.join(name));
+        command.env("SCHISM_NODE", self.node.to_string()).env("SCHISM_NODES", &self.nodes);
+        command.env(OUTPUT_VARIABLE, log.next_path()?).env("ANTITHESIS_OUTPUT_DIR", scratch);
+        command.stdout(File::create(scratch.join("stdout"))?);
+        command.stderr(File::create(scratch.join("stderr"))?);
+        command.stdin(Stdio::null()).process_group(0).spawn().map_err(|error| {
+            let remedy = match error.kind() {
+                ErrorKind::PermissionDenied => "make it executable with `chmod +x`",
+                _ => "check that its `#!` line names an interpreter and has a Unix line ending",
+            };
+            io::Error::other(format!("{error}; {remedy}"))
+        })
+    }
+}
+
+/// Kills a process group when it is dropped.
+struct ProcessGroup(Option<Pid>);
+
+impl Drop for ProcessGroup {
+    fn drop(&mut self) {
+        // This fails if all its processes have ended.
+        let _ = self.0.map(|group| killpg(group, Signal::SIGKILL));
+    }
+}
+
+fn last_line(path: &Path) -> Option<String> {
+    let (mut file, mut tail) = (File::open(path).ok()?, Vec::new());
+    file.seek(SeekFrom::Start(file.metadata().ok()?.len().saturating_sub(TAIL_BYTES))).ok()?;
+    file.take(TAIL_BYTES).read_to_end(&mut tail).ok()?;
+    String::from_utf8_lossy(&tail).lines().rfind(|line| !line.trim().is_empty()).map(str::to_owned)
+}

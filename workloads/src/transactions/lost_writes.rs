@@ -1,0 +1,111 @@
+//! Checks that the final reads of a run show every committed write.
+//!
+//! Isolation levels without real time allow a read of any old snapshot, so they hold even for a
+//! database that has lost everything. The final reads begin after quiescence, when a list must have
+//! every committed element and a written register a value. Which value is left to the level, because
+//! the order of versions need not follow real time.
+
+use std::collections::BTreeMap;
+
+use checker::{Anomaly, Checker, Finding, History, Operation, Value, Verdict};
+
+use super::micro_op::{self, Action, MicroOp};
+use crate::promise::Promise;
+
+/// A step of a committed transaction.
+type Step<'h> = (&'h Operation, MicroOp);
+
+pub(super) struct LostWrites {
+    pub(super) keyspace: String,
+}
+
+#[derive(Default)]
+struct Key<'h> {
+    writes: Vec<Step<'h>>,
+    /// The last final read of each node.
+    reads: BTreeMap<Option<&'h str>, Step<'h>>,
+}
+
+impl Checker for LostWrites {
+    fn name(&self) -> &'static str {
+        Promise::LostWrites.name()
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let keys = self.written_keys(history);
+        let anomalies: Vec<Anomaly> = keys.iter().filter_map(Key::first_loss).collect();
+        let (all, unread) = (keys.len(), keys.iter().filter(|key| key.reads.is_empty()).count());
+        let (verdict, summary) = match (anomalies.len(), unread) {
+            _ if all == 0 => (Verdict::Unknown, "no write was committed".to_owned()),
+            (0, 0) => (
+                Verdict::Valid,
+                format!("{all} written keys: no final read misses a committed write"),
+            ),
+            (0, _) => (
+                Verdict::Unknown,
+                format!("{unread} of {all} written keys had no successful final read"),
+            ),
+            (lost, _) => {
+                (Verdict::Invalid, format!("{lost} of {all} written keys lack a committed write"))
+            }
+        };
+        let (checker, keyspace) = (self.name().to_owned(), Some(self.keyspace.clone()));
+        Finding { checker, keyspace, verdict, summary, anomalies, levels: Vec::new() }
+    }
+}
+
+impl LostWrites {
+    fn written_keys<'h>(&self, history: &'h History) -> Vec<Key<'h>> {
+        let (prefix, start) = (format!("{}:", self.keyspace), start_of_final_reads(history));
+        let mut keys = BTreeMap::<_, Key<'_>>::new();
+        for operation in history.operations() {
+            let Some(database) = operation.key.as_deref().filter(|it| it.starts_with(&prefix))
+            else {
+                continue;
+            };
+            for step in operation.reply().and_then(micro_op::decode).unwrap_or_default() {
+                let key = keys.entry((database, step.key)).or_default();
+                if !step.is_read() {
+                    key.writes.push((operation, step));
+                } else if start.is_some_and(|start| operation.began >= start) {
+                    key.reads.insert(operation.node.as_deref(), (operation, step));
+                }
+            }
+        }
+        keys.into_values().filter(|key| !key.writes.is_empty()).collect()
+    }
+}
+
+impl Key<'_> {
+    fn first_loss(&self) -> Option<Anomaly> {
+        self.reads.values().find_map(|(reader, read)| {
+            let (writer, write) = self.writes.iter().find(|(_, write)| is_missing(write, &read.value))?;
+            Some(Anomaly {
+                name: "lost acknowledged write".to_owned(),
+                key: reader.key.clone(),
+                witness: vec![(*writer).clone(), (*reader).clone()],
+                because: format!(
+                    "The first transaction wrote {} to key {} and committed. The second is a final read, after \
+                     all faults had ended and replicas had time to catch up, and does not show it.",
+                    write.value, write.key
+                ),
+                cycle: Vec::new(),
+            })
+        })
+    }
+}
+
+fn is_missing(write: &MicroOp, found: &Value) -> bool {
+    match (write.action, found) {
+        (Action::Append, Value::Set(elements)) => !elements.contains(&write.number()),
+        (Action::Append, Value::List(elements)) => !elements.contains(&write.value),
+        _ => *found == Value::Nil,
+    }
+}
+
+fn start_of_final_reads(history: &History) -> Option<u64> {
+    history.nemesis().iter().find_map(|event| match &event.value {
+        Value::Note(note) if note.get("phase")? == "final reads" => Some(event.time),
+        _ => None,
+    })
+}
