@@ -26,6 +26,7 @@ mod sandbox;
 mod schema;
 mod targets;
 mod users;
+mod verdicts;
 mod workspace;
 
 use std::env;

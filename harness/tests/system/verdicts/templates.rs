@@ -1,0 +1,78 @@
+//! Tests the verdicts on test templates.
+
+use super::assertion;
+use crate::workspace::{Workspace, assert_has};
+
+/// Returns a workspace whose suite `good` also has these scripts.
+fn template(scripts: &[(&str, &str)]) -> Workspace {
+    let workspace = Workspace::new();
+    for (name, script) in scripts {
+        workspace.script(&format!("good.template/{name}"), script);
+    }
+    workspace
+}
+
+fn edit_suite(workspace: &Workspace, from: &str, to: &str) {
+    let suite = workspace.read("good.yaml");
+    assert_has(&suite, from);
+    workspace.write("good.yaml", &suite.replace(from, to));
+}
+
+#[test]
+fn a_false_always_is_a_violation_although_a_later_process_truncates_the_file() {
+    let wait = r#"while [ -e "$ANTITHESIS_SDK_LOCAL_OUTPUT" ]; do sleep 0.01; done"#;
+    let script =
+        [&assertion("always", "durable", false), wait, &assertion("sometimes", "retried", true)];
+    let workspace = template(&[("finally_a", &script.join("\n"))]);
+    assert_has(&workspace.schism("run good.yaml", 1).out, r#"assertion "durable" failed"#);
+    let summary: results::Summary =
+        serde_json::from_str(&workspace.read("runs/good/latest/summary.json")).unwrap();
+    assert_eq!(summary.marks["retried"].hits, 1);
+}
+
+#[test]
+fn a_check_that_cannot_be_started_is_an_error() {
+    let workspace = template(&[("finally_a", "")]);
+    workspace.write("good.template/finally_a", "#!/bin/sh\r\nexit 1\r\n");
+    assert_has(&workspace.schism("run good.yaml", 255).err, "Unix line ending");
+    workspace.write("good.template/eventually_b", "#!/bin/sh\nexit 1\n");
+    assert_has(&workspace.schism("run good.yaml", 255).err, "chmod +x");
+}
+
+#[test]
+fn a_check_that_never_ends_leaves_the_run_unknown() {
+    let workspace = template(&[("eventually_a", "sleep 600")]);
+    edit_suite(&workspace, "good.template", "good.template, seconds: 1");
+    assert_has(&workspace.schism("run good.yaml", 2).out, "eventually_a");
+}
+
+#[test]
+fn an_exit_code_counts_while_a_child_keeps_the_output_open() {
+    let workspace = template(&[("finally_a", "sleep 600 & echo lost; exit 1")]);
+    assert_has(&workspace.schism("run good.yaml", 1).out, "exit status: 1: lost");
+}
+
+#[test]
+fn children_end_with_their_program() {
+    let leave_child = "exec 9>lock; flock 9; sleep 600 &";
+    template(&[("eventually_a", leave_child), ("finally_a", "flock -w 30 lock true")])
+        .schism("run good.yaml", 0);
+}
+
+#[test]
+fn one_setup_runs_and_every_report_names_the_other() {
+    let workspace = template(&[("first_a", "mkdir schema"), ("first_b", "mkdir schema")]);
+    let terminal = workspace.schism("run good.yaml", 0).out;
+    assert!(workspace.path("schema").exists());
+    let report = |name| workspace.read(&format!("runs/good/latest/{name}"));
+    for text in [terminal, report("report.md"), report("report.html"), report("summary.json")] {
+        assert_has(&text, "did not choose: first");
+    }
+}
+
+#[test]
+fn serial_drivers_of_different_clients_do_not_overlap() {
+    let workspace = template(&[("serial_driver_a", "mkdir busy && sleep 0.2 && rmdir busy")]);
+    edit_suite(&workspace, "clients: 1\n    rate: 20", "clients: 4");
+    workspace.schism("run good.yaml", 0);
+}
