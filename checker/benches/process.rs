@@ -45,12 +45,15 @@ fn run(file: &Path) -> [String; 4] {
 
 /// Returns the peak memory of this process, in megabytes.
 pub(crate) fn memory() -> u64 {
-    let status =
-        std::fs::read_to_string("/proc/self/status").expect("Linux provides /proc/self/status");
-    let line =
-        status.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("the status has a peak");
-    let kilobytes: u64 = line.trim().trim_end_matches(" kB").parse().expect("a number in kB");
-    kilobytes * 1024 / 1_000_000
+    memory_of(std::process::id()).expect("Linux reports the peak of a running process")
+}
+
+/// Returns the peak memory of a running process, in megabytes.
+pub(crate) fn memory_of(process: u32) -> Option<u64> {
+    let status = std::fs::read_to_string(format!("/proc/{process}/status")).ok()?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
+    let kilobytes: u64 = line.trim().trim_end_matches(" kB").parse().ok()?;
+    Some(kilobytes * 1024 / 1_000_000)
 }
 
 /// Returns the load of the machine.

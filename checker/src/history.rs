@@ -105,6 +105,12 @@ impl History {
         History { times_go_back: true, ..self }
     }
 
+    /// Returns this history, whose file orders only the operations of each process.
+    pub(crate) fn without_real_time(mut self) -> History {
+        self.ledger.forget_real_time();
+        self
+    }
+
     /// Returns this history, of whose file the order of the lines is certain.
     pub(crate) fn whose_order_is_certain(self) -> History {
         History { times_go_back: false, ..self }

@@ -8,7 +8,7 @@ use crate::judge::{
     Pipelines, Quiescence, Reaping, Resurrection, Scaling, Service, SetFull, Starvation,
 };
 use crate::keyspace::Keyspace;
-use crate::level::Level;
+use crate::level::{ClientOrder, Level};
 use crate::model::{Foreign, ModelHints, ModelName, Taken};
 use crate::pipeline;
 use crate::promise::Promise;
@@ -92,7 +92,9 @@ pub fn usual_promise(history: &History) -> Promise {
 fn of_several_keys(taken: Taken, signs: &ModelHints<'_>) -> Option<Promise> {
     match taken {
         Taken::Foreign(Foreign::Transactions | Foreign::GroupReads) => {
-            Some(Promise::Isolation(Level::STRICT_SERIALIZABLE))
+            let order =
+                if signs.has_real_time() { ClientOrder::RealTime } else { ClientOrder::Process };
+            Some(Promise::Isolation(Level { order, ..Level::STRICT_SERIALIZABLE }))
         }
         Taken::Foreign(Foreign::Balances) if signs.asks(&Function::Transfer) => Some(Promise::Bank),
         _ => None,
@@ -131,7 +133,7 @@ fn for_model(keyspace: &Keyspace, signs: &ModelHints<'_>, terms: &Terms) -> Vec<
     let mut checkers: Vec<Box<dyn Checker>> = vec![Box::new(activity)];
     let is_counter = taken == Taken::For(ModelName::Counter);
     if let Some(Promise::Isolation(level)) = of_several_keys(taken, signs) {
-        checkers.push(Box::new(terms.transactions(keyspace.clone(), level).alone()));
+        checkers.push(Box::new(terms.transactions(keyspace.clone(), level)));
     } else if of_several_keys(taken, signs) == Some(Promise::Bank) {
         checkers
             .push(Box::new(Bank::new(keyspace.clone()).where_overdrafts_are(Overdrafts::Unknown)));

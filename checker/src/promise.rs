@@ -10,6 +10,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use crate::compat::in_promise::*;
+use crate::event::Function;
+use crate::history::History;
 use crate::level::Level;
 
 /// The default time within which a system must answer again after the last fault has healed.
@@ -107,9 +109,18 @@ impl Promise {
             Promise::Resurrection => Some("deleted"),
             Promise::Convergence => Some("convergent"),
             Promise::Liveness => Some("live"),
-            Promise::Isolation(level) => level.alias(),
+            // `causal` is a promise of its own, which also covers plain registers.
+            Promise::Isolation(level) if level != Level::CAUSAL => level.alias(),
             _ => None,
         }
+    }
+
+    /// Returns what the promise means for `history`: of transactions, `causal` is an isolation level.
+    #[must_use]
+    pub fn applied_to(self, history: &History) -> Promise {
+        let is_level =
+            self == Promise::Causal && history.ledger().functions().contains(&Function::Txn);
+        if is_level { Promise::Isolation(Level::CAUSAL) } else { self }
     }
 
     /// Whether certificates exist for the promise.
@@ -157,6 +168,7 @@ impl FromStr for Promise {
     fn from_str(name: &str) -> Result<Promise, NoSuchPromise> {
         let found =
             Promise::all().find(|promise| promise.name() == name || promise.alias() == Some(name));
+        let found = found.or_else(|| name.parse().ok().map(Promise::Isolation));
         found.ok_or_else(|| NoSuchPromise(name.to_owned()))
     }
 }

@@ -8,6 +8,8 @@
 //!   snapshot isolation  allowed    undecided         G-single-realtime
 //!   serializable        G2-item    G2-item           G-single-realtime
 //! ```
+//!
+//! The rows between read committed and snapshot isolation appear only if those two differ.
 
 use std::fmt::Write as _;
 
@@ -24,9 +26,6 @@ const ORDERS: [(&str, &str); 3] = [
     ("real-time order", "(strong, strict)"),
 ];
 
-/// Width of the first column in a terminal: that of `snapshot isolation`.
-const NAME_COLUMNS: usize = 18;
-
 /// The sentence that explains the cells.
 pub(crate) const LEGEND: &str = "A level is ruled out where a cell names an anomaly.";
 
@@ -36,7 +35,7 @@ pub(crate) const LEGEND: &str = "A level is ruled out where a cell names an anom
 pub(crate) struct LevelTable {
     /// The checkers that came to these verdicts, with their keyspace.
     pub(crate) by: String,
-    rows: [(&'static str, [Cell; 3]); 4],
+    rows: Vec<(&'static str, [Cell; 3])>,
 }
 
 /// The verdict on one level.
@@ -62,7 +61,14 @@ impl LevelTable {
         let table = |group: &Vec<&Finding>| {
             let cell = |isolation, order| Cell::of(group[0], Level { isolation, order });
             let row = |of| (name(of), ClientOrder::ALL.map(|order| cell(of, order)));
-            LevelTable { by: wording::checkers(group), rows: Isolation::ALL.map(row) }
+            let verdicts = |of| row(of).1.map(|cell| cell.verdict);
+            let has_gap = verdicts(Isolation::ReadCommitted) != verdicts(Isolation::Snapshot);
+            // Findings of earlier releases have only four isolations.
+            let is_known =
+                |of: &Isolation| group[0].levels.iter().any(|it| it.level.isolation == *of);
+            let shown = Isolation::all()
+                .filter(|of| Isolation::ALL.contains(of) || has_gap && is_known(of));
+            LevelTable { by: wording::checkers(group), rows: shown.map(row).collect() }
         };
         groups.iter().map(table).collect()
     }
@@ -74,7 +80,8 @@ impl LevelTable {
             let all = format!("Isolation levels, {by}: all are allowed, up to the strongest.");
             return style.wrap("", &all);
         }
-        let room = style.columns().saturating_sub(2 + NAME_COLUMNS) / 3 - 2;
+        let name_columns = self.rows.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
+        let room = style.columns().saturating_sub(2 + name_columns) / 3 - 2;
         let has_room = self.cells().all(|cell| cell.text.chars().count() <= room);
         let mut lines = vec![
             ("", ORDERS.map(|(order, _)| (order.to_owned(), None))),
@@ -92,7 +99,7 @@ impl LevelTable {
             }
         }
         let title = format!("{}, {}", style.bold("Isolation levels"), style.dim(&by));
-        format!("{title}\n\n{}\n{}", aligned(&lines, style), style.wrap("  ", LEGEND))
+        format!("{title}\n\n{}\n{}", aligned(&lines, name_columns, style), style.wrap("  ", LEGEND))
     }
 
     /// Formats the table as Markdown, without a title. `escape` is applied to each cell.
@@ -143,10 +150,10 @@ impl Cell {
 type Line<'a> = (&'a str, [(String, Option<Verdict>); 3]);
 
 /// Aligns the columns. It pads outside of the colours, because escape sequences have no width.
-fn aligned(lines: &[Line<'_>], style: Style) -> String {
+fn aligned(lines: &[Line<'_>], name_columns: usize, style: Style) -> String {
     let widest = |at: usize| lines.iter().map(|(_, cells)| cells[at].0.chars().count()).max();
     let line = |(name, cells): &Line<'_>| {
-        let mut line = format!("  {name:NAME_COLUMNS$}");
+        let mut line = format!("  {name:name_columns$}");
         for (at, (text, verdict)) in cells.iter().enumerate() {
             line += "  ";
             match verdict {
@@ -164,6 +171,12 @@ fn name(isolation: Isolation) -> &'static str {
     match isolation {
         Isolation::ReadUncommitted => "read uncommitted",
         Isolation::ReadCommitted => "read committed",
+        Isolation::CursorStability => "cursor stability",
+        Isolation::MonotonicAtomicView => "monotonic atomic view",
+        Isolation::ReadAtomic => "read atomic",
+        Isolation::Causal => "causal",
+        Isolation::Prefix => "prefix",
+        Isolation::ParallelSnapshot => "parallel snapshot",
         Isolation::Snapshot => "snapshot isolation",
         Isolation::Serializable => "serializable",
     }

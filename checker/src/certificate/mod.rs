@@ -93,6 +93,16 @@ impl Certificate {
         finding: Finding,
         order: impl FnOnce() -> Vec<usize>,
     ) -> Certificate {
+        Certificate::unverified(promise, history, finding, order).verified(history)
+    }
+
+    /// Builds a certificate about all keys together, to which the caller adds what `finding` assumes.
+    pub(crate) fn unverified(
+        promise: Promise,
+        history: &History,
+        finding: Finding,
+        order: impl FnOnce() -> Vec<usize>,
+    ) -> Certificate {
         let claim = match (finding.verdict, finding.anomalies.into_iter().next()) {
             (Verdict::Valid, _) => Claim::Valid { order: order() },
             (Verdict::Invalid, Some(anomaly)) => {
@@ -102,17 +112,17 @@ impl Certificate {
             _ => Claim::Unknown { why: finding.summary },
         };
         let operations = history.operations().len();
-        let said = |claim| {
-            let initial = history.ledger().value(history.ledger().initial(None));
-            let keys = vec![OfKey { key: None, model: None, initial, claim }];
-            Certificate { promise, operations, keys }
-        };
-        let certificate = said(claim);
-        // A claim that cannot be verified is not made.
-        match verify(history, &certificate) {
-            Ok(_) => certificate,
-            Err(Refuted { why, .. }) => said(Claim::Unknown { why }),
+        let initial = history.ledger().value(history.ledger().initial(None));
+        let keys = vec![OfKey { key: None, model: None, initial, claim }];
+        Certificate { promise, operations, keys }
+    }
+
+    /// Withdraws the claim about all keys together if it cannot be verified.
+    pub(crate) fn verified(mut self, history: &History) -> Certificate {
+        if let Err(Refuted { why, .. }) = verify(history, &self) {
+            self.keys[0].claim = Claim::Unknown { why };
         }
+        self
     }
 }
 
@@ -123,7 +133,7 @@ pub struct OfKey {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// The model that the key was checked against; absent if the promise is not about single
-    /// objects.
+    /// objects. For transactions, `Register` states that keys are known to have begun with `initial`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub model: Option<Kind>,
     /// The value that the register held before the first line; for all keys together, the value of
@@ -142,7 +152,7 @@ pub enum Claim {
     /// The operations have a valid order.
     Valid {
         /// Lines of the invocations, from one, in that order. It has every operation that happened,
-        /// and those of unknown outcome that took effect. Under snapshot isolation each transaction
+        /// and those of unknown outcome that took effect. Under prefix and snapshot isolation each transaction
         /// stands twice: for its start and for its commit.
         order: Vec<usize>,
     },

@@ -76,7 +76,7 @@ pub(crate) fn checked(time: Time, all: &[Operation], mut of: OfKey) -> OfKey {
 /// Verifies a claim about all keys together.
 fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, String> {
     let (promise, all) = (certificate.promise, history.operations());
-    let [OfKey { key: None, initial, claim, .. }] = &certificate.keys[..] else {
+    let [OfKey { key: None, initial, claim, model }] = &certificate.keys[..] else {
         return Err(format!("a certificate of {promise} has one entry for all keys together"));
     };
     let every: Vec<&Operation> = all.iter().collect();
@@ -88,7 +88,7 @@ fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, Strin
             Promise::Causal | Promise::Sessions => {
                 Store::of(all, initial).keeps(promise, &named(&every, order)?)
             }
-            Promise::Isolation(level) => transactions::keep(all, initial, level, order),
+            Promise::Isolation(level) => transactions::keep(history, initial, level, order),
             Promise::Bank | Promise::ConstantSum => balances::agree(&every, may_overdraw),
             Promise::Set => elements::keep(all),
             Promise::Liveness => progress::is_made(history),
@@ -101,7 +101,9 @@ fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, Strin
                 Promise::Causal | Promise::Sessions => {
                     Store::of(all, initial).breaks(promise, &few)
                 }
-                Promise::Isolation(level) => transactions::are_broken(all, initial, level, witness),
+                Promise::Isolation(level) => {
+                    transactions::are_broken(history, initial, model.is_none(), level, witness)
+                }
                 Promise::Bank | Promise::ConstantSum => {
                     balances::are_broken(&every, &few, may_overdraw)
                 }

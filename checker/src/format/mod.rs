@@ -5,6 +5,7 @@
 //! json    [{"process":0,"type":"invoke","f":"read","index":0}, …]         any other events in JSON
 //! edn     {:process 0, :type :invoke, :f :read, :value nil, :time 1}      as Jepsen stores it
 //! log     INFO  jepsen.util - 0 :invoke :read nil                         as Jepsen and Knossos log it
+//! plume   w(7,1,0,12)                                                     one step of a transaction a line
 //! ```
 //!
 //! `input` converts a file to text: decompressed and in UTF-8. Each parser converts client events
@@ -26,6 +27,7 @@ mod json;
 mod jsonl;
 mod log;
 mod parts;
+mod plume;
 mod recent;
 mod recognise;
 mod scan;
@@ -54,6 +56,8 @@ pub enum Format {
     Edn,
     /// Lines of a Jepsen log.
     Log,
+    /// The text format of Plume: one step of a transaction a line.
+    Plume,
 }
 
 /// Options for parsing a file.
@@ -110,7 +114,11 @@ pub(crate) fn read(reader: impl Read, options: &Options<'_>) -> Result<History, 
     })?;
     let recognised = || recognise(&input.head, options.name).map_err(HistoryError::Unrecognised);
     let format = options.format.map_or_else(recognised, Ok)?;
-    let title = if format == Format::Log { 0 } else { recognise::title(&input.head) };
+    let title = if matches!(format, Format::Log | Format::Plume) {
+        0
+    } else {
+        recognise::title(&input.head)
+    };
     // Blanks out the title but keeps its line ends, so that later lines keep their numbers.
     input.head[..title].iter_mut().filter(|byte| **byte != b'\n').for_each(|byte| *byte = b' ');
     let (kind, cut) = (json::kind_of(&input.head), input.cut());
@@ -127,6 +135,7 @@ pub(crate) fn read(reader: impl Read, options: &Options<'_>) -> Result<History, 
         (Format::JsonLines, _) => json::read(whole, independent, options.order),
         (Format::Edn, _) => edn::read(whole, independent, options.order),
         (Format::Log, _) => log::read(whole, independent),
+        (Format::Plume, _) => plume::read(whole),
     }?;
     // Jepsen numbers events in their order, which is then certain.
     let history = if is_numbered { history.whose_order_is_certain() } else { history };

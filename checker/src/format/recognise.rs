@@ -1,6 +1,6 @@
 //! Detects the format of a text from its first bytes; the file name decides only if they do not.
 
-use super::{Format, log};
+use super::{Format, log, plume};
 
 /// The supported formats, for error messages.
 const KNOWN: &str = "a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), or a log of \
@@ -32,6 +32,7 @@ pub fn recognise(head: &[u8], name: Option<&str>) -> Result<Format, String> {
         [b'#', b' ' | b'#', ..] => {}
         [b'[' | b'(' | b'#' | b';', ..] => return Ok(Format::Edn),
         _ if text.starts_with(b"jepsen.history.Op") => return Ok(Format::Edn),
+        _ if plume::is_plume(text) => return Ok(Format::Plume),
         _ => {}
     }
     let plain = log::without_colours(text);

@@ -4,15 +4,15 @@
 //! |---|---|---|
 //! | G0 | only `ww` | read uncommitted |
 //! | G1c | `wr`, and no `rw` | read committed |
-//! | G-single | one `rw` | snapshot isolation |
-//! | G-nonadjacent | several `rw`, no two in a row | snapshot isolation |
+//! | G-single | one `rw` | parallel snapshot isolation; without `ww`, causal; with two edges, read atomic |
+//! | G-nonadjacent | several `rw`, no two in a row | snapshot isolation; without `ww`, prefix |
 //! | G2-item | two `rw` in a row | serializable |
 //!
 //! Source: Adya, "Weak Consistency", 1999, §3.2 and §4.1; the names with suffixes are Elle's.
 
 use super::graph::Link;
 use super::table::{Table, Txn};
-use crate::finding::DependencyKind::{self, Process, ReadWrite, RealTime, WriteRead};
+use crate::finding::DependencyKind::{self, Process, ReadWrite, RealTime, WriteRead, WriteWrite};
 use crate::level::{ClientOrder, Isolation, Level};
 
 /// The class of a cycle, the worst first.
@@ -97,12 +97,21 @@ impl Cycle {
         }
     }
 
-    /// Returns the weakest level that forbids the cycle.
+    /// Returns the weakest level that forbids every cycle with such edges.
     pub(super) fn forbidden_by(&self) -> Level {
+        let mut edges = self.links.iter().map(|link| link.edge);
+        let has_ww = edges.clone().any(|edge| edge.kind == WriteWrite);
+        // A version order that is inferred from the order of clients presumes causality.
+        let needs_causality = self.links.len() > 2
+            || edges.any(|edge| edge.kind == ReadWrite && edge.order != ClientOrder::Any);
         let isolation = match self.class() {
             Class::G0 => Isolation::ReadUncommitted,
             Class::G1c => Isolation::ReadCommitted,
-            Class::Single | Class::Nonadjacent => Isolation::Snapshot,
+            Class::Single if has_ww => Isolation::ParallelSnapshot,
+            Class::Single if needs_causality => Isolation::Causal,
+            Class::Single => Isolation::ReadAtomic,
+            Class::Nonadjacent if has_ww => Isolation::Snapshot,
+            Class::Nonadjacent => Isolation::Prefix,
             Class::G2 => Isolation::Serializable,
         };
         let order = self.links.iter().map(|link| link.edge.order).max().unwrap_or(ClientOrder::Any);

@@ -7,11 +7,15 @@
 //!
 //! Source: Adya, "Weak Consistency", 1999, §3.1.4 (the direct serialization graph).
 
+use std::sync::OnceLock;
+
 use rayon::prelude::*;
+use smallvec::SmallVec;
 
 use super::graph::{Edge, Fan, Graph, Link};
 use super::misread::Misread;
-use super::table::{Table, Txn};
+use super::reads_from::ReadsFrom;
+use super::table::{Access, Table, Txn};
 use super::versions::{Succession, Versions};
 use crate::finding::DependencyKind;
 use crate::level::ClientOrder;
@@ -23,7 +27,9 @@ const KEYS_AT_A_TIME: usize = 256;
 #[derive(Clone, Debug)]
 pub(super) struct UnorderedWrite {
     pub(super) writer: Txn,
-    pub(super) readers: Vec<Txn>,
+    pub(super) readers: SmallVec<[Txn; 4]>,
+    /// A reader that also writes the key.
+    pub(super) updater: Option<Txn>,
 }
 
 /// What the keys of a table reveal.
@@ -35,6 +41,11 @@ pub(super) struct Evidence {
     pub(super) unordered: Vec<Vec<UnorderedWrite>>,
     /// Keys that cannot be called valid, by index, with the reason.
     pub(super) doubts: Vec<(usize, String)>,
+    /// For each key with reads that several writes could explain, its index and these reads.
+    pub(super) ambiguous: Vec<(usize, Vec<Access>)>,
+    reads_from: OnceLock<ReadsFrom>,
+    /// The times that the first search estimated for the transactions.
+    pub(super) clock: OnceLock<Vec<u32>>,
 }
 
 /// What some keys reveal.
@@ -45,6 +56,7 @@ struct Part {
     misreads: Vec<(usize, Misread)>,
     unordered: Vec<Vec<UnorderedWrite>>,
     doubts: Vec<(usize, String)>,
+    ambiguous: Vec<(usize, Vec<Access>)>,
 }
 
 impl Evidence {
@@ -64,9 +76,24 @@ impl Evidence {
             all.misreads.extend(part.misreads);
             all.unordered.extend(part.unordered);
             all.doubts.extend(part.doubts);
+            all.ambiguous.extend(part.ambiguous);
         }
-        let Part { fans, misreads, unordered, doubts, .. } = all;
-        Evidence { graph: Graph::of(table, links, &fans), misreads, unordered, doubts }
+        let Part { fans, misreads, unordered, doubts, ambiguous, .. } = all;
+        let graph = Graph::of(table, links, &fans);
+        Evidence {
+            graph,
+            misreads,
+            unordered,
+            doubts,
+            ambiguous,
+            reads_from: OnceLock::new(),
+            clock: OnceLock::new(),
+        }
+    }
+
+    /// Returns the version that each read returned. Built on first use, because few checks need it.
+    pub(super) fn reads_from(&self, table: &Table<'_>) -> &ReadsFrom {
+        self.reads_from.get_or_init(|| ReadsFrom::of(table))
     }
 }
 
@@ -75,7 +102,10 @@ impl Part {
         for version in &versions.all {
             if let Some(writer) = version.writer {
                 for reader in &version.readers {
-                    self.link(writer, *reader, DependencyKind::WriteRead, ClientOrder::Any);
+                    self.link(
+                        Edge::new(writer, DependencyKind::WriteRead, ClientOrder::Any),
+                        *reader,
+                    );
                 }
             }
         }
@@ -90,6 +120,9 @@ impl Part {
         }
         self.misreads.extend(versions.misreads.into_iter().map(|misread| (key, misread)));
         self.doubts.extend(versions.doubt.map(|doubt| (key, doubt)));
+        if !versions.ambiguous.is_empty() {
+            self.ambiguous.push((key, versions.ambiguous));
+        }
     }
 
     /// Adds the edges of `successions`, which share their earlier version and the order they need.
@@ -98,31 +131,54 @@ impl Part {
             (&versions.all[successions[0].earlier], successions[0].basis.order());
         let readers = &earlier.readers;
         let is_wide = readers.len() * successions.len() > 2 * (readers.len() + successions.len());
-        let (mut writers, mut updaters) = (Vec::new(), 0);
+        // Under cursor stability, the order of clients says nothing about the versions that they read.
+        let updater = earlier.updater.filter(|_| order == ClientOrder::Any);
+        let mut writers = Vec::new();
         for succession in successions {
             let later = versions.all[succession.later].writer.expect("it is not the initial one");
-            if let Some(writer) = earlier.writer.filter(|_| succession.basis.orders_writers()) {
-                self.link(writer, later, DependencyKind::WriteWrite, order);
+            if let Some(from) = earlier.writer.filter(|_| succession.basis.orders_writers()) {
+                let is_update = earlier.read_back_by == Some(later);
+                self.link(Edge { from, kind: DependencyKind::WriteWrite, order, is_update }, later);
             }
-            // Through a fan, a reader that is also a later writer would depend on itself.
-            if is_wide && readers.binary_search(&later).is_err() {
-                writers.push(later);
-                continue;
-            }
-            // Two such readers are a lost update. More of them would add many edges and no verdict.
-            updaters += usize::from(is_wide);
-            for reader in readers.iter().take_while(|_| updaters <= 2) {
-                self.link(*reader, later, DependencyKind::ReadWrite, order);
+            writers.extend(is_wide.then_some(later));
+            for &from in if is_wide { updater.as_slice() } else { readers } {
+                let is_update = updater == Some(from);
+                self.link(Edge { from, kind: DependencyKind::ReadWrite, order, is_update }, later);
             }
         }
-        if !writers.is_empty() {
-            self.fans.push(Fan { readers: readers.to_vec(), writers, order });
+        if is_wide {
+            // Through a single fan, a reader that is also a later writer would depend on itself.
+            let (mut both, blind): (Vec<Txn>, Vec<Txn>) =
+                writers.iter().partition(|later| readers.binary_search(later).is_ok());
+            both.sort_unstable();
+            let others =
+                readers.iter().copied().filter(|reader| both.binary_search(reader).is_err());
+            self.fan(readers, &blind, order);
+            self.fan(&others.collect::<Vec<Txn>>(), &both, order);
+            self.fan_among(&both, order);
         }
     }
 
-    fn link(&mut self, from: Txn, to: Txn, kind: DependencyKind, order: ClientOrder) {
-        if from != to {
-            self.links.push(Link { to, edge: Edge { from, kind, order } });
+    fn fan(&mut self, readers: &[Txn], writers: &[Txn], order: ClientOrder) {
+        if !readers.is_empty() && !writers.is_empty() {
+            self.fans.push(Fan { readers: readers.to_vec(), writers: writers.to_vec(), order });
+        }
+    }
+
+    /// Adds an `rw` edge from each of `txns` to each other one, in O(n log n) space.
+    fn fan_among(&mut self, txns: &[Txn], order: ClientOrder) {
+        if txns.len() > 1 {
+            let (left, right) = txns.split_at(txns.len() / 2);
+            for (half, other) in [(left, right), (right, left)] {
+                self.fan(half, other, order);
+                self.fan_among(half, order);
+            }
+        }
+    }
+
+    fn link(&mut self, edge: Edge, to: Txn) {
+        if edge.from != to {
+            self.links.push(Link { to, edge });
         }
     }
 }
@@ -131,7 +187,7 @@ fn rivals(versions: &Versions) -> Vec<UnorderedWrite> {
     let rival = |index: &usize| {
         let version = &versions.all[*index];
         let writer = version.writer.expect("the initial version comes first");
-        UnorderedWrite { writer, readers: version.readers.to_vec() }
+        UnorderedWrite { writer, readers: version.readers.clone(), updater: version.updater }
     };
     versions.unordered.iter().map(rival).collect()
 }

@@ -9,12 +9,14 @@
 //! | isolation | edges besides the order of clients |
 //! |---|---|
 //! | read uncommitted | `ww` |
-//! | read committed | `ww`, `wr` |
-//! | snapshot isolation | all, between two vertices a transaction: its start and its commit |
+//! | read committed, and those that `schedule::visibility` decides | `ww`, `wr` |
+//! | cursor stability | also `rw` from a reader that writes the same key |
+//! | prefix, snapshot isolation | all, between two vertices a transaction: its start and its commit |
 //! | serializable | all |
 //!
 //! Under snapshot isolation, `rw` leads from a start to a commit, and every other edge from a commit to
-//! a start. So exactly the cycles without two `rw` in a row remain.
+//! a start. So exactly the cycles without two `rw` in a row remain. Under prefix, `ww` leads from a
+//! commit to a commit, because writers of one key may overlap.
 //!
 //! Source: Cerone and Gotsman, "Analysing Snapshot Isolation", 2016, theorem 9.
 
@@ -27,7 +29,7 @@ use crate::level::{ClientOrder, Isolation, Level};
 /// A transaction or a junction. Junctions are numbered after the transactions.
 pub(super) type Node = u32;
 
-/// A node, or under snapshot isolation also a commit. Commits are numbered after the nodes.
+/// A node, or in a split view also a commit. Commits are numbered after the nodes.
 pub(super) type Vertex = u32;
 
 /// An edge, as its target stores it.
@@ -37,6 +39,15 @@ pub(super) struct Edge {
     pub(super) kind: DependencyKind,
     /// The order of clients that the store must respect for the edge to exist.
     pub(super) order: ClientOrder,
+    /// Whether the reader of an `rw` edge also writes the key, or the later writer of a `ww` edge reads it
+    /// back and so sees the earlier write. For real time, whether the edge leads to no read-only transaction.
+    pub(super) is_update: bool,
+}
+
+impl Edge {
+    pub(super) fn new(from: Node, kind: DependencyKind, order: ClientOrder) -> Edge {
+        Edge { from, kind, order, is_update: false }
+    }
 }
 
 /// An edge with its target.
@@ -76,7 +87,7 @@ impl Builder {
     fn add_fan(&mut self, fan: &Fan) {
         let junction = self.junction();
         let (kind, order) = (DependencyKind::ReadWrite, fan.order);
-        let link = |from, to| Link { to, edge: Edge { from, kind, order } };
+        let link = |from, to| Link { to, edge: Edge::new(from, kind, order) };
         self.links.extend(fan.readers.iter().map(|reader| link(*reader, junction)));
         self.links.extend(fan.writers.iter().map(|writer| link(junction, *writer)));
     }
@@ -86,14 +97,21 @@ impl Builder {
         let mut last = HashMap::new();
         for to in (0..table.len()).filter(|txn| !table.has_failed(*txn)) {
             let from = last.insert(table.entry(to).process, to);
-            self.links.extend(from.map(|from| Link { to, edge: Edge { from, kind, order } }));
+            self.links.extend(from.map(|from| Link { to, edge: Edge::new(from, kind, order) }));
         }
     }
 
     /// Adds a junction for each run of acknowledgements that an invocation follows.
     fn add_real_time(&mut self, table: &Table<'_>) {
         let (kind, order) = (DependencyKind::RealTime, ClientOrder::RealTime);
-        let link = |from, to| Link { to, edge: Edge { from, kind, order } };
+        let mut writes = vec![false; table.len() as usize];
+        for write in table.keys.iter().flat_map(|key| &key.accesses).filter(|it| it.is_write()) {
+            writes[write.txn as usize] = true;
+        }
+        let link = |from, to: Node| {
+            let is_update = *writes.get(to as usize).unwrap_or(&true);
+            Link { to, edge: Edge { from, kind, order, is_update } }
+        };
         let ends = (0..table.len()).filter_map(|txn| Some((table.entry(txn).returned()?, txn)));
         let mut ends: Vec<(u32, Txn)> = ends.collect();
         ends.sort_unstable();
@@ -121,7 +139,9 @@ impl Graph {
             builder.add_fan(fan);
         }
         builder.add_processes(table);
-        builder.add_real_time(table);
+        if table.has_real_time() {
+            builder.add_real_time(table);
+        }
         links.push(builder.links);
         // A counting sort by target. Filling each range from its end leaves its start behind.
         let (mut starts, mut total) = (vec![0; builder.nodes as usize + 1], 0);
@@ -132,7 +152,7 @@ impl Graph {
             total += *start;
             *start = total;
         }
-        let unset = Edge { from: 0, kind: DependencyKind::WriteWrite, order: ClientOrder::Any };
+        let unset = Edge::new(0, DependencyKind::WriteWrite, ClientOrder::Any);
         let mut edges = vec![unset; total];
         for link in links.into_iter().flatten().rev() {
             starts[link.to as usize] -= 1;
@@ -151,7 +171,7 @@ impl Graph {
 
     /// Returns the part of the graph that `level` respects.
     pub(super) fn view(&self, level: Level) -> View<'_> {
-        View { graph: self, level }
+        View { graph: self, level, has_fresh_writers: false }
     }
 }
 
@@ -160,12 +180,14 @@ impl Graph {
 pub(super) struct View<'g> {
     pub(super) graph: &'g Graph,
     pub(super) level: Level,
+    /// Whether transactions that write also respect real time, although the level does not require it.
+    pub(super) has_fresh_writers: bool,
 }
 
 impl<'g> View<'g> {
     /// Whether a transaction has one vertex for its start, which is its node, and one for its commit.
     fn is_split(self) -> bool {
-        self.level.isolation == Isolation::Snapshot
+        matches!(self.level.isolation, Isolation::Prefix | Isolation::Snapshot)
     }
 
     /// Returns the number of vertices.
@@ -177,6 +199,11 @@ impl<'g> View<'g> {
     pub(super) fn commit(self, node: Node) -> Vertex {
         let is_apart = self.is_split() && self.graph.is_transaction(node);
         if is_apart { node + self.graph.nodes() } else { node }
+    }
+
+    /// Returns the vertex of `txn` that follows the commits of earlier writers of its keys.
+    pub(super) fn overwrite(self, txn: Txn) -> Vertex {
+        if self.level.isolation == Isolation::Prefix { self.commit(txn) } else { txn }
     }
 
     pub(super) fn node(self, vertex: Vertex) -> Node {
@@ -194,12 +221,17 @@ impl<'g> View<'g> {
     }
 
     fn respects(self, edge: Edge) -> bool {
-        let weakest = match edge.kind {
-            DependencyKind::WriteRead => Isolation::ReadCommitted,
-            DependencyKind::ReadWrite => Isolation::Snapshot,
-            _ => Isolation::ReadUncommitted,
-        };
-        self.level.implies(Level { isolation: weakest, order: edge.order })
+        let is_assumed =
+            self.has_fresh_writers && edge.kind == DependencyKind::RealTime && edge.is_update;
+        (edge.order <= self.level.order || is_assumed)
+            && match (edge.kind, self.level.isolation) {
+                (DependencyKind::WriteRead, Isolation::ReadUncommitted) => false,
+                (DependencyKind::ReadWrite, Isolation::CursorStability) => edge.is_update,
+                (DependencyKind::ReadWrite, other) => {
+                    other == Isolation::Serializable || self.is_split()
+                }
+                _ => true,
+            }
     }
 
     /// Returns the vertices that directly precede `vertex`, each with its edge. The start of a
@@ -214,6 +246,9 @@ impl<'g> View<'g> {
         let edges = edges.filter_map(move |edge| {
             let (from, to) = match edge.kind {
                 DependencyKind::ReadWrite => (edge.from, self.commit(node)),
+                DependencyKind::WriteWrite if !edge.is_update => {
+                    (self.commit(edge.from), self.overwrite(node))
+                }
                 _ => (self.commit(edge.from), node),
             };
             (to == vertex && self.respects(*edge)).then_some((from, Some(*edge)))

@@ -2,7 +2,7 @@
 
 use super::table::Txn;
 use crate::ledger::Datum;
-use crate::level::Isolation;
+use crate::level::{ClientOrder, Isolation, Level};
 
 /// The kinds of anomalies on one key, the worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,10 +27,12 @@ pub(super) enum MisreadKind {
     DirtyUpdate,
     /// The writer of the value went on to change the key.
     Intermediate,
-    /// A transaction read two versions of a key before it wrote any.
+    /// A transaction read a key twice, and saw different writes of others.
     NonRepeatable,
     /// Two transactions read one version, and both changed the key.
     LostUpdate,
+    /// Each write of a repeated value was overwritten before the read began, or began after it.
+    Stale,
 }
 
 impl MisreadKind {
@@ -48,12 +50,13 @@ impl MisreadKind {
             MisreadKind::Intermediate => "G1b (intermediate read)",
             MisreadKind::NonRepeatable => "non-repeatable read",
             MisreadKind::LostUpdate => "lost update",
+            MisreadKind::Stale => "stale read",
         }
     }
 
-    /// Returns the weakest isolation that forbids the anomaly.
-    pub(super) fn forbidden_by(self) -> Isolation {
-        match self {
+    /// Returns the weakest level that forbids the anomaly.
+    pub(super) fn forbidden_by(self) -> Level {
+        let isolation = match self {
             MisreadKind::Garbage
             | MisreadKind::Duplicate
             | MisreadKind::Internal
@@ -64,8 +67,12 @@ impl MisreadKind {
             | MisreadKind::Aborted
             | MisreadKind::DirtyUpdate
             | MisreadKind::Intermediate => Isolation::ReadCommitted,
-            MisreadKind::NonRepeatable | MisreadKind::LostUpdate => Isolation::Snapshot,
-        }
+            MisreadKind::NonRepeatable | MisreadKind::Stale => Isolation::ReadAtomic,
+            MisreadKind::LostUpdate => Isolation::CursorStability,
+        };
+        let order =
+            if self == MisreadKind::Stale { ClientOrder::RealTime } else { ClientOrder::Any };
+        Level { isolation, order }
     }
 }
 

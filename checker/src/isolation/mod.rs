@@ -17,6 +17,8 @@ mod evidence;
 mod explanation;
 mod graph;
 mod misread;
+mod proof;
+mod reads_from;
 mod refutation;
 mod schedule;
 mod shortest;
@@ -29,18 +31,22 @@ use std::collections::BTreeMap;
 
 use self::evidence::Evidence;
 use self::misread::MisreadKind;
-use self::schedule::Schedule;
-pub(crate) use self::table::Unwritten;
-use self::table::{Table, Txn};
+use self::refutation::Refutation;
+use self::schedule::{Effort, Schedule};
+use self::table::Txn;
+pub(crate) use self::table::{Access, Key, Table, Unwritten};
 use self::violation::Violation;
 use crate::finding::{Anomaly, LevelVerdict, Verdict};
-use crate::ledger::Ledger;
-use crate::level::{Isolation, Level};
+use crate::level::{ClientOrder, Isolation, Level};
 use crate::prose::count;
 use crate::search::Budget;
 
 /// How many anomalies of one name are explained.
 const EXPLAINED_OF_A_NAME: usize = 3;
+
+/// Above this many transactions, a check of causal or a weaker isolation decides no stronger one, which
+/// would take most of its time and memory.
+const ALL_LEVELS_UP_TO: u32 = 200_000;
 
 /// The verdicts on some transactions, with the anomalies behind them.
 pub(crate) struct Analysis<'l> {
@@ -48,52 +54,117 @@ pub(crate) struct Analysis<'l> {
     evidence: Evidence,
     /// The worst first, and the shortest among equals.
     violations: Vec<Violation>,
+    /// The levels with an execution that explains all reads but the ambiguous ones.
     allowed: Vec<Level>,
+    /// The levels for which a search was run.
+    searched: Vec<Level>,
+    /// The analysis in which each ambiguous read saw its likeliest write, if there are such reads.
+    guessed: Option<Box<Analysis<'l>>>,
 }
 
 impl<'l> Analysis<'l> {
-    /// Analyses `entries` of `ledger`, which must ascend. *Errors* if they are no transactions.
-    pub(crate) fn of(
-        ledger: &'l Ledger,
-        entries: Vec<u32>,
-        unwritten: Unwritten,
-        budget: &Budget,
-    ) -> Result<Analysis<'l>, String> {
-        let table = Table::of(ledger, entries, unwritten)?;
+    /// Analyses `table` as far as it takes to decide `wanted`, which may use up the time budget.
+    pub(crate) fn of(mut table: Table<'l>, wanted: Level, budget: &Budget) -> Analysis<'l> {
+        let is_polynomial = Isolation::Causal.implies(wanted.isolation);
+        table.needs_anti_dependencies = !is_polynomial || table.len() <= ALL_LEVELS_UP_TO;
+        let mut analysis = Analysis::without_search(table, wanted, budget);
+        // More constraints make an execution easier to find, and fewer choices a refutation.
+        let is_easier = |it: &Level| !is_polynomial || it.isolation == wanted.isolation;
+        let stronger = Level::all().rev().filter(|it| it.implies(wanted)).filter(is_easier);
+        let weaker = Level::all()
+            .rev()
+            .filter(|it| wanted.implies(*it) && Isolation::Causal.implies(it.isolation));
+        for level in stronger.chain(weaker) {
+            if analysis.verdict(wanted) == Verdict::Unknown {
+                analysis.decide(level, budget, Effort::Bounded);
+            }
+        }
+        if is_polynomial || budget.stop.is_some() && !analysis.table.guesses_sources {
+            analysis.decide(wanted, budget, Effort::Unbounded);
+        }
+        analysis.violations.sort_by_cached_key(Violation::rank);
+        analysis
+    }
+
+    /// Decides the levels besides `wanted`, as far as bounded searches can.
+    pub(crate) fn decide_others(&mut self, wanted: Level, budget: &Budget) {
+        if let Some(guessed) = &mut self.guessed {
+            guessed.decide_others(wanted, budget);
+        }
+        for level in Level::all().rev() {
+            if self.table.needs_anti_dependencies || wanted.isolation.implies(level.isolation) {
+                self.decide(level, budget, Effort::Bounded);
+            }
+        }
+        self.violations.sort_by_cached_key(Violation::rank);
+    }
+
+    /// Finds the misreads and cycles of `table`, and analyses a guess for its ambiguous reads.
+    fn without_search(mut table: Table<'l>, wanted: Level, budget: &Budget) -> Analysis<'l> {
         let evidence = Evidence::of(&table);
+        let guessed = (!evidence.ambiguous.is_empty() && !table.guesses_sources).then(|| {
+            let mut table = table.clone();
+            table.guesses_sources = true;
+            Box::new(Analysis::of(table, wanted, budget))
+        });
+        for (key, reads) in &evidence.ambiguous {
+            table.remove_reads(*key, reads);
+        }
         let misreads = evidence.misreads.iter().cloned();
         let misreads = misreads.map(|(key, misread)| Violation::Misread(key, misread));
         let cycles = shortest::cycles(&table, &evidence.graph).into_iter().map(Violation::Cycle);
         let violations = misreads.chain(cycles).collect();
-        let mut analysis = Analysis { table, evidence, violations, allowed: Vec::new() };
-        if analysis.evidence.doubts.is_empty() {
-            Level::all().rev().for_each(|level| analysis.decide(level, budget));
-        }
-        analysis.violations.sort_by_cached_key(Violation::rank);
-        Ok(analysis)
+        Analysis { table, evidence, violations, allowed: Vec::new(), searched: Vec::new(), guessed }
     }
 
     /// Decides `level`, unless its verdict follows from what is known.
-    fn decide(&mut self, level: Level, budget: &Budget) {
-        if self.verdict(level) != Verdict::Unknown || self.has_two_orders() {
+    fn decide(&mut self, mut level: Level, budget: &Budget, effort: Effort) {
+        if !self.table.has_real_time() {
+            level.order = level.order.min(ClientOrder::Process);
+        }
+        let is_futile = self.has_two_orders() || self.table.guesses_sources && !self.is_complete();
+        if self.verdict(level) != Verdict::Unknown || self.has_execution(level) || is_futile {
             return;
         }
         if !self.needs_search(level) {
             return self.allowed.push(level);
         }
-        match schedule::search(&self.table, &self.evidence, level, budget) {
+        if effort == Effort::Bounded && self.searched.contains(&level) {
+            return;
+        }
+        self.searched.push(level);
+        let search = || schedule::search(&self.table, &self.evidence, level, budget, effort);
+        match self.known_counterexample(level, budget).unwrap_or_else(search) {
             Schedule::Found(_) => self.allowed.push(level),
-            Schedule::Impossible(txns, links) => {
+            Schedule::Impossible(txns, links) if !self.table.guesses_sources => {
                 let graph = &self.evidence.graph;
                 let txns = refutation::witness(&self.table, graph, level, (txns, links), budget);
                 // What was found for a stronger level says less.
                 self.violations.retain(|known| {
-                    !matches!(known, Violation::NoOrder(stronger, _) if stronger.implies(level))
+                    !matches!(known, Violation::NoOrder(stronger) if stronger.level.implies(level))
                 });
-                self.violations.push(Violation::NoOrder(level, txns));
+                self.violations.push(Violation::NoOrder(Refutation::of(&self.table, level, txns)));
             }
-            Schedule::Undecided => {}
+            Schedule::Impossible(..) | Schedule::Undecided => {}
         }
+    }
+
+    /// Returns a refutation of another level that also refutes `level`, which saves a search.
+    fn known_counterexample(&self, level: Level, budget: &Budget) -> Option<Schedule> {
+        self.violations.iter().find_map(|violation| {
+            let Violation::NoOrder(Refutation { txns, .. }) = violation else { return None };
+            let is_impossible = refutation::is_impossible(&self.table, txns, level, budget)?;
+            is_impossible.then(|| Schedule::Impossible(txns.iter().copied().collect(), Vec::new()))
+        })
+    }
+
+    fn has_execution(&self, level: Level) -> bool {
+        self.allowed.iter().any(|allowed| allowed.implies(level))
+    }
+
+    /// Whether no operation and no read was left out.
+    fn is_complete(&self) -> bool {
+        self.evidence.doubts.is_empty() && self.table.unchecked.is_none()
     }
 
     /// Whether some list was read in two orders, of which a rollback may explain one. The graph has only
@@ -110,18 +181,30 @@ impl<'l> Analysis<'l> {
             Isolation::ReadUncommitted | Isolation::ReadCommitted => false,
             Isolation::Snapshot => rivals.next().is_some(),
             Isolation::Serializable => rivals.any(|rival| !rival.readers.is_empty()),
+            _ => true,
         }
     }
 
+    /// Returns the anomalies that `level` forbids. Refutations of weaker levels mostly repeat a cycle or a
+    /// misread, so they count only if each of those needs a stronger order of clients.
     fn violations_of(&self, level: Level) -> impl Iterator<Item = &Violation> {
-        self.violations.iter().filter(move |violation| level.implies(violation.forbidden_by()))
+        let all =
+            self.violations.iter().filter(move |violation| level.implies(violation.forbidden_by()));
+        let is_direct = |violation: &Violation| !matches!(violation, Violation::NoOrder(_));
+        let weakest =
+            all.clone().filter(|it| is_direct(it)).map(|it| it.forbidden_by().order).min();
+        all.filter(move |it| {
+            is_direct(it) || weakest.is_none_or(|order| it.forbidden_by().order < order)
+        })
     }
 
     /// Returns `Valid` if the history allows `level`, and `Invalid` if it rules it out.
     pub(crate) fn verdict(&self, level: Level) -> Verdict {
-        if self.violations_of(level).next().is_some() {
+        if self.violations.iter().any(|violation| level.implies(violation.forbidden_by())) {
             Verdict::Invalid
-        } else if self.allowed.iter().any(|allowed| allowed.implies(level)) {
+        } else if self.is_complete() && self.has_execution(level)
+            || self.guessed.as_ref().is_some_and(|it| it.verdict(level) == Verdict::Valid)
+        {
             Verdict::Valid
         } else {
             Verdict::Unknown
@@ -159,9 +242,16 @@ impl<'l> Analysis<'l> {
         first.into_iter().map(|violation| explanation::explain(&self.table, violation)).collect()
     }
 
-    /// Returns why a level without an anomaly is not allowed either.
-    pub(crate) fn why_undecided(&self, budget: &Budget) -> String {
+    /// Returns why `level`, without an anomaly, is not allowed either.
+    pub(crate) fn why_undecided(&self, level: Level, budget: &Budget) -> String {
+        if let Some(unchecked) = &self.table.unchecked {
+            return unchecked.clone();
+        }
         match &self.evidence.doubts[..] {
+            [] if level.order == ClientOrder::RealTime && !self.table.has_real_time() => {
+                let weaker = Level { order: ClientOrder::Process, ..level };
+                format!("the history has no real-time order; {weaker} needs none")
+            }
             [] if self.has_two_orders() => {
                 "a list was read in two orders, and it is unknown which was rolled back".to_owned()
             }
@@ -178,19 +268,23 @@ impl<'l> Analysis<'l> {
             }
             doubts @ [(key, doubt), ..] => {
                 let name = explanation::key_name(&self.table, &self.table.keys[*key]);
-                format!("{} not judged, such as {name}: {doubt}", count(doubts.len(), "key"))
+                format!("{} not fully checked, such as {name}: {doubt}", count(doubts.len(), "key"))
             }
         }
     }
 
     /// Returns the lines of an execution under `level`, if it is allowed and one is found.
     pub(crate) fn execution(&self, level: Level, budget: &Budget) -> Option<Vec<usize>> {
+        if let Some(guessed) = &self.guessed {
+            return guessed.execution(level, budget);
+        }
         // An execution under a stronger order of clients is one under this level, and easier to find.
         let is_alike = |known: &Level| known.isolation == level.isolation && known.implies(level);
         let mut levels = Level::all().rev().filter(is_alike);
         let strongest = levels.find(|level| self.verdict(*level) == Verdict::Valid)?;
         let line = |txn| self.table.entry(txn).invoked as usize + 1;
-        match schedule::search(&self.table, &self.evidence, strongest, budget) {
+        let effort = if budget.stop.is_some() { Effort::Unbounded } else { Effort::Bounded };
+        match schedule::search(&self.table, &self.evidence, strongest, budget, effort) {
             Schedule::Found(txns) => Some(txns.into_iter().map(line).collect()),
             Schedule::Impossible(..) | Schedule::Undecided => None,
         }

@@ -2,15 +2,38 @@
 
 use std::collections::BTreeSet;
 
+use super::cycle::Cycle;
 use super::evidence::Evidence;
 use super::explanation::supporters;
 use super::graph::{Graph, Link};
-use super::schedule::{self, Schedule};
-use super::shortest;
+use super::proof::{self, Fact};
+use super::schedule::{self, Effort, Schedule};
 use super::table::{Table, Txn};
 use crate::level::{Isolation, Level};
 use crate::search::Budget;
 use crate::shrink;
+
+/// Transactions that have no execution under a level, whichever order their writes had.
+pub(super) struct Refutation {
+    pub(super) level: Level,
+    /// Ascending.
+    pub(super) txns: Vec<Txn>,
+    /// A cycle for each order, in the [part](Table::part) of `txns`. Empty if there are too many.
+    pub(super) cases: Vec<Vec<Fact>>,
+    pub(super) name: String,
+}
+
+impl Refutation {
+    pub(super) fn of(table: &Table<'_>, level: Level, txns: Vec<Txn>) -> Refutation {
+        let part = table.part(&txns);
+        let cases = proof::cases(&part, level).unwrap_or_default();
+        let name = match &cases[..] {
+            [cycle] => Cycle::of(&part, cycle.iter().map(|fact| fact.link).collect()).name(),
+            _ => "no version order".to_owned(),
+        };
+        Refutation { level, txns, cases, name }
+    }
+}
 
 /// Returns the witness, ascending, for `txns` that have no execution under `level` because of `links`.
 pub(super) fn witness(
@@ -25,22 +48,25 @@ pub(super) fn witness(
     for link in links {
         txns.extend(supporters(table, link).into_iter().chain([link.to]));
     }
-    let has_none = |txns: &[Txn]| {
-        let part = table.part(txns);
-        let evidence = Evidence::of(&part);
-        if shortest::cycles(&part, &evidence.graph)
-            .iter()
-            .any(|it| level.implies(it.forbidden_by()))
-        {
-            return Some(true);
-        }
-        match schedule::search(&part, &evidence, level, budget) {
-            Schedule::Found(_) => Some(false),
-            Schedule::Impossible(..) => Some(true),
-            Schedule::Undecided => None,
-        }
-    };
-    shrink::minimal(&Vec::from_iter(txns), has_none)
+    let fails =
+        |txns: &[Txn]| (!budget.is_stopped()).then(|| is_impossible(table, txns, level, budget))?;
+    shrink::minimal(&Vec::from_iter(txns), fails)
+}
+
+/// Returns whether `txns` alone have no execution under `level`; `None` if the search gave up.
+pub(super) fn is_impossible(
+    table: &Table<'_>,
+    txns: &[Txn],
+    level: Level,
+    budget: &Budget,
+) -> Option<bool> {
+    let part = table.part(txns);
+    let evidence = Evidence::of(&part);
+    match schedule::search(&part, &evidence, level, budget, Effort::Bounded) {
+        Schedule::Found(_) => Some(false),
+        Schedule::Impossible(..) => Some(true),
+        Schedule::Undecided => None,
+    }
 }
 
 /// Returns an edge which shows that `txn` committed.

@@ -10,9 +10,9 @@ use hashbrown::{HashMap, HashSet};
 
 use super::components::cyclic_components;
 use super::cycle::Cycle;
-use super::graph::{Edge, Graph, Node, Vertex, View};
+use super::graph::{Edge, Graph, Link, Node, Vertex, View};
 use super::table::Table;
-use crate::level::Level;
+use crate::level::{Isolation, Level};
 
 /// How many edges are followed for one level after its first cycle is found.
 const WORK_MOST: usize = 2_000_000;
@@ -24,7 +24,8 @@ const ALWAYS_WANTED: u32 = 4;
 /// Up to this many transactions are a witness that people can follow.
 pub(super) const SHORT: usize = 12;
 
-/// Returns cycles of `graph`. If the view of a level has a cycle, the level forbids one of them.
+/// Returns cycles of `graph`. If the view of a level has a cycle, the level forbids one of them,
+/// except under cursor stability and prefix, which use [`closed_walk`].
 pub(super) fn cycles(table: &Table<'_>, graph: &Graph) -> Vec<Cycle> {
     let whole = graph.view(Level::STRICT_SERIALIZABLE);
     let mut cyclic: Vec<Node> = cyclic_components(whole, 0..table.len(), |_| true).concat();
@@ -37,7 +38,7 @@ pub(super) fn cycles(table: &Table<'_>, graph: &Graph) -> Vec<Cycle> {
         is_cyclic[*node as usize] = true;
     }
     let mut cycles: Vec<Cycle> = Vec::new();
-    for level in Level::all() {
+    for level in Level::all().filter(|level| Isolation::ALL.contains(&level.isolation)) {
         // An anomaly that needs the order of clients adds nothing to a short one that does not.
         let is_known = cycles
             .iter()
@@ -54,6 +55,14 @@ pub(super) fn cycles(table: &Table<'_>, graph: &Graph) -> Vec<Cycle> {
     let mut seen = HashSet::new();
     cycles.retain(|cycle| seen.insert((cycle.name(), cycle.transactions().collect::<Vec<_>>())));
     cycles
+}
+
+/// Returns the edges of a short closed walk of `view`, if it has any.
+pub(super) fn closed_walk(table: &Table<'_>, view: View<'_>) -> Option<Vec<Link>> {
+    let component =
+        cyclic_components(view, 0..table.len(), |_| true).into_iter().min_by_key(Vec::len)?;
+    let mut search = Search { table, view, work: 0, longest: u32::MAX };
+    search.through(component[0], &component.iter().copied().collect())
 }
 
 struct Search<'g> {
@@ -79,7 +88,8 @@ impl Search<'_> {
                 if self.work > WORK_MOST && !cycles.is_empty() {
                     return cycles;
                 }
-                if let Some(cycle) = self.through(*origin, &members) {
+                if let Some(walk) = self.through(*origin, &members) {
+                    let cycle = Cycle::of(self.table, walk);
                     let length = cycle.links().len() as u32;
                     self.longest = self.longest.min(length.max(ALWAYS_WANTED));
                     cycles.push(cycle);
@@ -90,14 +100,14 @@ impl Search<'_> {
         cycles
     }
 
-    /// Returns a shortest cycle through `origin` within `members`. Only edges that leave a transaction
+    /// Returns a shortest closed walk through `origin` within `members`. Only edges that leave a transaction
     /// count, so the others go to the front of the queue.
-    fn through(&mut self, origin: Vertex, members: &HashSet<Vertex>) -> Option<Cycle> {
+    fn through(&mut self, origin: Vertex, members: &HashSet<Vertex>) -> Option<Vec<Link>> {
         let mut reached: HashMap<Vertex, Reached> = HashMap::new();
         let mut queue = VecDeque::from([(origin, 0)]);
         while let Some((vertex, distance)) = queue.pop_front() {
             if vertex == origin && distance > 0 {
-                return Some(self.cycle(origin, &reached));
+                return Some(self.walk(origin, &reached));
             }
             for (next, edge) in self.view.predecessors(vertex) {
                 self.work += 1;
@@ -118,13 +128,13 @@ impl Search<'_> {
     }
 
     /// Follows `reached` from `origin` back to it, and leaves out the junctions.
-    fn cycle(&self, origin: Vertex, reached: &HashMap<Vertex, Reached>) -> Cycle {
+    fn walk(&self, origin: Vertex, reached: &HashMap<Vertex, Reached>) -> Vec<Link> {
         let (mut walk, mut vertex) = (Vec::new(), origin);
         loop {
             let (_, next, edge) = reached[&vertex];
             self.view.follow(&mut walk, edge, next);
             if next == origin {
-                return Cycle::of(self.table, walk);
+                return walk;
             }
             vertex = next;
         }

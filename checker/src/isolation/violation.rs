@@ -2,16 +2,16 @@
 
 use super::cycle::Cycle;
 use super::misread::Misread;
+use super::refutation::Refutation;
 use super::table::Txn;
-use crate::level::Level;
+use crate::level::{Isolation, Level};
 
 /// A reason to rule out some isolation levels.
 pub(super) enum Violation {
     /// An anomaly on the key with this index.
     Misread(usize, Misread),
     Cycle(Cycle),
-    /// These transactions have no execution under this level, whichever order their writes had.
-    NoOrder(Level, Vec<Txn>),
+    NoOrder(Refutation),
 }
 
 impl Violation {
@@ -19,7 +19,7 @@ impl Violation {
         match self {
             Violation::Misread(_, misread) => misread.kind.name().to_owned(),
             Violation::Cycle(cycle) => cycle.name(),
-            Violation::NoOrder(..) => "no version order".to_owned(),
+            Violation::NoOrder(refutation) => refutation.name.clone(),
         }
     }
 
@@ -28,16 +28,16 @@ impl Violation {
         match self {
             Violation::Misread(_, misread) => vec![misread.reader],
             Violation::Cycle(cycle) => cycle.transactions().collect(),
-            Violation::NoOrder(_, txns) => txns.clone(),
+            Violation::NoOrder(refutation) => refutation.txns.clone(),
         }
     }
 
     /// Returns the weakest level that forbids the anomaly.
     pub(super) fn forbidden_by(&self) -> Level {
         match self {
-            Violation::Misread(_, misread) => misread.kind.forbidden_by().into(),
+            Violation::Misread(_, misread) => misread.kind.forbidden_by(),
             Violation::Cycle(cycle) => cycle.forbidden_by(),
-            Violation::NoOrder(level, _) => *level,
+            Violation::NoOrder(refutation) => refutation.level,
         }
     }
 
@@ -49,9 +49,13 @@ impl Violation {
                 let kind = 2 * cycle.class() as usize + usize::from(cycle.shape().is_none());
                 (1, kind, cycle.links().len(), cycle.transactions().next())
             }
-            Violation::NoOrder(_, txns) => (2, 0, txns.len(), txns.first().copied()),
+            Violation::NoOrder(Refutation { txns, .. }) => {
+                (2, 0, txns.len(), txns.first().copied())
+            }
         };
         let level = self.forbidden_by();
-        (level.order, level.isolation, variant, kind, length, first)
+        // Between read committed and snapshot isolation, the kind and the length say more than the level.
+        let severity = Isolation::ALL.partition_point(|it| *it < level.isolation);
+        (level.order, severity, variant, kind, length, first)
     }
 }

@@ -1,12 +1,10 @@
 //! Checks transactions against an isolation level, and says which other levels they allow.
 
-use crate::certificate::Certificate;
-use crate::event::Function;
+use crate::certificate::{Certificate, Kind};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
-use crate::isolation::{Analysis, Unwritten};
+use crate::isolation::{Analysis, Table, Unwritten};
 use crate::keyspace::Keyspace;
-use crate::ledger::{Ledger, OfKey};
 use crate::level::Level;
 use crate::promise::Promise;
 use crate::prose::{count, enumerate};
@@ -18,17 +16,17 @@ pub struct Transactions {
     level: Level,
     budget: Budget,
     is_initial_unknown: bool,
-    is_alone: bool,
 }
 
 impl Transactions {
     /// Checks the transactions of `keyspace` against `level`.
     pub fn new(keyspace: impl Into<Keyspace>, level: Level) -> Transactions {
         let (keyspace, budget) = (keyspace.into(), Budget::default());
-        Transactions { keyspace, level, budget, is_initial_unknown: false, is_alone: false }
+        Transactions { keyspace, level, budget, is_initial_unknown: false }
     }
 
-    /// Sets the budget of each search for an order of writes.
+    /// Sets the budget of each search for an order of writes. If it can be stopped, the search for the
+    /// level to check runs until then.
     #[must_use]
     pub fn within(self, budget: Budget) -> Transactions {
         Transactions { budget, ..self }
@@ -40,40 +38,22 @@ impl Transactions {
         Transactions { is_initial_unknown, ..self }
     }
 
-    /// Declares that no other checker judges the keyspace. Acknowledged operations on keys without
-    /// transactions then make a valid verdict unknown.
-    pub(crate) fn alone(self) -> Transactions {
-        Transactions { is_alone: true, ..self }
-    }
-
     /// Returns a certificate that proves the verdict. *Requires* that all keys are checked.
     pub(crate) fn certificate(&self, history: &History) -> Certificate {
         let analysis = self.analyse(history);
         let finding = self.finding(&analysis);
         let execution = || analysis.ok()?.execution(self.level, &self.budget);
         let promise = Promise::Isolation(self.level);
-        Certificate::of_all(promise, history, finding, || execution().unwrap_or_default())
-    }
-
-    /// Returns the databases that are checked, and those left to other checkers: if any has the function `txn`,
-    /// all that do not.
-    fn databases(&self, ledger: &Ledger) -> (Vec<OfKey>, Vec<OfKey>) {
-        let is_transaction = |it: &u32| *ledger.function(ledger.entry(*it)) == Function::Txn;
-        let has_transactions = |of: &OfKey| of.entries.iter().any(is_transaction);
-        let databases = ledger.by_key(&self.keyspace);
-        let has_any = databases.iter().any(has_transactions);
-        databases.into_iter().partition(|of| !has_any || has_transactions(of))
+        let mut certificate =
+            Certificate::unverified(promise, history, finding, || execution().unwrap_or_default());
+        certificate.keys[0].model = (!self.is_initial_unknown).then_some(Kind::Register);
+        certificate.verified(history)
     }
 
     fn analyse<'h>(&self, history: &'h History) -> Result<Analysis<'h>, String> {
-        let entries = client_entries(history.ledger(), self.databases(history.ledger()).0);
-        if !entries.iter().any(|number| history.ledger().entry(*number).is_ok()) {
-            return Err("no transaction was acknowledged".to_owned());
-        }
-        // Runs of schism begin with an empty store. They are recognised by their phases.
-        let may_hold_values = self.is_initial_unknown && history.phases().is_empty();
-        let unwritten = if may_hold_values { Unwritten::MaybeInitial } else { Unwritten::Garbage };
-        Analysis::of(history.ledger(), entries, unwritten, &self.budget)
+        let unwritten = Unwritten::of(history, self.is_initial_unknown);
+        let table = Table::of(history.ledger(), &self.keyspace, unwritten)?;
+        Ok(Analysis::of(table, self.level, &self.budget))
     }
 
     fn finding(&self, analysis: &Result<Analysis<'_>, String>) -> Finding {
@@ -88,7 +68,10 @@ impl Transactions {
         let result = match verdict {
             Verdict::Valid => "an execution at this level explains every read".to_owned(),
             Verdict::Unknown => {
-                format!("no anomaly found, but {}", analysis.why_undecided(&self.budget))
+                format!(
+                    "no anomaly found, but {}",
+                    analysis.why_undecided(self.level, &self.budget)
+                )
             }
             Verdict::Invalid => {
                 let mut names: Vec<String> = anomalies.iter().map(|it| it.name.clone()).collect();
@@ -108,27 +91,10 @@ impl Checker for Transactions {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let (ledger, finding) = (history.ledger(), self.finding(&self.analyse(history)));
-        if !self.is_alone || finding.verdict != Verdict::Valid {
-            return finding;
+        let mut analysis = self.analyse(history);
+        if let Ok(analysis) = &mut analysis {
+            analysis.decide_others(self.level, &self.budget);
         }
-        let mut left_out = client_entries(ledger, self.databases(ledger).1);
-        left_out.retain(|number| ledger.entry(*number).is_ok());
-        let Some(first) = left_out.first() else { return finding };
-        let summary = format!(
-            "no anomaly found, but {} outside transactions went unchecked, the first on {:?}: \
-             record each as a transaction, or in another keyspace",
-            count(left_out.len(), "operation"),
-            ledger.key(ledger.entry(*first)),
-        );
-        Finding { verdict: Verdict::Unknown, summary, levels: Vec::new(), ..finding }
+        self.finding(&analysis)
     }
-}
-
-/// Returns the numbers of all entries of `databases` but replica reads, ascending.
-fn client_entries(ledger: &Ledger, databases: Vec<OfKey>) -> Vec<u32> {
-    let mut entries: Vec<u32> = databases.into_iter().flat_map(|of| of.entries).collect();
-    entries.retain(|number| *ledger.function(ledger.entry(*number)) != Function::ReadReplica);
-    entries.sort_unstable();
-    entries
 }

@@ -13,12 +13,14 @@
 
 mod datum;
 mod entry;
+mod packed;
 mod words;
 
 use std::collections::BTreeMap;
 
 pub use datum::{Datum, List, Text};
 pub use entry::{Ended, Entry};
+pub(crate) use packed::PackedStep;
 pub use words::{Translation, Words};
 
 use crate::event::{Function, Value};
@@ -39,6 +41,8 @@ pub struct Ledger {
     waits: Vec<u64>,
     /// Whether the file has no times, so that line numbers stand for them.
     untimed: bool,
+    /// Whether the file orders only the operations of each process.
+    lacks_real_time: bool,
     initial: Initial,
 }
 
@@ -241,6 +245,15 @@ impl Ledger {
 
     pub(crate) fn set_untimed(&mut self) {
         self.untimed = true;
+    }
+
+    /// Whether the order of lines of different processes is that of real time.
+    pub(crate) fn has_real_time(&self) -> bool {
+        !self.lacks_real_time
+    }
+
+    pub(crate) fn forget_real_time(&mut self) {
+        self.lacks_real_time = true;
     }
 
     /// Sets every time to the beginning of the run.

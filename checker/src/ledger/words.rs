@@ -18,6 +18,7 @@ use std::hash::BuildHasher;
 use hashbrown::{DefaultHashBuilder, HashTable};
 
 use super::datum::{Datum, List, Text};
+use super::packed::{self, Packed, PackedStep};
 use crate::event::Value;
 
 /// The interned texts and lists of a history.
@@ -32,6 +33,7 @@ pub struct Words {
     lists: HashTable<(u32, u32)>,
     /// For each list, whether it is interned.
     is_shared: Vec<bool>,
+    packed: Option<Box<Packed>>,
     // The tables are only looked up, never iterated, so the hash order cannot affect results.
     hasher: DefaultHashBuilder,
 }
@@ -77,6 +79,18 @@ impl Words {
         self.close(false)
     }
 
+    /// Stores all transactions of a history, and returns their lists in order. [`Words::adopt`] ignores them.
+    pub(crate) fn pack(&mut self, steps: Vec<PackedStep>) -> impl Iterator<Item = List> + use<> {
+        self.packed = Some(Box::new(Packed::new([self.text("r"), self.text("w")], steps)));
+        (packed::FIRST..).map(List)
+    }
+
+    /// Returns the steps of `datum`, if it is a packed transaction.
+    pub(crate) fn packed_steps(&self, datum: Datum) -> Option<&[PackedStep]> {
+        let Datum::List(list) = datum else { return None };
+        self.packed.as_ref()?.steps(list)
+    }
+
     /// Ends the list whose members were added last.
     #[inline]
     fn close(&mut self, is_shared: bool) -> List {
@@ -111,7 +125,10 @@ impl Words {
 
     /// Returns the members of the list with this number.
     pub fn items(&self, list: List) -> &[Datum] {
-        part(&self.items, &self.cuts, list.0 as usize)
+        match &self.packed {
+            Some(packed) if list.0 >= packed::FIRST => packed.items(list),
+            _ => part(&self.items, &self.cuts, list.0 as usize),
+        }
     }
 
     /// Returns the members of `datum` if it is a list; nil has no members.

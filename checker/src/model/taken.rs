@@ -241,6 +241,11 @@ impl<'l> ModelHints<'l> {
         functions.all(|(f, is_asked)| !is_asked || allowed.contains(f))
     }
 
+    /// Whether the history orders the operations of different processes.
+    pub(crate) fn has_real_time(&self) -> bool {
+        self.ledger.has_real_time()
+    }
+
     /// Whether any read has the final marker.
     pub(crate) fn has_final_reads(&self) -> bool {
         self.has_final_reads

@@ -66,7 +66,8 @@ fn finding(keyspace: &str, anomaly: Anomaly, weakest: impl Into<Level>) -> Findi
     let summary = "90 transactions: 1 anomaly";
     let found =
         sample::finding("isolation", Some(keyspace), Verdict::Invalid, summary, vec![anomaly]);
-    Finding { levels: Level::all().map(judge).collect(), ..found }
+    let levels = Level::all().filter(|level| Isolation::ALL.contains(&level.isolation));
+    Finding { levels: levels.map(judge).collect(), ..found }
 }
 
 /// Four transactions, as Jepsen's long-fork test records them.

@@ -85,6 +85,9 @@ impl TryFrom<String> for TransactionPromise {
     type Error = String;
 
     fn try_from(name: String) -> Result<TransactionPromise, String> {
+        if let Some(nearest) = Level::suggest_nearest(&name) {
+            return Err(nearest);
+        }
         let level = name.parse().ok().map(Self::Level);
         level.or_else(|| Self::all().find(|it| it.name() == name)).ok_or_else(|| {
             let known: Vec<&str> = Self::all().map(Self::name).collect();

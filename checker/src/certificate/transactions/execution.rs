@@ -4,12 +4,16 @@
 //! |---|---|
 //! | serializable | the state when its transaction runs, all at once |
 //! | snapshot isolation | the state when its transaction starts; no two open ones write one key |
+//! | prefix | the state when its transaction starts |
+//! | from monotonic atomic view to parallel snapshot isolation | as under read committed, and see `visibility` |
+//! | cursor stability | as under read committed, but the current state of a key that its transaction writes |
 //! | read committed | the state after any earlier commit |
 //! | read uncommitted | anything that another transaction writes, of a list in the final order |
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::recorded::{Id, Recorded, Transaction};
+use super::visibility::Commits;
 use crate::level::{ClientOrder, Isolation, Level};
 
 /// The state of an execution.
@@ -24,6 +28,7 @@ pub(super) struct Execution {
     committed: BTreeSet<usize>,
     /// The latest invocation among started transactions: of each process, or of all.
     latest: BTreeMap<Option<u32>, usize>,
+    commits: Commits,
 }
 
 impl Execution {
@@ -36,10 +41,16 @@ impl Execution {
             open: BTreeSet::new(),
             committed: BTreeSet::new(),
             latest,
+            commits: Commits::default(),
         }
     }
 
-    /// Runs `transaction`; under snapshot isolation starts it, or commits it if it is open.
+    /// Returns a copy without what has no bearing on how the execution can continue.
+    pub(super) fn essence(&self) -> Execution {
+        Execution { commits: self.commits.by_key(), ..self.clone() }
+    }
+
+    /// Runs `transaction`; under prefix and snapshot isolation starts it, or commits it if it is open.
     /// *Errors* with the reason if that is impossible now.
     pub(super) fn step(
         &mut self,
@@ -49,7 +60,7 @@ impl Execution {
         let line = transaction.operation.line();
         if !self.open.remove(&line) {
             self.start(all, transaction)?;
-            if self.level.isolation == Isolation::Snapshot {
+            if matches!(self.level.isolation, Isolation::Prefix | Isolation::Snapshot) {
                 self.open.insert(line);
                 return Ok(());
             }
@@ -68,13 +79,24 @@ impl Execution {
         }
         let is_written = |key| transaction.writes().any(|write| write.0 == key);
         let mut held = self.open.iter().flat_map(|line| all.all[line].writes());
-        if held.any(|write| is_written(write.0)) {
+        if self.level.isolation == Isolation::Snapshot && held.any(|write| is_written(write.0)) {
             return Err("writes a key that an open transaction writes");
         }
         if !transaction.reads().all(|(key, result, own)| self.can_return(all, key, result, &own)) {
             return Err("cannot read there what it read");
         }
-        let latest = self.latest.entry(self.session(transaction)).or_default();
+        let is_overwritten = |(key, result, own): (Id, &[Id], Vec<Id>)| {
+            own.is_empty() && is_written(key) && result != self.state(key)
+        };
+        if self.level.isolation == Isolation::CursorStability
+            && transaction.reads().any(is_overwritten)
+        {
+            return Err("writes a key that has changed since it read it");
+        }
+        if self.commits.are_missed_by(all, transaction, self.level) {
+            return Err("misses a write that it must see");
+        }
+        let latest = self.latest.entry(transaction.session(self.level)).or_default();
         *latest = operation.invoked.max(*latest);
         Ok(())
     }
@@ -91,7 +113,7 @@ impl Execution {
             (_, Some(last)) if !is_list => result == [*last],
             // The rest is checked against the final state.
             (Isolation::ReadUncommitted, _) => result.ends_with(own),
-            (Isolation::ReadCommitted, None) => {
+            (isolation, None) if !isolation.implies(Isolation::Prefix) => {
                 (!is_list || state.starts_with(result)) && result.last().is_none_or(is_committed)
             }
             _ => result.strip_suffix(own) == Some(state),
@@ -118,6 +140,7 @@ impl Execution {
                 return Err("commits after a write with a higher version");
             }
         }
+        self.commits.add(transaction, self.level);
         self.committed.insert(transaction.operation.line());
         Ok(())
     }
@@ -126,13 +149,9 @@ impl Execution {
         self.state.get(&key).map_or(&[], Vec::as_slice)
     }
 
-    fn session(&self, transaction: &Transaction<'_>) -> Option<u32> {
-        (self.level.order == ClientOrder::Process).then_some(transaction.operation.process)
-    }
-
     /// Whether a transaction has started that must come after `transaction`.
     fn is_overtaken(&self, transaction: &Transaction<'_>) -> bool {
-        let latest = self.latest.get(&self.session(transaction));
+        let latest = self.latest.get(&transaction.session(self.level));
         let ended = transaction.operation.acknowledged();
         self.level.order != ClientOrder::Any && ended.zip(latest).is_some_and(|(end, it)| end < *it)
     }
@@ -149,8 +168,9 @@ impl Execution {
     pub(super) fn excludes(&self, all: &Recorded<'_>, transaction: &Transaction<'_>) -> bool {
         let line = transaction.operation.line();
         let is_done = self.committed.contains(&line);
-        let must_be_fresh =
-            self.level.isolation >= Isolation::Snapshot && !is_done && !self.open.contains(&line);
+        let must_be_fresh = self.level.isolation.implies(Isolation::Prefix)
+            && !is_done
+            && !self.open.contains(&line);
         let is_lost = |(key, result, own): (Id, &[Id], Vec<Id>)| {
             let state = self.state(key);
             if all.lists.contains(&key) {

@@ -1,33 +1,43 @@
 //! Verifies claims about isolation levels by running transactions, without any graph.
 //!
 //! A valid claim lists an execution, which is run once. An invalid one lists a few transactions, of which
-//! every execution is tried.
+//! every execution is tried. The steps come from the checker's [`Table`](crate::isolation::Table); which
+//! write a read saw, and all that follows from it, is worked out here again.
 
 mod execution;
 mod recorded;
+mod sources;
+mod visibility;
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use self::execution::Execution;
 use self::recorded::Recorded;
 use crate::event::Value;
-use crate::level::Level;
-use crate::operation::Operation;
+use crate::history::History;
+use crate::isolation::Unwritten;
+use crate::level::{ClientOrder, Level};
 
 /// How many steps are tried for a witness, times the number of its transactions.
 const WORK_MOST: usize = 50_000_000;
 
-/// Returns an error unless `order` is an execution of `operations` under `level`.
+/// Returns an error unless `order` is an execution of `history` under `level`.
 pub(super) fn keep(
-    operations: &[Operation],
+    history: &History,
     initial: &Value,
     level: Level,
     order: &[usize],
 ) -> Result<(), String> {
-    let all = Recorded::of(operations, initial)?;
-    if !all.ambiguous.is_empty() {
-        return Err("a key gets one value twice, or is both a list and a register".to_owned());
+    let history = starting_with(history, initial)?;
+    let mut all = Recorded::of(&history, Unwritten::Garbage)?;
+    if let Some(why) = all.incomplete {
+        return Err(why);
     }
+    if level != observable(&history, level) {
+        return Err("the history has no real-time order".to_owned());
+    }
+    all.resolve_by(order);
     let mut execution = Execution::new(level);
     for line in order {
         let transaction = all.all.get(line).ok_or(format!("line {line} invokes no transaction"))?;
@@ -43,29 +53,59 @@ pub(super) fn keep(
 
 /// Returns an error unless the transactions at the lines of `witness` have no execution under `level`.
 pub(super) fn are_broken(
-    operations: &[Operation],
+    history: &History,
     initial: &Value,
+    is_initial_unknown: bool,
     level: Level,
     witness: &[usize],
 ) -> Result<(), String> {
-    let mut few = Recorded::of(operations, initial)?;
+    let history = starting_with(history, initial)?;
+    let mut few = Recorded::of(&history, Unwritten::of(&history, is_initial_unknown))?;
     few.keep(witness);
-    let (mut open, mut seen, mut work) = (vec![Execution::new(level)], BTreeSet::new(), 0);
+    have_no_execution(&few, observable(&history, level), &mut 0)
+}
+
+fn starting_with<'h>(history: &'h History, initial: &Value) -> Result<Cow<'h, History>, String> {
+    if history.ledger().value(history.ledger().initial(None)) == *initial {
+        return Ok(Cow::Borrowed(history));
+    }
+    crate::ledger::Words::default().datum(initial).ok_or("a register holds a value, not a map")?;
+    Ok(Cow::Owned(history.clone().starting_with(initial)))
+}
+
+/// Returns `level` without an order of clients that `history` does not record.
+fn observable(history: &History, level: Level) -> Level {
+    let has_order = history.ledger().has_real_time();
+    if has_order { level } else { Level { order: level.order.min(ClientOrder::Process), ..level } }
+}
+
+/// Tries every execution, for each way to resolve as many ambiguous reads as it takes.
+fn have_no_execution(few: &Recorded<'_>, level: Level, work: &mut usize) -> Result<(), String> {
+    try_every_order(few, level, work).or_else(|why| {
+        let mut variants = few.resolve_first().filter(|_| *work <= WORK_MOST).ok_or(why)?;
+        // Copies cost far more than steps. This also bounds the depth of the recursion.
+        *work += WORK_MOST / 1_000;
+        variants.try_for_each(|variant| have_no_execution(&variant, level, work))
+    })
+}
+
+fn try_every_order(few: &Recorded<'_>, level: Level, work: &mut usize) -> Result<(), String> {
+    let (mut open, mut seen) = (vec![Execution::new(level)], BTreeSet::new());
     while let Some(execution) = open.pop() {
-        if execution.unexplained(&few).is_none() {
+        if execution.unexplained(few).is_none() {
             return Err("the transactions of the witness have an execution".to_owned());
         }
         for transaction in few.all.values() {
-            work += few.all.len();
+            *work += few.all.len();
             let mut next = execution.clone();
-            if next.step(&few, transaction).is_ok()
-                && !few.all.values().any(|other| next.excludes(&few, other))
-                && seen.insert(next.clone())
+            if next.step(few, transaction).is_ok()
+                && !few.all.values().any(|other| next.excludes(few, other))
+                && seen.insert(next.essence())
             {
                 open.push(next);
             }
         }
-        if work > WORK_MOST {
+        if *work > WORK_MOST {
             return Err("the witness has too many executions to try them all".to_owned());
         }
     }

@@ -1,11 +1,16 @@
-//! Transactions as the verifier reads them, with keys and values replaced by numbers.
+//! Transactions as the verifier reads them, with keys and writes replaced by numbers.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
-use crate::event::{Function, Value};
-use crate::operation::{Operation, Outcome};
+use super::sources::{Seen, Sources};
+use crate::history::History;
+use crate::isolation::{Table, Unwritten};
+use crate::keyspace::Keyspace;
+use crate::level::{ClientOrder, Level};
+use crate::operation::Operation;
 
-/// The number of a key, or of a value.
+/// The number of a key, or of a write among the steps on its key. The latter stands for the value.
 pub(super) type Id = usize;
 
 /// One step of a transaction.
@@ -16,6 +21,8 @@ pub(super) enum Step {
     /// A read with its result: the elements of a list, or the value of a register unless it is the
     /// initial one.
     Read(Id, Vec<Id>),
+    /// A read of a register that may have seen any of these writes, or for `None` the initial value.
+    Ambiguous(Id, Rc<[Option<Id>]>),
 }
 
 /// A transaction.
@@ -30,7 +37,7 @@ impl Transaction<'_> {
     pub(super) fn writes(&self) -> impl DoubleEndedIterator<Item = (Id, Id)> {
         self.steps.iter().filter_map(|step| match step {
             Step::Write(key, value) => Some((*key, *value)),
-            Step::Read(..) => None,
+            Step::Read(..) | Step::Ambiguous(..) => None,
         })
     }
 
@@ -46,6 +53,11 @@ impl Transaction<'_> {
         })
     }
 
+    /// Returns the process, if `level` orders only the transactions of one process.
+    pub(super) fn session(&self, level: Level) -> Option<u32> {
+        (level.order == ClientOrder::Process).then_some(self.operation.process)
+    }
+
     /// Whether `value` is what the transaction writes to `key` last.
     pub(super) fn ends_with(&self, key: Id, value: Id) -> bool {
         self.writes().rfind(|write| write.0 == key) == Some((key, value))
@@ -53,7 +65,7 @@ impl Transaction<'_> {
 }
 
 /// The transactions of a history.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Recorded<'h> {
     /// By the line of their invocation.
     pub(super) all: BTreeMap<usize, Transaction<'h>>,
@@ -62,147 +74,112 @@ pub(super) struct Recorded<'h> {
     pub(super) writers: BTreeMap<(Id, Id), usize>,
     /// The versions that the store gave to values of registers.
     pub(super) versions: BTreeMap<(Id, Id), i64>,
-    /// The keys whose reads do not tell which write they saw.
-    pub(super) ambiguous: BTreeSet<Id>,
+    /// Why some reads or operations are left out, if any are.
+    pub(super) incomplete: Option<String>,
 }
 
-/// A step as it stands in the history: its name, key, value and version.
-type Parts<'h> = (&'h str, &'h Value, &'h Value, Option<i64>);
-
 impl<'h> Recorded<'h> {
-    /// Parses `operations`, whose registers began with `initial`.
-    pub(super) fn of(operations: &'h [Operation], initial: &Value) -> Result<Recorded<'h>, String> {
-        let mut ids = BTreeMap::<(Option<&str>, String), Id>::new();
-        let mut id = |database, value: &Value| {
-            let next = ids.len();
-            *ids.entry((database, value.to_string())).or_insert(next)
-        };
-        let (mut recorded, mut parsed) = (Recorded::default(), Vec::new());
-        let mut registers = BTreeSet::new();
-        let databases = operations.iter().filter(|it| it.f == Function::Txn).map(|it| &it.key);
-        let databases: BTreeSet<_> = databases.collect();
-        let counts = |it: &&Operation| {
-            it.f != Function::ReadReplica && (databases.is_empty() || databases.contains(&it.key))
-        };
-        for operation in operations.iter().filter(counts) {
-            let steps = match parts(operation) {
-                Some(steps) => steps,
-                None if operation.outcome == Outcome::Fail => Vec::new(),
-                None => return Err(format!("line {} is no transaction", operation.line())),
-            };
-            for &(name, key, value, version) in steps.iter().filter(|step| step.0 != "r") {
-                let written = (id(operation.key.as_deref(), key), id(None, value));
-                if name == "w" { &mut registers } else { &mut recorded.lists }.insert(written.0);
-                let is_initial = name == "w" && value == initial;
-                recorded.add_write(operation, written, is_initial, version);
+    pub(super) fn of(history: &'h History, unwritten: Unwritten) -> Result<Recorded<'h>, String> {
+        let table = Table::of(history.ledger(), &Keyspace::all(), unwritten)?;
+        let operation = |txn| &history.operations()[table.number(txn) as usize];
+        let mut recorded = Recorded { incomplete: table.unchecked.clone(), ..Recorded::default() };
+        let mut steps = vec![BTreeMap::new(); table.len() as usize];
+        for (id, key) in table.keys.iter().enumerate() {
+            let sources = Sources::of(&table, key);
+            recorded.lists.extend(key.is_list.then_some(id));
+            recorded.incomplete = recorded.incomplete.or_else(|| key.doubt.clone());
+            recorded
+                .versions
+                .extend(sources.versions().into_iter().map(|(at, number)| ((id, at), number)));
+            for (at, access) in key.accesses.iter().enumerate() {
+                let (own, line) = (&mut steps[access.txn as usize], operation(access.txn).line());
+                if access.is_write() {
+                    recorded.writers.insert((id, at), line);
+                    own.insert(access.step, Step::Write(id, at));
+                } else if let Some(seen) = sources.seen_by(at) {
+                    own.insert(
+                        access.step,
+                        match seen {
+                            Seen::Exactly(writes) => Step::Read(id, writes),
+                            Seen::AnyOf(writes) => Step::Ambiguous(id, writes),
+                        },
+                    );
+                } else {
+                    recorded.incomplete =
+                        Some(format!("a read of line {line} does not show which writes it saw"));
+                }
             }
-            recorded.all.insert(operation.line(), Transaction { operation, steps: Vec::new() });
-            parsed.push((operation, steps));
         }
-        recorded.ambiguous.extend(recorded.lists.intersection(&registers));
-        for (operation, steps) in parsed {
-            let step = |(name, key, value, version): Parts<'_>| {
-                let (key, whole) = (id(operation.key.as_deref(), key), id(None, value));
-                if name != "r" {
-                    return Step::Write(key, whole);
-                }
-                let is_list = recorded.lists.contains(&key);
-                let result = match (elements(value), registers.contains(&key)) {
-                    _ if value == initial && !is_list => Vec::new(),
-                    (Some(elements), false) if is_list || !value.is_nil() => {
-                        elements.iter().map(|element| id(None, element)).collect()
-                    }
-                    _ => vec![whole],
-                };
-                if let Some(version) = version.filter(|_| !is_list) {
-                    recorded.versions.entry((key, whole)).or_insert(version);
-                }
-                Step::Read(key, result)
-            };
-            let steps = steps.into_iter().map(step).collect();
-            recorded.all.insert(operation.line(), Transaction { operation, steps });
+        for (operation, steps) in (0..table.len()).map(operation).zip(steps) {
+            recorded.all.insert(
+                operation.line(),
+                Transaction { operation, steps: steps.into_values().collect() },
+            );
         }
-        recorded.versions.retain(|(key, _), _| registers.contains(key));
         Ok(recorded)
     }
 
-    fn add_write(
-        &mut self,
-        by: &Operation,
-        written: (Id, Id),
-        is_initial: bool,
-        version: Option<i64>,
-    ) {
-        let known = self.writers.get(&written).copied();
-        if by.may_have_happened() {
-            let is_rival =
-                |line| line == by.line() || self.all[&line].operation.may_have_happened();
-            if is_initial || known.is_some_and(is_rival) {
-                self.ambiguous.insert(written.0);
-            }
-            self.versions.extend(version.map(|version| (written, version)));
-        }
-        if by.may_have_happened() || known.is_none() {
-            self.writers.insert(written, by.line());
-        }
-    }
-
-    /// Keeps only the transactions at `lines`, of their reads only what these or no transaction wrote,
-    /// and nothing of ambiguous keys. An execution of all transactions is then one of these too.
+    /// Keeps only the transactions at `lines`, and of their reads only what no other can have written.
+    /// An execution of all transactions is then one of these too.
     pub(super) fn keep(&mut self, lines: &[usize]) {
         self.all.retain(|line, _| lines.contains(line));
+        let is_kept = |key: Id, value: &Id| {
+            self.writers.get(&(key, *value)).is_none_or(|line| lines.contains(line))
+        };
         for transaction in self.all.values_mut() {
             transaction.steps.retain_mut(|step| match step {
-                Step::Write(key, _) => !self.ambiguous.contains(key),
+                Step::Write(..) => true,
+                Step::Ambiguous(key, any) => any.iter().flatten().all(|value| is_kept(*key, value)),
                 Step::Read(key, result) => {
-                    let (writer, length) = (|it: &Id| self.writers.get(&(*key, *it)), result.len());
-                    result.retain(|value| writer(value).is_none_or(|line| lines.contains(line)));
-                    let is_told = self.lists.contains(key) || result.len() == length;
-                    is_told && !self.ambiguous.contains(key)
+                    let length = result.len();
+                    result.retain(|value| is_kept(*key, value));
+                    self.lists.contains(key) || result.len() == length
                 }
             });
         }
+        self.writers.retain(|_, line| lines.contains(line));
+        self.versions.retain(|write, _| self.writers.contains_key(write));
+    }
+
+    /// Lets each ambiguous read see the last of its writes that commits before it starts in `order`.
+    pub(super) fn resolve_by(&mut self, order: &[usize]) {
+        let commits: BTreeMap<usize, usize> = order.iter().copied().zip(0..).collect();
+        // For each key and set of writes, named by the last of them, these writes by their commits.
+        let mut sorted = BTreeMap::<_, BTreeMap<usize, Id>>::new();
+        for (start, line) in order.iter().enumerate() {
+            for step in self.all.get_mut(line).into_iter().flat_map(|it| &mut it.steps) {
+                let Step::Ambiguous(key, any) = step else { continue };
+                let commit =
+                    |write: &Id| Some((*commits.get(&self.writers[&(*key, *write)])?, *write));
+                let writes = sorted
+                    .entry((*key, any[any.len() - 1]))
+                    .or_insert_with(|| any.iter().flatten().filter_map(commit).collect());
+                let latest = writes.range(..start).next_back().map(|(_, write)| *write);
+                *step = Step::Read(*key, Vec::from_iter(latest.or(any[0])));
+            }
+        }
+    }
+
+    /// Returns a copy for each write that the first ambiguous read may have seen, if there is such a read.
+    pub(super) fn resolve_first(&self) -> Option<impl Iterator<Item = Recorded<'h>>> {
+        let mut steps = self
+            .all
+            .iter()
+            .flat_map(|(line, it)| it.steps.iter().enumerate().map(move |it| (line, it)));
+        steps.find_map(|(line, (at, step))| {
+            let Step::Ambiguous(key, any) = step else { return None };
+            Some(any.iter().map(move |write| {
+                let mut copy = self.clone();
+                copy.all
+                    .entry(*line)
+                    .and_modify(|it| it.steps[at] = Step::Read(*key, Vec::from_iter(*write)));
+                copy
+            }))
+        })
     }
 
     /// Returns the transaction that wrote `value` to `key`.
     pub(super) fn writer(&self, key: Id, value: Id) -> Option<&Transaction<'h>> {
         self.all.get(self.writers.get(&(key, value))?)
-    }
-}
-
-/// Returns the steps of `operation`, without reads that have no result.
-fn parts(operation: &Operation) -> Option<Vec<Parts<'_>>> {
-    let reply = operation.reply().filter(|reply| !reply.is_nil() && elements(reply).is_some());
-    let steps = match reply.unwrap_or(&operation.argument) {
-        Value::List(steps) => &steps[..],
-        Value::Set(none) if none.is_empty() => &[],
-        _ => return None,
-    };
-    let mut steps = steps.iter().map(step_parts).collect::<Option<Vec<Parts<'_>>>>()?;
-    if reply.is_none() {
-        steps.retain(|step| step.0 != "r");
-        for step in &mut steps {
-            step.3 = None;
-        }
-    }
-    Some(steps)
-}
-
-fn step_parts(step: &Value) -> Option<Parts<'_>> {
-    let Value::List(parts) = step else { return None };
-    let [Value::Text(name), key, rest @ ..] = &parts[..] else { return None };
-    let name = match name.strip_prefix(':').unwrap_or(name) {
-        "r" | "read" => "r",
-        "w" | "write" => "w",
-        "append" => "append",
-        _ => return None,
-    };
-    Some((name, key, rest.first().unwrap_or(&Value::Nil), rest.get(1).and_then(Value::number)))
-}
-
-fn elements(value: &Value) -> Option<Vec<Value>> {
-    match value {
-        Value::List(elements) => Some(elements.clone()),
-        other => Some(other.elements()?.iter().copied().map(Value::Int).collect()),
     }
 }

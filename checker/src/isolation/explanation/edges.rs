@@ -179,7 +179,7 @@ impl<'t> OnKey<'t> {
     fn tell(&self, witness: &Witness<'_>, link: Link) -> String {
         let (from, to) = (witness.label(link.edge.from), witness.label(link.to));
         let (name, old) = (key_name(witness.table, self.key), witness.show(self.earlier.value));
-        let is_list = self.key.is_list();
+        let is_list = self.key.is_list;
         let read = self.read.map(|read| {
             format!(
                 "{} read {} from {name}",
@@ -244,7 +244,12 @@ fn shows(table: &Table<'_>, access: &Access, value: Datum) -> bool {
 }
 
 /// Says why clients saw `first` before `second`.
-fn in_order(witness: &Witness<'_>, order: ClientOrder, first: Txn, second: Txn) -> String {
+pub(super) fn in_order(
+    witness: &Witness<'_>,
+    order: ClientOrder,
+    first: Txn,
+    second: Txn,
+) -> String {
     if order == ClientOrder::RealTime {
         return witness.before(first, second);
     }

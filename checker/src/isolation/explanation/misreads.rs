@@ -3,7 +3,6 @@
 use super::{Witness, key_name};
 use crate::isolation::misread::{Misread, MisreadKind};
 use crate::isolation::table::Key;
-use crate::level::Level;
 
 /// Explains `misread` of `key`.
 pub(super) fn tell(witness: &Witness<'_>, key: &Key, misread: &Misread) -> String {
@@ -18,7 +17,7 @@ pub(super) fn tell(witness: &Witness<'_>, key: &Key, misread: &Misread) -> Strin
         MisreadKind::Duplicate => {
             format!("which has {first} twice, although {other} appended it once")
         }
-        MisreadKind::Internal if key.is_list() => {
+        MisreadKind::Internal if key.is_list => {
             format!("which does not end with its own appends so far, such as {first}")
         }
         MisreadKind::Internal => format!("although it had just written {first} there itself"),
@@ -44,13 +43,19 @@ pub(super) fn tell(witness: &Witness<'_>, key: &Key, misread: &Misread) -> Strin
             )
         }
         MisreadKind::NonRepeatable => {
-            format!("after it had read {first} there, with no write of its own in between")
+            format!(
+                "after it had read {first} there, and no write of its own explains the difference"
+            )
         }
+        MisreadKind::Stale => format!(
+            "although {other} had written {second} before {reader} began, and every write of {read} \
+             ended before {other} began, or began after {reader} ended"
+        ),
         MisreadKind::LostUpdate => format!(
             "and so did {other}; both then changed the key and committed, each without seeing the other"
         ),
     };
-    let level = Level::from(misread.kind.forbidden_by());
+    let level = misread.kind.forbidden_by();
     format!(
         "{reader} read {read} from {name}, {reason}. That rules out {level} and all stronger levels."
     )

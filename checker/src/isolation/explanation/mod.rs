@@ -2,20 +2,20 @@
 //!
 //! A witness has every transaction that its explanation relies on, so it shows the anomaly by itself.
 
+mod cases;
 mod edges;
 mod misreads;
 
 use self::edges::Reason;
 use super::cycle::{Class, Cycle, Shape};
 use super::graph::Link;
-use super::table::{Access, Key, Table, Txn};
+use super::table::{Key, Table, Txn};
 use super::violation::Violation;
 use crate::finding::{Anomaly, Dependency};
 use crate::ledger::Datum;
-use crate::level::Level;
 use crate::operation::Operation;
+use crate::prose::LabelledOperations;
 use crate::prose::steps::{self, shown};
-use crate::prose::{LabelledOperations, enumerate};
 
 /// The transactions of a witness, with their labels.
 struct Witness<'a> {
@@ -32,9 +32,18 @@ impl Witness<'_> {
         name: String,
         tell: impl FnOnce(&Witness<'_>) -> (String, Vec<Dependency>),
     ) -> Anomaly {
-        let operation = |txn| table.ledger.operation(table.number(txn));
-        let operations: Vec<Operation> = txns.into_iter().map(operation).collect();
-        let witness = Witness { table, labelled: LabelledOperations::new(&operations) };
+        let operations: Vec<Operation> = txns.into_iter().map(|txn| table.operation(txn)).collect();
+        Witness::tell_of(table, &operations, name, tell)
+    }
+
+    /// Calls `tell` with the witness of `operations`, and returns the anomaly that it describes.
+    fn tell_of(
+        table: &Table<'_>,
+        operations: &[Operation],
+        name: String,
+        tell: impl FnOnce(&Witness<'_>) -> (String, Vec<Dependency>),
+    ) -> Anomaly {
+        let witness = Witness { table, labelled: LabelledOperations::new(operations) };
         let (reason, cycle) = tell(&witness);
         let because = format!("{} {reason}", witness.labelled.introduction());
         Anomaly { name, key: None, witness: witness.labelled.witness(), because, cycle }
@@ -99,22 +108,20 @@ pub(super) fn explain(table: &Table<'_>, violation: &Violation) -> Anomaly {
             let reasons = Reason::of_all(table, &members, cycle.links());
             let sources = reasons.iter().map(Reason::source);
             let txns = sources.chain(reasons.iter().flat_map(Reason::supporters));
-            Witness::tell(table, txns, name, |witness| tell_cycle(witness, cycle, &reasons))
-        }
-        Violation::NoOrder(level, txns) => {
-            Witness::tell(table, txns.iter().copied(), name, |witness| {
-                (tell_no_order(witness, *level, txns), Vec::new())
+            Witness::tell(table, txns, name, |witness| {
+                let edges = reasons.iter().map(|reason| reason.tell(witness)).collect();
+                tell_cycle(witness, edges, &meaning(cycle))
             })
         }
+        Violation::NoOrder(refutation) => cases::explain(table, refutation),
     }
 }
 
 fn tell_cycle(
     witness: &Witness<'_>,
-    cycle: &Cycle,
-    reasons: &[Reason<'_>],
+    edges: Vec<Dependency>,
+    meaning: &str,
 ) -> (String, Vec<Dependency>) {
-    let edges: Vec<Dependency> = reasons.iter().map(|reason| reason.tell(witness)).collect();
     let sentence = |(at, edge): (usize, &Dependency)| {
         let (from, to) = (witness.labelled.label_at(edge.from), witness.labelled.label_at(edge.to));
         let (begin, end) = match at {
@@ -125,7 +132,7 @@ fn tell_cycle(
         format!("{begin}{from} < {to}, because {}{end}.", edge.because)
     };
     let sentences: Vec<String> = edges.iter().enumerate().map(sentence).collect();
-    (format!("{} {}", sentences.join(" "), meaning(cycle)), edges)
+    (format!("{} {meaning}", sentences.join(" ")), edges)
 }
 
 fn meaning(cycle: &Cycle) -> String {
@@ -139,19 +146,4 @@ fn meaning(cycle: &Cycle) -> String {
         (_, Class::G2) => "The transactions missed writes of each other",
     };
     format!("{meaning}, which {} and all stronger levels forbid.", cycle.forbidden_by())
-}
-
-fn tell_no_order(witness: &Witness<'_>, level: Level, txns: &[Txn]) -> String {
-    let part = witness.table.part(txns);
-    let is_contested = |key: &&Key| {
-        let writes = |steps: &&[Access]| steps.iter().any(Access::is_write);
-        key.by_transaction().filter(writes).count() > 1
-    };
-    let keys: Vec<String> =
-        part.keys.iter().filter(is_contested).map(|key| key_name(&part, key)).collect();
-    format!(
-        "No read shows in which order they wrote {}. Every order was tried, and each leads to a cycle of \
-         dependencies that {level} forbids.",
-        enumerate(&keys)
-    )
 }

@@ -10,28 +10,41 @@
 //! the other choices in it. Unrelated decisions stay, so the work is local and grows with the number of
 //! concurrent writes. A cycle that depends on no choice proves that there is no execution.
 //!
+//! Levels without snapshots of one order have another rule, which `visibility` checks. A read that
+//! misses a write implies that this write came first, so only parallel snapshot isolation needs choices.
+//!
 //! Source: Papadimitriou, "The Serializability of Concurrent Database Updates", 1979 (polygraphs);
 //! Ginsberg, "Dynamic Backtracking", 1993.
 
+mod clock;
+mod decision;
 mod order;
+mod visibility;
 
 use std::collections::BTreeSet;
 
 use smallvec::SmallVec;
 
+use self::decision::{Conflict, Decision, Rival, sources};
 use self::order::{Order, Path};
+use self::visibility::{Miss, Round};
 use super::evidence::{Evidence, UnorderedWrite};
 use super::graph::{Link, Vertex, View};
+use super::reads_from::ReadsFrom;
+use super::shortest;
 use super::table::{Table, Txn};
-use crate::level::{Isolation, Level};
+use crate::level::{ClientOrder, Isolation, Level};
 use crate::search::Budget;
 
 /// The work allowed for each vertex, besides the configurations of the budget.
 const WORK_PER_VERTEX: usize = 1_000;
 
+/// The memory of conflicts after which the search of a short history first restarts.
+const FIRST_RESTART_BYTES: usize = 1 << 16;
+
 /// The result of a search.
 pub(super) enum Schedule {
-    /// The transactions in the order of an execution. Under snapshot isolation each stands twice: for
+    /// The transactions in the order of an execution. In a split view each stands twice: for
     /// its start and for its commit.
     Found(Vec<Txn>),
     /// There is no execution, because of these transactions and these edges between them.
@@ -40,55 +53,99 @@ pub(super) enum Schedule {
     Undecided,
 }
 
-/// Searches for an execution under `level`. *Requires* that no anomaly of `evidence` rules it out.
+/// When a search gives up, besides when the caller stops it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Effort {
+    /// After an amount of work that grows with the history.
+    Bounded,
+    Unbounded,
+}
+
+/// Searches for an execution under `level`. *Requires* that no misread of `evidence` rules it out.
 pub(super) fn search(
     table: &Table<'_>,
     evidence: &Evidence,
     level: Level,
     budget: &Budget,
+    effort: Effort,
 ) -> Schedule {
     let view = evidence.graph.view(level);
-    let order = Order::of(table, view);
-    let unordered = evidence.unordered.iter().filter(|_| level.isolation >= Isolation::Snapshot);
-    let unordered =
-        unordered.map(|all| all.iter().filter(|it| order.contains(it.writer)).collect());
-    let mut unordered: Vec<Vec<&UnorderedWrite>> = unordered.collect();
-    let after = vec![SmallVec::new(); table.len() as usize];
-    let mut search = Search { table, view, order, budget, decisions: Vec::new(), after };
-    loop {
-        let decided = search.decisions.len();
-        if let Err(end) = unordered.iter_mut().try_for_each(|rivals| search.settle(rivals)) {
-            return end;
-        }
-        if search.decisions.len() == decided {
-            return Schedule::Found(search.order.transactions());
+    // Most stores that ignore real time do so only for read-only transactions, which read old snapshots.
+    // Assuming that leaves few orders to try.
+    if level.order != ClientOrder::RealTime
+        && level.isolation.implies(Isolation::Prefix)
+        && table.has_real_time()
+    {
+        let view = View { has_fresh_writers: true, ..view };
+        if let found @ Schedule::Found(_) =
+            search_view(table, evidence, view, budget, Effort::Bounded)
+        {
+            return found;
         }
     }
+    search_view(table, evidence, view, budget, effort)
 }
 
-/// The decision that one write of a key comes before another.
-struct Decision<'a> {
-    first: &'a UnorderedWrite,
-    second: &'a UnorderedWrite,
-    /// `None` for a choice.
-    implied_by: Option<Box<Conflict>>,
-    /// For a choice, the decisions that are implied by it and others.
-    dependents: Vec<usize>,
-}
-
-/// Why a decision is impossible.
-struct Conflict {
-    /// The cycle that it would close.
-    path: Path,
-    /// The choices that the cycle depends on, also through implied decisions.
-    choices: BTreeSet<usize>,
+fn search_view(
+    table: &Table<'_>,
+    evidence: &Evidence,
+    view: View<'_>,
+    budget: &Budget,
+    effort: Effort,
+) -> Schedule {
+    if let Some(links) = shortest::closed_walk(table, view) {
+        return Schedule::Impossible(links.iter().map(|link| link.to).collect(), links);
+    }
+    let clock = evidence.clock.get_or_init(|| clock::estimate(table, &evidence.graph));
+    let order = Order::of(table, view, clock);
+    let work_most = match effort {
+        Effort::Bounded => {
+            budget.configurations.saturating_add(WORK_PER_VERTEX * view.len() as usize)
+        }
+        Effort::Unbounded => usize::MAX,
+    };
+    let after = vec![SmallVec::new(); table.len() as usize];
+    let mut search = Search {
+        table,
+        view,
+        order,
+        clock,
+        budget,
+        work_most,
+        bytes: 0,
+        decisions: Vec::new(),
+        after,
+    };
+    let result = match view.level.isolation {
+        Isolation::ReadUncommitted | Isolation::ReadCommitted => Ok(()),
+        Isolation::MonotonicAtomicView
+        | Isolation::ReadAtomic
+        | Isolation::Causal
+        | Isolation::ParallelSnapshot => {
+            search.repeat(|search| search.settle_reads(evidence.reads_from(table)))
+        }
+        Isolation::CursorStability
+        | Isolation::Prefix
+        | Isolation::Snapshot
+        | Isolation::Serializable => {
+            let mut keys: Vec<_> =
+                evidence.unordered.iter().map(|all| search.rivals(all)).collect();
+            search.repeat(|search| keys.iter_mut().try_for_each(|rivals| search.settle(rivals)))
+        }
+    };
+    result.err().unwrap_or_else(|| Schedule::Found(search.order.transactions()))
 }
 
 struct Search<'a> {
     table: &'a Table<'a>,
     view: View<'a>,
     order: Order<'a>,
+    /// Estimated times of the transactions; empty if their lines serve.
+    clock: &'a [u32],
     budget: &'a Budget,
+    work_most: usize,
+    /// The memory that the conflicts in `decisions` take.
+    bytes: usize,
     /// All decisions so far, also those that were taken back.
     decisions: Vec<Decision<'a>>,
     /// For each transaction, the decisions in force that put one of its writes second.
@@ -96,9 +153,82 @@ struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
+    /// Runs `round` until it decides nothing. *Errors* with the result if there is no execution yet.
+    fn repeat(
+        &mut self,
+        mut round: impl FnMut(&mut Self) -> Result<(), Schedule>,
+    ) -> Result<(), Schedule> {
+        let mut bytes_most = FIRST_RESTART_BYTES + 64 * self.view.len() as usize;
+        loop {
+            // A restart drops bad early choices and frees memory. It keeps the order, and so most progress.
+            if self.bytes > bytes_most {
+                (self.bytes, self.decisions) = (0, Vec::new());
+                self.after.fill(SmallVec::new());
+                bytes_most = self.budget.bytes.min(bytes_most + bytes_most / 4);
+            }
+            let decided = self.decisions.len();
+            round(self)?;
+            if self.decisions.len() == decided {
+                return Ok(());
+            }
+        }
+    }
+
+    fn rivals(&self, writes: &'a [UnorderedWrite]) -> Vec<Rival<'a>> {
+        let is_cursor = self.view.level.isolation == Isolation::CursorStability;
+        let rival = |write: &'a UnorderedWrite| {
+            let readers = if is_cursor { write.updater.as_slice() } else { &write.readers };
+            Rival { writer: write.writer, readers }
+        };
+        writes.iter().filter(|write| self.order.contains(write.writer)).map(rival).collect()
+    }
+
+    /// Repairs the reads that miss a write in the current order.
+    fn settle_reads(&mut self, reads: &'a ReadsFrom) -> Result<(), Schedule> {
+        let mut round = Round::of(self.table, self.view, reads, &self.order);
+        while let Some(misses) = round.next_batch() {
+            misses.into_iter().try_for_each(|miss| self.repair(miss, &mut round))?;
+            self.order.work += std::mem::take(&mut round.work);
+            if self.is_spent() {
+                return Err(Schedule::Undecided);
+            }
+        }
+        Ok(())
+    }
+
+    /// Moves the missed write before the version that was read, or else reverses a choice that makes it
+    /// visible. Does nothing if an earlier repair has done either.
+    fn repair(&mut self, miss: Miss, round: &mut Round<'_>) -> Result<(), Schedule> {
+        let is_swapped =
+            |(first, second): (Txn, Txn)| self.order.position(first) > self.order.position(second);
+        if miss.source.is_some_and(|source| is_swapped((source, miss.missed))) {
+            return Ok(());
+        }
+        let (txns, overwrites) = round.path(miss);
+        if overwrites.iter().copied().any(is_swapped) {
+            return Ok(());
+        }
+        let mut path = Path { txns, ..Path::default() };
+        for (first, second) in overwrites {
+            let mut known = self.after[second as usize].iter().map(|number| *number as usize);
+            let known = known.find(|number| self.decisions[*number].first.writer == first);
+            path.decisions.push(known.unwrap_or(self.decisions.len()));
+            if known.is_none() {
+                self.decide(Decision::between(first, second, None))?;
+            }
+        }
+        let decision = if let Some(source) = miss.source {
+            let choices = self.choices_behind(&path);
+            Decision::between(miss.missed, source, Some(Box::new(Conflict { path, choices })))
+        } else {
+            self.reverse_latest(path)?
+        };
+        self.decide(decision)
+    }
+
     /// Decides all neighbours among `rivals` that are in each other's way. *Errors* with the result if the
     /// search is over.
-    fn settle(&mut self, rivals: &mut [&'a UnorderedWrite]) -> Result<(), Schedule> {
+    fn settle(&mut self, rivals: &mut [Rival<'a>]) -> Result<(), Schedule> {
         let view = self.view;
         rivals.sort_by_key(|rival| self.order.position(view.commit(rival.writer)));
         self.order.work += rivals.len();
@@ -121,12 +251,16 @@ impl<'a> Search<'a> {
 
     /// Returns two writes in the order that the store more likely gave them: that of real time, or else
     /// the one in which readers are less stale.
-    fn likely_order(
-        &self,
-        one: &'a UnorderedWrite,
-        other: &'a UnorderedWrite,
-    ) -> (&'a UnorderedWrite, &'a UnorderedWrite) {
-        let guess = |own: &UnorderedWrite, rival: &UnorderedWrite| {
+    fn likely_order(&self, one: Rival<'a>, other: Rival<'a>) -> (Rival<'a>, Rival<'a>) {
+        let guess = |own: Rival<'_>, rival: Rival<'_>| {
+            if !self.clock.is_empty() {
+                let time = |txn: &Txn| self.clock[*txn as usize];
+                let written = time(&own.writer);
+                return (
+                    false,
+                    written.midpoint(own.readers.iter().map(time).fold(written, u32::max)),
+                );
+            }
             let (writer, rival) = (self.table.entry(own.writer), self.table.entry(rival.writer));
             let last_use = own.readers.last().map_or(own.writer, |reader| own.writer.max(*reader));
             (rival.precedes(writer), self.table.entry(last_use).invoked)
@@ -151,19 +285,23 @@ impl<'a> Search<'a> {
                 return Ok(());
             };
             path.decisions.push(number);
-            let mut choices = self.choices_behind(&path);
-            let latest = choices.pop_last().ok_or_else(|| self.proof(&path))?;
-            self.take_back(latest);
-            let Decision { first, second, .. } = self.decisions[latest];
-            let implied_by = Some(Box::new(Conflict { path, choices }));
-            decision =
-                Decision { first: second, second: first, implied_by, dependents: Vec::new() };
+            decision = self.reverse_latest(path)?;
         }
     }
 
+    /// Takes back the latest choice that the cycle `path` depends on, and returns the opposite decision.
+    fn reverse_latest(&mut self, path: Path) -> Result<Decision<'a>, Schedule> {
+        let mut choices = self.choices_behind(&path);
+        let latest = choices.pop_last().ok_or_else(|| self.proof(&path))?;
+        self.take_back(latest);
+        self.bytes += 512 + 24 * (path.txns.len() + choices.len());
+        let Decision { first, second, .. } = self.decisions[latest];
+        let implied_by = Some(Box::new(Conflict { path, choices }));
+        Ok(Decision { first: second, second: first, implied_by, dependents: Vec::new() })
+    }
+
     fn is_spent(&self) -> bool {
-        let most = self.budget.configurations + WORK_PER_VERTEX * self.view.len() as usize;
-        self.order.work > most || self.budget.is_stopped()
+        self.order.work > self.work_most || self.budget.is_stopped()
     }
 
     /// Changes the order so that it respects the edges of `decision`.
@@ -219,18 +357,4 @@ impl<'a> Search<'a> {
         }
         Schedule::Impossible(txns, links)
     }
-}
-
-/// Returns the vertices that precede `target`, the start or the commit of `second`, if `first` is the
-/// earlier write.
-fn sources<'a>(
-    view: View<'_>,
-    first: &'a UnorderedWrite,
-    second: &UnorderedWrite,
-    target: Vertex,
-) -> impl Iterator<Item = Vertex> + use<'a> {
-    let writer = second.writer;
-    let commit = (target == writer).then_some(view.commit(first.writer));
-    let readers = if target == view.commit(writer) { &first.readers[..] } else { &[] };
-    commit.into_iter().chain(readers.iter().copied().filter(move |reader| *reader != writer))
 }

@@ -11,7 +11,7 @@ use crate::isolation::table::{Table, Txn};
 use crate::level::Isolation;
 
 /// The position of a vertex that is not in the order.
-const ABSENT: u32 = u32::MAX;
+pub(super) const ABSENT: u32 = u32::MAX;
 
 /// An edge of the view, or one that the decision with this number added.
 #[derive(Clone, Copy)]
@@ -34,8 +34,8 @@ pub(super) struct Path {
 /// The vertices of a view, each behind its predecessors.
 pub(super) struct Order<'g> {
     view: View<'g>,
-    vertices: Vec<Vertex>,
-    positions: Vec<u32>,
+    pub(super) vertices: Vec<Vertex>,
+    pub(super) positions: Vec<u32>,
     /// For each vertex, the last round that reached it.
     rounds: Vec<u32>,
     round: u32,
@@ -46,13 +46,14 @@ pub(super) struct Order<'g> {
 impl<'g> Order<'g> {
     /// Orders `view`, which must have no cycle, close to the order of acknowledgements. A transaction of
     /// unknown outcome is left out unless another depends on it. Under read uncommitted it stays in,
-    /// because reads are no dependencies there.
-    pub(super) fn of(table: &Table<'_>, view: View<'g>) -> Order<'g> {
+    /// because reads are no dependencies there. A `clock` that is not empty replaces the acknowledgements.
+    pub(super) fn of(table: &Table<'_>, view: View<'g>, clock: &[u32]) -> Order<'g> {
         let keeps_all = view.level.isolation == Isolation::ReadUncommitted;
         let is_root = |txn: &Txn| table.entry(*txn).is_ok() || keeps_all && !table.has_failed(*txn);
         let roots = (0..table.len()).filter(is_root);
-        let mut roots: Vec<(u32, Txn)> =
-            roots.map(|txn| (table.entry(txn).completed, txn)).collect();
+        let mut roots: Vec<(u32, Txn)> = roots
+            .map(|txn| (*clock.get(txn as usize).unwrap_or(&table.entry(txn).completed), txn))
+            .collect();
         roots.sort_unstable();
         let (mut vertices, mut positions) = (Vec::new(), vec![ABSENT; view.len() as usize]);
         let mut path = Vec::new();

@@ -46,24 +46,27 @@ impl Read<'_> {
 
 struct List<'a> {
     table: &'a Table<'a>,
+    unwritten: Unwritten,
     appends: Writes,
     versions: Versions,
 }
 
 /// Infers the versions of the list `key`. *Errors* with the reason if nothing can be inferred.
 pub(super) fn infer(table: &Table<'_>, key: &Key) -> Result<Versions, String> {
-    let mut list = List { table, appends: Writes::of(table, key)?, versions: Versions::default() };
+    let mut list = List {
+        table,
+        unwritten: key.unwritten,
+        appends: Writes::of(table, key),
+        versions: Versions::default(),
+    };
     let mut reads = reads(table, key)?;
-    reads.retain(|read| list.shows_own_appends(read));
+    reads.retain(|read| list.is_unambiguous(key, read) && list.shows_own_appends(read));
     let reads = list.vetted(reads);
     let longest = longest(&reads);
     list.add_versions(longest);
-    for of_one in reads.chunk_by(|a, b| a.access.txn == b.access.txn) {
-        let mut first = None;
-        for read in of_one {
-            if longest.is_some_and(|longest| list.is_compatible(read, longest)) {
-                list.add_reader(read, &mut first);
-            }
+    for read in &reads {
+        if longest.is_some_and(|longest| list.is_compatible(read, longest)) {
+            list.add_reader(read);
         }
     }
     Ok(list.versions)
@@ -94,6 +97,15 @@ fn longest<'r, 'a>(reads: &'r [Read<'a>]) -> Option<&'r Read<'a>> {
 }
 
 impl List<'_> {
+    /// Whether each element of `read` was appended at most once. Records the read as ambiguous if not.
+    fn is_unambiguous(&mut self, key: &Key, read: &Read<'_>) -> bool {
+        let repeated = read.elements.iter().find(|element| self.appends.is_repeated(**element));
+        if let Some(element) = repeated {
+            self.versions.add_ambiguous(self.table, key, read.access, *element);
+        }
+        repeated.is_none()
+    }
+
     /// Whether `read` ends with what its transaction has appended so far. Reports it if not.
     fn shows_own_appends(&mut self, read: &Read<'_>) -> bool {
         let elements = read.elements.iter().rev().copied().map(Some).chain([None]);
@@ -116,7 +128,7 @@ impl List<'_> {
                 && seen.insert(**element)
         };
         let sound = &longest[..longest.iter().take_while(is_sound).count()];
-        let may_hold_initial = self.table.unwritten == Unwritten::MaybeInitial
+        let may_hold_initial = self.unwritten == Unwritten::MaybeInitial
             && sound.is_empty()
             && reads
                 .windows(2)
@@ -144,7 +156,7 @@ impl List<'_> {
         let (mut kept, mut seen, mut aborted) = (Vec::new(), HashSet::new(), None);
         for &element in read.elements.iter() {
             let misread = |kind| read.misread(kind).about(element, Datum::Nil);
-            let append = match (self.appends.find(element), self.table.unwritten) {
+            let append = match (self.appends.find(element), self.unwritten) {
                 (Some(append), _) => *append,
                 (None, Unwritten::Elsewhere) => continue,
                 (None, _) if may_hold_initial && seen.is_empty() => {
@@ -231,7 +243,7 @@ impl List<'_> {
     }
 
     /// Records which version `read` returned, unless that is no version of another transaction.
-    fn add_reader(&mut self, read: &Read<'_>, first: &mut Option<(usize, Datum)>) {
+    fn add_reader(&mut self, read: &Read<'_>) {
         let length = read.elements.len();
         let is_shown = |own: &Datum| {
             self.appends.find(*own).and_then(|it| it.version).is_some_and(|index| index <= length)
@@ -239,15 +251,20 @@ impl List<'_> {
         if let Some(own) = read.own(false).find(is_shown) {
             return self.versions.report(read.misread(MisreadKind::Future).about(own, Datum::Nil));
         }
-        if read.is_dirty || read.own(true).next().is_some() {
+        if read.is_dirty {
             return;
+        }
+        let own = read.own(true).count();
+        if own > 0 {
+            self.versions.all[length - own].read_back_by = Some(read.access.txn);
+            return self.versions.add_read(length - own, read.access);
         }
         let last = read.elements.last().and_then(|last| self.appends.find(*last));
         if let Some((last, next)) = last.and_then(|last| Some((last.access, last.next?))) {
             let misread = read.misread(MisreadKind::Intermediate).about(last.value, next);
             return self.versions.report(misread.with([last.txn]));
         }
-        self.versions.add_reader(length, read.access, read.steps, first);
+        self.versions.add_reader(length, read.access, read.steps);
     }
 }
 

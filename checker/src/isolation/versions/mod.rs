@@ -1,21 +1,23 @@
 //! What the steps on one key reveal: its versions, their readers, and which follows which.
 //!
-//! Every value must be written only once. Then a read names the transaction that it saw.
+//! A read names the transaction that it saw if only one wrote its value. Any other read is *ambiguous*
+//! and left out, which can hide an anomaly but never causes one.
 //!
 //! A transaction of unknown outcome is treated as committed. That raises no false alarm: unless some
 //! read shows one of its writes, no version follows one of its own, so no cycle passes through it.
 
 mod lists;
 mod registers;
+mod repeated;
 mod writes;
 
 use smallvec::SmallVec;
 
 use super::misread::{Misread, MisreadKind};
-use super::step::Action;
 use super::table::{Access, Key, Table, Txn};
 use crate::ledger::Datum;
 use crate::level::ClientOrder;
+use crate::prose::steps::shown;
 
 /// One state of a key.
 #[derive(Clone, Debug)]
@@ -26,11 +28,15 @@ pub(super) struct Version {
     pub(super) value: Datum,
     /// The transactions that read this version before they changed the key, ascending.
     pub(super) readers: SmallVec<[Txn; 4]>,
+    /// The first reader that also changed the key.
+    pub(super) updater: Option<Txn>,
+    /// The transaction that read this version of a list with its own appends behind it.
+    pub(super) read_back_by: Option<Txn>,
 }
 
 impl Version {
     fn new(writer: Option<Txn>, value: Datum) -> Version {
-        Version { writer, value, readers: SmallVec::new() }
+        Version { writer, value, readers: SmallVec::new(), updater: None, read_back_by: None }
     }
 }
 
@@ -86,28 +92,44 @@ pub(super) struct Versions {
     pub(super) misreads: Vec<Misread>,
     /// Why the key cannot be called valid, although it may have no anomaly.
     pub(super) doubt: Option<String>,
-    /// For each version that a transaction read before it changed the key, that transaction.
-    updates: Vec<(usize, Txn, Datum)>,
+    /// Each read that shows a version of another transaction, with the index of that version.
+    pub(super) reads: Vec<(Access, usize)>,
+    /// The reads that several writes could explain.
+    pub(super) ambiguous: Vec<Access>,
 }
 
 impl Versions {
     /// Infers the versions of `key`.
     pub(super) fn of(table: &Table<'_>, key: &Key) -> Versions {
-        let has = |action| key.accesses.iter().any(|access| access.action == action);
-        let is_list = |access: &Access| matches!(access.value, Datum::List(_));
-        let inferred = match (has(Action::Append), has(Action::Write)) {
-            (true, true) => Err("it is both appended to and overwritten".to_owned()),
-            (true, false) => lists::infer(table, key),
-            (false, false) if key.accesses.iter().any(is_list) => lists::infer(table, key),
-            (false, _) => registers::infer(table, key),
+        Versions::infer(table, key, table.needs_anti_dependencies)
+    }
+
+    /// Infers the versions of `key`. Without `needs_anti_dependencies`, a register gets only the
+    /// successions that order its writers, which is several times faster.
+    pub(super) fn infer(table: &Table<'_>, key: &Key, needs_anti_dependencies: bool) -> Versions {
+        let mut versions = if key.is_list {
+            let doubted = |doubt| Versions { doubt: Some(doubt), ..Versions::default() };
+            lists::infer(table, key).unwrap_or_else(doubted)
+        } else {
+            registers::infer(table, key, needs_anti_dependencies)
         };
-        match inferred {
-            Ok(mut versions) => {
-                versions.find_lost_update();
-                versions
+        versions.doubt = key.doubt.clone().or(versions.doubt);
+        versions
+    }
+
+    /// Leaves out `read`, because `key` can have got `value` in several ways.
+    fn add_ambiguous(&mut self, table: &Table<'_>, key: &Key, read: &Access, value: Datum) {
+        self.ambiguous.push(*read);
+        self.doubt.get_or_insert_with(|| {
+            let text = shown(&table.ledger.value(value));
+            if key.maybe_initial.binary_search(&value).is_ok() {
+                format!("it may have held {text} before that was written; say --initial {text} if all keys began so, or --initial nil")
+            } else if value == key.initial {
+                format!("it is written with its initial value {text}, so a read does not show which it saw")
+            } else {
+                format!("it gets the value {text} twice, so a read does not show which write it saw")
             }
-            Err(doubt) => Versions { doubt: Some(doubt), ..Versions::default() },
-        }
+        });
     }
 
     fn report(&mut self, misread: Misread) {
@@ -116,36 +138,36 @@ impl Versions {
         }
     }
 
-    /// Records that `read` returned version `index` of another transaction. `steps` are all steps of
-    /// the reader on this key, and `first` is its first such read, which this call maintains.
-    fn add_reader(
-        &mut self,
-        index: usize,
-        read: &Access,
-        steps: &[Access],
-        first: &mut Option<(usize, Datum)>,
-    ) {
-        let (earlier, value) = *first.get_or_insert((index, read.value));
-        if earlier != index {
+    /// Records that `read` shows version `index` of another transaction.
+    fn add_read(&mut self, index: usize, read: &Access) {
+        if let Some(&(previous, earlier)) = self.reads.last()
+            && previous.txn == read.txn
+            && earlier != index
+        {
             let writers = [earlier, index].map(|index| self.all[index].writer);
             let misread = Misread::new(MisreadKind::NonRepeatable, read.txn, read.value);
-            self.report(misread.about(value, read.value).with(writers.into_iter().flatten()));
+            self.report(
+                misread.about(previous.value, read.value).with(writers.into_iter().flatten()),
+            );
         }
-        if self.all[index].readers.last() != Some(&read.txn) {
-            self.all[index].readers.push(read.txn);
-            if steps.iter().any(Access::is_write) {
-                self.updates.push((index, read.txn, read.value));
-            }
-        }
+        self.reads.push((*read, index));
     }
 
-    fn find_lost_update(&mut self) {
-        self.updates.sort_unstable();
-        if let Some(&[(index, first, read), (_, second, _)]) =
-            self.updates.windows(2).find(|pair| pair[0].0 == pair[1].0)
-        {
-            let misread = Misread::new(MisreadKind::LostUpdate, first, read).with([second]);
-            self.report(misread.with(self.all[index].writer));
+    /// Records that `read` returned version `index` before its transaction changed the key. `steps` are
+    /// all steps of that transaction on this key.
+    fn add_reader(&mut self, index: usize, read: &Access, steps: &[Access]) {
+        self.add_read(index, read);
+        let version = &mut self.all[index];
+        if version.readers.last() == Some(&read.txn) {
+            return;
+        }
+        version.readers.push(read.txn);
+        if steps.iter().any(Access::is_write) {
+            let (first, writer) = (*version.updater.get_or_insert(read.txn), version.writer);
+            if first != read.txn {
+                let misread = Misread::new(MisreadKind::LostUpdate, first, read.value);
+                self.report(misread.with([read.txn]).with(writer));
+            }
         }
     }
 }

@@ -7,6 +7,7 @@
 
 use hashbrown::HashMap;
 
+use super::repeated::Repeated;
 use super::writes::Writes;
 use super::{Basis, Succession, Version, Versions};
 use crate::isolation::misread::{Misread, MisreadKind};
@@ -14,28 +15,43 @@ use crate::isolation::step::Action;
 use crate::isolation::table::{Access, Key, Table, Txn, Unwritten};
 use crate::ledger::Datum;
 use crate::level::ClientOrder;
-use crate::prose::steps::shown;
+
+/// How many writes of a repeated value a counterexample lists.
+const WRITERS_SHOWN: usize = 6;
 
 struct Register<'a> {
     table: &'a Table<'a>,
+    key: &'a Key,
     writes: Writes,
+    /// Built for the first read that several writes could explain.
+    repeated: Option<Repeated<'a>>,
     versions: Versions,
     /// Each transaction with a version that it read or wrote, except the initial one.
     uses: Vec<(Txn, usize)>,
 }
 
-/// Infers the versions of the register `key`. *Errors* with the reason if nothing can be inferred.
-pub(super) fn infer(table: &Table<'_>, key: &Key) -> Result<Versions, String> {
-    let writes = Writes::of(table, key)?;
-    let mut register = Register { table, writes, versions: Versions::default(), uses: Vec::new() };
-    register.add_versions(key)?;
+/// Infers the versions of the register `key`.
+pub(super) fn infer(table: &Table<'_>, key: &Key, needs_anti_dependencies: bool) -> Versions {
+    let (writes, versions) = (Writes::of(table, key), Versions::default());
+    let mut register = Register { table, key, writes, repeated: None, versions, uses: Vec::new() };
+    register.versions.reads.reserve(key.accesses.len() - register.writes.all.len());
+    register.add_versions();
+    let mut next = 1;
     for steps in key.by_transaction() {
-        register.add_steps(steps);
+        let has_version =
+            register.versions.all.get(next).is_some_and(|it| it.writer == Some(steps[0].txn));
+        register.add_steps(steps, has_version.then_some(next));
+        next += usize::from(has_version);
     }
-    if !register.order_by_given_versions(key) {
+    let is_ordered = register.order_by_given_versions();
+    if !needs_anti_dependencies {
+        register.versions.successions.retain(|it| it.basis.orders_writers());
+    } else if !is_ordered {
         register.versions.unordered = (1..register.versions.all.len()).collect();
         register.order_by_processes();
-        register.order_by_real_time();
+        if table.has_real_time() {
+            register.order_by_real_time();
+        }
     }
     let mut versions = register.versions;
     // Of several bases for one pair, the one that needs the least is kept.
@@ -43,62 +59,31 @@ pub(super) fn infer(table: &Table<'_>, key: &Key) -> Result<Versions, String> {
     all.sort_by_key(|it| (it.earlier, it.later, it.basis.order(), !it.basis.orders_writers()));
     all.dedup_by_key(|it| (it.earlier, it.later));
     all.sort_by_key(|it| (it.earlier, it.basis.order()));
-    Ok(versions)
+    versions
 }
 
 impl Register<'_> {
     /// Adds the initial version, and one for the last write of each transaction.
-    fn add_versions(&mut self, key: &Key) -> Result<(), String> {
-        let initial = self.initial(key);
-        if self.writes.find(initial).is_some_and(|write| !write.has_failed) {
-            let value = shown(&self.table.ledger.value(initial));
-            return Err(format!(
-                "it is written with its initial value {value}, so a read does not show which it saw"
-            ));
-        }
+    fn add_versions(&mut self) {
         let Register { writes, versions, .. } = self;
-        versions.all.push(Version::new(None, initial));
+        versions.all.reserve(writes.all.len() + 1);
+        versions.all.push(Version::new(None, self.key.initial));
         for write in writes.all.iter_mut().filter(|it| !it.has_failed && it.next.is_none()) {
             let later = versions.all.len();
             write.version = Some(later);
             versions.all.push(Version::new(Some(write.access.txn), write.access.value));
             versions.successions.push(Succession { earlier: 0, later, basis: Basis::Initial });
         }
-        Ok(())
     }
 
-    /// Returns the initial value. If it is unknown, that is the first one read that no transaction
-    /// wrote: with any other, the history would have a garbage read.
-    fn initial(&mut self, key: &Key) -> Datum {
-        let given = self.table.ledger.initial(None);
-        if self.table.unwritten != Unwritten::MaybeInitial {
-            return given;
-        }
-        let unwritten = key.accesses.iter().map(|access| access.value);
-        let mut unwritten = unwritten.filter(|value| self.writes.find(*value).is_none());
-        match unwritten.next() {
-            Some(first) if first != given && unwritten.all(|value| value != given) => {
-                let value = shown(&self.table.ledger.value(first));
-                self.versions.doubt = Some(format!(
-                    "it held {value}, which no transaction wrote; say --initial {value} if all keys began so"
-                ));
-                first
-            }
-            _ => given,
-        }
-    }
-
-    /// Adds the steps of one transaction.
-    fn add_steps(&mut self, steps: &[Access]) {
-        let written = steps.iter().rfind(|step| step.action == Action::Write);
-        let written = written.filter(|step| !self.table.has_failed(step.txn));
-        let written = written.and_then(|step| self.writes.find(step.value)?.version);
-        let (mut own, mut first) = (None, None);
+    /// Adds the steps of one transaction, which wrote the version `written`.
+    fn add_steps(&mut self, steps: &[Access], written: Option<usize>) {
+        let (mut own, ambiguous) = (None, self.versions.ambiguous.len());
         for step in steps {
             match (step.action, own) {
                 (Action::Read, None) => {
                     let Some(earlier) = self.version_read(step) else { continue };
-                    self.versions.add_reader(earlier, step, steps, &mut first);
+                    self.versions.add_reader(earlier, step, steps);
                     self.uses.extend((earlier > 0).then_some((step.txn, earlier)));
                     let update = |later| Succession { earlier, later, basis: Basis::Update };
                     self.versions.successions.extend(written.map(update));
@@ -113,18 +98,46 @@ impl Register<'_> {
             }
         }
         self.uses.extend(written.map(|index| (steps[0].txn, index)));
+        if self.versions.ambiguous.len() > ambiguous {
+            self.compare_values(steps);
+        }
     }
 
-    /// Returns the version that `read` returned, or reports why it is none of another transaction.
+    /// Reports reads of one transaction that differ, whichever writes they saw.
+    fn compare_values(&mut self, steps: &[Access]) {
+        let (first, mut reads) = (steps[0].value, steps.iter().take_while(|step| !step.is_write()));
+        if let Some(read) = reads.find(|read| read.value != first) {
+            let misread = Misread::new(MisreadKind::NonRepeatable, read.txn, read.value);
+            let writers = self.writers(first).chain(self.writers(read.value));
+            self.versions.report(misread.about(first, read.value).with(writers));
+        }
+    }
+
+    /// Returns the first few transactions that wrote `value`, for a counterexample.
+    fn writers(&self, value: Datum) -> impl Iterator<Item = Txn> {
+        self.writes.find_all(value).take(WRITERS_SHOWN).map(|write| write.access.txn)
+    }
+
+    /// Returns the version that `read` returned, or records why it names none of another transaction.
     fn version_read(&mut self, read: &Access) -> Option<usize> {
-        if read.value == self.versions.all[0].value {
+        let mut others = self.writes.find_all(read.value).filter(|it| it.access.txn != read.txn);
+        let writes = [others.next().copied(), others.next().copied()];
+        drop(others);
+        let is_initial = read.value == self.key.initial;
+        let sources = writes.iter().flatten().filter(|write| write.version.is_some()).count();
+        if sources + usize::from(is_initial) > 1
+            || self.key.maybe_initial.binary_search(&read.value).is_ok()
+        {
+            return self.repeated_version_read(read);
+        }
+        if is_initial {
             return Some(0);
         }
         let misread = |kind, next: Option<Datum>| {
             Misread::new(kind, read.txn, read.value).about(read.value, next.unwrap_or_default())
         };
-        let misread = match self.writes.find(read.value) {
-            None if self.table.unwritten == Unwritten::Elsewhere => return None,
+        let misread = match writes[0].as_ref().or_else(|| self.writes.find(read.value)) {
+            None if self.key.unwritten == Unwritten::Elsewhere => return None,
             None => misread(MisreadKind::Garbage, None),
             Some(write) if write.access.txn == read.txn => misread(MisreadKind::Future, None),
             Some(write) if write.has_failed => {
@@ -139,16 +152,43 @@ impl Register<'_> {
         None
     }
 
+    /// Returns the version that `read` returned among several with its value, if that can be told.
+    fn repeated_version_read(&mut self, read: &Access) -> Option<usize> {
+        let repeated =
+            self.repeated.get_or_insert_with(|| Repeated::of(self.table, self.key, &self.writes));
+        let guess = || self.table.guesses_sources.then(|| repeated.likely_version(read))?;
+        if let Some(version) = repeated.numbered_version(read).or_else(guess) {
+            return Some(version);
+        }
+        if let Some(overwrite) = repeated.missed_write(read) {
+            let misread = Misread::new(MisreadKind::Stale, read.txn, read.value);
+            let misread = misread.about(read.value, overwrite.value).with([overwrite.txn]);
+            self.versions.report(misread.with(self.writers(read.value)));
+        }
+        self.versions.add_ambiguous(self.table, self.key, read, read.value);
+        None
+    }
+
     /// Orders the versions that the store has numbered, in a reply to their write or else to a read.
     /// Returns whether that orders all of them.
-    fn order_by_given_versions(&mut self, key: &Key) -> bool {
-        let mut given: Vec<(usize, bool, i64)> = Vec::new();
-        for access in &key.accesses {
-            let index = || self.writes.find(access.value)?.version;
-            if let Some((number, index)) = self.table.version(access).zip(index()) {
-                given.push((index, access.action == Action::Read, number));
-            }
-        }
+    fn order_by_given_versions(&mut self) -> bool {
+        let writes =
+            self.writes.all.iter().filter_map(|write| Some((&write.access, write.version?)));
+        let is_unique = |value| {
+            value != self.key.initial
+                && !self.writes.is_repeated(value)
+                && self.key.maybe_initial.binary_search(&value).is_err()
+        };
+        let reads = self
+            .key
+            .accesses
+            .iter()
+            .filter(|it| it.has_version && !it.is_write() && is_unique(it.value));
+        let reads = reads.filter_map(|read| Some((read, self.writes.find(read.value)?.version?)));
+        let numbered = |(access, index): (&Access, usize)| {
+            Some((index, !access.is_write(), self.table.version(access)?))
+        };
+        let mut given: Vec<(usize, bool, i64)> = writes.chain(reads).filter_map(numbered).collect();
         given.sort_by_key(|(index, is_read, _)| (*index, *is_read));
         given.dedup_by_key(|(index, ..)| *index);
         given.sort_by_key(|(.., number)| *number);

@@ -4,7 +4,6 @@ use hashbrown::HashMap;
 
 use crate::isolation::table::{Access, Key, Table};
 use crate::ledger::Datum;
-use crate::prose::steps::shown;
 
 /// A write or an append, with its neighbours on the same key in its transaction.
 #[derive(Clone, Copy)]
@@ -23,16 +22,18 @@ pub(super) struct Writes {
     pub(super) all: Vec<Write>,
     // Only looked up, never iterated.
     by_value: HashMap<Datum, usize>,
+    /// For each value with several writes, their indexes, in the order of [`Writes::find_all`].
+    repeated: HashMap<Datum, Vec<usize>>,
 }
 
 impl Writes {
-    /// Collects the writes of `key`. A failed one may be repeated.
-    ///
-    /// *Errors* if two that may have committed have the same value.
-    pub(super) fn of(table: &Table<'_>, key: &Key) -> Result<Writes, String> {
+    /// Collects the writes of `key`.
+    pub(super) fn of(table: &Table<'_>, key: &Key) -> Writes {
         let is_write = |access: &&Access| access.is_write();
         let count = key.accesses.iter().filter(is_write).count();
-        let (mut all, mut by_value) = (Vec::<Write>::new(), HashMap::with_capacity(count));
+        let (mut all, mut by_value) =
+            (Vec::<Write>::with_capacity(count), HashMap::with_capacity(count));
+        let mut repeated = HashMap::new();
         for access in key.accesses.iter().filter(is_write) {
             let before = all.last_mut().filter(|before| before.access.txn == access.txn);
             let previous = before.map(|before| {
@@ -42,16 +43,33 @@ impl Writes {
             let (has_failed, index) = (table.has_failed(access.txn), all.len());
             all.push(Write { access: *access, has_failed, previous, next: None, version: None });
             let known = by_value.entry(access.value).or_insert(index);
-            if *known != index && !has_failed {
-                if !all[*known].has_failed {
-                    return Err(written_twice(table, access.value));
-                }
-                *known = index;
+            if *known != index {
+                repeated.entry(access.value).or_insert_with(|| vec![*known]).push(index);
             }
         }
-        Ok(Writes { all, by_value })
+        for (value, indexes) in &mut repeated {
+            indexes.sort_by_key(|index| (all[*index].has_failed, all[*index].next.is_some()));
+            by_value.insert(*value, indexes[0]);
+        }
+        Writes { all, by_value, repeated }
     }
 
+    /// Returns the writes of `value`: first the last writes of transactions that may have committed, then
+    /// intermediate ones, then failed ones.
+    pub(super) fn find_all(&self, value: Datum) -> impl Iterator<Item = &Write> {
+        let indexes = match self.repeated.get(&value) {
+            Some(indexes) => &indexes[..],
+            None => self.by_value.get(&value).map_or(&[][..], std::slice::from_ref),
+        };
+        indexes.iter().map(|index| &self.all[*index])
+    }
+
+    /// Whether `value` has several writes that did not fail.
+    pub(super) fn is_repeated(&self, value: Datum) -> bool {
+        self.repeated.get(&value).is_some_and(|indexes| !self.all[indexes[1]].has_failed)
+    }
+
+    /// Returns the first write of [`Writes::find_all`].
     pub(super) fn find(&self, value: Datum) -> Option<&Write> {
         self.by_value.get(&value).map(|index| &self.all[*index])
     }
@@ -59,10 +77,4 @@ impl Writes {
     pub(super) fn find_mut(&mut self, value: Datum) -> Option<&mut Write> {
         self.by_value.get(&value).map(|index| &mut self.all[*index])
     }
-}
-
-/// Returns the doubt about a key that can get `value` in two ways.
-fn written_twice(table: &Table<'_>, value: Datum) -> String {
-    let value = shown(&table.ledger.value(value));
-    format!("it gets the value {value} twice, so a read does not show which write it saw")
 }

@@ -1,6 +1,6 @@
 //! Tests what the verifier of transactions says about claims that were made by hand.
 
-use checker::certificate::{Certificate, Claim, OfKey, verify};
+use checker::certificate::{Certificate, Claim, Kind, OfKey, verify};
 use checker::{History, Level, Promise, Value, Verdict};
 
 use super::{history, level};
@@ -10,7 +10,7 @@ pub(super) fn invalid(witness: &[usize]) -> Claim {
 }
 
 pub(super) fn verified(history: &History, level: Level, claim: Claim) -> Result<Verdict, String> {
-    let keys = vec![OfKey { key: None, model: None, initial: Value::Nil, claim }];
+    let keys = vec![OfKey { key: None, model: Some(Kind::Register), initial: Value::Nil, claim }];
     let (promise, operations) = (Promise::Isolation(level), history.operations().len());
     verify(history, &Certificate { promise, operations, keys }).map_err(|refuted| refuted.why)
 }

@@ -75,6 +75,15 @@ fn stale_reads_break_real_time_and_stay_serializable() {
 }
 
 #[test]
+fn old_snapshots_among_many_blind_writers_are_serializable() {
+    let plan =
+        Plan { data: Data::Registers, clients: 60, keys: 30, steps: (1, 4), ..Plan::default() };
+    let history =
+        History::from_events(events(Plan { writes_per_key: 1_000, lag: 300, ..plan })).unwrap();
+    assert_eq!(judge(&history, level("serializable")).verdict, Verdict::Valid);
+}
+
+#[test]
 fn a_read_of_half_of_two_blind_writes_is_found_among_thousands() {
     let step =
         |name: &str, key, value| vec![Value::Text(name.into()), Value::Int(key), Value::Int(value)];

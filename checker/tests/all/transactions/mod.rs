@@ -4,9 +4,12 @@ mod anomalies;
 mod certificates;
 #[path = "../../../benches/database.rs"]
 mod database;
+mod imperfect;
 mod large;
 mod oracle;
+mod plume;
 mod random;
+mod weak_levels;
 
 use checker::{Checker, Event, Finding, History, Keyspace, Level, Options, Transactions};
 

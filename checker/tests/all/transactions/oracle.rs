@@ -1,6 +1,12 @@
 //! Decides isolation levels by trying every order of commits. Shares nothing with the checker.
+//!
+//! For the levels that are defined by visibility, it also tries every set of earlier commits that a
+//! transaction may see, and tests the axioms on it.
 
 use checker::{ClientOrder, History, Isolation, Level, Operation, Outcome, Value};
+
+/// The value that a delete writes.
+const NIL: i64 = 0;
 
 /// A step. The result of a read of a register is a list of at most one value.
 struct Step {
@@ -18,6 +24,18 @@ struct Transaction<'h> {
 impl Transaction<'_> {
     fn writes(&self, key: i64) -> impl Iterator<Item = i64> {
         self.steps.iter().filter(move |step| step.key == key).filter_map(|step| step.written)
+    }
+
+    fn precedes(&self, other: &Transaction<'_>, level: Level) -> bool {
+        match level.order {
+            ClientOrder::Any => false,
+            ClientOrder::Process if self.operation.process != other.operation.process => false,
+            _ => self.operation.precedes(other.operation),
+        }
+    }
+
+    fn conflicts(&self, other: &Transaction<'_>) -> bool {
+        self.steps.iter().any(|step| step.written.is_some() && other.writes(step.key).count() > 0)
     }
 }
 
@@ -38,10 +56,10 @@ fn parse(operation: &Operation) -> Transaction<'_> {
     let Value::List(steps) = operation.reply().unwrap_or(&operation.argument) else { panic!() };
     let step = |step: &Value| {
         let Value::List(parts) = step else { panic!("{step}") };
-        let is_read = parts[0] == Value::Text("r".into());
+        let is_read = matches!(&parts[0], Value::Text(name) if name.ends_with('r'));
         (operation.is_ok() || !is_read).then(|| Step {
-            key: parts[1].number().unwrap(),
-            written: parts[2].number().filter(|_| !is_read),
+            key: parts[1].to_string().bytes().fold(0, |key, byte| key << 8 | i64::from(byte)),
+            written: (!is_read).then(|| parts[2].number().unwrap_or(NIL)),
             result: parts[2]
                 .elements()
                 .map_or_else(|| vec![parts[2].number().unwrap()], <[i64]>::to_vec),
@@ -58,7 +76,9 @@ impl<'h> Oracle<'h> {
         let absent: Vec<_> = self.all.iter().filter(is_absent).collect();
         if !absent.iter().any(|it| it.operation.is_ok()) && self.versions_ascend(order) {
             for (level, is_allowed) in Level::all().zip(allowed.iter_mut()) {
-                *is_allowed = *is_allowed || (0..order.len()).all(|at| self.fits(order, at, level));
+                *is_allowed = *is_allowed
+                    || (0..order.len()).all(|at| self.fits(order, at, level))
+                        && self.has_views(order, &mut Vec::new(), level);
             }
         }
         for next in absent.into_iter().filter(|it| it.operation.outcome != Outcome::Fail) {
@@ -87,32 +107,72 @@ impl<'h> Oracle<'h> {
     /// Whether the transaction at position `at` of `order` keeps `level`.
     fn fits(&self, order: &[&Transaction<'_>], at: usize, level: Level) -> bool {
         let own = order[at];
-        let comes_first = |other: &&Transaction<'_>| match level.order {
-            ClientOrder::Any => false,
-            ClientOrder::Process if other.operation.process != own.operation.process => false,
-            _ => other.operation.precedes(own.operation),
-        };
-        let conflicts = |other: &&Transaction<'_>| {
-            own.steps
-                .iter()
-                .any(|step| step.written.is_some() && other.writes(step.key).count() > 0)
-        };
+        let comes_first = |other: &&Transaction<'_>| other.precedes(own, level);
+        let conflicts =
+            |other: &&Transaction<'_>| level.isolation != Isolation::Prefix && other.conflicts(own);
         let mut reads = (0..own.steps.len()).filter(|index| own.steps[*index].written.is_none());
         let sees = |index: usize, commits: usize| self.sees(own, index, &order[..commits]);
         let has_snapshot = |commits: usize| {
             !order[commits..at].iter().any(|other| comes_first(other) || conflicts(other))
                 && reads.clone().all(|index| sees(index, commits))
         };
+        let is_committed = |index: usize| {
+            let is_locked = level.isolation == Isolation::CursorStability
+                && own.writes(own.steps[index].key).count() > 0;
+            let earliest = if own_before(own, index).is_empty() && !is_locked { 0 } else { at };
+            (earliest..=at).any(|commits| sees(index, commits))
+        };
         !order[at..].iter().any(comes_first)
             && match level.isolation {
                 Isolation::Serializable => has_snapshot(at),
-                Isolation::Snapshot => (0..=at).any(has_snapshot),
-                Isolation::ReadCommitted => reads.all(|index| {
-                    let earliest = if own_before(own, index).is_empty() { 0 } else { at };
-                    (earliest..=at).any(|commits| sees(index, commits))
-                }),
+                Isolation::Snapshot | Isolation::Prefix => {
+                    (0..=at).any(has_snapshot) && reads.all(is_committed)
+                }
                 Isolation::ReadUncommitted => reads.all(|index| self.may_see(own, index, order)),
+                _ => reads.all(is_committed),
             }
+    }
+
+    /// Whether the rest of `order` has views under `level`, given `views` of its first transactions.
+    /// A view has a bit for each position that the transaction sees.
+    fn has_views(&self, order: &[&Transaction<'_>], views: &mut Vec<u32>, level: Level) -> bool {
+        use Isolation::{Causal, MonotonicAtomicView, ParallelSnapshot, ReadAtomic};
+        let at = views.len();
+        let Some(own) = order.get(at) else { return true };
+        let reads = || (0..own.steps.len()).filter(|index| own.steps[*index].written.is_none());
+        let explains = |view: u32, index: usize| {
+            let visible = (0..at).filter(|other| view >> other & 1 == 1).map(|other| order[other]);
+            self.sees(own, index, &visible.collect::<Vec<_>>())
+        };
+        let keeps_axioms = |view: &u32| {
+            (0..at).all(|other| {
+                if view >> other & 1 == 1 {
+                    return level.isolation == ReadAtomic || views[other] & !view == 0;
+                }
+                !(order[other].precedes(own, level)
+                    || level.isolation == ParallelSnapshot && order[other].conflicts(own))
+            })
+        };
+        let mut possible: Vec<u32> = match level.isolation {
+            MonotonicAtomicView => reads().fold(vec![0], |before, index| {
+                let has_grown = |view: &u32| before.iter().any(|old| old & !view == 0);
+                (0..1 << at).filter(has_grown).filter(|view| explains(*view, index)).collect()
+            }),
+            ReadAtomic | Causal | ParallelSnapshot => (0..1 << at)
+                .filter(keeps_axioms)
+                .filter(|view| reads().all(|index| explains(*view, index)))
+                .collect(),
+            _ => return true,
+        };
+        if matches!(level.isolation, MonotonicAtomicView | ReadAtomic) {
+            // Later transactions do not depend on this view.
+            possible.truncate(1);
+        }
+        possible.into_iter().any(|view| {
+            views.truncate(at);
+            views.push(view);
+            self.has_views(order, views, level)
+        })
     }
 
     /// Whether step `index` of `own` returned the state after `commits`, with its own writes.
@@ -122,7 +182,7 @@ impl<'h> Oracle<'h> {
         if self.has_lists {
             log.eq(result.iter().copied())
         } else {
-            log.last() == result.first().copied()
+            log.last().unwrap_or(NIL) == *result.first().unwrap_or(&NIL)
         }
     }
 
@@ -130,8 +190,9 @@ impl<'h> Oracle<'h> {
     fn may_see(&self, own: &Transaction<'_>, index: usize, order: &[&Transaction<'_>]) -> bool {
         let (Step { key, result, .. }, before) = (&own.steps[index], own_before(own, index));
         let writer = |value: &i64| self.all.iter().find(|it| it.writes(*key).any(|v| v == *value));
-        let is_known = |value| {
-            writer(value).is_some_and(|it| !std::ptr::eq(it, own) || before.contains(value))
+        let is_known = |value: &i64| {
+            let mut others = self.all.iter().filter(|it| !std::ptr::eq(*it, own));
+            before.contains(value) || others.any(|it| it.writes(*key).any(|v| v == *value))
         };
         if !result.iter().all(is_known)
             || (1..result.len()).any(|at| result[..at].contains(&result[at]))
@@ -139,7 +200,7 @@ impl<'h> Oracle<'h> {
             return false;
         }
         if !self.has_lists {
-            return before.is_empty() || before.last() == result.first();
+            return before.is_empty() || before.last() == result.first().or(Some(&NIL));
         }
         let lasts =
             |value: &&i64| writer(value).is_some_and(|it| it.operation.outcome != Outcome::Fail);

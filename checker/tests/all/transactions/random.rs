@@ -93,7 +93,7 @@ fn every_level_is_judged_as_the_oracle_does_on_random_histories() {
     {
         let finding = judge(&history, Level::STRICT_SERIALIZABLE);
         let has_two_orders = finding.anomalies.iter().any(|it| it.name == "incompatible order");
-        assert_eq!(finding.levels.len(), 12, "seed {seed}: {finding:#?}");
+        assert_eq!(finding.levels.len(), 30, "seed {seed}: {finding:#?}");
         for (own, is_allowed) in finding.levels.iter().zip(oracle::allowed(&history, has_lists)) {
             let expected = if is_allowed { Verdict::Valid } else { Verdict::Invalid };
             let may_be_open = has_two_orders && own.level.isolation == Isolation::ReadUncommitted;
@@ -128,7 +128,7 @@ fn every_level_is_judged_as_the_oracle_does_on_random_histories() {
 fn the_verifier_accepts_the_certificate_of_every_verdict() {
     for seed in sample(0..8_000) {
         let (history, _) = small(seed);
-        for own in judge(&history, Level::STRICT_SERIALIZABLE).levels {
+        for own in some_levels(&history, seed) {
             let promise = Promise::Isolation(own.level);
             let certificate = promise.certificate(&history, &Terms::default()).unwrap();
             let verified = verify(&history, &certificate);
@@ -149,14 +149,17 @@ fn the_verifier_refutes_every_false_claim() {
         let mut lines: Vec<usize> =
             history.operations().iter().map(checker::Operation::line).collect();
         let (witness, mut rng) = (lines.clone(), rng(seed));
-        for own in judge(&history, Level::STRICT_SERIALIZABLE).levels {
+        for own in some_levels(&history, seed) {
             let claims = match own.verdict {
                 Verdict::Valid => vec![super::certificates::invalid(&witness)],
                 Verdict::Unknown => Vec::new(),
                 Verdict::Invalid => (0..4)
                     .map(|_| {
                         lines.shuffle(&mut rng);
-                        let times = 1 + usize::from(own.level.isolation == Isolation::Snapshot);
+                        let times = 1 + usize::from(matches!(
+                            own.level.isolation,
+                            Isolation::Prefix | Isolation::Snapshot
+                        ));
                         let mut order = lines[usize::from(rng.random_ratio(1, 4))..].repeat(times);
                         order.shuffle(&mut rng);
                         checker::certificate::Claim::Valid { order }
@@ -204,7 +207,12 @@ fn every_witness_shows_its_anomaly_by_itself() {
     }
 }
 
-fn shown(history: &History) -> String {
+/// Returns the verdicts on every fourth level, which has all orders of clients in turn.
+fn some_levels(history: &History, seed: u64) -> impl Iterator<Item = checker::LevelVerdict> {
+    judge(history, Level::STRICT_SERIALIZABLE).levels.into_iter().skip(seed as usize % 4).step_by(4)
+}
+
+pub(super) fn shown(history: &History) -> String {
     let line = |event: &Event| format!("{:?} {:?} {}", event.process, event.kind, event.value);
     history.events().iter().map(line).collect::<Vec<_>>().join("\n")
 }

@@ -35,7 +35,7 @@ pub(crate) struct CheckArguments {
     /// Quorums of the store, such as 3/1/2, to print the expected staleness beside the measured one
     #[arg(long, value_name = "N/R/W")]
     pub(super) quorum: Option<PartialQuorum>,
-    /// Format of the files: jsonl, edn or log; if omitted, detected
+    /// Format of the files: jsonl, edn, log or plume; if omitted, detected
     #[arg(long, value_enum, hide_possible_values = true)]
     pub(super) format: Option<FormatName>,
     /// Whether values are `[key value]` tuples, as written by jepsen.independent: yes, no or auto
@@ -89,6 +89,8 @@ Promises about transactions, and the anomalies that each forbids besides those a
   read-committed      G1a, G1b, G1c (reads of what was aborted, or not yet committed)
   snapshot-isolation  G-single (read skew), G-nonadjacent (long fork), lost update
   serializable        G2-item (write skew); Adya's repeatable-read is the same, PostgreSQL's is not
+Between read-committed and snapshot-isolation: cursor-stability, monotonic-atomic-view, read-atomic,
+causal (without the order of processes: causal-cerone), prefix, parallel-snapshot-isolation.
 With strong-session- in front, each also keeps the order of every process; with strong-, real time.
 Transactions are held to strict-serializable (strong-serializable) unless -p names another level.
 

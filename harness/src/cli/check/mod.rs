@@ -209,7 +209,8 @@ fn findings(
         // Checkers that search run last, because they may use up the time limit.
         let mut promises = arguments.promises.clone();
         promises.sort_by_key(|it| matches!(it, Promise::Linearizability | Promise::Sequential));
-        let judges: Vec<_> = promises.iter().map(|promise| promise.checker(terms)).collect();
+        let judges: Vec<_> =
+            promises.iter().map(|promise| promise.applied_to(history).checker(terms)).collect();
         return Ok(checker::check_all(history, &judges));
     }
     if let Some(directory) = run {
@@ -232,7 +233,8 @@ fn keep(
     if let Some(path) = &arguments.certificate {
         let promise = arguments.certified().map_err(Failure::usage)?;
         let promise = promise.unwrap_or_else(|| checker::usual_promise(history));
-        keeping::certify(history, promise, terms, path).map_err(Failure::usage)?;
+        keeping::certify(history, promise.applied_to(history), terms, path)
+            .map_err(Failure::usage)?;
     }
     if let Some(directory) = &arguments.pictures {
         let drawn = keeping::draw(history, findings, directory).map_err(Failure::usage)?;

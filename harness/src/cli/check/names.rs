@@ -1,9 +1,12 @@
 //! The names of formats, promises and models on the command line of `schism check`.
 
+use std::ffi::OsStr;
+
 use checker::model::ModelName;
-use checker::{Format, Independent, Promise};
-use clap::ValueEnum;
+use checker::{Format, Independent, Level, Promise};
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::error::ErrorKind;
+use clap::{Arg, Command, ValueEnum};
 
 /// A value of `--format`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -14,6 +17,8 @@ pub(super) enum FormatName {
     Edn,
     /// Log of Jepsen
     Log,
+    /// Text format of Plume
+    Plume,
 }
 
 /// A value of `--tuples`: whether values are `[key value]` tuples.
@@ -33,6 +38,7 @@ impl From<FormatName> for Format {
             FormatName::Jsonl => Format::JsonLines,
             FormatName::Edn => Format::Edn,
             FormatName::Log => Format::Log,
+            FormatName::Plume => Format::Plume,
         }
     }
 }
@@ -49,11 +55,34 @@ impl From<Tuples> for Independent {
 
 /// Returns the parser for `--promise`, which also accepts older names.
 pub(super) fn promises() -> impl TypedValueParser<Value = Promise> {
-    PossibleValuesParser::new(Promise::all().map(|promise| {
-        let value = PossibleValue::new(promise.name());
-        promise.alias().into_iter().fold(value, PossibleValue::alias)
-    }))
-    .try_map(|name| name.parse::<Promise>())
+    PromiseParser(PossibleValuesParser::new(Promise::all().map(Promise::name)))
+}
+
+/// Parses a promise. For a model of Elle that is not checked, the error names the nearest level.
+#[derive(Clone)]
+struct PromiseParser(PossibleValuesParser);
+
+impl TypedValueParser for PromiseParser {
+    type Value = Promise;
+
+    fn parse_ref(
+        &self,
+        command: &Command,
+        argument: Option<&Arg>,
+        value: &OsStr,
+    ) -> Result<Promise, clap::Error> {
+        let name = value.to_string_lossy();
+        name.parse().map_err(|_| match Level::suggest_nearest(&name) {
+            Some(nearest) => clap::Error::raw(ErrorKind::InvalidValue, nearest + "\n"),
+            None => {
+                self.0.parse_ref(command, argument, value).expect_err("no promise has this name")
+            }
+        })
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        self.0.possible_values()
+    }
 }
 
 /// Returns the parser for `--model`, which also accepts older names.

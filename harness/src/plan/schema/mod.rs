@@ -89,7 +89,7 @@ fn bugs() -> Value {
 }
 
 fn isolation_levels() -> Value {
-    let names = Level::all().map(Level::name).chain(Level::all().filter_map(Level::alias));
+    let names = Level::all().map(Level::name).chain(Level::all().flat_map(Level::aliases).copied());
     json!({ "enum": names.collect::<Value>() })
 }
 

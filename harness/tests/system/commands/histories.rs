@@ -214,3 +214,20 @@ fn transactions_are_judged_drawn_and_certified_for_the_level_asked() {
     }
     assert_eq!(std::fs::read_dir(scratch.path().join("drawn")).expect("a directory").count(), 1);
 }
+
+#[test]
+fn a_history_of_plume_is_checked_against_the_models_of_elle() {
+    let scratch = files(&[("h.txt", "w(1,1,0,0)\nw(2,1,0,1)\nr(2,1,1,2)\nr(1,0,1,2)\n")]);
+    for (options, code, text) in [
+        ("", 1, "strong-session-serializable"),
+        ("-p read-atomic --format plume", 0, "monotonic atomic view"),
+        ("-p PL-3", 0, "serializable"),
+        ("-p causal --certificate h.cert", 1, "G-single-process"),
+        ("--verify h.cert", 1, "invalid (strong-session-causal)"),
+        ("-p update-atomic", 254, "the nearest level is read-atomic"),
+    ] {
+        let answer = check(scratch.path(), &format!("h.txt {options}"));
+        let output = answer.told + &answer.errors;
+        assert!(answer.code == Some(code) && output.contains(text), "{options}: {output}");
+    }
+}

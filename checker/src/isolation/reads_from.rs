@@ -1,0 +1,77 @@
+//! The reads-from relation: the version that each read returned, by key and by transaction.
+
+use std::sync::OnceLock;
+
+use rayon::prelude::*;
+
+use super::table::{Key, Table, Txn};
+use super::versions::Versions;
+
+/// A read that shows the initial version of a key, or one of another transaction.
+#[derive(Clone, Copy)]
+pub(super) struct Read {
+    pub(super) txn: Txn,
+    pub(super) step: u16,
+    pub(super) key: u32,
+    /// Whether `source` is the writer itself, which saves a cache miss, or the number of writers shown.
+    is_direct: bool,
+    source: u32,
+}
+
+/// The versions of one key, and its reads.
+pub(super) struct KeyReads {
+    /// The writer of each version after the initial one.
+    pub(super) writers: Vec<Txn>,
+    pub(super) reads: Vec<Read>,
+}
+
+/// The reads of a table.
+pub(super) struct ReadsFrom {
+    pub(super) keys: Vec<KeyReads>,
+    /// All reads by transaction, after the index at which each transaction starts. Built on first use.
+    by_txn: OnceLock<(Vec<u32>, Vec<Read>)>,
+}
+
+impl ReadsFrom {
+    pub(super) fn of(table: &Table<'_>) -> ReadsFrom {
+        let of_key = |(index, key): (usize, &Key)| {
+            let versions = Versions::infer(table, key, false);
+            let reads = versions.reads.iter().map(|(read, version)| {
+                let writer = versions.all[*version].writer.filter(|_| !key.is_list);
+                let (is_direct, source) = (writer.is_some(), writer.unwrap_or(*version as u32));
+                Read { txn: read.txn, step: read.step, key: index as u32, is_direct, source }
+            });
+            let writers = versions.all.iter().filter_map(|version| version.writer).collect();
+            KeyReads { writers, reads: reads.collect() }
+        };
+        let keys: Vec<KeyReads> = table.keys.par_iter().enumerate().map(of_key).collect();
+        ReadsFrom { keys, by_txn: OnceLock::new() }
+    }
+
+    fn sort_by_txn(&self) -> (Vec<u32>, Vec<Read>) {
+        let mut reads: Vec<Read> = self.keys.iter().flat_map(|key| &key.reads).copied().collect();
+        reads.sort_unstable_by_key(|read| u64::from(read.txn) << 16 | u64::from(read.step));
+        let mut starts = Vec::new();
+        for (at, read) in (0..).zip(&reads) {
+            starts.resize(read.txn as usize + 1, at);
+        }
+        starts.push(reads.len() as u32);
+        (starts, reads)
+    }
+
+    /// Returns the reads of `txn` in their order; none for a node that is no transaction.
+    pub(super) fn of_txn(&self, txn: Txn) -> &[Read] {
+        let (starts, reads) = self.by_txn.get_or_init(|| self.sort_by_txn());
+        let range = starts.get(txn as usize..txn as usize + 2);
+        range.map_or(&[], |range| &reads[range[0] as usize..range[1] as usize])
+    }
+
+    /// Returns the transactions whose writes `read` shows, oldest first: one for each element of a list,
+    /// and at most one for a register.
+    pub(super) fn sources<'a>(&'a self, read: &'a Read) -> &'a [Txn] {
+        if read.is_direct {
+            return std::slice::from_ref(&read.source);
+        }
+        &self.keys[read.key as usize].writers[..read.source as usize]
+    }
+}
