@@ -1,11 +1,14 @@
 //! Faults of the disks of a cluster's nodes.
 
+use std::collections::BTreeMap;
+
 use anyhow::Result;
+use futures_util::future::join_all;
 use rand::RngExt;
 
 use super::Cluster;
 use crate::cluster::disk::{Erased, Hits, Lost, Orders};
-use crate::cluster::instance::Request;
+use crate::cluster::instance::{ProcessOrder, Request};
 use crate::cluster::process::ExitEvidence;
 use crate::plan::fault::{Point, Rot};
 
@@ -19,10 +22,25 @@ impl Cluster {
         node.runner.ask(Request::Erase)
     }
 
-    /// Discards what a killed node had not synced, except for a part drawn from the run's seed.
-    pub(crate) fn lose_power(&mut self, fault: u64, name: &str) -> Result<Lost> {
+    /// Kills nodes at once, and interrupts their fsyncs. Returns how each ended, and `None` for nodes
+    /// that had ended by themselves.
+    pub(crate) async fn power_off(
+        &mut self,
+        names: &[String],
+    ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
+        let nodes = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
+        let kills = nodes.map(|(name, node)| async {
+            Ok((name.clone(), node.kill_by(ProcessOrder::PowerOff).await?))
+        });
+        join_all(kills).await.into_iter().collect()
+    }
+
+    /// Discards what a killed node had not synced, except for a part drawn from the run's seed. Also
+    /// returns the limits of the simulation that bear on the result.
+    pub(crate) fn lose_power(&mut self, fault: u64, name: &str) -> Result<(Lost, Vec<String>)> {
         let (seed, stream) = (self.seed, format!("power/{fault}/{name}"));
-        self.node(name)?.runner.ask(Request::LosePower { seed, stream })
+        let request = Request::LosePower { seed, stream, append_holes: self.append_holes };
+        self.node(name)?.runner.ask(request)
     }
 
     /// Orders which operations of a node's disk fail from now on.

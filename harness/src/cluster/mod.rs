@@ -70,6 +70,8 @@ pub struct Cluster {
     network_faults: NetworkFaults,
     seed: Seed,
     pub(crate) timeouts: Timeouts,
+    /// `append-holes` of the suite.
+    append_holes: Option<bool>,
     /// The data centre and rack of each node.
     sites: BTreeMap<String, Site>,
     nodes: BTreeMap<String, Node>,

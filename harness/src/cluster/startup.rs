@@ -34,7 +34,9 @@ impl Cluster {
         let network_faults = NetworkFaults { wan: plan.suite.wan(), ..NetworkFaults::default() };
         let sites = names.iter().map(|name| (name.clone(), plan.suite.site(name))).collect();
         let (seed, timeouts, nodes) = (Seed(plan.seed), plan.suite.timeouts, BTreeMap::new());
-        let mut cluster = Cluster { network, network_faults, seed, timeouts, sites, nodes };
+        let append_holes = plan.suite.cluster.append_holes;
+        let mut cluster =
+            Cluster { network, network_faults, seed, timeouts, append_holes, sites, nodes };
         cluster.apply_impairments()?;
         for name in &names {
             let node = cluster.prepare(plan, name, directory.node(name)).await?;

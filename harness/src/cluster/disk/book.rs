@@ -58,7 +58,7 @@ pub(super) enum NameChange {
 /// One change of a file, and whether it is durable.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct FileChange {
-    number: u64,
+    pub(super) number: u64,
     pub(super) fate: Fate,
     pub(super) undo: Undo,
 }
@@ -170,7 +170,13 @@ impl UnsyncedChanges {
         self.directories.values().flat_map(of).collect()
     }
 
-    fn number(&mut self) -> u64 {
+    /// Removes and returns the changes of all files.
+    pub(super) fn take_files(&mut self) -> BTreeMap<FileId, Vec<FileChange>> {
+        std::mem::take(&mut self.files)
+    }
+
+    /// Allocates the number of a change.
+    pub(super) fn number(&mut self) -> u64 {
         self.next += 1;
         self.next - 1
     }

@@ -8,6 +8,7 @@
 
 use std::fmt::Debug;
 use std::io::{self, ErrorKind};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -68,6 +69,14 @@ impl<L: Changes> FaultyFile<L> {
         Ok(FaultyFile { id, file, path: path.to_owned(), extent, shared: Arc::clone(shared) })
     }
 
+    pub(super) fn id(&self) -> FileId {
+        self.id
+    }
+
+    pub(super) fn length(&self) -> u64 {
+        self.extent().length
+    }
+
     fn extent(&self) -> MutexGuard<'_, Extent> {
         self.extent.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -82,7 +91,17 @@ impl<L: Changes> FaultyFile<L> {
         Ok(old)
     }
 
-    fn write(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+    /// Overwrites `range` with zeros, without extending the file.
+    pub(super) fn clear(&self, range: Range<u64>) -> io::Result<()> {
+        let zeros = vec![0; 1 << 20];
+        let end = range.end.min(self.extent().content);
+        (range.start..end).step_by(zeros.len()).try_for_each(|offset| {
+            self.write(&zeros[..zeros.len().min((end - offset) as usize)], offset)
+        })
+    }
+
+    /// Writes `bytes`, regardless of ordered faults.
+    pub(super) fn write(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         if bytes.is_empty() {
             return Ok(());
         }
@@ -163,6 +182,7 @@ impl<L: Changes> VfsFile for FaultyFile<L> {
         };
         let struck = self.shared.faults.strike(Operation::Sync);
         let synced = struck.and_then(|()| self.file.sync());
+        self.shared.faults.power.require()?;
         let fate = if synced.is_ok() { Fate::Durable } else { Fate::Lost };
         self.shared.ledger.settle(self.id, below, fate)?;
         synced?;

@@ -19,6 +19,8 @@
 //! | `MountedDisk` | `mounted/` | the file system of any other server, through FUSE |
 //! | [`Orders`], [`Hits`] | `orders.rs`, `checked_numbers.rs` | which operations are to fail, and how many did |
 //! | `Ledger`, `UnsyncedChanges` | `ledger.rs`, `book.rs` | changes that are not synced, and how to undo them |
+//! | `Power` | `power.rs` | interrupts fsyncs at a power loss |
+//! | [`Remains`] | `survival.rs` | which states a power loss can leave of a file |
 //! | [`Lost`] | `power_loss.rs`, `rewind.rs` | what a power loss discarded |
 //! | [`Damage`] | `damage.rs` | flipped bits and truncated files |
 //!
@@ -33,12 +35,15 @@ mod faulty_file;
 mod ledger;
 mod mounted;
 mod orders;
+mod power;
 mod power_loss;
 mod rewind;
+mod survival;
 
 pub use damage::{Damage, damage};
 pub use erase::{Erased, count_entries, erase, measure};
 pub use faulty::FaultyDisk;
 pub(crate) use mounted::MountedDisk;
 pub use orders::{Hits, Orders};
-pub use power_loss::{Lost, Remains, lose_power};
+pub use power_loss::{Lost, lose_power};
+pub use survival::Remains;

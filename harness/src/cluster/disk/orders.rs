@@ -34,6 +34,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::checked_numbers;
+use super::power::Power;
 use crate::plan::fault::{Point, point::Step};
 
 /// How long a node may hold the lock on its orders. It takes microseconds, unless the process is
@@ -200,6 +201,7 @@ pub(super) struct Faults {
     orders: File,
     hits: File,
     told: Mutex<Told>,
+    pub(super) power: Power,
 }
 
 #[derive(Debug)]
@@ -215,7 +217,7 @@ impl Faults {
         // A node that was killed while it wrote its counts has lost them. That is better than a
         // node that fails to start.
         let told = Told { hits: Hits::of(&hits).unwrap_or_default(), draws: 0 };
-        Ok(Faults { orders, hits, told: Mutex::new(told) })
+        Ok(Faults { orders, hits, told: Mutex::new(told), power: Power::default() })
     }
 
     /// Delays `operation` or lets it fail, if that is ordered. Without an order this costs one
@@ -226,7 +228,7 @@ impl Faults {
         }
         let (longer, outcome) = self.obey(|orders, told| told.strike(orders, operation))?;
         if !longer.is_zero() {
-            std::thread::sleep(longer);
+            self.power.sleep(longer);
         }
         Ok(outcome?)
     }

@@ -2,8 +2,8 @@
 //!
 //! The node must have been killed before. What it wrote is still in the page cache, and so in its
 //! files. The ledger says which changes no fsync had covered. The system may have written any of
-//! them already: each change of names and each write independently, and the last write of a file in
-//! part, up to some sector.
+//! them already: each change of names independently, as without a journal, and of the contents
+//! what `survival.rs` draws.
 //!
 //! Source: Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014, §3; Zheng et al.,
 //! "Torturing Databases for Fun and Profit", OSDI 2014.
@@ -17,35 +17,10 @@ use std::path::{Path, PathBuf};
 use rand::{Rng, RngExt};
 use serde::{Deserialize, Serialize};
 
-use super::book::{Directory, Fate, FileChange, FileId, Names, UnsyncedChanges, What};
+use super::book::{Directory, FileChange, FileId, Names, UnsyncedChanges, What};
 use super::ledger::Room;
-use super::rewind::{Survival, rewind};
-
-/// Disks write a sector completely or not at all.
-const SECTOR_BYTES: u64 = 512;
-
-/// How much survives of the changes that no fsync had made durable.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Remains {
-    /// Nothing survives.
-    Nothing,
-    /// A random part survives. The last write of a file may be torn.
-    Some,
-    /// Everything survives, because the system had written it already. Changes lost by a failed
-    /// fsync are still lost.
-    All,
-}
-
-impl Remains {
-    /// Returns whether a change survives, given the probability `odds`.
-    fn keeps(self, odds: f64, rng: &mut impl Rng) -> bool {
-        match self {
-            Remains::Nothing => false,
-            Remains::Some => rng.random_bool(odds),
-            Remains::All => true,
-        }
-    }
-}
+use super::rewind::rewind;
+use super::survival::{Kept, Remains, Unsynced};
 
 /// What a power loss discarded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -120,7 +95,7 @@ fn names_left(
 ) -> Names {
     let mut left = directory.durable.clone();
     for (_, change) in &directory.pending {
-        if remains.keeps(0.5, rng) {
+        if remains == Remains::All || remains != Remains::Nothing && rng.random() {
             change.apply(&mut left);
         } else {
             lost.names += 1;
@@ -144,60 +119,38 @@ fn restore_files(
         // still open.
         let Some(place) = places.get(file) else { continue };
         let remains = if named.contains(file) { remains } else { Remains::Nothing };
-        restore_file(changes, place, remains, rng, lost)?;
+        let ends: Vec<u64> = changes.iter().map(|it| it.number).chain([u64::MAX]).collect();
+        restore_file(changes, place, remains.choose(&ends, rng), remains, rng, lost)?;
     }
     Ok(())
 }
 
-/// Takes changes of the file at `place` back that do not survive.
+/// Undoes the changes of the file at `place` that do not survive. Its length is not affected by those
+/// numbered `journal_end` or higher.
 pub(super) fn restore_file(
     changes: &[FileChange],
     place: &Path,
+    journal_end: u64,
     remains: Remains,
     rng: &mut impl Rng,
     lost: &mut Lost,
 ) -> io::Result<()> {
-    let survivals = survivals(changes, remains, rng);
-    let taken: Vec<u64> = changes.iter().zip(&survivals).filter_map(taken).collect();
+    let file = File::options().read(true).write(true).open(place)?;
+    let length = file.metadata()?.len();
+    let survival = Unsynced { changes, length, journal_end }.draw(remains, rng);
+    let taken: Vec<u64> = changes.iter().zip(&survival.kept).filter_map(taken).collect();
     lost.bytes += taken.iter().sum::<u64>();
     lost.files += u64::from(!taken.is_empty());
-    let file = File::options().read(true).write(true).open(place)?;
-    rewind(&file, changes.iter().map(|change| &change.undo).zip(survivals))
+    rewind(&file, changes, &survival)
 }
 
 /// Returns the number of bytes that a change lost, or `None` if all of it survived.
-fn taken((change, survival): (&FileChange, &Survival)) -> Option<u64> {
-    let written = if let What::Write { bytes, .. } = change.undo.what { bytes } else { 0 };
-    match survival {
-        Survival::Whole => None,
-        Survival::First(left) => Some(written - left),
-        Survival::None => Some(written),
-    }
-}
-
-/// Draws how much of each change survives. Each file has a probability of its own, so that some
-/// files keep nearly everything.
-fn survivals(changes: &[FileChange], remains: Remains, rng: &mut impl Rng) -> Vec<Survival> {
-    let odds: f64 = rng.random();
-    let mut survive = |change: &FileChange| match change.fate {
-        Fate::Durable => Survival::Whole,
-        Fate::Pending if remains.keeps(odds, rng) => Survival::Whole,
-        Fate::Pending | Fate::Lost => Survival::None,
+fn taken((change, kept): (&FileChange, &Kept)) -> Option<u64> {
+    let (What::Write { bytes, .. }, Kept::Bytes(ranges)) = (change.undo.what, kept) else {
+        return (*kept == Kept::Nothing).then_some(0);
     };
-    let mut survivals: Vec<Survival> = changes.iter().map(&mut survive).collect();
-    if let (Remains::Some, Some(last)) = (remains, changes.last())
-        && let (Fate::Pending, What::Write { offset, bytes }) = (last.fate, last.undo.what)
-        && rng.random()
-    {
-        let sectors = (offset + bytes).div_ceil(SECTOR_BYTES) - offset / SECTOR_BYTES;
-        let border = (offset / SECTOR_BYTES + rng.random_range(0..sectors)) * SECTOR_BYTES;
-        survivals.pop();
-        survivals.push(match border.saturating_sub(offset) {
-            0 => Survival::None,
-            left => Survival::First(left),
-        });
-    }
-    survivals
+    let left: u64 = ranges.iter().map(|range| range.end - range.start).sum();
+    (left < bytes).then_some(bytes - left)
 }
 
 /// Removes names that do not survive, and keeps their files for other names.

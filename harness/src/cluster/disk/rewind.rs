@@ -9,18 +9,8 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 
-use super::book::{Undo, What};
-
-/// How much of a change survives.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Survival {
-    /// All of it.
-    Whole,
-    /// The first bytes of a write, of this number.
-    First(u64),
-    /// Nothing.
-    None,
-}
+use super::book::{FileChange, Undo, What};
+use super::survival::{Kept, Survival};
 
 /// A change to be reapplied.
 enum Redo {
@@ -29,14 +19,21 @@ enum Redo {
 }
 
 /// Undoes `changes`, which are ordered from the oldest on, and reapplies what survives of each.
-pub(super) fn rewind<'a>(
-    file: &File,
-    changes: impl DoubleEndedIterator<Item = (&'a Undo, Survival)>,
-) -> io::Result<()> {
+pub(super) fn rewind(file: &File, changes: &[FileChange], survival: &Survival) -> io::Result<()> {
     let mut again = Vec::new();
-    for (undo, survival) in changes.rev() {
-        again.extend(redo(file, undo.what, survival)?);
-        take_back(file, undo)?;
+    for (change, kept) in changes.iter().zip(&survival.kept).rev() {
+        match kept {
+            Kept::Nothing => {}
+            Kept::Length => again.push(Redo::Length(file.metadata()?.len())),
+            Kept::Bytes(ranges) => {
+                for range in ranges {
+                    let mut bytes = vec![0; (range.end - range.start) as usize];
+                    file.read_exact_at(&mut bytes, range.start)?;
+                    again.push(Redo::Write { offset: range.start, bytes });
+                }
+            }
+        }
+        take_back(file, &change.undo)?;
     }
     for redo in again.into_iter().rev() {
         match redo {
@@ -44,22 +41,7 @@ pub(super) fn rewind<'a>(
             Redo::Length(length) => file.set_len(length)?,
         }
     }
-    Ok(())
-}
-
-fn redo(file: &File, what: What, survival: Survival) -> io::Result<Option<Redo>> {
-    let length = file.metadata()?.len();
-    Ok(match (what, survival) {
-        (_, Survival::None) => None,
-        (What::Length(_), _) => Some(Redo::Length(length)),
-        (What::Write { offset, bytes }, survival) => {
-            let left = if let Survival::First(left) = survival { left } else { bytes };
-            let there = length.saturating_sub(offset).min(left);
-            let mut bytes = vec![0; usize::try_from(there).expect("a write was in memory before")];
-            file.read_exact_at(&mut bytes, offset)?;
-            Some(Redo::Write { offset, bytes })
-        }
-    })
+    file.set_len(survival.length)
 }
 
 fn take_back(file: &File, undo: &Undo) -> io::Result<()> {

@@ -26,6 +26,9 @@ pub(super) use setup::{Controls, Setup, write_file};
 pub(super) const LOG: &str = "node.log";
 /// How long a node may take to shut down before it is killed.
 const STOP_DEADLINE: Duration = Duration::from_secs(5);
+/// How long a mounted disk completes no fsync before its server is killed in a power loss. Without
+/// this, few power losses would hit an fsync on a fast disk.
+const STALL: Duration = Duration::from_millis(20);
 
 /// A node on this machine. Dropping it kills its process.
 pub(super) struct Instance {
@@ -52,6 +55,8 @@ pub(super) enum ProcessOrder {
     Start,
     /// Sends SIGKILL. Answered by [`Ended`].
     Kill,
+    /// Sends SIGKILL, and lets no fsync in progress complete. Answered by [`Ended`].
+    PowerOff,
     /// Sends SIGTERM, and SIGKILL if that does not end it in time. Answered by [`Ended`].
     Terminate,
     /// Sends SIGSTOP. Answered by the states of its threads, or `None` if it has ended.
@@ -82,6 +87,7 @@ impl Instance {
         let ended = |exit| json!(Ended { was_running, exit });
         match order {
             ProcessOrder::Kill => Ok(ended(process.kill().await?)),
+            ProcessOrder::PowerOff => Ok(ended(self.power_off().await?)),
             ProcessOrder::Terminate => Ok(ended(process.terminate(STOP_DEADLINE).await?)),
             ProcessOrder::Pause => unless_ended(process.pause().await, process),
             _ => unless_ended(process.resume().await, process),
@@ -98,6 +104,17 @@ impl Instance {
             self.start.environment.insert(OUTPUT_VARIABLE.to_owned(), path);
         }
         Ok(())
+    }
+
+    async fn power_off(&mut self) -> Result<ExitEvidence> {
+        let (Some(disk), Some(process)) = (&self.mounted, &mut self.process) else {
+            return Ok(self.process()?.kill().await?);
+        };
+        let outage = disk.stall();
+        tokio::time::sleep(STALL).await;
+        process.kill_each()?;
+        outage.cut();
+        Ok(process.kill().await?)
     }
 
     /// Returns how the last process ended, or `None` if it runs or none was started.

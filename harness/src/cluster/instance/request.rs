@@ -41,8 +41,9 @@ pub(in crate::cluster) enum Request {
     Hits,
     /// Deletes all data. Answered by [`Erased`].
     Erase,
-    /// Discards what was not synced, except for a part drawn from the stream. Answered by [`Lost`].
-    LosePower { seed: Seed, stream: String },
+    /// Discards what was not synced, except for a part drawn from the stream. Answered by [`Lost`]
+    /// and the limits of the simulation that bear on it.
+    LosePower { seed: Seed, stream: String, append_holes: Option<bool> },
     /// Damages a file drawn from the stream. Answered by a description, or `None` if there is none.
     Damage { rot: Rot, seed: Seed, stream: String },
     /// Answered by the number of entries in the data directory.
@@ -78,7 +79,9 @@ impl Instance {
             Request::OrderDisk(orders) => json!(self.order_disk(&orders)?),
             Request::Hits => json!(self.hits()?),
             Request::Erase => json!(self.erase()?),
-            Request::LosePower { seed, stream } => json!(self.lose_power(seed, &stream)?),
+            Request::LosePower { seed, stream, append_holes } => {
+                json!(self.lose_power(seed, &stream, append_holes)?)
+            }
             Request::Damage { rot, seed, stream } => json!(self.damage(&rot, seed, &stream)?),
             Request::CountOnDisk => json!(self.on_disk("read", disk::count_entries)?),
             Request::Unmount => json!(self.unmount()?),
@@ -121,12 +124,20 @@ impl Instance {
         Ok(erased)
     }
 
-    fn lose_power(&self, seed: Seed, stream: &str) -> Result<Lost> {
+    fn lose_power(
+        &self,
+        seed: Seed,
+        stream: &str,
+        append_holes: Option<bool>,
+    ) -> Result<(Lost, Vec<&'static str>)> {
         let mut rng = seed.stream(stream);
-        self.on_disk("discard unsynced writes in", |data| match &self.mounted {
-            Some(mounted) => mounted.lose_power(Remains::Some, &mut rng),
-            None => disk::lose_power(data, Remains::Some, &mut rng),
-        })
+        let has_holes = append_holes.unwrap_or(self.mounted.is_none());
+        let remains = if has_holes { Remains::Some } else { Remains::Ordered };
+        let lost = self.on_disk("discard unsynced writes in", |data| match &self.mounted {
+            Some(mounted) => mounted.lose_power(remains, &mut rng),
+            None => disk::lose_power(data, remains, &mut rng),
+        })?;
+        Ok((lost, self.mounted.iter().flat_map(|mounted| mounted.limits(lost)).collect()))
     }
 
     fn damage(&self, rot: &Rot, seed: Seed, stream: &str) -> Result<Option<String>> {

@@ -89,10 +89,15 @@ impl Node {
     /// Kills the node. Returns `None` if it had ended by itself, even if that was shortly before
     /// the signal arrived.
     pub(super) async fn kill(&mut self) -> Result<Option<ExitEvidence>> {
+        self.kill_by(ProcessOrder::Kill).await
+    }
+
+    /// Kills the node by `order`. Returns `None` if it had ended by itself.
+    pub(super) async fn kill_by(&mut self, order: ProcessOrder) -> Result<Option<ExitEvidence>> {
         if !self.is_started {
             return Ok(None);
         }
-        let Ended { was_running, exit } = self.runner.order(ProcessOrder::Kill).await?;
+        let Ended { was_running, exit } = self.runner.order(order).await?;
         let is_ours = was_running && exit.signal == Some(Signal::SIGKILL as i32);
         if is_ours || self.excuse(exit)? == Some(Excuse::BadDisk) {
             self.is_started = false;

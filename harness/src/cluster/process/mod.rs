@@ -158,6 +158,22 @@ impl NodeProcess {
         }
     }
 
+    /// Sends SIGKILL to every process of a container, without waiting for their end. Afterwards none
+    /// of them returns from a system call. Killing init alone has that effect only once init has run.
+    pub(super) fn kill_each(&mut self) -> Result<(), ProcessError> {
+        let mut killed = Vec::new();
+        while self.is_running()? {
+            let mut found = tree::below(self.pid).map_err(|source| self.system("kill", source))?;
+            found.retain(|process| !killed.contains(process));
+            if found.is_empty() {
+                break;
+            }
+            signal_each(&found, Signal::SIGKILL).map_err(|source| self.system("kill", source))?;
+            killed.extend(found);
+        }
+        Ok(())
+    }
+
     /// Sends SIGTERM, and SIGKILL if the process has not ended after `deadline`. The wait status
     /// shows which of them ended it. A paused process is continued first, so that it can handle the
     /// signal.
@@ -331,10 +347,7 @@ impl NodeProcess {
             // Passed on to the server.
             _ => vec![self.pid],
         };
-        receivers.into_iter().try_for_each(|receiver| match kill(receiver, signal) {
-            Err(errno) if errno != Errno::ESRCH => Err(errno.into()),
-            _ => Ok(()),
-        })
+        signal_each(&receivers, signal)
     }
 
     fn system(&self, doing: &'static str, source: io::Error) -> ProcessError {
@@ -345,4 +358,12 @@ impl NodeProcess {
         let seen = self.states().map_or_else(|_| "unknown".into(), |seen| seen.states);
         ProcessError::NoEffect { doing, name: self.name.clone(), seen }
     }
+}
+
+/// Sends `signal` to those of `receivers` that still exist.
+fn signal_each(receivers: &[Pid], signal: Signal) -> io::Result<()> {
+    receivers.iter().try_for_each(|&receiver| match kill(receiver, signal) {
+        Err(errno) if errno != Errno::ESRCH => Err(errno.into()),
+        _ => Ok(()),
+    })
 }

@@ -111,6 +111,9 @@ definitions:
       memtable-bytes:
         $ref: "#/definitions/count"
         description: Size at which a node writes its memtable as a table. Runs reach compactions only with a small value, such as 4000.
+      append-holes:
+        type: boolean
+        description: Whether a power loss can leave zeros within data that was appended to a file. By default only for the bundled store.
       hint-bytes: { $ref: "#/definitions/count", description: Size of all hints that a node keeps. }
       hint-age: { $ref: "#/definitions/duration", description: Age at which a node drops a hint that it could not deliver. }
       gossip-every:

@@ -139,6 +139,10 @@ pub struct ClusterSpec {
     /// the store's default, which runs of a few minutes never reach.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memtable_bytes: Option<usize>,
+    /// Whether a power loss can leave zeros within data that was appended to a file. `None`: only for
+    /// the bundled store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub append_holes: Option<bool>,
     /// The size in bytes of all hints that a node keeps. `None`: the store's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hint_bytes: Option<usize>,

@@ -4,7 +4,7 @@ use anyhow::Result;
 use futures_util::future::BoxFuture;
 
 use super::evidence::NOT_RUNNING;
-use super::power_loss::discarded;
+use super::power_loss::discard_unsynced;
 use super::{FaultAction, Healed, Target};
 use crate::plan::fault::Crash;
 
@@ -29,7 +29,7 @@ impl FaultAction for CrashAt {
         })
     }
 
-    fn heal<'a>(&'a mut self, to: Target<'a>) -> BoxFuture<'a, Result<Healed>> {
+    fn heal<'a>(&'a mut self, mut to: Target<'a>) -> BoxFuture<'a, Result<Healed>> {
         Box::pin(async move {
             let Crash { node, power_loss, .. } = &self.what;
             let exit = to.cluster.cancel_crash(to.fault, node).await?;
@@ -43,8 +43,8 @@ impl FaultAction for CrashAt {
             };
             to.evidence.note("exit", exit.to_string());
             if *power_loss {
-                let lost = to.cluster.lose_power(to.fault, node)?;
-                to.evidence.note("without power", discarded(lost));
+                let lost = discard_unsynced(&mut to, node)?;
+                to.evidence.note("without power", lost);
             }
             Healed::start_again(std::slice::from_ref(node), to.cluster).await
         })

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use futures_util::future::BoxFuture;
 
-use super::power_loss::discarded;
+use super::power_loss::discard_unsynced;
 use super::{FaultAction, Healed, Target};
 use crate::cluster::disk::Orders;
 use crate::plan::fault::{BadDisk, Trouble};
@@ -40,7 +40,7 @@ impl FaultAction for Disk {
             let node = std::slice::from_ref(&self.what.node);
             let mut exits = None;
             if self.what.power_loss {
-                exits = Some(to.cluster.kill(node).await?);
+                exits = Some(to.cluster.power_off(node).await?);
             }
             // The orders are withdrawn before the counts are read. Otherwise a node that was
             // refused an operation in between would keep running.
@@ -50,15 +50,21 @@ impl FaultAction for Disk {
             to.evidence.has_bitten(failed + slow > 0);
             to.evidence.note("operations that failed", failed);
             to.evidence.note("syncs that were slow", slow);
+            if failed + slow == 0 {
+                let trouble = self.what.trouble;
+                to.evidence.note_unchecked(&format!(
+                    "a disk fault ({trouble}) affected no operation in the server's data directory"
+                ));
+            }
             if failed > 0 && exits.is_none() {
-                exits = Some(to.cluster.kill(node).await?);
+                exits = Some(to.cluster.power_off(node).await?);
             }
             if let Some(exits) = exits {
                 let exit = exits.into_values().next().flatten();
                 let ended = exit.map_or_else(|| "it had given up".to_owned(), |it| it.to_string());
                 to.evidence.note("switched off", ended);
-                let lost = to.cluster.lose_power(to.fault, &self.what.node)?;
-                to.evidence.note("without power", discarded(lost));
+                let lost = discard_unsynced(&mut to, &self.what.node)?;
+                to.evidence.note("without power", lost);
                 return Healed::start_again(node, to.cluster).await;
             }
             Ok(Healed::Over)

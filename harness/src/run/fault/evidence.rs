@@ -33,6 +33,14 @@ impl Evidence {
         self.notes.insert(name.to_owned(), alone.map_or_else(|| json!(of), |it| json!(it)));
     }
 
+    /// Adds a sentence to the report's list of what was not checked.
+    pub(super) fn note_unchecked(&mut self, sentence: &str) {
+        let list = self.notes.entry("not checked".to_owned()).or_insert_with(|| json!([]));
+        if let Some(list) = list.as_array_mut().filter(|list| !list.contains(&json!(sentence))) {
+            list.push(json!(sentence));
+        }
+    }
+
     /// Sets whether the measurements show an effect.
     pub(super) fn has_bitten(&mut self, bit: bool) {
         self.bit = bit;

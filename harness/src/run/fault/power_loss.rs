@@ -2,7 +2,7 @@
 //!
 //! A kill alone loses nothing that was written, because the page cache outlives the process. Only a
 //! power loss tests whether acknowledged writes are durable. A random part of what no fsync had
-//! covered survives, and the last write of a file may be torn. A store that syncs all it
+//! covered survives, and writes may be torn. A store that syncs all it
 //! acknowledges loses nothing that matters, and little is discarded. The evidence shows how much.
 
 use std::collections::BTreeMap;
@@ -26,22 +26,26 @@ impl PowerLoss {
     }
 }
 
-/// Describes what a power loss discarded.
-pub(super) fn discarded(Lost { bytes, files, names }: Lost) -> String {
-    format!("un-synced and gone: {bytes} bytes in {files} files, and {names} changes of names")
+/// Discards what the killed `node` had not synced, and describes that.
+pub(super) fn discard_unsynced(to: &mut Target<'_>, node: &str) -> Result<String> {
+    let (Lost { bytes, files, names }, limits) = to.cluster.lose_power(to.fault, node)?;
+    for limit in limits {
+        to.evidence.note_unchecked(&limit);
+    }
+    Ok(format!("un-synced and gone: {bytes} bytes in {files} files, and {names} changes of names"))
 }
 
 impl FaultAction for PowerLoss {
-    fn inject<'a>(&'a mut self, to: Target<'a>) -> BoxFuture<'a, Result<()>> {
+    fn inject<'a>(&'a mut self, mut to: Target<'a>) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let exits = to.cluster.kill(&self.nodes).await?;
+            let exits = to.cluster.power_off(&self.nodes).await?;
             let mut told = BTreeMap::new();
             for (node, exit) in exits {
                 let Some(exit) = exit else {
                     told.insert(node, NOT_RUNNING.to_owned());
                     continue;
                 };
-                let lost = discarded(to.cluster.lose_power(to.fault, &node)?);
+                let lost = discard_unsynced(&mut to, &node)?;
                 told.insert(node.clone(), format!("{exit}; {lost}"));
                 self.dark.push(node);
             }

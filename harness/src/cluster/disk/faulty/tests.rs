@@ -209,7 +209,7 @@ impl Pair {
         let remains = match remains {
             Remains::Nothing => vfs::Remains { data: Data::Lost, names: Names::Lost },
             Remains::All => vfs::Remains { data: Data::Kept, names: Names::Kept },
-            Remains::Some => unreachable!("the random remains of the disk and of the model differ"),
+            _ => unreachable!("the random remains of the disk and of the model differ"),
         };
         self.model = Process::new(self.model.disk.after_power_loss(remains), Path::new("d"));
         self.compare();
@@ -413,7 +413,7 @@ fn a_disk_in_use_is_left_alone_and_one_without_a_ledger_refused() {
 }
 
 #[test]
-fn the_last_write_is_torn_at_a_sector() {
+fn a_write_is_torn_at_sectors() {
     let mut seen = std::collections::BTreeSet::new();
     for seed in 0..40 {
         let mut pair = Pair::new();
@@ -426,10 +426,16 @@ fn the_last_write_is_torn_at_a_sector() {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let lost = lose_power(&pair.data(), Remains::Some, &mut rng).unwrap();
         let bytes = fs::read(pair.data().join("0")).unwrap();
-        let left = bytes[200..].iter().take_while(|&&byte| byte == 2).count();
-        assert_eq!(bytes, [vec![1; 200], vec![2; left], vec![1; 1800 - left]].concat());
-        assert_eq!(lost.bytes, 1600 - left as u64);
+        let sectors = [200..512, 512..1024, 1024..1536, 1536..1800];
+        let mut expected = vec![1; 2000];
+        let mut left = 0;
+        for sector in sectors.into_iter().filter(|sector| bytes[sector.start] == 2) {
+            left += sector.len() as u64;
+            expected[sector].fill(2);
+        }
+        assert_eq!(bytes, expected);
+        assert_eq!(lost.bytes, 1600 - left);
         seen.insert(left);
     }
-    assert_eq!(Vec::from_iter(seen), [0, 312, 824, 1336, 1600]);
+    assert!(seen.contains(&0) && seen.contains(&1600) && seen.len() > 3, "{seen:?}");
 }

@@ -8,9 +8,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use fuser::{FileAttr, FileType, INodeNo};
 
 use super::names::Id;
+use super::xattrs::Xattrs;
 
 /// A file, a directory, or anything else that has a name.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(super) struct Inode {
     pub(super) kind: FileType,
     pub(super) mode: u16,
@@ -19,22 +20,54 @@ pub(super) struct Inode {
     pub(super) touched: SystemTime,
     /// Where a symbolic link leads.
     pub(super) target: OsString,
+    pub(super) xattrs: Xattrs,
+    /// An fsync commits the journal for changes with numbers below this one.
+    pub(super) fsync_end: u64,
+    /// An fdatasync commits the journal for changes with numbers below this one.
+    pub(super) fdatasync_end: u64,
+    /// End of the last page that was written. A write beyond it allocates blocks.
+    pub(super) allocated_bytes: u64,
+    /// Whether it was written without `O_SYNC` or `O_DSYNC` since its last fsync.
+    pub(super) has_buffered_writes: bool,
 }
 
 impl Inode {
+    pub(super) fn new(kind: FileType, mode: u32, owner: (u32, u32)) -> Inode {
+        Inode {
+            kind,
+            mode: rights(mode),
+            owner,
+            touched: SystemTime::now(),
+            target: OsString::new(),
+            xattrs: Xattrs::default(),
+            fsync_end: 0,
+            fdatasync_end: 0,
+            allocated_bytes: 0,
+            has_buffered_writes: false,
+        }
+    }
+
     /// Returns that of a file of the system.
     pub(super) fn of(metadata: &Metadata) -> Inode {
+        let kind = FileType::from_std(metadata.file_type()).unwrap_or(FileType::RegularFile);
         Inode {
-            kind: FileType::from_std(metadata.file_type()).unwrap_or(FileType::RegularFile),
-            mode: rights(metadata.mode()),
-            owner: (metadata.uid(), metadata.gid()),
             touched: metadata.modified().unwrap_or(UNIX_EPOCH),
-            target: OsString::new(),
+            allocated_bytes: metadata.len(),
+            ..Inode::new(kind, metadata.mode(), (metadata.uid(), metadata.gid()))
+        }
+    }
+
+    /// Records a change of metadata, after which the journal ends at `end`. An fdatasync waits for it
+    /// only if it `locates_data`, as the length does and the times do not.
+    pub(super) fn journal(&mut self, end: u64, locates_data: bool) {
+        self.fsync_end = end;
+        if locates_data {
+            self.fdatasync_end = end;
         }
     }
 
     /// Returns the attributes of `id`, for a file without those of its content.
-    pub(super) fn attributes(&self, id: Id) -> FileAttr {
+    pub(super) fn attributes(&self, id: Id, nlink: u32) -> FileAttr {
         let touched = self.touched;
         FileAttr {
             ino: INodeNo(id),
@@ -46,7 +79,7 @@ impl Inode {
             crtime: touched,
             kind: self.kind,
             perm: self.mode,
-            nlink: if self.kind == FileType::Directory { 2 } else { 1 },
+            nlink,
             uid: self.owner.0,
             gid: self.owner.1,
             rdev: 0,

@@ -6,17 +6,20 @@
 //!
 //! It works with every program, also with those that are linked statically, and needs no privilege
 //! beyond `/dev/fuse`. As on the disk of the bundled store, operations can be ordered to fail, and a
-//! power loss discards what was not synced. An fsync makes names durable, too, as on ext4 and xfs.
+//! power loss discards what was not synced. `docs/disks.md` states the model.
 //!
 //! What a server has written through a memory map counts as written when the kernel hands it on, at
 //! the latest when the power is lost.
 //!
 //! Source: Linux, `Documentation/filesystems/fuse.rst`.
 
+mod handles;
 mod inode;
 mod names;
+mod reply;
 mod service;
 mod tree;
+mod xattrs;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -25,7 +28,8 @@ use std::sync::Arc;
 use fuser::{BackgroundSession, Config, INodeNo, MountOption, SessionACL};
 use rand::Rng;
 
-use super::power_loss::{Lost, Remains};
+use super::power::Outage;
+use super::{Lost, Remains};
 use service::Service;
 use tree::{ROOT, Tree};
 
@@ -57,6 +61,16 @@ impl MountedDisk {
         let service = Service::new(Arc::clone(&tree), &data.with_extension("contents"));
         let session = Some(fuser::spawn_mount(service, data, &config)?);
         Ok(MountedDisk { data: data.to_owned(), tree, session })
+    }
+
+    /// Begins a power loss: no fsync completes until the result is dropped.
+    pub(crate) fn stall(&self) -> Outage<'_> {
+        self.tree.stall()
+    }
+
+    /// Returns the limits of the simulation that bear on a power loss which discarded `lost`.
+    pub(crate) fn limits(&self, lost: Lost) -> Vec<&'static str> {
+        self.tree.limits(lost)
     }
 
     /// Discards what was not synced, except for a part drawn from `rng`. *Requires* that the server

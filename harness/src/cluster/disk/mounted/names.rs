@@ -3,7 +3,7 @@
 //! The journal of a file system writes changes of names in their order, as ext4 and xfs do. So after
 //! a power loss all changes up to some point have survived, and none after it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 
 /// Number of a file or directory. It is never used again.
@@ -19,8 +19,10 @@ pub(super) type Change = Vec<(Place, Option<Id>)>;
 pub(super) struct Names {
     now: BTreeMap<Place, Id>,
     durable: BTreeMap<Place, Id>,
-    /// Changes that are not durable, the oldest first.
-    pending: Vec<Change>,
+    /// Changes that are not durable, with their numbers in the journal, the oldest first.
+    pending: Vec<(u64, Change)>,
+    /// `now`, indexed by what the names refer to.
+    places: BTreeSet<(Id, Place)>,
 }
 
 impl Names {
@@ -34,33 +36,56 @@ impl Names {
         self.now.range(range).map(|((_, name), id)| (name.as_os_str(), *id))
     }
 
-    pub(super) fn change(&mut self, change: Change) {
-        apply(&change, &mut self.now);
-        self.pending.push(change);
+    /// Returns the directory of each name of `id`.
+    pub(super) fn parents(&self, id: Id) -> impl Iterator<Item = Id> {
+        let range = (id, Place::default())..(id + 1, Place::default());
+        self.places.range(range).map(|(_, (directory, _))| *directory)
     }
 
-    /// Makes all changes durable.
-    pub(super) fn sync(&mut self) {
-        for change in self.pending.drain(..) {
+    /// Returns how many names `id` has.
+    pub(super) fn links(&self, id: Id) -> usize {
+        self.parents(id).count()
+    }
+
+    /// Makes a change. *Requires* that `number` is not below that of an earlier change.
+    pub(super) fn change(&mut self, number: u64, change: Change) {
+        for (place, id) in &change {
+            if let Some(&old) = self.now.get(place) {
+                self.places.remove(&(old, place.clone()));
+            }
+            self.places.extend(id.map(|id| (id, place.clone())));
+        }
+        apply(&change, &mut self.now);
+        self.pending.push((number, change));
+    }
+
+    /// Makes the changes with numbers below `end` durable. Returns how many were pending.
+    pub(super) fn commit(&mut self, end: u64) -> usize {
+        let count = self.pending.partition_point(|(number, _)| *number < end);
+        for (_, change) in self.pending.drain(..count) {
             apply(&change, &mut self.durable);
         }
+        count
     }
 
-    pub(super) fn pending(&self) -> usize {
-        self.pending.len()
+    /// Returns the numbers of the changes that are not durable.
+    pub(super) fn pending(&self) -> impl Iterator<Item = u64> {
+        self.pending.iter().map(|(number, _)| *number)
     }
 
     /// Returns whether a name refers to `id`, or may do so after a power loss.
     pub(super) fn knows(&self, id: Id) -> bool {
-        let pending = self.pending.iter().flatten().filter_map(|(_, id)| id.as_ref());
-        self.now.values().chain(self.durable.values()).chain(pending).any(|known| *known == id)
+        let pending = self.pending.iter().flat_map(|(_, change)| change);
+        let pending = pending.filter_map(|(_, id)| id.as_ref());
+        self.durable.values().chain(pending).any(|known| *known == id)
     }
 
-    /// Discards all changes that are not durable, except for the `kept` oldest.
-    pub(super) fn lose(&mut self, kept: usize) {
-        self.pending.truncate(kept);
-        self.sync();
+    /// Discards the pending changes numbered `end` or higher, and returns how many these were.
+    pub(super) fn lose(&mut self, end: u64) -> usize {
+        self.commit(end);
         self.now.clone_from(&self.durable);
+        self.places = self.now.iter().map(|(place, id)| (*id, place.clone())).collect();
+        std::mem::take(&mut self.pending).len()
     }
 }
 
@@ -89,22 +114,22 @@ mod tests {
     #[test]
     fn what_survives_is_what_was_synced_and_the_first_changes_after_that() {
         let mut names = Names::default();
-        names.change(vec![(place("log"), Some(2))]);
-        names.sync();
-        names.change(vec![(place("new"), Some(3))]);
-        names.change(vec![(place("new"), None), (place("log"), Some(3))]);
-        names.change(vec![((3, "below".into()), Some(4))]);
+        names.change(0, vec![(place("log"), Some(2))]);
+        names.commit(1);
+        names.change(1, vec![(place("new"), Some(3))]);
+        names.change(2, vec![(place("new"), None), (place("log"), Some(3))]);
+        names.change(3, vec![((3, "below".into()), Some(4))]);
         assert_eq!(seen(&names), [("log".to_owned(), 3)]);
         assert!(names.knows(2), "a power loss brings the old log back");
         let expected: [&[_]; 3] = [&[("log", 2)], &[("log", 2), ("new", 3)], &[("log", 3)]];
         for (kept, expected) in expected.into_iter().enumerate() {
             let mut left = names.clone();
-            left.lose(kept);
+            left.lose(1 + kept as u64);
             let expected: Vec<_> =
                 expected.iter().map(|(it, id)| ((*it).to_owned(), *id)).collect();
-            assert_eq!((seen(&left), left.pending()), (expected, 0));
+            assert_eq!((seen(&left), left.pending().count()), (expected, 0));
         }
-        names.sync();
+        names.commit(4);
         assert!(!names.knows(2));
     }
 }

@@ -1,117 +1,58 @@
 //! Answers the kernel's requests for a mounted disk.
 
-use std::collections::HashMap;
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, SystemTime};
+use std::sync::Arc;
+use std::time::SystemTime;
 
 use fuser::{
-    BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
-    INodeNo, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory,
-    ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, Request, TimeOrNow, WriteFlags,
+    BsdFileFlags, Errno, FileHandle, FileType, Filesystem, FopenFlags, INodeNo, InitFlags,
+    KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
+    ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, ReplyXattr,
+    Request, TimeOrNow, WriteFlags,
 };
-use nix::errno;
 use nix::fcntl::{FallocateFlags, OFlag};
 use nix::sys::stat::SFlag;
 use nix::sys::statvfs::statvfs;
 use store::storage::lsm::vfs::VfsFile;
 
+use super::handles::Handles;
 use super::names::Id;
-use super::tree::{Open, Tree};
-
-/// How long the kernel may remember names and attributes. Nothing else changes them.
-const FOR_LONG: Duration = Duration::from_hours(24);
-const FIRST: Generation = Generation(0);
-
-/// The names in a directory when it was opened.
-type Listing = Vec<(Id, FileType, OsString)>;
-
-/// What a server has open.
-#[derive(Clone)]
-enum Handle {
-    File(Arc<Open>),
-    Directory(Arc<Listing>),
-}
+use super::reply::{FIRST, FOR_LONG, answer, done, entry, sized};
+use super::tree::{Listing, Open, Tree};
 
 /// The disk as the kernel sees it.
 pub(super) struct Service {
     tree: Arc<Tree>,
     /// A directory on the disk that has the contents.
     below: PathBuf,
-    handles: Mutex<HashMap<u64, Handle>>,
-    next: AtomicU64,
+    files: Handles<Open>,
+    /// The entries of each open directory when it was last read from its start.
+    directories: Handles<Listing>,
 }
 
 impl Service {
     pub(super) fn new(tree: Arc<Tree>, below: &Path) -> Service {
-        let (handles, next) = (Mutex::default(), AtomicU64::new(1));
-        Service { tree, below: below.to_owned(), handles, next }
-    }
-
-    fn handles(&self) -> std::sync::MutexGuard<'_, HashMap<u64, Handle>> {
-        self.handles.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn keep(&self, handle: Handle) -> FileHandle {
-        let number = self.next.fetch_add(1, Ordering::Relaxed);
-        self.handles().insert(number, handle);
-        FileHandle(number)
-    }
-
-    fn file(&self, handle: FileHandle) -> io::Result<Arc<Open>> {
-        match self.handles().get(&handle.0) {
-            Some(Handle::File(file)) => Ok(Arc::clone(file)),
-            _ => Err(errno::Errno::EBADF.into()),
+        Service {
+            tree,
+            below: below.to_owned(),
+            files: Handles::new(),
+            directories: Handles::new(),
         }
     }
 
     fn open_file(&self, id: Id) -> io::Result<FileHandle> {
-        Ok(self.keep(Handle::File(self.tree.open(id)?)))
+        Ok(self.files.add(self.tree.open(id)?))
     }
 
     fn read_file(&self, handle: FileHandle, offset: u64, size: u32) -> io::Result<Vec<u8>> {
-        let file = self.file(handle)?;
+        let file = self.files.get(handle)?;
         let bytes = file.len()?.saturating_sub(offset).min(size.into());
         let mut buffer = vec![0; bytes as usize];
         file.read_at(&mut buffer, offset)?;
         Ok(buffer)
     }
-
-    fn write_file(&self, handle: FileHandle, at: u64, data: &[u8], flags: i32) -> io::Result<u32> {
-        let file = self.file(handle)?;
-        file.write_at(data, at)?;
-        if OFlag::from_bits_truncate(flags).intersects(OFlag::O_SYNC | OFlag::O_DSYNC) {
-            self.tree.sync(&file)?;
-        }
-        Ok(data.len() as u32)
-    }
-
-    fn allocate(&self, file: FileHandle, offset: u64, length: u64, mode: i32) -> io::Result<()> {
-        let mode = FallocateFlags::from_bits_truncate(mode);
-        let file = self.file(file)?;
-        let clears = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_ZERO_RANGE;
-        if mode.intersects(clears) {
-            let length = length.min(file.len()?.saturating_sub(offset));
-            return file.write_at(&vec![0; length as usize], offset);
-        }
-        if !(mode - FallocateFlags::FALLOC_FL_KEEP_SIZE).is_empty() {
-            return Err(errno::Errno::EOPNOTSUPP.into());
-        }
-        if mode.is_empty() { file.allocate(offset + length) } else { Ok(()) }
-    }
-}
-
-/// Sends a result of the tree.
-macro_rules! answer {
-    ($reply:ident, $result:expr, $value:pat => $sent:expr) => {
-        match $result {
-            Ok($value) => $sent,
-            Err(error) => $reply.error(Errno::from(error)),
-        }
-    };
 }
 
 fn kind_of(mode: u32) -> FileType {
@@ -133,15 +74,13 @@ fn time(asked: Option<TimeOrNow>) -> Option<SystemTime> {
     })
 }
 
-fn entry(reply: ReplyEntry, found: io::Result<FileAttr>) {
-    answer!(reply, found, found => reply.entry(&FOR_LONG, &found, FIRST));
-}
-
-fn done(reply: ReplyEmpty, done: io::Result<()>) {
-    answer!(reply, done, () => reply.ok());
-}
-
 impl Filesystem for Service {
+    fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
+        // Saves a request for `security.capability` before each write, where the kernel offers it.
+        let _ = config.add_capabilities(InitFlags::FUSE_HANDLE_KILLPRIV_V2);
+        Ok(())
+    }
+
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
         entry(reply, self.tree.look_up(parent.0, name));
     }
@@ -168,7 +107,7 @@ impl Filesystem for Service {
         _: Option<BsdFileFlags>,
         reply: ReplyAttr,
     ) {
-        let resized = size.map_or(Ok(()), |size| self.tree.open(id.0)?.set_len(size));
+        let resized = size.map_or(Ok(()), |size| self.tree.truncate(&*self.tree.open(id.0)?, size));
         let times = (time(accessed), time(modified));
         let touched = resized.and_then(|()| self.tree.touch(id.0, mode, (uid, gid), times));
         let found = touched.and_then(|()| self.tree.attributes(id.0));
@@ -240,14 +179,7 @@ impl Filesystem for Service {
         flags: RenameFlags,
         reply: ReplyEmpty,
     ) {
-        let exchanges = flags.contains(RenameFlags::RENAME_EXCHANGE);
-        let replaces = !flags.contains(RenameFlags::RENAME_NOREPLACE);
-        let renamed = if exchanges {
-            Err(errno::Errno::EINVAL.into())
-        } else {
-            self.tree.rename((parent.0, name), (target.0, new), replaces)
-        };
-        done(reply, renamed);
+        done(reply, self.tree.rename((parent.0, name), (target.0, new), flags));
     }
 
     fn create(
@@ -300,8 +232,11 @@ impl Filesystem for Service {
         _: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
-        let written = self.write_file(handle, offset, data, flags.0);
-        answer!(reply, written, bytes => reply.written(bytes));
+        // The kernel itself sends an fsync after a synchronous write.
+        let is_synchronous = OFlag::from_bits_truncate(flags.0).contains(OFlag::O_DSYNC);
+        let file = self.files.get(handle);
+        let written = file.and_then(|file| self.tree.write(&file, offset, data, is_synchronous));
+        answer!(reply, written, bytes => reply.written(bytes as u32));
     }
 
     fn flush(&self, _: &Request, _: INodeNo, _: FileHandle, _: LockOwner, reply: ReplyEmpty) {
@@ -318,16 +253,16 @@ impl Filesystem for Service {
         _: bool,
         reply: ReplyEmpty,
     ) {
-        self.handles().remove(&handle.0);
+        self.files.remove(handle);
         reply.ok();
     }
 
-    fn fsync(&self, _: &Request, _: INodeNo, handle: FileHandle, _: bool, reply: ReplyEmpty) {
-        done(reply, self.file(handle).and_then(|file| self.tree.sync(&file)));
+    fn fsync(&self, _: &Request, _: INodeNo, handle: FileHandle, data: bool, reply: ReplyEmpty) {
+        done(reply, self.files.get(handle).and_then(|file| self.tree.sync(&file, data)));
     }
 
     fn opendir(&self, _: &Request, id: INodeNo, _: OpenFlags, reply: ReplyOpen) {
-        let handle = self.keep(Handle::Directory(Arc::new(self.tree.list(id.0))));
+        let handle = self.directories.add(Arc::new(self.tree.list(id.0)));
         reply.opened(handle, FopenFlags::empty());
     }
 
@@ -339,13 +274,11 @@ impl Filesystem for Service {
         offset: u64,
         mut reply: ReplyDirectory,
     ) {
-        let Some(Handle::Directory(listing)) = self.handles().get(&handle.0).cloned() else {
-            return reply.error(Errno::EBADF);
-        };
-        // The parent's number is not known here, and nobody reads it.
-        let dots = [".", ".."].map(|name| (id.0, FileType::Directory, OsString::from(name)));
-        let all = dots.iter().chain(listing.iter()).zip(1..).skip(offset as usize);
-        for ((id, kind, name), next) in all {
+        if offset == 0 {
+            self.directories.set(handle, Arc::new(self.tree.list(id.0)));
+        }
+        let Ok(listing) = self.directories.get(handle) else { return reply.error(Errno::EBADF) };
+        for ((id, kind, name), next) in listing.iter().zip(1..).skip(offset as usize) {
             if reply.add(INodeNo(*id), next, *kind, name) {
                 break;
             }
@@ -361,12 +294,12 @@ impl Filesystem for Service {
         _: OpenFlags,
         reply: ReplyEmpty,
     ) {
-        self.handles().remove(&handle.0);
+        self.directories.remove(handle);
         reply.ok();
     }
 
-    fn fsyncdir(&self, _: &Request, _: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
-        done(reply, self.tree.sync_names());
+    fn fsyncdir(&self, _: &Request, id: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
+        done(reply, self.tree.sync_directory(id.0));
     }
 
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
@@ -392,6 +325,32 @@ impl Filesystem for Service {
         mode: i32,
         reply: ReplyEmpty,
     ) {
-        done(reply, self.allocate(handle, offset, length, mode));
+        let (file, mode) = (self.files.get(handle), FallocateFlags::from_bits_retain(mode));
+        done(reply, file.and_then(|file| self.tree.allocate(&file, offset, length, mode)));
+    }
+
+    fn setxattr(
+        &self,
+        _: &Request,
+        id: INodeNo,
+        name: &OsStr,
+        value: &[u8],
+        flags: i32,
+        _: u32,
+        reply: ReplyEmpty,
+    ) {
+        done(reply, self.tree.change_xattrs(id.0, |xattrs| xattrs.set(name, value, flags)));
+    }
+
+    fn getxattr(&self, _: &Request, id: INodeNo, name: &OsStr, size: u32, reply: ReplyXattr) {
+        sized(reply, size, self.tree.xattrs(id.0).and_then(|xattrs| xattrs.get(name)));
+    }
+
+    fn listxattr(&self, _: &Request, id: INodeNo, size: u32, reply: ReplyXattr) {
+        sized(reply, size, self.tree.xattrs(id.0).map(|xattrs| xattrs.list()));
+    }
+
+    fn removexattr(&self, _: &Request, id: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        done(reply, self.tree.change_xattrs(id.0, |xattrs| xattrs.remove(name)));
     }
 }

@@ -3,7 +3,9 @@
 //! Names and rights are kept in memory, because the harness outlives the servers. The content of a
 //! file is in a file of the system whose name is its number.
 
-use std::collections::BTreeMap;
+mod durability;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, FileTimes, Permissions};
 use std::io;
@@ -12,19 +14,23 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::SystemTime;
 
-use fuser::{FileAttr, FileType};
+use fuser::{FileAttr, FileType, RenameFlags};
 use nix::errno::Errno;
-use rand::{Rng, RngExt};
-use store::storage::lsm::vfs::{SystemDisk, Vfs, VfsFile};
+use store::storage::lsm::vfs::{SystemDisk, Vfs};
 
 use super::super::book::{Entry, Fate, FileId, Undo, UnsyncedChanges};
 use super::super::faulty_file::{Changes, FaultyFile, Shared};
 use super::super::orders::{Faults, Operation};
-use super::super::power_loss::{Lost, Remains, restore_file};
 use super::inode::{Inode, rights};
 use super::names::{Change, Id, Names};
+use super::xattrs::Xattrs;
 
 pub(super) const ROOT: Id = 1;
+/// The longest name that Linux file systems take. FUSE itself takes longer ones.
+const NAME_BYTES_MAX: usize = 255;
+
+/// The entries of a directory.
+pub(super) type Listing = Vec<(Id, FileType, OsString)>;
 
 /// Changes of files, in memory.
 type Book = Mutex<UnsyncedChanges>;
@@ -51,14 +57,20 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct State {
     names: Names,
     inodes: BTreeMap<Id, Inode>,
     next: Id,
     open: BTreeMap<Id, Weak<Open>>,
     /// Files whose names were removed.
-    removed: Vec<Id>,
+    removed: BTreeSet<Id>,
+    /// The journal is durable for changes with lower numbers.
+    committed: u64,
+    /// Whether any file was ever written.
+    was_written: bool,
+    /// Whether a synchronous write ever made other writes durable.
+    has_widened_sync: bool,
 }
 
 /// The files and directories of a mounted disk.
@@ -76,13 +88,8 @@ impl Tree {
         fs::create_dir_all(&contents)?;
         let faults = Faults::open(orders)?;
         let root = Inode::of(&fs::metadata(data)?);
-        let state = State {
-            names: Names::default(),
-            inodes: BTreeMap::from([(ROOT, root)]),
-            next: ROOT + 1,
-            open: BTreeMap::new(),
-            removed: Vec::new(),
-        };
+        let inodes = BTreeMap::from([(ROOT, root)]);
+        let state = State { inodes, next: ROOT + 1, ..State::default() };
         let shared = Arc::new(Shared { ledger: Book::default(), faults });
         let tree = Tree { contents, shared, state: Mutex::new(state) };
         let mut rest = vec![(ROOT, data.to_owned())];
@@ -98,13 +105,13 @@ impl Tree {
                 if kind == FileType::RegularFile {
                     fs::rename(entry.path(), tree.content(id))?;
                 }
-                tree.state().names.change(vec![((above, entry.file_name()), Some(id))]);
+                tree.state().names.change(0, vec![((above, entry.file_name()), Some(id))]);
                 if kind == FileType::Directory {
                     rest.push((id, entry.path()));
                 }
             }
         }
-        tree.state().names.sync();
+        tree.state().names.commit(1);
         Ok(tree)
     }
 
@@ -147,18 +154,23 @@ impl Tree {
     }
 
     pub(super) fn attributes(&self, id: Id) -> io::Result<FileAttr> {
-        let inode = self.state().inodes.get(&id).cloned().ok_or(Errno::ENOENT)?;
-        let mut attributes = inode.attributes(id);
-        if inode.kind == FileType::RegularFile {
+        let state = self.state();
+        let inode = state.inodes.get(&id).ok_or(Errno::ENOENT)?;
+        let mut attributes = inode.attributes(id, state.link_count(id));
+        drop(state);
+        if attributes.kind == FileType::RegularFile {
             let of = fs::metadata(self.content(id))?;
             (attributes.size, attributes.blocks) = (of.len(), of.blocks());
             (attributes.atime, attributes.mtime) = (of.accessed()?, of.modified()?);
-            attributes.ctime = attributes.mtime.max(inode.touched);
+            attributes.ctime = attributes.mtime.max(attributes.ctime);
         }
         Ok(attributes)
     }
 
     pub(super) fn look_up(&self, directory: Id, name: &OsStr) -> io::Result<FileAttr> {
+        if name.len() > NAME_BYTES_MAX {
+            return Err(Errno::ENAMETOOLONG.into());
+        }
         let id = self.state().names.get(directory, name).ok_or(Errno::ENOENT)?;
         self.attributes(id)
     }
@@ -169,10 +181,13 @@ impl Tree {
     }
 
     /// Returns the names in a directory, with what they refer to.
-    pub(super) fn list(&self, directory: Id) -> Vec<(Id, FileType, OsString)> {
+    pub(super) fn list(&self, directory: Id) -> Listing {
         let state = self.state();
-        let named = state.names.within(directory);
-        named.map(|(name, id)| (id, state.inodes[&id].kind, name.to_owned())).collect()
+        let parent = state.names.parents(directory).next().unwrap_or(directory);
+        let dots = [(OsStr::new("."), directory), (OsStr::new(".."), parent)];
+        let named = dots.into_iter().chain(state.names.within(directory));
+        let entry = |(name, id): (&OsStr, Id)| Some((id, state.inodes.get(&id)?.kind, name.into()));
+        named.filter_map(entry).collect()
     }
 
     /// Makes a new file, directory or link called `name`.
@@ -188,12 +203,11 @@ impl Tree {
         if state.names.get(directory, name).is_some() {
             return Err(Errno::EEXIST.into());
         }
-        let (touched, target) = (SystemTime::now(), target.to_owned());
-        let id = state.add(Inode { kind, mode: rights(mode), owner, touched, target });
+        let id = state.add(Inode { target: target.to_owned(), ..Inode::new(kind, mode, owner) });
         if kind == FileType::RegularFile {
             SystemDisk.create(&self.content(id))?;
         }
-        state.change(vec![((directory, name.to_owned()), Some(id))]);
+        self.change(&mut state, vec![((directory, name.to_owned()), Some(id))]);
         drop(state);
         self.attributes(id)
     }
@@ -205,7 +219,7 @@ impl Tree {
         if state.names.get(directory, name).is_some() {
             return Err(Errno::EEXIST.into());
         }
-        state.change(vec![((directory, name.to_owned()), Some(id))]);
+        self.change(&mut state, vec![((directory, name.to_owned()), Some(id))]);
         drop(state);
         self.attributes(id)
     }
@@ -215,8 +229,7 @@ impl Tree {
         let mut state = self.state();
         let id = state.names.get(directory, name).ok_or(Errno::ENOENT)?;
         state.require_empty(id)?;
-        state.change(vec![((directory, name.to_owned()), None)]);
-        state.removed.push(id);
+        self.change(&mut state, vec![((directory, name.to_owned()), None)]);
         Ok(())
     }
 
@@ -224,23 +237,24 @@ impl Tree {
         &self,
         (directory, name): (Id, &OsStr),
         (target, new): (Id, &OsStr),
-        replaces: bool,
+        flags: RenameFlags,
     ) -> io::Result<()> {
         self.shared.faults.strike(Operation::Change)?;
         let mut state = self.state();
         let id = state.names.get(directory, name).ok_or(Errno::ENOENT)?;
-        match state.names.get(target, new) {
-            Some(_) if !replaces => return Err(Errno::EEXIST.into()),
+        let left_behind = match state.names.get(target, new) {
+            _ if flags.contains(RenameFlags::RENAME_WHITEOUT) => return Err(Errno::EINVAL.into()),
+            Some(_) if flags.contains(RenameFlags::RENAME_NOREPLACE) => {
+                return Err(Errno::EEXIST.into());
+            }
             // Two names of one file stay as they are.
             Some(old) if old == id => return Ok(()),
-            Some(old) => {
-                state.require_empty(old)?;
-                state.removed.push(old);
-            }
-            None => {}
-        }
-        let old = ((directory, name.to_owned()), None);
-        state.change(vec![old, ((target, new.to_owned()), Some(id))]);
+            old if flags.contains(RenameFlags::RENAME_EXCHANGE) => Some(old.ok_or(Errno::ENOENT)?),
+            Some(old) => state.require_empty(old).map(|()| None)?,
+            None => None,
+        };
+        let old = ((directory, name.to_owned()), left_behind);
+        self.change(&mut state, vec![old, ((target, new.to_owned()), Some(id))]);
         Ok(())
     }
 
@@ -253,7 +267,8 @@ impl Tree {
         times: (Option<SystemTime>, Option<SystemTime>),
     ) -> io::Result<()> {
         let mut state = self.state();
-        let inode = state.inodes.get_mut(&id).ok_or(Errno::ENOENT)?;
+        let inode = state.inode(id)?;
+        inode.journal(self.shared.ledger.next(), false);
         inode.mode = mode.map_or(inode.mode, rights);
         inode.owner = (owner.0.unwrap_or(inode.owner.0), owner.1.unwrap_or(inode.owner.1));
         inode.touched = times.1.unwrap_or_else(SystemTime::now);
@@ -265,6 +280,22 @@ impl Tree {
             file.set_times(times.1.map_or(set, |it| set.set_modified(it)))?;
         }
         Ok(())
+    }
+
+    pub(super) fn xattrs(&self, id: Id) -> io::Result<Xattrs> {
+        Ok(self.state().inode(id)?.xattrs.clone())
+    }
+
+    pub(super) fn change_xattrs(
+        &self,
+        id: Id,
+        change: impl FnOnce(&mut Xattrs) -> io::Result<()>,
+    ) -> io::Result<()> {
+        self.shared.faults.strike(Operation::Change)?;
+        let mut state = self.state();
+        let inode = state.inode(id)?;
+        inode.journal(self.shared.ledger.next(), false);
+        change(&mut inode.xattrs)
     }
 
     /// Opens a file. All its handles are one, so that they agree on its length.
@@ -279,64 +310,22 @@ impl Tree {
         Ok(open)
     }
 
-    /// Syncs a file, and with it all names, which the journal writes in order.
-    pub(super) fn sync(&self, file: &Open) -> io::Result<()> {
-        file.sync()?;
-        self.settle_names()
-    }
-
-    pub(super) fn sync_names(&self) -> io::Result<()> {
-        self.shared.faults.strike(Operation::Sync)?;
-        self.settle_names()
-    }
-
-    fn settle_names(&self) -> io::Result<()> {
-        let mut state = self.state();
-        if state.names.pending() > 0 {
-            state.names.sync();
-            self.forget_removed(&mut state)?;
-        }
-        Ok(())
-    }
-
-    /// Deletes removed files that no power loss can bring back, once they are closed.
-    fn forget_removed(&self, state: &mut State) -> io::Result<()> {
-        let (open, names) = (&mut state.open, &state.names);
-        open.retain(|_, file| file.strong_count() > 0);
-        let is_gone = |id: &mut Id| !names.knows(*id) && !open.contains_key(id);
-        for id in state.removed.extract_if(.., is_gone) {
-            let inode = state.inodes.remove(&id);
-            if inode.is_some_and(|inode| inode.kind == FileType::RegularFile) {
-                fs::remove_file(self.content(id))?;
-                locked(&self.shared.ledger).forget(id);
+    /// Changes names, and journals that for their directories and for the inodes they refer to.
+    fn change(&self, state: &mut State, change: Change) {
+        let number = locked(&self.shared.ledger).number();
+        for ((directory, name), new) in &change {
+            let old = state.names.get(*directory, name);
+            state.removed.extend(old);
+            for id in [Some(*directory), old, *new].into_iter().flatten() {
+                let is_created = state.names.links(id) == 0;
+                let Ok(inode) = state.inode(id) else { continue };
+                inode.journal(number + 1, is_created);
+                if id == *directory {
+                    inode.touched = SystemTime::now();
+                }
             }
         }
-        Ok(())
-    }
-
-    /// Discards what was not synced, except for what survives by chance. *Requires* that no server
-    /// uses the files.
-    pub(super) fn lose_power(&self, remains: Remains, rng: &mut impl Rng) -> io::Result<Lost> {
-        let mut state = self.state();
-        // Handles of killed servers may yet have to be closed, and know the old lengths.
-        state.open.clear();
-        let pending = state.names.pending();
-        let kept = match remains {
-            Remains::Nothing => 0,
-            Remains::Some => rng.random_range(0..=pending),
-            Remains::All => pending,
-        };
-        state.names.lose(kept);
-        let mut lost = Lost { names: (pending - kept) as u64, ..Lost::default() };
-        let book = std::mem::take(&mut *locked(&self.shared.ledger));
-        for (&id, changes) in book.files().iter().filter(|(id, _)| state.names.knows(**id)) {
-            restore_file(changes, &self.content(id), remains, rng, &mut lost)?;
-        }
-        let ids: Vec<Id> = state.inodes.keys().copied().filter(|id| *id != ROOT).collect();
-        state.removed = ids;
-        self.forget_removed(&mut state)?;
-        state.removed.clear();
-        Ok(lost)
+        state.names.change(number, change);
     }
 }
 
@@ -348,13 +337,18 @@ impl State {
         id
     }
 
-    fn change(&mut self, change: Change) {
-        for ((directory, _), _) in &change {
-            if let Some(directory) = self.inodes.get_mut(directory) {
-                directory.touched = SystemTime::now();
-            }
+    fn inode(&mut self, id: Id) -> io::Result<&mut Inode> {
+        Ok(self.inodes.get_mut(&id).ok_or(Errno::ENOENT)?)
+    }
+
+    /// Returns the link count of `id`. That of a directory includes `.`, and `..` of its children.
+    fn link_count(&self, id: Id) -> u32 {
+        let is_directory = |id| self.inodes[&id].kind == FileType::Directory;
+        let names = self.names.links(id) + usize::from(id == ROOT);
+        if names == 0 || !is_directory(id) {
+            return names as u32;
         }
-        self.names.change(change);
+        2 + self.names.within(id).filter(|(_, child)| is_directory(*child)).count() as u32
     }
 
     /// Returns an error if `id` is a directory with names in it.

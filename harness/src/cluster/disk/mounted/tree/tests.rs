@@ -1,10 +1,13 @@
 //! Tests what a power loss leaves of a tree of files.
 
+mod crash_states;
+
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
+use store::storage::lsm::vfs::VfsFile;
 use tempfile::TempDir;
 
-use super::super::super::{Hits, Orders};
+use super::super::super::{Hits, Lost, Orders, Remains};
 use super::*;
 
 const OWNER: (u32, u32) = (0, 0);
@@ -45,11 +48,11 @@ fn a_power_loss_takes_what_was_not_synced_and_nothing_else() {
     let (_scratch, tree) = disk();
     let below = find(&tree, "below").unwrap();
     let new = create(&tree, below, "new");
-    new.write_at(b"synced", 0).unwrap();
-    tree.sync(&new).unwrap();
-    new.write_at(b" and not", 6).unwrap();
-    tree.rename((below, "old".as_ref()), (ROOT, "moved".as_ref()), true).unwrap();
-    create(&tree, ROOT, "gone").write_at(b"x", 0).unwrap();
+    tree.write(&new, 0, b"synced", false).unwrap();
+    tree.sync(&new, false).unwrap();
+    tree.write(&new, 6, b" and not", false).unwrap();
+    tree.rename((below, "old".as_ref()), (ROOT, "moved".as_ref()), RenameFlags::empty()).unwrap();
+    tree.write(&create(&tree, ROOT, "gone"), 0, b"x", false).unwrap();
     assert_eq!(content(&tree, "below/new").as_deref(), Some("synced and not"));
     assert_eq!(lose_power(&tree), Lost { bytes: 8, files: 1, names: 2 });
     assert_eq!(content(&tree, "below/new").as_deref(), Some("synced"));
@@ -67,7 +70,7 @@ fn a_removed_file_is_readable_while_it_is_open_and_comes_back_unless_that_was_sy
     lose_power(&tree);
     assert_eq!(content(&tree, "below/old").as_deref(), Some("first"));
     tree.remove(below, "old".as_ref()).unwrap();
-    tree.sync_names().unwrap();
+    tree.sync_directory(below).unwrap();
     let mut seen = [0; 5];
     old.read_at(&mut seen, 0).unwrap();
     assert_eq!(&seen, b"first");
@@ -86,8 +89,8 @@ fn directories_are_removed_and_replaced_only_if_they_are_empty() {
         assert_eq!(done.unwrap_err().raw_os_error(), Some(Errno::ENOTEMPTY as i32));
     };
     full(tree.remove(ROOT, "below".as_ref()));
-    full(tree.rename((ROOT, "empty".as_ref()), (ROOT, "below".as_ref()), true));
-    tree.rename((ROOT, "below".as_ref()), (ROOT, "empty".as_ref()), true).unwrap();
+    full(tree.rename((ROOT, "empty".as_ref()), (ROOT, "below".as_ref()), RenameFlags::empty()));
+    tree.rename((ROOT, "below".as_ref()), (ROOT, "empty".as_ref()), RenameFlags::empty()).unwrap();
     assert_eq!(content(&tree, "empty/old").as_deref(), Some("first"));
 }
 
@@ -97,12 +100,12 @@ fn ordered_failures_reach_the_server_and_are_counted() {
     let file = create(&tree, ROOT, "log");
     let orders = scratch.path().join("orders");
     Orders { failing_syncs: 1.0, ..Orders::default() }.give(&orders).unwrap();
-    file.write_at(b"lost", 0).unwrap();
-    assert_eq!(tree.sync(&file).unwrap_err().raw_os_error(), Some(Errno::EIO as i32));
+    tree.write(&file, 0, b"lost", false).unwrap();
+    assert_eq!(tree.sync(&file, false).unwrap_err().raw_os_error(), Some(Errno::EIO as i32));
     Orders { full: 1.0, ..Orders::default() }.give(&orders).unwrap();
-    assert_eq!(file.write_at(b"x", 4).unwrap_err().kind(), io::ErrorKind::StorageFull);
+    assert_eq!(tree.write(&file, 4, b"x", false).unwrap_err().kind(), io::ErrorKind::StorageFull);
     Orders::default().give(&orders).unwrap();
-    tree.sync(&file).unwrap();
+    tree.sync(&file, false).unwrap();
     let hits = Hits { failed_syncs: 1, full: 1, ..Hits::default() };
     assert_eq!(Hits::read(&orders).unwrap(), hits);
     lose_power(&tree);
@@ -112,7 +115,7 @@ fn ordered_failures_reach_the_server_and_are_counted() {
 #[test]
 fn all_files_come_back_to_their_directory() {
     let (scratch, tree) = disk();
-    create(&tree, ROOT, "log").write_at(b"text", 0).unwrap();
+    tree.write(&create(&tree, ROOT, "log"), 0, b"text", false).unwrap();
     let link = (FileType::Symlink, 0o777);
     tree.make((ROOT, "link".as_ref()), link, OWNER, "log".as_ref()).unwrap();
     let data = scratch.path().join("data");

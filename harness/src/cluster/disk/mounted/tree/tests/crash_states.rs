@@ -1,0 +1,223 @@
+//! Tests the set of states that power losses leave: none that Linux cannot leave, and all that
+//! servers must expect.
+
+use std::time::Duration;
+
+use nix::fcntl::FallocateFlags;
+use rand::RngExt;
+
+use super::*;
+
+type Files = BTreeMap<String, Vec<u8>>;
+
+/// Returns all states in which power losses leave a new directory after `script`.
+fn states(remains: Remains, script: impl Fn(&Tree, Id)) -> BTreeSet<Files> {
+    let (_scratch, tree) = disk();
+    let state = |seed: u64| {
+        let (name, kind) = (seed.to_string(), (FileType::Directory, 0o700));
+        let directory = tree.make((ROOT, name.as_ref()), kind, OWNER, "".as_ref()).unwrap().ino.0;
+        script(&tree, directory);
+        tree.lose_power(remains, &mut ChaCha8Rng::seed_from_u64(seed)).unwrap();
+        let mut files = Files::new();
+        for (id, kind, name) in tree.list(directory) {
+            if kind == FileType::RegularFile {
+                files.insert(name.display().to_string(), fs::read(tree.content(id)).unwrap());
+                tree.remove(directory, &name).unwrap();
+            }
+        }
+        tree.remove(ROOT, name.as_ref()).unwrap();
+        files
+    };
+    (0..200).map(state).collect()
+}
+
+/// Creates a durable file, without waiting for the host's disk.
+fn durable(tree: &Tree, directory: Id, name: &str, content: &[u8]) -> Arc<Open> {
+    let file = create(tree, directory, name);
+    write(tree, &file, 0, content);
+    tree.lose_power(Remains::All, &mut ChaCha8Rng::seed_from_u64(0)).unwrap();
+    file
+}
+
+fn write(tree: &Tree, file: &Open, offset: u64, bytes: &[u8]) {
+    assert_eq!(tree.write(file, offset, bytes, false).unwrap(), bytes.len());
+}
+
+fn rename(tree: &Tree, directory: Id, from: &str, to: &str) {
+    tree.rename((directory, from.as_ref()), (directory, to.as_ref()), RenameFlags::empty())
+        .unwrap();
+}
+
+fn describe(states: &BTreeSet<Files>) -> Vec<String> {
+    let file = |(name, bytes): (&String, &Vec<u8>)| format!("{name}={}", bytes.escape_ascii());
+    states.iter().map(|files| itertools::join(files.iter().map(file), " ")).collect()
+}
+
+#[test]
+fn a_sector_keeps_a_prefix_of_its_writes() {
+    let states = states(Remains::Some, |tree, directory| {
+        let file = durable(tree, directory, "f", b"...");
+        for offset in [1, 0, 2] {
+            write(tree, &file, offset, b"x");
+        }
+    });
+    assert_eq!(describe(&states), ["f=...", "f=.x.", "f=xx.", "f=xxx"]);
+}
+
+#[test]
+fn sectors_survive_independently() {
+    let states = states(Remains::Ordered, |tree, directory| {
+        write(tree, &durable(tree, directory, "f", &[b'.'; 513]), 511, b"xx");
+    });
+    let ends: Vec<_> = states.iter().map(|files| &files["f"][511..]).collect();
+    assert_eq!(ends, [b"..", b".x", b"x.", b"xx"]);
+}
+
+#[test]
+fn appends_end_at_a_write_or_a_page_and_have_holes_only_on_request() {
+    let append = |tree: &Tree, directory| {
+        let file = durable(tree, directory, "f", &[1; 100]);
+        for offset in [100, 2100, 4100] {
+            write(tree, &file, offset, &[1; 2000]);
+        }
+    };
+    let logs = |remains| states(remains, append).into_iter().flat_map(Files::into_values);
+    assert!(logs(Remains::Ordered).eq([100, 2100, 4096, 4100, 6100].map(|end| vec![1; end])));
+    assert!(logs(Remains::Some).any(|log| log.contains(&0) && log.ends_with(&[1])));
+}
+
+#[test]
+fn a_file_that_is_replaced_without_an_fsync_may_be_empty() {
+    let by_rename = states(Remains::Ordered, |tree, directory| {
+        durable(tree, directory, "f", b"old");
+        write(tree, &create(tree, directory, "g"), 0, b"new");
+        rename(tree, directory, "g", "f");
+    });
+    assert_eq!(describe(&by_rename), ["f=", "f=new", "f=old", "f=old g=", "f=old g=new"]);
+    let in_place = states(Remains::Ordered, |tree, directory| {
+        let file = durable(tree, directory, "f", b"older");
+        tree.truncate(&file, 0).unwrap();
+        write(tree, &file, 0, b"new");
+    });
+    assert_eq!(describe(&in_place), ["f=", "f=new", "f=older"]);
+}
+
+#[test]
+fn names_and_lengths_survive_in_one_order() {
+    let states = states(Remains::Ordered, |tree, directory| {
+        let file = durable(tree, directory, "f", b"ab");
+        tree.truncate(&file, 1).unwrap();
+        rename(tree, directory, "f", "g");
+        write(tree, &file, 1, b"c");
+    });
+    assert_eq!(describe(&states), ["f=a", "f=ab", "g=a", "g=ac"]);
+}
+
+#[test]
+fn each_sector_is_left_as_it_once_was() {
+    let (_scratch, tree) = disk();
+    let id = durable(&tree, ROOT, "f", &[1; 3000]).id();
+    let read = || fs::read(tree.content(id)).unwrap();
+    for seed in 0..200 {
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let file = tree.open(id).unwrap();
+        let mut versions = vec![read()];
+        for _ in 0..8 {
+            let (offset, length) = (rng.random_range(0..5000), rng.random_range(1..1500));
+            let zero = FallocateFlags::FALLOC_FL_ZERO_RANGE;
+            match rng.random_range(0..8) {
+                0 => tree.truncate(&file, offset / 512 * 512).unwrap(),
+                1 => tree.allocate(&file, offset, length, zero).unwrap(),
+                _ => write(&tree, &file, offset, &vec![rng.random(); length as usize]),
+            }
+            versions.push(read());
+        }
+        tree.lose_power([Remains::Some, Remains::Ordered][seed as usize % 2], &mut rng).unwrap();
+        let left = read();
+        assert!(left.len() == 4096 || versions.iter().any(|it| it.len() == left.len()), "{seed}");
+        for version in &mut versions {
+            version.resize(left.len(), 0);
+        }
+        for (index, sector) in left.chunks(512).enumerate() {
+            let existed = versions.iter().any(|it| it[index * 512..].starts_with(sector));
+            assert!(existed, "seed {seed}, sector {index}");
+        }
+    }
+}
+
+#[test]
+fn an_fsync_commits_names_only_up_to_the_last_change_of_its_inode() {
+    let keeps_rename = |then: &dyn Fn(&Tree, &Open, &Open) -> io::Result<()>| {
+        let (_scratch, tree) = disk();
+        let [renamed, other] = ["f", "other"].map(|name| durable(&tree, ROOT, name, b"x"));
+        rename(&tree, ROOT, "f", "g");
+        then(&tree, &renamed, &other).unwrap();
+        lose_power(&tree);
+        find(&tree, "g").is_some()
+    };
+    assert!(keeps_rename(&|tree, _, _| tree.sync_directory(ROOT)));
+    assert!(!keeps_rename(&|tree, _, _| tree.sync_directory(find(tree, "below").unwrap())));
+    assert!(keeps_rename(&|tree, renamed, _| tree.sync(renamed, false)));
+    assert!(!keeps_rename(&|tree, renamed, _| tree.sync(renamed, true)));
+    assert!(!keeps_rename(&|tree, _, other| tree.sync(other, false)));
+    for (offset, is_data_only, expected) in [(0, true, false), (0, false, true), (1, true, true)] {
+        let kept = keeps_rename(&|tree, _, other| {
+            write(tree, other, offset, b"y");
+            tree.sync(other, is_data_only)
+        });
+        assert_eq!(kept, expected, "write at {offset}, fdatasync: {is_data_only}");
+    }
+}
+
+#[test]
+fn an_interrupted_fsync_makes_nothing_durable() {
+    let (scratch, tree) = disk();
+    let file = durable(&tree, ROOT, "f", b"old");
+    write(&tree, &file, 0, b"new");
+    rename(&tree, ROOT, "f", "g");
+    let orders = scratch.path().join("orders");
+    Orders { slow_syncs: Duration::from_mins(1), ..Orders::default() }.give(&orders).unwrap();
+    std::thread::scope(|scope| {
+        let syncs =
+            [scope.spawn(|| tree.sync(&file, false)), scope.spawn(|| tree.sync_directory(ROOT))];
+        while Hits::read(&orders).unwrap().slow_syncs < 2 && !syncs[0].is_finished() {
+            std::thread::yield_now();
+        }
+        let outage = tree.stall();
+        outage.cut();
+        assert_eq!(syncs.map(|sync| sync.join().unwrap().is_err()), [true; 2]);
+    });
+    assert_eq!(lose_power(&tree), Lost { bytes: 3, files: 1, names: 1 });
+    assert_eq!(content(&tree, "f").as_deref(), Some("old"));
+}
+
+#[test]
+fn a_refused_write_reports_what_it_has_written() {
+    let (scratch, tree) = disk();
+    let file = durable(&tree, ROOT, "f", &[1; 4000]);
+    Orders { full: 1.0, ..Orders::default() }.give(&scratch.path().join("orders")).unwrap();
+    tree.write(&file, 4000, &[2; 50], false).unwrap_err();
+    assert_eq!(file.len().unwrap(), 4000);
+    assert_eq!(tree.write(&file, 4000, &[2; 200], false).unwrap(), 96);
+    tree.write(&file, 4096, &[2; 104], false).unwrap_err();
+    assert_eq!(file.len().unwrap(), 4096);
+}
+
+#[test]
+fn limits_are_named_where_they_apply() {
+    let (_scratch, tree) = disk();
+    let limits = || tree.limits(lose_power(&tree)).join("\n");
+    assert!(limits().contains("had written nothing"));
+    let file = durable(&tree, ROOT, "f", b"..");
+    let write_synchronously = || {
+        tree.write(&file, 0, b"x", true).unwrap();
+        tree.sync(&file, true).unwrap();
+    };
+    write_synchronously();
+    assert_eq!(limits(), "");
+    write(&tree, &file, 1, b"x");
+    assert!(limits().contains("syncfs(2)"));
+    write(&tree, &file, 1, b"x");
+    write_synchronously();
+    assert!(limits().contains("RWF_DSYNC"));
+}
