@@ -40,6 +40,8 @@ pub(in crate::cluster) enum Controls {
         program: PathBuf,
         /// What to do if the machine lacks it.
         remedy: String,
+        /// Its port for clients.
+        port: u16,
     },
 }
 
@@ -47,7 +49,7 @@ impl Instance {
     /// Writes the files of a node without starting it. It will run in the namespace `network`.
     pub(in crate::cluster) fn create(setup: Setup, network: Option<OwnedFd>) -> Result<Instance> {
         let Setup { name, home, start, files, controls, has_clock_faults, has_disk_faults } = setup;
-        if let Controls::Outside { program, remedy } = &controls {
+        if let Controls::Outside { program, remedy, .. } = &controls {
             [&start.program, program]
                 .into_iter()
                 .try_for_each(|it| ensure_installed(it, remedy))?;
@@ -71,7 +73,9 @@ impl Instance {
         };
         match controls {
             Controls::Options => instance.pass_options(),
-            Controls::Outside { program, .. } => instance.control_from_outside(&program)?,
+            Controls::Outside { program, port, .. } => {
+                instance.control_from_outside(&program, port)?
+            }
         }
         Ok(instance)
     }
@@ -83,9 +87,10 @@ impl Instance {
         arguments.extend(self.orders.iter().flat_map(|it| option("--disk-faults", it)));
     }
 
-    fn control_from_outside(&mut self, program: &Path) -> Result<()> {
+    fn control_from_outside(&mut self, program: &Path, port: u16) -> Result<()> {
         if let Some(clock) = &self.clock {
-            self.start.environment.extend(preloaded_environment(program.as_ref(), clock.path())?);
+            let variables = preloaded_environment(program.as_ref(), clock.path(), port)?;
+            self.start.environment.extend(variables);
         }
         let disk = self.orders.as_deref().map(|orders| MountedDisk::mount(&self.disk(), orders));
         self.mounted = disk.transpose().context(

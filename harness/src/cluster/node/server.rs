@@ -101,6 +101,7 @@ impl Server {
         let remedy = target.install();
         let controls = Controls::Outside {
             program: target.program().map_or_else(|| program.clone(), PathBuf::from),
+            port: target.port,
             remedy: remedy.unwrap_or_else(|| "Install it, or name its path in `target`".to_owned()),
         };
         let client = SocketAddr::new(ip, target.port);

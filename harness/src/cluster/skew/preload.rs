@@ -1,8 +1,8 @@
 //! A wrong wall clock for programs other than the bundled store.
 //!
 //! A small library (`shim.c`) is loaded before the system's own, and replaces its functions for the
-//! time of day: `clock_gettime` of the real-time clocks, `gettimeofday`, `time`. Monotonic clocks
-//! stay true. Child processes inherit both the library and the clock.
+//! time of day, and those that wait until one. Monotonic clocks stay true. Child processes inherit
+//! both the library and the clock.
 //!
 //! It does not affect:
 //! - programs that are linked statically, which are refused;
@@ -10,9 +10,7 @@
 //!   linked;
 //! - programs with set-user-ID or file capabilities, for which the system ignores preloaded
 //!   libraries;
-//! - waiting until a time of day (`pthread_cond_timedwait` with the real-time clock, timers with
-//!   `TIMER_ABSTIME`): the kernel uses the true time, so a program that computed the time from its
-//!   wrong clock is woken early or late.
+//! - the times of files, and deadlines that a program passes to futex(2) itself.
 //!
 //! Such a program appears to have a clock that is right, so check the evidence: how often a wrong
 //! time was shown ([`times_wrong`](super::ClockController::times_wrong)), or what the program answers
@@ -35,6 +33,8 @@ const SHIM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/skew-shim.so"));
 const PRELOAD: &str = "LD_PRELOAD";
 /// Environment variable with the path of the file that controls the clock.
 const CLOCK: &str = "SCHISM_CLOCK";
+/// Environment variable with the port that a process must serve for its readings to be counted.
+const PORT: &str = "SCHISM_CLOCK_PORT";
 
 /// Why a program cannot be given a wrong clock.
 #[derive(Debug, thiserror::Error)]
@@ -64,13 +64,15 @@ pub enum PreloadError {
 }
 
 /// Returns the environment variables with which `program` uses the clock of `clock_file`, as
-/// [`preload`] sets them.
+/// [`preload`] sets them. Wrong times are counted only in processes that serve `port`.
 pub(crate) fn preloaded_environment(
     program: &OsStr,
     clock_file: &Path,
+    port: u16,
 ) -> Result<Vec<(String, String)>, PreloadError> {
     let mut command = Command::new(program);
     preload(&mut command, clock_file)?;
+    command.env(PORT, port.to_string());
     let set = command.get_envs().filter_map(|(name, value)| Some((name, value?)));
     Ok(set.map(|(name, value)| (text(name), text(value))).collect())
 }

@@ -3,41 +3,58 @@
  * The dynamic linker loads it before the system's library (LD_PRELOAD), so it receives the program's calls for
  * the time of day. If SCHISM_CLOCK is not set, the clock is right.
  *
- * Everything is prepared before `main`. Afterwards, reading the clock takes a reading of the true clock, six words
- * of mapped memory, and some arithmetic: no lock, no allocation and no further system call. A seventh word counts the
- * wrong times that were shown, which proves that the program has asked. So it is safe in signal
- * handlers and from any number of threads. The file is mapped instead of kept open, because daemons close
- * descriptors that they did not open themselves.
+ * Reading the clock takes a reading of the true clock, six words of mapped memory, and some arithmetic: no lock and no
+ * allocation. So it is safe in signal handlers and from any number of threads. The file is mapped instead of kept
+ * open, because daemons close descriptors that they did not open themselves.
+ *
+ * A seventh word counts the wrong times that were shown, which proves that the server has asked. Every child inherits
+ * this library, so with SCHISM_CLOCK_PORT only processes with a socket on that port count.
+ *
+ * The kernel compares deadlines with the true time, so those of timed waits are shifted back by the clock's error.
  *
  * `format.rs` documents the words, and `bend.rs` has the same formula; a system test checks both
  * implementations against one table.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
+#include <mqueue.h>
+#include <netinet/in.h>
+#include <pthread.h>
+#include <semaphore.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/timeb.h>
+#include <sys/timerfd.h>
 #include <sys/types.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { WORDS = 6, ALL_WORDS = 7, LOOKS = 100000 };
+enum { WORDS = 6, ALL_WORDS = 7, LOOKS = 100000, DESCRIPTORS = 1024, SEARCH_EVERY_MICROS = 100000 };
 
 typedef int look(clockid_t, struct timespec *);
 
 static look *system_clock;
 static uint64_t *file_words;
+/* The port that this process must serve for its readings to count. 0: they count. */
+static int required_port;
+/* By how many microseconds the clock was ahead when this thread last read it. */
+static __thread __attribute__((tls_model("initial-exec"))) int64_t last_error = INT64_MIN;
 
 __attribute__((constructor)) static void make_ready(void) {
     __atomic_store_n(&system_clock, (look *)dlsym(RTLD_NEXT, "clock_gettime"), __ATOMIC_RELEASE);
     const char *path = getenv("SCHISM_CLOCK");
     if (path == NULL)
         return;
+    const char *port = getenv("SCHISM_CLOCK_PORT");
+    required_port = port ? atoi(port) : 0;
     void *words = MAP_FAILED;
     struct stat found;
     int file = open(path, O_RDWR | O_CLOEXEC);
@@ -73,16 +90,50 @@ static uint64_t shown(const uint64_t *words, uint64_t now) {
     return now;
 }
 
-int clock_gettime(clockid_t clock, struct timespec *time) {
+static int read_true_clock(clockid_t clock, struct timespec *time) {
     look *next = __atomic_load_n(&system_clock, __ATOMIC_ACQUIRE);
     /* Other libraries may call this before `make_ready` has run. */
-    int failed = next ? next(clock, time) : (int)syscall(SYS_clock_gettime, clock, time);
+    return next ? next(clock, time) : (int)syscall(SYS_clock_gettime, clock, time);
+}
+
+static uint64_t micros(const struct timespec *time) {
+    return (uint64_t)time->tv_sec * 1000000 + (uint64_t)time->tv_nsec / 1000;
+}
+
+static int is_wall_clock(clockid_t clock) {
+    return clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE || clock == CLOCK_REALTIME_ALARM ||
+           clock == CLOCK_TAI;
+}
+
+/* Returns whether this process has, or once had, a socket on the server's port. */
+static int is_server(uint64_t now) {
+    static uint64_t searched;
+    int port = __atomic_load_n(&required_port, __ATOMIC_RELAXED);
+    uint64_t period = now / SEARCH_EVERY_MICROS;
+    if (port == 0 || __atomic_exchange_n(&searched, period, __ATOMIC_RELAXED) == period)
+        return port == 0;
+    int saved_errno = errno, found = 0;
+    for (int file = 0; file < DESCRIPTORS && !found; file++) {
+        /* IPv6 addresses have their port at the same offset. */
+        struct sockaddr_in address;
+        socklen_t length = sizeof address;
+        found = getsockname(file, (struct sockaddr *)&address, &length) == 0 &&
+                (address.sin_family == AF_INET || address.sin_family == AF_INET6) && ntohs(address.sin_port) == port;
+    }
+    if (found)
+        __atomic_store_n(&required_port, 0, __ATOMIC_RELAXED);
+    errno = saved_errno;
+    return found;
+}
+
+int clock_gettime(clockid_t clock, struct timespec *time) {
+    int failed = read_true_clock(clock, time);
     uint64_t *words = __atomic_load_n(&file_words, __ATOMIC_ACQUIRE);
-    if (failed || words == NULL || (clock != CLOCK_REALTIME && clock != CLOCK_REALTIME_COARSE))
+    if (failed || words == NULL || !is_wall_clock(clock))
         return failed;
-    uint64_t now = (uint64_t)time->tv_sec * 1000000 + (uint64_t)time->tv_nsec / 1000;
-    uint64_t then = shown(words, now);
-    if (then != now)
+    uint64_t now = micros(time), then = shown(words, now);
+    last_error = (int64_t)(then - now);
+    if (then != now && is_server(now))
         __atomic_fetch_add(&words[WORDS], 1, __ATOMIC_RELAXED);
     time->tv_sec = (time_t)(then / 1000000);
     time->tv_nsec = (long)(then % 1000000 * 1000) + time->tv_nsec % 1000;
@@ -113,3 +164,116 @@ time_t time(time_t *seconds) {
         *seconds = now.tv_sec;
     return now.tv_sec;
 }
+
+/* Returns the system's function `name`, through `cache`. Without a `version`, glibc may return an obsolete one. */
+static void *system_function(void **cache, const char *name, const char *version) {
+    void *function = __atomic_load_n(cache, __ATOMIC_RELAXED);
+    if (function != NULL)
+        return function;
+#ifdef __GLIBC__
+    function = version ? dlvsym(RTLD_NEXT, name, version) : NULL;
+#endif
+    function = function ? function : dlsym(RTLD_NEXT, name);
+    __atomic_store_n(cache, function, __ATOMIC_RELAXED);
+    return function;
+}
+#define NEXT(name, version) ((__typeof__(&name))system_function(&next, #name, version))
+
+int timespec_get(struct timespec *time, int base) {
+    static void *next;
+    if (base == TIME_UTC)
+        return clock_gettime(CLOCK_REALTIME, time) ? 0 : base;
+    return NEXT(timespec_get, NULL)(time, base);
+}
+
+int ftime(struct timeb *time) {
+    struct timespec now;
+    if (clock_gettime(CLOCK_REALTIME, &now))
+        return -1;
+    *time = (struct timeb){.time = now.tv_sec, .millitm = (unsigned short)(now.tv_nsec / 1000000)};
+    return 0;
+}
+
+/* Stands for the clock of a condition variable or timer, which no function reports. */
+#define UNKNOWN_CLOCK INT32_MAX
+
+/* Returns the true time at which `clock` shows `deadline`, in `shifted` if that differs. */
+static const struct timespec *true_deadline(clockid_t clock, const struct timespec *deadline, struct timespec *shifted) {
+    uint64_t *words = __atomic_load_n(&file_words, __ATOMIC_ACQUIRE);
+    struct timespec now, uptime;
+    /* Headers declare deadlines as never null, but the system's library takes that for "no deadline". */
+    __asm__("" : "+r"(deadline));
+    if (words == NULL || deadline == NULL || !(clock == UNKNOWN_CLOCK || is_wall_clock(clock)))
+        return deadline;
+    /* Zero disarms a timer, the largest values mean "never", and invalid ones must still be refused. */
+    if (deadline->tv_sec <= 0 || deadline->tv_sec > INT64_MAX / 1000000 || (uint64_t)deadline->tv_nsec >= 1000000000)
+        return deadline;
+    read_true_clock(CLOCK_REALTIME, &now);
+    uint64_t then = shown(words, micros(&now));
+    if (clock == UNKNOWN_CLOCK) {
+        /* The time since boot and the time since 1970 are decades apart. */
+        read_true_clock(CLOCK_MONOTONIC, &uptime);
+        uint64_t wall = then < micros(&now) ? then : micros(&now);
+        if (wall < micros(&uptime) || micros(deadline) < (micros(&uptime) + wall) / 2)
+            return deadline;
+    }
+    /* If the clock was set back since the thread computed its deadline, the earlier error applies. Otherwise the wait
+     * would outlast the fault, because it does not notice when the clock is set forward again. */
+    int64_t current = (int64_t)(then - micros(&now)), error = last_error > current ? last_error : current;
+    last_error = current;
+    __int128 nanos = (__int128)deadline->tv_sec * 1000000000 + deadline->tv_nsec - (__int128)error * 1000;
+    nanos = nanos < 1 ? 1 : nanos;
+    *shifted = (struct timespec){.tv_sec = (time_t)(nanos / 1000000000), .tv_nsec = (long)(nanos % 1000000000)};
+    return shifted;
+}
+
+/* Defines a function that passes its arguments on, with `until` shifted if it is a time of the wall clock. */
+#define WAIT(type, name, version, clock, parameters, arguments) \
+    type name parameters {                                      \
+        static void *next;                                      \
+        struct timespec shifted;                                \
+        until = true_deadline(clock, until, &shifted);          \
+        return NEXT(name, version) arguments;                   \
+    }
+#define UNTIL const struct timespec *until
+
+/* Defines both functions that wait for an object: on the wall clock, and on a given one. */
+#define WAITS(object, timed, clocked)                                        \
+    WAIT(int, timed, NULL, CLOCK_REALTIME, (object * it, UNTIL), (it, until)) \
+    WAIT(int, clocked, NULL, clock, (object * it, clockid_t clock, UNTIL), (it, clock, until))
+
+WAITS(sem_t, sem_timedwait, sem_clockwait)
+WAITS(pthread_mutex_t, pthread_mutex_timedlock, pthread_mutex_clocklock)
+WAITS(pthread_rwlock_t, pthread_rwlock_timedrdlock, pthread_rwlock_clockrdlock)
+WAITS(pthread_rwlock_t, pthread_rwlock_timedwrlock, pthread_rwlock_clockwrlock)
+WAIT(int, pthread_cond_timedwait, "GLIBC_2.3.2", UNKNOWN_CLOCK, (pthread_cond_t * it, pthread_mutex_t *lock, UNTIL),
+     (it, lock, until))
+WAIT(int, pthread_cond_clockwait, NULL, clock, (pthread_cond_t * it, pthread_mutex_t *lock, clockid_t clock, UNTIL),
+     (it, lock, clock, until))
+WAIT(int, pthread_timedjoin_np, NULL, CLOCK_REALTIME, (pthread_t it, void **result, UNTIL), (it, result, until))
+WAIT(int, pthread_clockjoin_np, NULL, clock, (pthread_t it, void **result, clockid_t clock, UNTIL),
+     (it, result, clock, until))
+WAIT(int, cnd_timedwait, NULL, CLOCK_REALTIME, (void *it, void *lock, UNTIL), (it, lock, until))
+WAIT(int, mtx_timedlock, NULL, CLOCK_REALTIME, (void *it, UNTIL), (it, until))
+WAIT(int, mq_timedsend, NULL, CLOCK_REALTIME, (mqd_t it, const char *text, size_t length, unsigned priority, UNTIL),
+     (it, text, length, priority, until))
+WAIT(ssize_t, mq_timedreceive, NULL, CLOCK_REALTIME, (mqd_t it, char *text, size_t length, unsigned *priority, UNTIL),
+     (it, text, length, priority, until))
+WAIT(int, clock_nanosleep, NULL, flags & TIMER_ABSTIME ? clock : CLOCK_MONOTONIC,
+     (clockid_t clock, int flags, UNTIL, struct timespec *left), (clock, flags, until, left))
+
+/* Defines a function that sets a timer. TFD_TIMER_ABSTIME equals TIMER_ABSTIME. */
+#define SET_TIMER(name, version, timer)                                                            \
+    int name(timer it, int flags, const struct itimerspec *setting, struct itimerspec *old) {      \
+        static void *next;                                                                         \
+        struct itimerspec shifted;                                                                 \
+        if (setting != NULL && flags & TIMER_ABSTIME) {                                            \
+            shifted = *setting;                                                                    \
+            true_deadline(UNKNOWN_CLOCK, &setting->it_value, &shifted.it_value);                   \
+            setting = &shifted;                                                                    \
+        }                                                                                          \
+        return NEXT(name, version)(it, flags, setting, old);                                       \
+    }
+
+SET_TIMER(timer_settime, "GLIBC_2.3.3", timer_t)
+SET_TIMER(timerfd_settime, NULL, int)

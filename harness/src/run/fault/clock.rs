@@ -19,6 +19,9 @@ use crate::plan::fault::WrongClock;
 /// How long the last reading of a clock may delay the next step of the run.
 const LAST_LOOK: Duration = Duration::from_millis(20);
 
+const NOT_SHOWN: &str = "a clock fault did not reach the server: no process on the target's `port` \
+    got a wrong time from the C library, which programs in Go bypass";
+
 /// A wrong clock.
 pub(super) struct Clock {
     wrong: WrongClock,
@@ -77,9 +80,14 @@ impl FaultAction for Clock {
             if let (Some(before), Some(now)) = (self.before, now) {
                 to.evidence.has_bitten(now > before);
                 to.evidence.note("wrong times shown", now.saturating_sub(before));
+                if now == before {
+                    to.evidence.note_unchecked(NOT_SHOWN);
+                }
             }
             if to.evidence.notes().is_empty() {
                 to.evidence.note("clock", "not read: the node never answered");
+                to.evidence
+                    .note_unchecked("a clock fault was not confirmed: its node never answered");
             }
             to.cluster.skew(&self.wrong.node, None)?;
             Ok(Healed::Over)
