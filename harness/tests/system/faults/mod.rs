@@ -3,6 +3,7 @@
 mod crashes;
 pub(crate) mod disk;
 mod effects;
+mod external;
 mod rate;
 mod reconfigure;
 mod skew;
