@@ -48,6 +48,7 @@ pub const OF_TARGETS: &[Embedded] = embedded!("targets/":
     "etcd-serializable"
     "etcd-crashes"
     "etcd-disks"
+    "etcd-single"
     "etcd-swarm"
     "etcd-isolation"
     "redis"
