@@ -18,6 +18,8 @@ use super::book::{Fate, FileId, Undo, What};
 use super::orders::{Faults, Operation};
 use crate::plan::fault::point::Step;
 
+static ZEROS: [u8; 64 << 10] = [0; _];
+
 /// Where changes of files are recorded.
 pub(super) trait Changes: Debug + Send + Sync {
     /// Returns the number that the next change will have.
@@ -83,7 +85,7 @@ impl<L: Changes> FaultyFile<L> {
 
     /// Returns the bytes from `begin` to `end`, as far as the file goes, without zeros at the end.
     fn old(&self, extent: Extent, begin: u64, end: u64) -> io::Result<Vec<u8>> {
-        let bytes = end.min(extent.content).saturating_sub(begin);
+        let bytes = self.skip_zeros(begin, end.min(extent.content))?.saturating_sub(begin);
         let mut old = vec![0; usize::try_from(bytes).map_err(|_| ErrorKind::FileTooLarge)?];
         self.file.read_at(&mut old, begin)?;
         let content = old.iter().rposition(|&byte| byte != 0).map_or(0, |last| last + 1);
@@ -91,12 +93,26 @@ impl<L: Changes> FaultyFile<L> {
         Ok(old)
     }
 
+    /// Moves `end` back towards `begin` over chunks of zeros. Servers truncate logs with many megabytes
+    /// of preallocated space at each start.
+    fn skip_zeros(&self, begin: u64, mut end: u64) -> io::Result<u64> {
+        let mut chunk = Vec::new();
+        while end > begin + ZEROS.len() as u64 {
+            chunk.resize(ZEROS.len(), 0);
+            self.file.read_at(&mut chunk, end - ZEROS.len() as u64)?;
+            if chunk != ZEROS {
+                break;
+            }
+            end -= ZEROS.len() as u64;
+        }
+        Ok(end)
+    }
+
     /// Overwrites `range` with zeros, without extending the file.
     pub(super) fn clear(&self, range: Range<u64>) -> io::Result<()> {
-        let zeros = vec![0; 1 << 20];
         let end = range.end.min(self.extent().content);
-        (range.start..end).step_by(zeros.len()).try_for_each(|offset| {
-            self.write(&zeros[..zeros.len().min((end - offset) as usize)], offset)
+        (range.start..end).step_by(ZEROS.len()).try_for_each(|offset| {
+            self.write(&ZEROS[..ZEROS.len().min((end - offset) as usize)], offset)
         })
     }
 

@@ -221,3 +221,14 @@ fn limits_are_named_where_they_apply() {
     write_synchronously();
     assert!(limits().contains("RWF_DSYNC"));
 }
+
+#[test]
+fn the_truncation_of_a_file_that_is_mostly_zeros_is_undone() {
+    let (_scratch, tree) = disk();
+    let mut before = vec![0; 400_000];
+    (before[10], before[150_000]) = (1, 2);
+    let file = durable(&tree, ROOT, "f", &before);
+    tree.truncate(&file, 5).unwrap();
+    lose_power(&tree);
+    assert!(fs::read(tree.content(file.id())).unwrap() == before);
+}
