@@ -97,7 +97,7 @@ impl Node {
         if !self.is_started {
             return Ok(None);
         }
-        let Ended { was_running, exit } = self.runner.order(order).await?;
+        let Ended { was_running, exit } = self.end_process(order).await?;
         let is_ours = was_running && exit.signal == Some(Signal::SIGKILL as i32);
         if is_ours || self.excuse(exit)? == Some(Excuse::BadDisk) {
             self.is_started = false;
@@ -111,9 +111,15 @@ impl Node {
         if !self.is_started {
             return Ok(None);
         }
-        let Ended { was_running, exit } = self.runner.order(ProcessOrder::Terminate).await?;
+        let Ended { was_running, exit } = self.end_process(ProcessOrder::Terminate).await?;
         self.is_started = !was_running;
         Ok(was_running.then_some(exit))
+    }
+
+    /// Ends the process by `order`. If that times out, the run fails, and the late exit must not be
+    /// reported as a crash.
+    async fn end_process(&mut self, order: ProcessOrder) -> Result<Ended> {
+        self.runner.order(order).await.inspect_err(|_| self.is_started = false)
     }
 
     /// Returns how the node ended at the point it had orders for, or `None` if it has not reached
