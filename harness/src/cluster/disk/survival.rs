@@ -83,7 +83,7 @@ pub(super) struct Unsynced<'a> {
 impl Unsynced<'_> {
     pub(super) fn draw(self, remains: Remains, rng: &mut impl Rng) -> Survival {
         let (covered, length) = remains.choose(&self.lengths(), rng);
-        let written_back = remains.choose(&Vec::from_iter(0..=self.lost_truncation()), rng);
+        let written_back = remains.choose(&(0..=self.lost_truncation()).collect::<Vec<_>>(), rng);
         let odds = remains.choose(&[0.25, 0.5, 0.75, 0.95, 1.0], rng);
         let mut kept = vec![Kept::Nothing; self.changes.len()];
         // Newest first: a sector that has a write also has all earlier ones.

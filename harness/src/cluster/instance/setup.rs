@@ -74,7 +74,7 @@ impl Instance {
         match controls {
             Controls::Options => instance.pass_options(),
             Controls::Outside { program, port, .. } => {
-                instance.control_from_outside(&program, port)?
+                instance.control_from_outside(&program, port)?;
             }
         }
         Ok(instance)
