@@ -159,6 +159,13 @@ pub enum Value {
 }
 
 impl Value {
+    /// Parses a number of JSON or EDN as the readers of histories do: to an `Int` if it is whole and fits,
+    /// and otherwise to a `Text` that is the same for all its spellings.
+    pub fn parse_number(text: &str) -> Option<Value> {
+        let text = crate::number::canonical(text)?;
+        Some(text.parse().map_or(Value::Text(text), Value::Int))
+    }
+
     /// Whether this is `Nil`.
     pub fn is_nil(&self) -> bool {
         matches!(self, Value::Nil)

@@ -48,6 +48,7 @@ mod explanation;
 mod isolation;
 mod mixed_types;
 mod naming;
+mod number;
 mod numbering;
 mod orders;
 mod origin;

@@ -26,7 +26,7 @@ pub enum Datum {
     Bool(bool),
     /// An integer.
     Int(i64),
-    /// A text, a keyword, or a number that is not an integer, in its original spelling.
+    /// A text, a keyword, or a number that is not an integer, in its canonical spelling.
     Text(Text),
     /// Several values in order: the pair of a compare-and-set, or the elements of a set.
     List(List),

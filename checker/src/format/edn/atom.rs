@@ -1,7 +1,6 @@
 //! Parses EDN forms without members: names, numbers, and the content of strings.
 //!
-//! Integers of up to 64 bits become numbers. Floats, ratios, hexadecimal and larger numbers keep
-//! their original spelling, except for the `N` suffix of a large one.
+//! Whole numbers of up to 64 bits become integers. All other numbers get their canonical spelling.
 
 use std::borrow::Cow;
 
@@ -20,33 +19,14 @@ pub(super) fn atom(text: &[u8], begin: usize) -> Result<Form<'_>, Fault> {
     let text = utf8(text, begin)?;
     let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
     if unsigned.starts_with(|first: char| first.is_ascii_digit()) {
-        return number(text, begin);
+        return Form::number(text)
+            .ok_or_else(|| Fault::wrong(begin, format!("not a number: {text}")));
     }
     Ok(match text.strip_prefix(':') {
         Some("") => return Err(Fault::wrong(begin, "a keyword without a name")),
         Some(_) => Form::Keyword(text.into()),
         None => Form::Text(text.into()),
     })
-}
-
-fn number(text: &str, begin: usize) -> Result<Form<'_>, Fault> {
-    let digits = text.strip_suffix('N').unwrap_or(text);
-    if let Ok(whole) = digits.parse() {
-        return Ok(Form::Int(whole));
-    }
-    let unsigned = digits.trim_start_matches(['-', '+']);
-    let is_all = |text: &str, is_digit: fn(&u8) -> bool| {
-        !text.is_empty() && text.as_bytes().iter().all(is_digit)
-    };
-    let is_large = |text: &str| is_all(text, u8::is_ascii_digit);
-    let is_ratio = unsigned.split_once('/');
-    let is_ratio = is_ratio.is_some_and(|(over, under)| is_large(over) && is_large(under));
-    let is_hex = unsigned.strip_prefix("0x").is_some_and(|hex| is_all(hex, u8::is_ascii_hexdigit));
-    let is_float = text.strip_suffix('M').unwrap_or(text).parse::<f64>().is_ok();
-    if is_ratio || is_hex || is_float || is_large(unsigned) {
-        return Ok(Form::Number(digits.into()));
-    }
-    Err(Fault::wrong(begin, format!("not a number: {text}")))
 }
 
 fn utf8(text: &[u8], begin: usize) -> Result<&str, Fault> {

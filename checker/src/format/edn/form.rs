@@ -1,9 +1,9 @@
 //! EDN values, as far as histories need them.
 //!
 //! Vectors and lists are equal, as in Clojure. Sets and maps are sorted, because their printed
-//! order has no meaning. A value that is neither an integer nor a text keeps its original spelling,
-//! so two ratios are equal if they are spelled the same. Thus `:a` is a value with the text `":a"`,
-//! which is what a store without keywords returns for it, and differs from `"a"`.
+//! order has no meaning. A value that is neither an integer nor a text is compared by its spelling,
+//! which for numbers is canonical. Thus `:a` is a value with the text `":a"`, which is what a store
+//! without keywords returns for it, and differs from `"a"`.
 
 use std::borrow::Cow;
 use std::fmt::{self, Display, Formatter};
@@ -44,6 +44,15 @@ impl<'t> Form<'t> {
             Member::Close(close) => Err(unexpected(lexer.at - 1, close)),
             Member::End => Err(Fault::unfinished(begin)),
         }
+    }
+
+    /// Parses a number in any spelling.
+    pub(crate) fn number(text: &str) -> Option<Form<'t>> {
+        if let Ok(whole) = text.parse() {
+            return Some(Form::Int(whole));
+        }
+        let text = crate::number::canonical(text)?;
+        Some(text.parse().map_or_else(|_| Form::Number(text.into()), Form::Int))
     }
 
     /// Returns the members of a list of two.
@@ -328,13 +337,11 @@ mod tests {
             "true",
             "-4",
             "2/3",
-            "1.50",
-            "1e9",
+            "1.5",
             ":timed-out",
             "\\a",
             "[1 [2 nil] x]",
             "##NaN",
-            "0x340b9973",
             "[a.b {:c 1}]",
         ];
         for text in same {
@@ -342,7 +349,7 @@ mod tests {
         }
         let other = [("+7", "7"), ("12N", "12"), ("99999999999999999999N", "99999999999999999999")];
         let more = [("(1 2)", "[1 2]"), ("#{3 1 2}", "[1 2 3]"), ("{:b 1, :a 2}", "{:a 2 :b 1}")];
-        let tags = [("#inst \"2020\"", "2020"), ("[1 #_ [2 3] 4]", "[1 4]"), ("1.5M", "1.5M")];
+        let tags = [("#inst \"2020\"", "2020"), ("[1 #_ [2 3] 4]", "[1 4]"), ("1.5M", "1.5")];
         for (text, shown) in other.into_iter().chain(more).chain(tags) {
             assert_eq!(read(text).unwrap().to_string(), shown, "{text}");
         }

@@ -2,6 +2,7 @@
 
 use serde::Deserialize;
 
+use super::form::with_exact_numbers;
 use crate::format::edn::{Fields, Form, Said};
 use crate::format::{NOT_UTF8, edn};
 
@@ -35,7 +36,13 @@ struct Raw<'t> {
 
 /// Parses the object that begins on `line`. An error has its offset in the object, and a message.
 pub(in crate::format) fn said(text: &[u8], line: usize) -> Result<Said<'_>, (usize, String)> {
-    let raw: Raw<'_> = serde_json::from_slice(text).map_err(|error| mistake(text, &error))?;
+    let mut raw: Raw<'_> = serde_json::from_slice(text).map_err(|error| mistake(text, &error))?;
+    if raw.process.name() != Some("nemesis")
+        && let Some(exact) = with_exact_numbers(text)
+        && let Ok(exact) = serde_json::from_slice::<Raw<'_>>(&exact)
+    {
+        (raw.key, raw.value) = (exact.key.into_owned(), exact.value.into_owned());
+    }
     let fields = || -> Result<Said<'_>, edn::Fault> {
         let Raw { time, process, client, kind, f, key, value, node, version, error, is_final } =
             raw;

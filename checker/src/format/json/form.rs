@@ -5,12 +5,36 @@ use std::fmt;
 
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
+use super::objects::string_length;
 use crate::format::edn::Form;
 
 impl<'de: 't, 't> Deserialize<'de> for Form<'t> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Form<'t>, D::Error> {
         deserializer.deserialize_any(Any)
     }
+}
+
+/// Returns valid JSON with each number that an `f64` may round replaced by its canonical spelling: an
+/// integer, or else a string, which is the same value in a ledger. `None` if it has no such number.
+pub(super) fn with_exact_numbers(json: &[u8]) -> Option<Vec<u8>> {
+    let (mut exact, mut copied, mut at) = (Vec::new(), 0, 0);
+    while let Some(byte) = json.get(at) {
+        let begin = at;
+        at += 1;
+        if *byte == b'"' {
+            at += string_length(&json[at..])?;
+        } else if matches!(byte, b'-' | b'0'..=b'9') {
+            at += json[at..].iter().take_while(|it| b"0123456789.eE+-".contains(it)).count();
+            let number = std::str::from_utf8(&json[begin..at]).ok()?;
+            let may_round = number.len() > f64::DIGITS as usize || number.contains(['e', 'E']);
+            if may_round && number.parse::<i64>().is_err() {
+                exact.extend(&json[copied..begin]);
+                serde_json::to_writer(&mut exact, &Form::number(number)?.value()).ok()?;
+                copied = at;
+            }
+        }
+    }
+    (copied > 0).then(|| [&exact, &json[copied..]].concat())
 }
 
 struct Any;
@@ -40,13 +64,7 @@ impl<'de> Visitor<'de> for Any {
     }
 
     fn visit_f64<E: Error>(self, number: f64) -> Result<Form<'de>, E> {
-        // Spreadsheets and scripts write integers with a decimal point: 3.0.
-        let is_whole = number.fract() == 0.0 && number.abs() < 9e15;
-        Ok(if is_whole {
-            Form::Int(number as i64)
-        } else {
-            Form::Number(number.to_string().into())
-        })
+        Form::number(&format!("{number:e}")).ok_or_else(|| E::custom("number out of range"))
     }
 
     fn visit_borrowed_str<E: Error>(self, text: &'de str) -> Result<Form<'de>, E> {

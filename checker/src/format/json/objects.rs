@@ -99,7 +99,7 @@ pub(super) fn length(text: &[u8]) -> Option<usize> {
 }
 
 /// Returns the length of a string up to and including its closing quote.
-fn string_length(text: &[u8]) -> Option<usize> {
+pub(super) fn string_length(text: &[u8]) -> Option<usize> {
     let mut at = 0;
     loop {
         at += memchr::memchr2(b'"', b'\\', &text[at..])? + 1;

@@ -14,6 +14,7 @@ use serde::Deserialize;
 
 use super::deeds::{KeyOperations, When};
 use super::event::mistake;
+use super::form::with_exact_numbers;
 use crate::format::edn::Form;
 use crate::format::history_importer::HistoryImporter;
 use crate::history::HistoryError;
@@ -90,6 +91,11 @@ impl Spans {
     /// Adds an operation. An error has its offset in `text`, and a message.
     pub(super) fn take(&mut self, text: &[u8]) -> Result<(), (usize, String)> {
         let raw: Raw<'_> = serde_json::from_slice(text).map_err(|error| mistake(text, &error))?;
+        let exact = with_exact_numbers(text);
+        let raw = match exact.as_deref().map(serde_json::from_slice) {
+            Some(Ok(exact)) => Raw { start: raw.start, end: raw.end, ..exact },
+            _ => raw,
+        };
         let wrong = |what: String| (0, what);
         let outcome = raw.outcome.name().unwrap_or_default().to_lowercase();
         let is_open = match outcome.as_str() {

@@ -118,7 +118,7 @@ fn has_plan(path: &Path) -> bool {
     path.join("plan.yaml").exists() || path.join("latest/plan.yaml").exists()
 }
 
-/// Parses the value of `--initial`: `nil`, JSON, or else a text without quotes.
+/// Parses the value of `--initial`: `nil`, JSON, a number of EDN, or else a text without quotes.
 fn value(text: &str) -> Result<Value, String> {
     if text == "nil" {
         return Ok(Value::Nil);
@@ -126,7 +126,9 @@ fn value(text: &str) -> Result<Value, String> {
     match serde_json::from_str(text) {
         Ok(Value::Note(_)) => Err("a register holds a value, not a map".to_owned()),
         Ok(value) => Ok(value),
-        Err(_) => Ok(Value::Text(text.to_owned())),
+        // An integer that JSON refuses, such as 007, is a text.
+        Err(_) if text.parse::<i64>().is_ok() => Ok(Value::Text(text.to_owned())),
+        Err(_) => Ok(Value::parse_number(text).unwrap_or_else(|| Value::Text(text.to_owned()))),
     }
 }
 
