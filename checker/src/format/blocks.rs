@@ -2,17 +2,15 @@
 //!
 //! A block ends with its last line end, and what follows begins the next block. So no line is ever
 //! split, memory is bounded by the blocks in use, and only the last line of the last block can lack
-//! a line end. A line longer than a block makes a longer block, up to [`LONGEST`].
+//! a line end. A line longer than a block makes a longer block, up to [`EVENT_BYTES_MAX`].
 
 use std::io::{self, Read};
+
+use super::{EVENT_BYTES_MAX, too_long};
 
 /// Approximate size of a block in bytes: parsed within a millisecond, and small enough to stay in a
 /// cache.
 const SIZE: usize = 1 << 19;
-
-/// The longest line that is accepted, in bytes. A file without a line end in that many bytes is not
-/// line-based.
-const LONGEST: usize = 1 << 28;
 
 /// The blocks of a file, in order.
 pub(super) struct Blocks<R> {
@@ -34,7 +32,16 @@ impl<R: Read> Blocks<R> {
 
     /// Returns the next blocks, at most `most`; none at the end of the file or after an error.
     pub(super) fn take(&mut self, most: usize) -> Vec<Vec<u8>> {
-        (0..most).map_while(|_| self.next()).collect()
+        // Long lines make fewer blocks, so that their memory is not multiplied by the number of threads.
+        let (mut blocks, mut bytes) = (Vec::new(), 0);
+        while blocks.len() < most
+            && bytes < EVENT_BYTES_MAX.max(most.saturating_mul(SIZE))
+            && let Some(block) = self.next()
+        {
+            bytes += block.len();
+            blocks.push(block);
+        }
+        blocks
     }
 
     /// Returns the buffers of finished blocks for reuse.
@@ -71,11 +78,12 @@ impl<R: Read> Blocks<R> {
     /// Fills `block` up, or doubles its content if that is more.
     fn fill(&mut self, block: &mut Vec<u8>) {
         let wanted = SIZE.saturating_sub(block.len()).max(block.len()).max(1);
-        let read = self.reader.by_ref().take(wanted as u64).read_to_end(block);
-        let read = read.and_then(|read| {
-            let longest = || io::Error::other("a line is longer than 256 MiB");
-            if block.len() > LONGEST { Err(longest()) } else { Ok(read) }
-        });
+        let wanted = wanted.min(EVENT_BYTES_MAX - block.len());
+        let read = if wanted == 0 {
+            Err(too_long())
+        } else {
+            self.reader.by_ref().take(wanted as u64).read_to_end(block)
+        };
         match read {
             Ok(read) => self.ended = read < wanted,
             Err(error) => (self.ended, self.failed) = (true, Some(error)),

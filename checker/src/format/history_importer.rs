@@ -7,6 +7,8 @@
 //! schism's nemesis (`begin`, `end`, `crash`, …), which always have a map: the names of all others
 //! keep the colon of their keyword.
 
+use std::collections::BTreeSet;
+
 use super::Order;
 use super::edn::Said;
 use super::event_interner::EventInterner;
@@ -190,10 +192,11 @@ fn sorted(mut events: Vec<Said<'static>>) -> Result<Vec<Said<'static>>, HistoryE
     while let Some(first) = rest.next() {
         let time = first.time;
         let (mut begun, mut others) = (Vec::new(), Vec::new());
+        let mut completed = BTreeSet::new();
         let mut at_once = Some(first);
         while let Some(said) = at_once {
-            let is_first = others.iter().all(|other: &Said<'_>| other.process != said.process);
-            let begins = said.kind == Kind::Invoke && is_first;
+            let begins = said.kind == Kind::Invoke && !completed.contains(&said.process);
+            completed.extend((!begins).then_some(said.process));
             if begins { &mut begun } else { &mut others }.push(said);
             at_once = rest.next_if(|next| next.time == time);
         }

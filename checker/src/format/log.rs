@@ -19,14 +19,12 @@ use std::ops::Bound;
 
 use super::edn::{Form, Said, first_form, forms, kind_of, written};
 use super::history_importer::HistoryImporter;
-use super::{Independent, NOT_UTF8};
+use super::{EVENT_BYTES_MAX, Independent, NOT_UTF8, too_long};
 use crate::event::{Kind, Process};
 use crate::history::{History, HistoryError};
 
 /// The first byte of an escape sequence.
 const ESCAPE: u8 = 0x1b;
-/// The longest line that is accepted, in bytes.
-const LONGEST: u64 = 1 << 28;
 
 /// Parses a log.
 pub(super) fn read(reader: impl Read, independent: Independent) -> Result<History, HistoryError> {
@@ -35,9 +33,12 @@ pub(super) fn read(reader: impl Read, independent: Independent) -> Result<Histor
     let (mut text, mut values) = (Vec::new(), Values::default());
     for line in 1.. {
         text.clear();
-        let read = reader.by_ref().take(LONGEST).read_until(b'\n', &mut text);
+        let read = reader.by_ref().take(EVENT_BYTES_MAX as u64 + 1).read_until(b'\n', &mut text);
         if read.map_err(|source| HistoryError::Read { line, source })? == 0 {
             break;
+        }
+        if text.len() > EVENT_BYTES_MAX {
+            return Err(HistoryError::Read { line, source: too_long() });
         }
         if text.contains(&ESCAPE) {
             text = without_colours(&text);

@@ -47,6 +47,17 @@ use crate::history::{History, HistoryError};
 const NOT_UTF8: &str = "bytes that are not UTF-8: the file is in a code page, which it does not name; save it as UTF-8 \
                         (such as: iconv -f WINDOWS-1252 -t UTF-8)";
 
+/// The longest line or event that is accepted. Checking one takes up to a hundred times its size in memory.
+const EVENT_BYTES_MAX: usize = 16 << 20;
+
+/// Returns the error for a line or an event beyond [`EVENT_BYTES_MAX`].
+fn too_long() -> std::io::Error {
+    std::io::Error::other(format!(
+        "an event is longer than the limit of {} MiB",
+        EVENT_BYTES_MAX >> 20
+    ))
+}
+
 /// A format of histories.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {

@@ -5,15 +5,13 @@
 //! more is read and that event is parsed again. So memory is bounded by the size of a part and of
 //! the longest event, and a file may consist of a single long line.
 
-use std::io::{self, Read};
+use std::io::Read;
 
+use super::{EVENT_BYTES_MAX, too_long};
 use crate::history::HistoryError;
 
 /// How much is read at a time, in bytes.
-const PART: usize = 1 << 20;
-
-/// The longest event that is accepted, in bytes.
-const LONGEST: usize = 1 << 28;
+pub(super) const PART: usize = 1 << 20;
 
 /// A file, read one part at a time.
 pub(super) struct Parts<R> {
@@ -56,17 +54,18 @@ impl<R: Read> Parts<R> {
         Parts { reader, text: Vec::new(), at: 0, is_last: false, place }
     }
 
-    /// Drops the consumed bytes, and reads as many more as are left, but at least [`PART`].
+    /// Drops the consumed bytes, and reads three times as many as are left, but at least [`PART`].
     pub(super) fn fill(&mut self) -> Result<(), HistoryError> {
         self.place.go_on(&self.text, self.at);
         self.text.drain(..self.at);
         self.place.before += self.at;
         (self.at, self.place.counted) = (0, 0);
-        let wanted = self.text.len().max(PART);
-        let read = self.reader.by_ref().take(wanted as u64).read_to_end(&mut self.text);
-        let too_long = || io::Error::other("an event is longer than 256 MiB");
-        let read =
-            read.and_then(|n| if self.text.len() > LONGEST { Err(too_long()) } else { Ok(n) });
+        let wanted = (3 * self.text.len()).max(PART).min(EVENT_BYTES_MAX - self.text.len());
+        let read = if wanted == 0 {
+            Err(too_long())
+        } else {
+            self.reader.by_ref().take(wanted as u64).read_to_end(&mut self.text)
+        };
         let line = self.place.line;
         self.is_last = read.map_err(|source| HistoryError::Read { line, source })? < wanted;
         Ok(())

@@ -33,6 +33,8 @@ pub struct Ledger {
     entries: Vec<Entry>,
     words: Words,
     functions: Vec<Function>,
+    /// The index of each function, by whether it has the final marker.
+    function_indexes: BTreeMap<(Function, bool), u16>,
     /// Indexes of functions that were invoked with the final marker, after all was at rest.
     finals: Vec<u16>,
     asides: BTreeMap<u32, Aside>,
@@ -270,14 +272,13 @@ impl Ledger {
     /// Returns the index of `f` in the list of functions, and adds `f` if it is new. A function
     /// with the final marker has an index of its own. `None` if there are too many functions.
     pub(crate) fn number_of(&mut self, f: &Function, is_final: bool) -> Option<u16> {
-        let finals = &self.finals;
-        let is_same =
-            |(known, number): (&Function, u16)| known == f && finals.contains(&number) == is_final;
-        if let Some(known) = self.functions.iter().zip(0..).position(is_same) {
-            return u16::try_from(known).ok();
+        let key = (f.clone(), is_final);
+        if let Some(known) = self.function_indexes.get(&key) {
+            return Some(*known);
         }
         let number = u16::try_from(self.functions.len()).ok()?;
         self.functions.push(f.clone());
+        self.function_indexes.insert(key, number);
         if is_final {
             self.finals.push(number);
         }

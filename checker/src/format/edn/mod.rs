@@ -27,7 +27,7 @@ use lexer::{Lexer, Shape, Token};
 use quick::Edn;
 
 use super::history_importer::HistoryImporter;
-use super::parts::Parts;
+use super::parts::{PART, Parts};
 use super::scan::Scan;
 use super::{Independent, Order};
 use crate::history::{History, HistoryError};
@@ -110,7 +110,7 @@ impl<R: Read> Source<R> {
             let mut lexer = Lexer::new(&parts.text, parts.at, parts.is_last);
             match step(&mut lexer, self.inside) {
                 Ok((_, Step::End)) | Err(Fault { message: None, .. }) if !parts.is_last => {
-                    parts.fill()?;
+                    self.fill()?;
                 }
                 Ok((begin, step)) => {
                     parts.place.go_on(&parts.text, begin);
@@ -131,6 +131,23 @@ impl<R: Read> Source<R> {
                 Err(Fault { message: Some(message), at }) => return Err(parts.mistake(at, message)),
             }
         }
+    }
+
+    /// Reads more of the file. A long event is read to its end before it is parsed again, so that one beyond
+    /// the limit is refused without building its forms.
+    fn fill(&mut self) -> Result<(), HistoryError> {
+        let parts = &mut self.parts;
+        let is_long = parts.text.len() - parts.at >= PART / 2;
+        let is_unfinished = |text: &[u8]| {
+            let mut lexer = Lexer::new(text, 0, false);
+            matches!(lexer.peek(), Ok(Token::Open(Shape::Map, _) | Token::Tag(_)))
+                && (!text.contains(&b'}') || lexer.skip().is_err_and(|it| it.message.is_none()))
+        };
+        parts.fill()?;
+        while is_long && !parts.is_last && is_unfinished(&parts.text) {
+            parts.fill()?;
+        }
+        Ok(())
     }
 
     /// Handles a file that ends within an event or the vector of events.

@@ -98,7 +98,7 @@ impl Processes {
         }
         let mut process = client;
         if self.busy.contains_key(&client) {
-            (process, self.next) = (self.next, self.next + 1);
+            (process, self.next) = (self.next, self.next.wrapping_add(1));
             self.stand_ins.insert(number, process);
         }
         self.busy.insert(process, number);
