@@ -1,7 +1,7 @@
 //! Chooses the checkers that fit a history, and runs them.
 
 use crate::event::{Event, Function, Process};
-use crate::finding::{Checker, Finding};
+use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
 use crate::judge::{
     Activity, Bank, Convergence, Crashes, Eventual, FalseSiblings, Faults, LostWrites, Overdrafts,
@@ -44,13 +44,7 @@ pub fn check_all(history: &History, checkers: &[Box<dyn Checker>]) -> Vec<Findin
 /// and set the budget of each search.
 pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
     let mut checkers: Vec<Box<dyn Checker>> = Vec::new();
-    let mut keyspaces: Vec<Keyspace> =
-        history.keyspaces().into_iter().map(Keyspace::from).collect();
-    let bare = history.ledger().keys().iter().any(|key| !key.contains(':'));
-    if keyspaces.is_empty() || bare {
-        keyspaces = vec![Keyspace::all()];
-    }
-    for keyspace in keyspaces {
+    for keyspace in keyspaces(history) {
         checkers.extend(for_keyspace(&keyspace, history, terms));
     }
     if !history.faults().is_empty() {
@@ -79,6 +73,27 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
         checkers.push(Box::new(Starvation));
     }
     checkers
+}
+
+/// Returns the keyspaces that are checked separately: one for all keys if any key has none.
+fn keyspaces(history: &History) -> Vec<Keyspace> {
+    let keys = history.ledger().keys();
+    if keys.is_empty() || keys.iter().any(|key| !key.contains(':')) {
+        return vec![Keyspace::all()];
+    }
+    history.keyspaces().into_iter().map(Keyspace::from).collect()
+}
+
+/// Returns an unknown finding of [`Activity`] for each keyspace in which `promises` would hold only
+/// because all reads or all updates failed.
+pub fn inactivity(history: &History, promises: &[Promise]) -> Vec<Finding> {
+    let is_about_failures = |it: &Promise| matches!(it, Promise::Service | Promise::Liveness);
+    let has_clients = history.ledger().functions().iter().any(|f| *f != Function::ReadReplica);
+    if promises.iter().all(is_about_failures) || !has_clients {
+        return Vec::new();
+    }
+    let findings = keyspaces(history).into_iter().map(|it| Activity::new(it).check(history));
+    findings.filter(|finding| finding.verdict != Verdict::Valid).collect()
 }
 
 /// Returns the promise that a certificate of `history` is about if the user names none.

@@ -3,6 +3,8 @@
 //! A run in which no operation succeeded keeps every promise and proves nothing. The same is true
 //! if all reads failed, or all updates. This checker never reports `Invalid`: it reports `Unknown`
 //! in these cases, in which the other checkers would report `Valid` for lack of evidence.
+//!
+//! A transaction counts as a read if one of its steps reads, and as an update if one does not.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +12,7 @@ use crate::event::Function;
 use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::ledger::{Ended, Ledger};
+use crate::ledger::{Datum, Entry, Ledger};
 use crate::model::Taken;
 use crate::prose::{count, grouped};
 
@@ -60,18 +62,16 @@ impl Checker for Activity {
 
     fn check(&self, history: &History) -> Finding {
         let seen = Seen::of(history.ledger(), &self.keyspace);
-        let asked = count(seen.asked(), "operation");
+        let asked = count(seen.all.asked, "operation");
         let (verdict, summary) = if let Some(why) = seen.idle(self.needs_updates) {
             let errors = self.most_frequent_error(history);
             let errors = errors.map(|error| format!("; most often: {error}")).unwrap_or_default();
             (Verdict::Unknown, format!("nothing was judged: {asked} asked, {why}{errors}"))
         } else if seen.has_transactions {
-            (
-                Verdict::Valid,
-                format!("{asked} asked, {} acknowledged", grouped(seen.updates.ok + seen.reads.ok)),
-            )
+            (Verdict::Valid, format!("{asked} asked, {} acknowledged", grouped(seen.all.ok)))
         } else {
-            let (updates, reads) = (count(seen.updates.ok, "update"), count(seen.reads.ok, "read"));
+            let (updates, reads) =
+                (count(seen.all.ok - seen.reads.ok, "update"), count(seen.reads.ok, "read"));
             (Verdict::Valid, format!("{asked} asked, {updates} and {reads} acknowledged"))
         };
         let taken = self.taken.map(|it| format!("; taken for: {it}; -m … to say otherwise"));
@@ -88,41 +88,62 @@ struct Sort {
     failed: usize,
 }
 
-/// The reads and updates of clients, and how they ended.
+impl Sort {
+    fn add(&mut self, ledger: &Ledger, entry: &Entry) {
+        self.asked += 1;
+        self.ok += usize::from(entry.is_ok());
+        self.failed += usize::from(ledger.was_declined(entry));
+    }
+}
+
+/// The operations of clients, and how they ended.
 #[derive(Default)]
 struct Seen {
+    all: Sort,
     reads: Sort,
     updates: Sort,
-    /// Whether some updates are transactions, which may as well only read.
+    /// If there are transactions, `reads` and `updates` count steps, until one of each was acknowledged.
     has_transactions: bool,
 }
 
 impl Seen {
     fn of(ledger: &Ledger, keyspace: &Keyspace) -> Seen {
-        let mut seen = Seen::default();
+        let (mut seen, mut others) = (Seen::default(), Sort::default());
         for of in ledger.by_key(keyspace) {
             for entry in of.entries.iter().map(|number| ledger.entry(*number)) {
-                seen.has_transactions |= *ledger.function(entry) == Function::Txn;
-                let sort = match ledger.function(entry) {
+                match ledger.function(entry) {
                     Function::ReadReplica => continue,
-                    Function::Read => &mut seen.reads,
-                    _ => &mut seen.updates,
-                };
-                sort.asked += 1;
-                sort.ok += usize::from(entry.is_ok());
-                sort.failed += usize::from(entry.ended == Ended::Fail);
+                    Function::Txn => seen.add_transaction(ledger, entry),
+                    Function::Read | Function::Dequeue | Function::Drain => {
+                        seen.reads.add(ledger, entry);
+                    }
+                    Function::Other(_) => others.add(ledger, entry),
+                    _ => seen.updates.add(ledger, entry),
+                }
+                seen.all.add(ledger, entry);
             }
         }
-        seen
+        // An acknowledged `init` must not hide that every write failed.
+        if seen.updates.asked == 0 { Seen { updates: others, ..seen } } else { seen }
     }
 
-    fn asked(&self) -> usize {
-        self.reads.asked + self.updates.asked
+    fn add_transaction(&mut self, ledger: &Ledger, entry: &Entry) {
+        self.has_transactions = true;
+        if self.reads.ok > 0 && self.updates.ok > 0 {
+            return;
+        }
+        let words = ledger.words();
+        let steps = [entry.argument, entry.reply].map(|it| words.members(it).unwrap_or_default());
+        for step in steps.into_iter().flatten() {
+            let is_read = matches!(words.members(*step), Some([Datum::Text(name), ..])
+                if matches!(words.str(*name), "r" | ":r" | "read" | ":read"));
+            if is_read { &mut self.reads } else { &mut self.updates }.add(ledger, entry);
+        }
     }
 
     /// Returns why nothing can be concluded from the history, if so.
     fn idle(&self, needs_updates: bool) -> Option<&'static str> {
-        if self.reads.ok + self.updates.ok == 0 {
+        if self.all.ok == 0 {
             Some("none acknowledged")
         } else if self.reads.asked > 0 && self.reads.ok == 0 {
             Some("and no read was answered")

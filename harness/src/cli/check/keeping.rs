@@ -32,6 +32,12 @@ pub(super) fn verified(history: &History, path: &Path) -> Result<(Promise, Verdi
         .with_context(|| format!("failed to read {name} as a certificate"))?;
     let verdict = verify(history, &certificate)
         .with_context(|| format!("{name} proves nothing about this history"))?;
+    if verdict == Verdict::Valid
+        && let Some(idle) = checker::panel::inactivity(history, &[certificate.promise]).first()
+    {
+        print_error(&format!("warning: {}", idle.summary));
+        return Ok((certificate.promise, idle.verdict));
+    }
     Ok((certificate.promise, verdict))
 }
 

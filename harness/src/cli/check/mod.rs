@@ -211,7 +211,9 @@ fn findings(
         promises.sort_by_key(|it| matches!(it, Promise::Linearizability | Promise::Sequential));
         let judges: Vec<_> =
             promises.iter().map(|promise| promise.applied_to(history).checker(terms)).collect();
-        return Ok(checker::check_all(history, &judges));
+        let mut findings = checker::check_all(history, &judges);
+        findings.extend(checker::panel::inactivity(history, &promises));
+        return Ok(findings);
     }
     if let Some(directory) = run {
         let plan = super::run::read_plan(&directory.plan())?;
