@@ -41,6 +41,8 @@
 //! verify a verdict. Start reading with [`zones`], which decides registers with unique values, then
 //! [`search`], which decides everything else.
 
+mod amount;
+mod bank_setup;
 mod compat;
 mod cut;
 mod durability;
@@ -82,6 +84,8 @@ mod pipeline;
 pub mod search;
 pub mod zones;
 
+pub use amount::Amount;
+pub use bank_setup::BankSetup;
 pub use event::{Event, Function, Kind, Note, Process, Value};
 pub use fault::FaultWindow;
 pub use finding::{Anomaly, Checker, Dependency, DependencyKind, Finding, LevelVerdict, Verdict};

@@ -4,7 +4,7 @@ use crate::event::{Event, Function, Process};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
 use crate::judge::{
-    Activity, Bank, Convergence, Crashes, Eventual, FalseSiblings, Faults, LostWrites, Overdrafts,
+    Activity, Convergence, Crashes, Eventual, FalseSiblings, Faults, LostWrites, Overdrafts,
     Pipelines, Quiescence, Reaping, Resurrection, Scaling, Service, SetFull, Starvation,
 };
 use crate::keyspace::Keyspace;
@@ -151,7 +151,7 @@ fn for_model(keyspace: &Keyspace, signs: &ModelHints<'_>, terms: &Terms) -> Vec<
         checkers.push(Box::new(terms.transactions(keyspace.clone(), level)));
     } else if of_several_keys(taken, signs) == Some(Promise::Bank) {
         checkers
-            .push(Box::new(Bank::new(keyspace.clone()).where_overdrafts_are(Overdrafts::Unknown)));
+            .push(Box::new(terms.bank(keyspace.clone()).where_overdrafts_are(Overdrafts::Unknown)));
     } else if is_counter && terms.model.is_none() && signs.has_final_reads() {
         // A client that reads again after all is at rest waits for replicas to converge, so the
         // store promises no more than that.

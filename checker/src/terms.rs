@@ -1,5 +1,6 @@
 //! How a promise is judged: the terms a caller sets, and the checker that follows from both.
 
+use crate::bank_setup::BankSetup;
 use crate::certificate::Certificate;
 use crate::finding::Checker;
 use crate::history::History;
@@ -29,6 +30,8 @@ pub struct Terms {
     pub is_initial_unknown: bool,
     /// The budget of each search.
     pub budget: Budget,
+    /// The total and the accounts of banks.
+    pub bank: BankSetup,
 }
 
 impl Promise {
@@ -69,7 +72,8 @@ impl Promise {
             | Promise::Bank
             | Promise::ConstantSum => {
                 let finding = self.strict_checker(terms).check(history);
-                Some(Certificate::of_all(self, history, finding, order))
+                let certificate = Certificate::unverified(self, history, finding, order);
+                Some(Certificate { bank: terms.bank.clone(), ..certificate }.verified(history))
             }
             Promise::Eventual
             | Promise::LostWrites
@@ -103,9 +107,9 @@ impl Promise {
             },
             Promise::Service => Box::new(Service::new(all)),
             Promise::Liveness => Box::new(Liveness::new(all, PROGRESS_WITHIN)),
-            Promise::Bank => Box::new(Bank::new(all)),
+            Promise::Bank => Box::new(terms.bank(all)),
             Promise::ConstantSum => {
-                Box::new(Bank::new(all).where_overdrafts_are(Overdrafts::Allowed))
+                Box::new(terms.bank(all).where_overdrafts_are(Overdrafts::Allowed))
             }
             Promise::Isolation(level) => Box::new(terms.transactions(all, level)),
         }
@@ -116,6 +120,11 @@ impl Terms {
     /// Wraps `judge` so that it reports no violation that an unknown initial value could explain.
     pub(crate) fn excusing(&self, judge: Box<dyn Checker>) -> Box<dyn Checker> {
         if self.is_initial_unknown { Box::new(UnknownInitial(judge)) } else { judge }
+    }
+
+    /// Returns the checker of the banks in `keyspace` with these options.
+    pub(crate) fn bank(&self, keyspace: Keyspace) -> Bank {
+        Bank::new(keyspace).with_setup(self.bank.clone())
     }
 
     /// Returns the checker of `level` for `keyspace` with these options.

@@ -47,6 +47,7 @@ pub use object::Kind;
 pub(crate) use verify::checked;
 pub use verify::{Refuted, verify};
 
+use crate::bank_setup::BankSetup;
 use crate::event::Value;
 use crate::finding::{Finding, Verdict};
 use crate::history::History;
@@ -65,6 +66,9 @@ pub struct Certificate {
     /// One claim for each key; or a single one without a key, if the promise is about all keys
     /// together.
     pub keys: Vec<OfKey>,
+    /// The total and the accounts that a claim about a bank assumes.
+    #[serde(default, skip_serializing_if = "BankSetup::is_unknown")]
+    pub bank: BankSetup,
 }
 
 impl Certificate {
@@ -86,17 +90,7 @@ impl Certificate {
     }
 
     /// Builds a certificate from `finding`, which is about all keys of `history` together. A valid
-    /// one contains the lines of `order`.
-    pub(crate) fn of_all(
-        promise: Promise,
-        history: &History,
-        finding: Finding,
-        order: impl FnOnce() -> Vec<usize>,
-    ) -> Certificate {
-        Certificate::unverified(promise, history, finding, order).verified(history)
-    }
-
-    /// Builds a certificate about all keys together, to which the caller adds what `finding` assumes.
+    /// one contains the lines of `order`. The caller adds what `finding` assumes.
     pub(crate) fn unverified(
         promise: Promise,
         history: &History,
@@ -114,7 +108,7 @@ impl Certificate {
         let operations = history.operations().len();
         let initial = history.ledger().value(history.ledger().initial(None));
         let keys = vec![OfKey { key: None, model: None, initial, claim }];
-        Certificate { promise, operations, keys }
+        Certificate { promise, operations, keys, ..Certificate::default() }
     }
 
     /// Withdraws the claim about all keys together if it cannot be verified.

@@ -89,7 +89,9 @@ fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, Strin
                 Store::of(all, initial).keeps(promise, &named(&every, order)?)
             }
             Promise::Isolation(level) => transactions::keep(history, initial, level, order),
-            Promise::Bank | Promise::ConstantSum => balances::agree(&every, may_overdraw),
+            Promise::Bank | Promise::ConstantSum => {
+                balances::agree(&every, &certificate.bank, may_overdraw)
+            }
             Promise::Set => elements::keep(all),
             Promise::Liveness => progress::is_made(history),
             _ => uncertified(),
@@ -105,7 +107,7 @@ fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, Strin
                     transactions::are_broken(history, initial, model.is_none(), level, witness)
                 }
                 Promise::Bank | Promise::ConstantSum => {
-                    balances::are_broken(&every, &few, may_overdraw)
+                    balances::are_broken(&every, &few, &certificate.bank, may_overdraw)
                 }
                 Promise::Set => elements::are_broken(all, &few),
                 Promise::Liveness => progress::is_missing(history, &few),

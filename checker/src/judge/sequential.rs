@@ -82,7 +82,7 @@ impl Sequential {
             checked(Time::Session, &all, of)
         });
         let (promise, keys) = (Promise::Sequential, keys.collect());
-        Certificate { promise, operations: ledger.entries().len(), keys }
+        Certificate { promise, operations: ledger.entries().len(), keys, ..Certificate::default() }
     }
 
     /// Checks every key by itself, in ascending order of keys.

@@ -31,7 +31,7 @@ fn history(lines: &str) -> History {
 fn certificate(history: &History, model: Kind, claim: Claim) -> Certificate {
     let keys = vec![OfKey { key: None, model: Some(model), initial: Value::Nil, claim }];
     let promise = Promise::Linearizability;
-    Certificate { promise, operations: history.operations().len(), keys }
+    Certificate { promise, operations: history.operations().len(), keys, ..Certificate::default() }
 }
 
 fn ordered(history: &History, model: Kind, order: &[usize]) -> Result<Verdict, Refuted> {
@@ -193,8 +193,12 @@ fn no_part_of_a_good_history_proves_it_bad() {
                 initial: Value::Nil,
                 claim,
             }];
-            let certificate =
-                Certificate { promise: Promise::Linearizability, operations: 8, keys };
+            let certificate = Certificate {
+                promise: Promise::Linearizability,
+                operations: 8,
+                keys,
+                ..Certificate::default()
+            };
             let proven = verify(&history, &certificate);
             assert!(proven.is_err(), "seed {seed}: {certificate:#?}\n{history:#?}");
         }
@@ -337,7 +341,8 @@ fn a_certificate_speaks_of_what_was_judged_and_of_nothing_else() {
             initial: Value::Nil,
             claim: Claim::Valid { order },
         }];
-        let idle = Certificate { promise: Promise::Causal, operations: 2, keys };
+        let idle =
+            Certificate { promise: Promise::Causal, operations: 2, keys, ..Certificate::default() };
         assert_eq!(why(verify(&failed, &idle)), "nothing happened");
     }
 
@@ -355,7 +360,15 @@ fn an_order_of_causes_holds_each_behind_its_own() {
     let ordered = |order: &[usize]| {
         let claim = Claim::Valid { order: order.to_vec() };
         let keys = vec![OfKey { key: None, model: None, initial: Value::Nil, claim }];
-        verify(&history, &Certificate { promise: Promise::Causal, operations: 3, keys })
+        verify(
+            &history,
+            &Certificate {
+                promise: Promise::Causal,
+                operations: 3,
+                keys,
+                ..Certificate::default()
+            },
+        )
     };
     assert_eq!(ordered(&[1, 3, 5]), Ok(Verdict::Valid));
     assert_eq!(why(ordered(&[3, 1, 5])), "line 1 stands before one of its causes");

@@ -92,6 +92,7 @@ impl Linearizability {
             promise: Promise::Linearizability,
             operations: ledger.entries().len(),
             keys: claims,
+            ..Certificate::default()
         }
     }
 

@@ -12,7 +12,8 @@ pub(super) fn invalid(witness: &[usize]) -> Claim {
 pub(super) fn verified(history: &History, level: Level, claim: Claim) -> Result<Verdict, String> {
     let keys = vec![OfKey { key: None, model: Some(Kind::Register), initial: Value::Nil, claim }];
     let (promise, operations) = (Promise::Isolation(level), history.operations().len());
-    verify(history, &Certificate { promise, operations, keys }).map_err(|refuted| refuted.why)
+    verify(history, &Certificate { promise, operations, keys, ..Certificate::default() })
+        .map_err(|refuted| refuted.why)
 }
 
 #[test]

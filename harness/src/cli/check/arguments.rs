@@ -1,10 +1,11 @@
 //! The arguments of `schism check`, and which of them can be combined.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use checker::model::{FailedCas, ModelName};
 use checker::pbs::PartialQuorum;
-use checker::{Budget, History, Promise, Terms, Value};
+use checker::{Amount, BankSetup, Budget, History, Promise, Terms, Value};
 use clap::Args;
 
 use super::JudgeArguments;
@@ -32,6 +33,12 @@ pub(crate) struct CheckArguments {
     /// A failed compare-and-set proves that the register held another value; by default it proves nothing
     #[arg(long)]
     pub(super) failed_cas_observes: bool,
+    /// Sum of all balances of a bank; if omitted, the one that most reads have
+    #[arg(long, value_name = "AMOUNT", conflicts_with = "verify", allow_negative_numbers = true)]
+    total: Option<Amount>,
+    /// Accounts of a bank: their number, such as 8 for 0 to 7, or their names, such as a,b,c
+    #[arg(long, value_parser = accounts, conflicts_with = "verify")]
+    accounts: Option<BTreeSet<String>>,
     /// Quorums of the store, such as 3/1/2, to print the expected staleness beside the measured one
     #[arg(long, value_name = "N/R/W")]
     pub(super) quorum: Option<PartialQuorum>,
@@ -67,6 +74,9 @@ pub(crate) struct CheckArguments {
     #[command(flatten)]
     pub(super) judge: JudgeArguments,
 }
+
+pub(super) const ONLY_BANKS: &str =
+    "--total and --accounts only affect banks: they need -p bank or -p constant-sum";
 
 const CHECK_EXAMPLES: &str = "\
 Promises:
@@ -132,6 +142,17 @@ fn value(text: &str) -> Result<Value, String> {
     }
 }
 
+/// Parses the value of `--accounts`.
+fn accounts(text: &str) -> Result<BTreeSet<String>, &'static str> {
+    let names = text.split(',').map(|name| name.trim().trim_start_matches(':').to_owned());
+    let names: BTreeSet<String> = names.collect();
+    match text.parse() {
+        Ok(count @ 1..=1_000_000_u32) => Ok((0..count).map(|it| it.to_string()).collect()),
+        _ if names.len() > 1 && !names.contains("") => Ok(names),
+        _ => Err("expected a number from 1 to 1000000, or several names with commas between them"),
+    }
+}
+
 impl CheckArguments {
     /// Returns `history` with the initial value of `--initial`, if that was given.
     pub(super) fn starting(&self, history: History) -> History {
@@ -165,6 +186,13 @@ impl CheckArguments {
                 "{option} only affects linearizability: it needs -p linearizability"
             );
         }
+        anyhow::ensure!(
+            self.bank().is_unknown()
+                || asks(Promise::Bank)
+                || asks(Promise::ConstantSum)
+                || self.promises.is_empty() && is_order_judged,
+            ONLY_BANKS
+        );
         if self.certificate.is_some() {
             self.certified()?;
         }
@@ -192,6 +220,12 @@ impl CheckArguments {
         Ok(Some(promise))
     }
 
+    fn bank(&self) -> BankSetup {
+        let mut bank = BankSetup::default();
+        (bank.total, bank.accounts) = (self.total, self.accounts.clone());
+        bank
+    }
+
     /// Returns the settings for the checkers.
     pub(super) fn terms(&self, budget: &Budget) -> Terms {
         let failed_cas = if self.failed_cas_observes {
@@ -205,6 +239,7 @@ impl CheckArguments {
             quorum: self.quorum,
             is_initial_unknown: self.initial.is_none(),
             budget: budget.clone(),
+            bank: self.bank(),
         }
     }
 }

@@ -219,7 +219,11 @@ fn findings(
         let plan = super::run::read_plan(&directory.plan())?;
         return Ok(judge::judge_run(&plan, history, &terms.budget));
     }
-    Ok(checker::check_all(history, &checker::for_history(history, terms)))
+    let checkers = checker::for_history(history, terms);
+    if !terms.bank.is_unknown() && checkers.iter().all(|it| it.name() != Promise::Bank.name()) {
+        return Err(Failure::usage(anyhow::anyhow!(arguments::ONLY_BANKS)));
+    }
+    Ok(checker::check_all(history, &checkers))
 }
 
 /// Writes the files that `--export`, `--certificate` and `--pictures` ask for.

@@ -6,13 +6,19 @@
 //!
 //! Source: Berenson et al., "A Critique of ANSI SQL Isolation Levels", 1995 (read skew); Jepsen's `bank`.
 
+mod accounts;
+mod books;
+
 use std::collections::BTreeMap;
 
+use self::books::{BalanceRead, Books};
+use crate::amount::Amount;
+use crate::bank_setup::BankSetup;
 use crate::event::Function;
 use crate::finding::{Anomaly, Checker, Finding};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::ledger::{Datum, Entry, Ledger, OfKey};
+use crate::ledger::{Ledger, OfKey};
 use crate::prose::{LabelledOperations, count, grouped};
 use crate::tally::{Judgement, Tally};
 
@@ -31,29 +37,29 @@ pub enum Overdrafts {
 /// Checks that all reads of a bank have the same total.
 pub struct Bank {
     keyspace: Keyspace,
-    total: Option<i64>,
+    setup: BankSetup,
     overdrafts: Overdrafts,
-}
-
-/// An acknowledged read.
-struct BalanceRead {
-    /// The ledger's number of the read.
-    entry: u32,
-    accounts: usize,
-    total: i128,
-    lowest: i64,
 }
 
 impl Bank {
     /// Checks the banks of `keyspace`. The total of each is the one that most of its reads have.
     pub fn new(keyspace: impl Into<Keyspace>) -> Bank {
-        Bank { keyspace: keyspace.into(), total: None, overdrafts: Overdrafts::default() }
+        Bank {
+            keyspace: keyspace.into(),
+            setup: BankSetup::default(),
+            overdrafts: Overdrafts::default(),
+        }
     }
 
     /// Sets the total that every read must have.
     #[must_use]
     pub fn with_total(self, total: i64) -> Bank {
-        Bank { total: Some(total), ..self }
+        Bank { setup: BankSetup { total: Some(total.into()), ..self.setup }, ..self }
+    }
+
+    /// Sets the total and the accounts, as far as they are known.
+    pub(crate) fn with_setup(self, setup: BankSetup) -> Bank {
+        Bank { setup, ..self }
     }
 
     /// Sets what a negative balance means.
@@ -63,14 +69,15 @@ impl Bank {
     }
 
     fn judge(&self, ledger: &Ledger, of: &OfKey) -> Judgement {
-        let reads = match balance_reads(ledger, of) {
-            Ok(reads) if reads.is_empty() => {
+        let books = match Books::of(ledger, of) {
+            Ok(books) if books.reads.is_empty() => {
                 return Judgement::Open("no read was answered".to_owned());
             }
-            Ok(reads) => reads,
+            Ok(books) => books,
             Err(why) => return Judgement::Open(why),
         };
-        let overdrawn = reads.iter().find(|read| read.lowest < 0);
+        let reads = &books.reads;
+        let overdrawn = reads.iter().find(|read| read.lowest.is_overdrawn());
         let forbidden = overdrawn.filter(|_| self.overdrafts == Overdrafts::Forbidden);
         let negative = forbidden.map(|read| {
             anomaly(ledger, "negative balance", &[read], |labels| {
@@ -81,29 +88,58 @@ impl Bank {
                 )
             })
         });
-        let anomalies: Vec<Anomaly> =
-            self.wrong_total(ledger, &reads).into_iter().chain(negative).collect();
+        let mut anomalies = Vec::from_iter(self.wrong_row(ledger, reads));
+        anomalies.extend(self.wrong_total(ledger, reads));
+        if anomalies.is_empty() {
+            anomalies.extend(unexplained_account(ledger, &books));
+        }
+        anomalies.extend(negative);
         match overdrawn {
             _ if !anomalies.is_empty() => Judgement::Broken(anomalies),
             Some(read) if self.overdrafts == Overdrafts::Unknown => Judgement::Open(format!(
                 "the total is constant, but a balance is {}: say -p bank if that is forbidden, else -p constant-sum",
                 read.lowest
             )),
-            _ => Judgement::Kept,
+            _ => self.doubt(reads).map_or(Judgement::Kept, |why| Judgement::Open(why.to_owned())),
         }
+    }
+
+    /// Returns why `reads`, which have no anomaly, do not show that the bank is correct.
+    fn doubt(&self, reads: &[BalanceRead]) -> Option<&'static str> {
+        let total = self.setup.total.unwrap_or(reads.first()?.total);
+        let is_inexact = |read: &BalanceRead| {
+            read.total != total
+                || read.lowest < Amount::ZERO && self.overdrafts != Overdrafts::Allowed
+        };
+        if reads.iter().any(is_inexact) {
+            Some("a total or a balance is off by less than 0.001, which may be a rounding error")
+        } else if total == Amount::ZERO && reads.iter().all(|read| read.lowest == Amount::ZERO) {
+            Some("no read shows any money: say --total if the bank had some")
+        } else {
+            None
+        }
+    }
+
+    /// Returns the anomaly for the first read with a wrong account or a nil balance.
+    fn wrong_row(&self, ledger: &Ledger, reads: &[BalanceRead]) -> Option<Anomaly> {
+        reads.iter().find_map(|read| {
+            let (name, shown) = accounts::wrong_row(ledger, read, self.setup.accounts.as_ref())?;
+            Some(anomaly(ledger, name, &[read], |labels| format!("{} shows {shown}.", labels[0])))
+        })
     }
 
     /// Returns the anomaly for the first read with another total than the expected one.
     fn wrong_total(&self, ledger: &Ledger, reads: &[BalanceRead]) -> Option<Anomaly> {
-        let mut counts = BTreeMap::<i128, usize>::new();
+        let mut counts = BTreeMap::<Amount, usize>::new();
         for read in reads {
             *counts.entry(read.total).or_default() += 1;
         }
         let usual = reads.iter().rev().max_by_key(|read| counts[&read.total])?;
-        let expected = self.total.map_or(usual.total, i128::from);
-        let position = reads.iter().position(|read| read.total != expected)?;
+        let expected = self.setup.total.unwrap_or(usual.total);
+        let position = reads.iter().position(|read| read.total.is_far_from(expected))?;
         let (wrong, before) = (&reads[position], &reads[..position]);
-        let right = before.last().or(self.total.is_none().then_some(usual));
+        let right = before.iter().rfind(|read| read.total == expected);
+        let right = right.or(self.setup.total.is_none().then_some(usual));
         let witness: Vec<&BalanceRead> = [wrong].into_iter().chain(right).collect();
         let others = reads.len() - counts.get(&expected).copied().unwrap_or_default();
         Some(anomaly(ledger, "wrong total", &witness, |labels| {
@@ -118,6 +154,7 @@ impl Bank {
                     labels[1],
                     right.accounts
                 ),
+                None if wrong.accounts == 0 => format!("{} has no account", labels[0]),
                 None => "Transfers leave the total as it is, so one was seen or applied in part"
                     .to_owned(),
             };
@@ -150,57 +187,14 @@ impl Checker for Bank {
     }
 }
 
-/// Returns the acknowledged reads of one bank. *Errors* if another operation may change the total.
-fn balance_reads(ledger: &Ledger, of: &OfKey) -> Result<Vec<BalanceRead>, String> {
-    let mut reads = Vec::new();
-    for (number, entry) in of.entries.iter().map(|number| (*number, ledger.entry(*number))) {
-        let (f, line) = (ledger.function(entry), entry.invoked + 1);
-        match f {
-            Function::Read if entry.is_ok() && !entry.argument.is_nil() => {
-                return Err(format!(
-                    "the read of line {line} has an argument, so it may cover only some accounts"
-                ));
-            }
-            Function::Read if entry.is_ok() => {
-                let balances = balances(ledger, entry.reply).ok_or_else(|| {
-                    format!("the read of line {line} returned no balances in integers")
-                })?;
-                let total = balances.iter().copied().map(i128::from).sum();
-                let lowest = balances.iter().copied().min().unwrap_or_default();
-                reads.push(BalanceRead { entry: number, accounts: balances.len(), total, lowest });
-            }
-            Function::Read | Function::ReadReplica => {}
-            Function::Transfer if is_between_accounts(ledger, entry) => {}
-            _ if !entry.may_have_happened() => {}
-            _ => {
-                return Err(format!(
-                    "the {f} of line {line} may change the total: it is no transfer with from, to and amount"
-                ));
-            }
-        }
-    }
-    Ok(reads)
-}
-
-/// Returns the balances in a map of accounts, or in a list. An account without one counts as empty.
-fn balances(ledger: &Ledger, reply: Datum) -> Option<Vec<i64>> {
-    let balance = |account: &Datum| match ledger.words().members(*account) {
-        Some([_, Datum::Nil]) => Some(0),
-        Some([_, balance]) => balance.number(),
-        _ => account.number(),
-    };
-    let accounts = ledger.words().members(reply).filter(|_| !reply.is_nil())?;
-    accounts.iter().map(balance).collect()
-}
-
-fn is_between_accounts(ledger: &Ledger, transfer: &Entry) -> bool {
-    let words = ledger.words();
-    let name = |field: &Datum| match words.members(*field)? {
-        [Datum::Text(name), _] => Some(words.str(*name).trim_start_matches(':')),
-        _ => None,
-    };
-    let fields = words.members(transfer.argument).unwrap_or_default();
-    ["from", "to", "amount"].iter().all(|wanted| fields.iter().any(|it| name(it) == Some(wanted)))
+fn unexplained_account(ledger: &Ledger, books: &Books) -> Option<Anomaly> {
+    let (account, reads) = accounts::unexplained(ledger, books)?;
+    Some(anomaly(ledger, accounts::UNEXPECTED, &reads, |labels| {
+        format!(
+            "{} shows money in the account {account}, which {} lacks and no transfer names.",
+            labels[0], labels[1]
+        )
+    }))
 }
 
 /// Returns an anomaly of `reads`. `tell` gets their labels, in the same order.
