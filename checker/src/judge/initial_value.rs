@@ -9,9 +9,12 @@
 //! Only an operation that was invoked before any update was acknowledged can have read the initial
 //! value, because in every order the first update comes after that operation. So the values that
 //! such operations read are the only candidates.
+//!
+//! Each candidate costs a check of the whole history, so it is first tried on the counterexample alone.
 
 use hashbrown::{HashMap, HashSet};
 
+use crate::canonical;
 use crate::event::Function;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::history::History;
@@ -79,21 +82,28 @@ impl Deed<'_> {
 }
 
 impl Guesses {
-    /// Collects guesses for the keys of `history` for which `is_broken` holds.
-    fn all(history: &History, is_broken: impl Fn(Option<Text>) -> bool) -> Vec<Guesses> {
+    /// Collects guesses for the keys in which `checker` has found `anomalies`.
+    fn all(history: &History, checker: &dyn Checker, anomalies: &[Anomaly]) -> Vec<Guesses> {
         // Runs of schism begin with an empty store. They are recognised by their phases.
         if !history.phases().is_empty() {
             return Vec::new();
         }
         let ledger = history.ledger();
         let keys = ledger.by_key(&Keyspace::all());
-        keys.iter()
-            .filter(|of| is_broken(of.key))
-            .filter_map(|of| Guesses::of(ledger, of))
-            .collect()
+        let broken = broken_keys(ledger, anomalies);
+        let by_key: HashMap<_, _> = anomalies.iter().map(|it| (it.key.as_deref(), it)).collect();
+        let guesses = |of: &OfKey| {
+            let anomaly = by_key.get(&of.key.map(|key| ledger.words().str(key)));
+            let useful = anomaly.and_then(|it| explaining_values(checker, ledger, of, it));
+            if useful.as_ref().is_some_and(HashSet::is_empty) {
+                return None;
+            }
+            Guesses::of(ledger, of, |value| useful.as_ref().is_none_or(|it| it.contains(value)))
+        };
+        keys.iter().filter(|of| broken.contains(&of.key)).filter_map(guesses).collect()
     }
 
-    fn of(ledger: &Ledger, of: &OfKey) -> Option<Guesses> {
+    fn of(ledger: &Ledger, of: &OfKey, is_useful: impl Fn(&Datum) -> bool) -> Option<Guesses> {
         let deeds = of.entries.iter().map(|number| Deed::of(ledger, ledger.entry(*number)));
         let deeds = deeds.collect::<Option<Vec<Deed<'_>>>>()?;
         let updates = || deeds.iter().filter(|deed| deed.left.is_some());
@@ -102,10 +112,11 @@ impl Guesses {
             deeds.iter().take_while(|deed| settled.is_none_or(|line| deed.entry.invoked < line));
         let mut found: Vec<(Datum, &Entry)> = early
             .filter_map(|deed| Some((deed.found?, deed.entry)))
-            .filter(|(value, _)| !value.is_nil())
+            .filter(|(value, _)| !value.is_nil() && is_useful(value))
             .collect();
         let mut began = HashMap::<Datum, u32>::new();
-        for deed in updates() {
+        let last = found.iter().map(|(_, entry)| entry.completed).max()?;
+        for deed in updates().take_while(|deed| deed.entry.invoked < last) {
             began.entry(deed.left?).or_insert(deed.entry.invoked);
         }
         // A value that no operation can have written by then is more likely the initial one than a
@@ -185,6 +196,47 @@ impl Guess {
     }
 }
 
+/// Returns the only initial values of the register `of` that may explain `anomaly`, or `None` if its
+/// counterexample does not tell.
+///
+/// If the counterexample has every write of the values that it reads, then a valid order of the key is
+/// also one of the counterexample. An initial value can only help if it makes the counterexample valid,
+/// and for that it must be read there.
+fn explaining_values(
+    checker: &dyn Checker,
+    ledger: &Ledger,
+    of: &OfKey,
+    anomaly: &Anomaly,
+) -> Option<HashSet<Datum>> {
+    let is_about_order = matches!(checker.name(), "linearizability" | "sequential");
+    if !is_about_order || anomaly.witness.len() > GUESSES_MOST {
+        return None;
+    }
+    let lines: Vec<u32> = anomaly.witness.iter().map(|it| it.invoked as u32).collect();
+    let mut values = Vec::new();
+    for line in &lines {
+        let at = of.entries.binary_search_by_key(line, |it| ledger.entry(*it).invoked).ok()?;
+        let entry = ledger.entry(of.entries[at]);
+        // A failed compare-and-set may have read any value.
+        if *ledger.function(entry) == Function::Cas && ledger.was_declined(entry) {
+            return None;
+        }
+        values.extend(Deed::of(ledger, entry)?.found);
+    }
+    for entry in of.entries.iter().map(|number| ledger.entry(*number)) {
+        let is_read = Deed::of(ledger, entry)?.left.is_some_and(|it| values.contains(&it));
+        if is_read && !lines.contains(&entry.invoked) {
+            return None;
+        }
+    }
+    let alone = canonical::replay(&anomaly.witness);
+    let explains = |initial: &Datum| {
+        checker.check(&alone.clone().starting_with(&ledger.value(*initial))).verdict
+            != Verdict::Invalid
+    };
+    (!explains(&Datum::Nil)).then(|| values.into_iter().filter(explains).collect())
+}
+
 /// Returns the keys that `anomalies` are about.
 fn broken_keys(ledger: &Ledger, anomalies: &[Anomaly]) -> HashSet<Option<Text>> {
     let keys = anomalies.iter().flat_map(|anomaly| {
@@ -222,8 +274,7 @@ impl UnknownInitial {
             return (strict, Vec::new());
         }
         let ledger = history.ledger();
-        let broken = broken_keys(ledger, &strict.anomalies);
-        let mut guesses = Guesses::all(history, |key| broken.contains(&key));
+        let mut guesses = Guesses::all(history, &*self.0, &strict.anomalies);
         if guesses.is_empty() {
             return (strict, Vec::new());
         }
