@@ -92,6 +92,7 @@ mod script;
 mod shield;
 pub mod storage;
 mod turn;
+pub mod yaml;
 
 pub use bug::Bug;
 pub use client::command::Command;

@@ -205,7 +205,7 @@ async fn map(address: SocketAddr) -> Result<ClusterMap> {
     let Reply::Bulk(text) = ask(address, &["KV.MAP"]).await? else {
         bail!("KV.MAP was not answered by a text")
     };
-    serde_yaml::from_slice(&text).context("KV.MAP was not answered by a map")
+    store::yaml::parse(&text).context("KV.MAP was not answered by a map")
 }
 
 /// Describes the step of a change of members that is under way, in one line.

@@ -132,7 +132,7 @@ fn read_config(path: &Path) -> Result<store::Config, Failure> {
     let text = text_file::read(path)
         .with_context(|| format!("failed to read {}", path.display()))
         .map_err(Failure::usage)?;
-    serde_yaml::from_str(&text)
+    store::yaml::parse(&text)
         .with_context(|| format!("{} is not the configuration of a node", path.display()))
         .map_err(Failure::usage)
 }

@@ -219,6 +219,10 @@ pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
         })
         .map_err(Failure::usage)?;
     // No context is added, because a `SuiteError` names the file and shows the line itself.
+    if text.len() > store::yaml::BYTES_MAX / 8 {
+        // Trying a large file as a plan and as a benchmark too would delay its refusal.
+        return Suite::parse(name, &text).map_err(Failure::usage);
+    }
     Suite::parse(name, &text).map_err(|error| match Plan::parse(name, &text) {
         Ok(_) => is_plan("plan"),
         Err(_) if Benchmark::is_in(&text) => {

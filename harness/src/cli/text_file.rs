@@ -1,14 +1,26 @@
 //! Reads text files as UTF-8 or UTF-16, with or without a byte order mark, because editors on Windows write these.
 
-use std::io;
+use std::fs::File;
+use std::io::{self, Read};
 use std::path::Path;
 
-/// Reads a file in UTF-8, or in UTF-16 with a byte order mark, and removes the mark.
+use crate::plan::Plan;
+
+/// Reads a YAML file, unless it is larger than any may be.
 pub(super) fn read(path: &Path) -> io::Result<String> {
-    decode(std::fs::read(path)?)
+    let mut bytes = Vec::new();
+    if File::open(path)?.take(Plan::BYTES_MAX as u64 + 1).read_to_end(&mut bytes)? > Plan::BYTES_MAX
+    {
+        return Err(io::Error::other(format!(
+            "it is larger than the limit of {} MiB",
+            Plan::BYTES_MAX >> 20
+        )));
+    }
+    decode(bytes)
 }
 
-fn decode(bytes: Vec<u8>) -> io::Result<String> {
+/// Decodes UTF-8, or UTF-16 with a byte order mark, and removes the mark.
+pub(super) fn decode(bytes: Vec<u8>) -> io::Result<String> {
     let text = match &bytes[..] {
         [0xff, 0xfe, units @ ..] => utf_16(units, u16::from_le_bytes),
         [0xfe, 0xff, units @ ..] => utf_16(units, u16::from_be_bytes),

@@ -156,7 +156,7 @@ pub(super) fn read_config(node: &Node) -> Result<store::Config> {
     let path = node.directory.join(Server::CONFIG);
     let text =
         fs::read_to_string(&path).with_context(|| format!("failed to read {}", path.display()))?;
-    serde_yaml::from_str(&text).with_context(|| format!("failed to parse {}", path.display()))
+    store::yaml::parse(&text).with_context(|| format!("failed to parse {}", path.display()))
 }
 
 pub(super) fn write_config(node: &mut Node, config: &store::Config) -> Result<()> {

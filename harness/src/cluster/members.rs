@@ -250,9 +250,7 @@ pub(crate) async fn survey(nodes: &Addresses) -> Result<Survey> {
 /// Returns the map that a node uses.
 pub(super) async fn map(node: SocketAddr, timeout: Duration) -> Result<ClusterMap> {
     match control::ask(node, &["KV.MAP"], timeout).await? {
-        Reply::Bulk(text) => {
-            serde_yaml::from_slice(&text).context("KV.MAP was not answered by a map")
-        }
+        Reply::Bulk(text) => store::yaml::parse(&text).context("KV.MAP was not answered by a map"),
         other => bail!("KV.MAP was answered by {other:?}"),
     }
 }

@@ -87,6 +87,9 @@ pub struct PlannedClient {
 }
 
 impl Plan {
+    /// The size of the largest file. A script has a few lines for each operation.
+    pub(crate) const BYTES_MAX: usize = 64 << 20;
+
     /// Returns whether faults or scaling may change the members during the run.
     pub(crate) fn changes_members(&self) -> bool {
         self.suite.cluster.scale.is_some() || self.faults.iter().any(|it| it.act.changes_members())
@@ -102,8 +105,8 @@ impl Plan {
     /// Parses and validates `text`. `name` is the file name shown in errors.
     pub fn parse(name: &str, text: &str) -> Result<Plan, SuiteError> {
         let text = without_mark(text);
-        let plan: Plan =
-            serde_yaml::from_str(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
+        let plan: Plan = store::yaml::parse_within(text.as_bytes(), Plan::BYTES_MAX)
+            .map_err(|error| SuiteError::syntax(name, text, &error))?;
         validate::validate(&plan).map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
         Ok(plan)
     }

@@ -90,7 +90,7 @@ impl Handler for Asks {
         if hello.keyspaces != keyspaces {
             return Err("its keyspaces have other names, `n`, `r`, `w` or quorums".to_owned());
         }
-        let member: Member = serde_yaml::from_str(member).map_err(|error| error.to_string())?;
+        let member: Member = crate::yaml::parse(member).map_err(|error| error.to_string())?;
         NodeId::new(&member.node).map_err(|error| error.to_string())?;
         let wish = match hello.replaces.as_deref().map(NodeId::new).transpose() {
             Ok(None) => Wish::Join(member),
@@ -201,7 +201,7 @@ impl Asks {
             return Ok(());
         }
         let topologies: Vec<Topology> =
-            serde_yaml::from_str(topologies).map_err(|error| error.to_string())?;
+            crate::yaml::parse(topologies).map_err(|error| error.to_string())?;
         let (identity, changes, coordinator) =
             (self.identity.clone(), *changes, self.coordinator.clone());
         let catch_up = move |identity: &Identity| {

@@ -103,5 +103,5 @@ async fn ask_one(other: &Member, hello: &Hello) -> Result<ClusterMap, HandshakeE
     };
     let timed_out = |_| std::io::Error::from(std::io::ErrorKind::TimedOut);
     let map = timeout(PATIENCE, asked).await.map_err(timed_out)??;
-    serde_yaml::from_str(&map).map_err(|error| HandshakeError::Refused(error.to_string()))
+    crate::yaml::parse(&map).map_err(|error| HandshakeError::Refused(error.to_string()))
 }

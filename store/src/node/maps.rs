@@ -221,7 +221,7 @@ impl Maps {
     /// Takes in a map that another member tells of. Returns this node's, if it is later than that.
     pub(super) async fn learn(&self, told: &TellMap) -> Answer {
         if let Some(map) = &told.map {
-            match serde_yaml::from_str::<ClusterMap>(map) {
+            match crate::yaml::parse::<ClusterMap>(map) {
                 Ok(map) => self.adopt(map).await,
                 Err(error) => return Answer::refused(format!("ERR no map of a cluster: {error}")),
             }

@@ -77,6 +77,7 @@ fn parts(directory: &Path) -> Vec<Result<Record>> {
 }
 
 fn read(file: &Path) -> Result<Record> {
-    let parsed = || Record::parse(&text_file::read(file)?, file.parent().unwrap_or(file));
+    let parsed =
+        || Record::parse(&text_file::decode(std::fs::read(file)?)?, file.parent().unwrap_or(file));
     parsed().with_context(|| format!("failed to read {}", file.display()))
 }

@@ -48,7 +48,7 @@ impl PolicyFile {
 
     fn parse(name: &str, text: &str) -> Result<PolicyFile, SuiteError> {
         let file: PolicyFile =
-            serde_yaml::from_str(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
+            store::yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
         let checked = file.validate();
         checked.map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
         Ok(file)
@@ -92,7 +92,7 @@ fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), 
         }
         return Ok(());
     };
-    let config: store::Config = serde_yaml::from_str(text)
+    let config: store::Config = store::yaml::parse(text)
         .map_err(|error| mistake(format!("is no configuration of a node: {error}")))?;
     if config.node != node {
         return Err(mistake(format!("is that of {}, not of {node}", config.node))

@@ -100,7 +100,11 @@ fn planned(directory: &Path, name: &str, files: &Files) -> ListedRun {
 
 /// Reads a plan as plain values, so that one of any release can be read.
 pub(super) fn plan(path: &Path) -> Option<Value> {
-    serde_yaml::from_slice(&fs::read(path).ok()?).ok()
+    store::yaml::parse_within(
+        crate::cli::text_file::read(path).ok()?.as_bytes(),
+        crate::plan::Plan::BYTES_MAX,
+    )
+    .ok()
 }
 
 /// Reads a JSON file. The error is a note for the list.

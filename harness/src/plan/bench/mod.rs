@@ -78,7 +78,7 @@ impl Benchmark {
             let Suite { suite, about, cluster, .. } = Suite::parse(name, text)?;
             Document { suite, about, cluster, bench: Options::default() }
         } else {
-            serde_yaml::from_str(text).map_err(|error| SuiteError::syntax(name, text, &error))?
+            store::yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?
         };
         document.resolve(asked).map_err(|mistake| {
             let is_in_file =
@@ -194,7 +194,7 @@ impl Document {
 }
 
 fn has_key(text: &str, key: &str) -> bool {
-    let keys = serde_yaml::from_str::<serde_yaml::Mapping>(text);
+    let keys = store::yaml::parse::<serde_yaml::Mapping>(text);
     keys.is_ok_and(|keys| keys.contains_key(key))
 }
 

@@ -7,6 +7,9 @@ use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 use super::locate::{Step, locate};
 use super::validate::Mistake;
 
+/// A longer line is named, but not quoted.
+const QUOTED_BYTES_MAX: usize = 2_000;
+
 /// Why a suite or a plan was refused.
 #[derive(Debug)]
 pub struct SuiteError {
@@ -23,8 +26,9 @@ impl std::error::Error for SuiteError {}
 impl SuiteError {
     /// Returns the error for invalid YAML, or for a value of the wrong type.
     pub(crate) fn syntax(file: &str, text: &str, error: &serde_yaml::Error) -> SuiteError {
-        let (line, column) = error.location().map_or((1, 1), |at| (at.line(), at.column()));
         let message = error.to_string();
+        let location = error.location().map(|at| (at.line(), at.column()));
+        let (line, column) = location.or_else(|| position_in(&message)).unwrap_or((1, 1));
         // The snippet shows the position, so it is removed from the message.
         let message = message.rsplit_once(" at line ").map_or(message.as_str(), |(head, _)| head);
         SuiteError {
@@ -65,6 +69,12 @@ impl SuiteError {
     pub fn column(&self) -> usize {
         self.column
     }
+}
+
+/// Returns the line and the column with which `message` ends.
+fn position_in(message: &str) -> Option<(usize, usize)> {
+    let (line, column) = message.rsplit_once(" at line ")?.1.split_once(" column ")?;
+    Some((line.parse().ok()?, column.parse().ok()?))
 }
 
 fn indented_by_tab(text: &str, line: usize) -> bool {
@@ -110,9 +120,19 @@ fn offset(text: &str, line: usize, column: usize) -> usize {
 
 impl fmt::Display for SuiteError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let SuiteError { file, text, line, column, message, .. } = self;
+        if text.len() > store::yaml::BYTES_MAX
+            || text
+                .lines()
+                .nth(line.saturating_sub(1))
+                .is_some_and(|it| it.len() > QUOTED_BYTES_MAX)
+        {
+            write!(f, "error: {message:.QUOTED_BYTES_MAX$}\n --> {file}:{line}:{column}")?;
+            return self.help.iter().try_for_each(|help| write!(f, "\n  = help: {help}"));
+        }
         let start = offset(&self.text, self.line.max(1), self.column.max(1));
         let word = self.text[start..].find([' ', ',', '\n', '}', ']', ':']).unwrap_or(1).max(1);
-        let end = (start + word).min(self.text.len());
+        let end = self.text.ceil_char_boundary(start + word);
         let snippet = Snippet::source(&self.text)
             .path(&self.file)
             .annotation(AnnotationKind::Primary.span(start..end));

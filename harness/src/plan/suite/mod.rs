@@ -296,7 +296,7 @@ impl Suite {
     pub fn parse(name: &str, text: &str) -> Result<Suite, SuiteError> {
         let text = without_mark(text);
         let suite: Suite =
-            serde_yaml::from_str(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
+            store::yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
         validate(&suite).map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
         Ok(suite)
     }

@@ -38,7 +38,7 @@ pub struct IdentityFile {
 pub fn read(disk: Arc<dyn Vfs>, path: &Path) -> Result<Option<Identity>, ReadError> {
     let directory = Directory::open_unlocked(disk, path);
     let Some(bytes) = directory.read(&path.join(NAME), BYTES_MAX)? else { return Ok(None) };
-    let identity = serde_yaml::from_slice(&bytes);
+    let identity = crate::yaml::parse(&bytes);
     Ok(identity.map(Some).map_err(|error| IdentityError::Unreadable(error.to_string()))?)
 }
 

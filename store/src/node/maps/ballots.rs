@@ -32,7 +32,7 @@ impl Maps {
             let why = "this node runs with other members, weights, seeds, n, r or w";
             return Answer::refused(format!("ERR {why}"));
         }
-        let question = match ask.map.as_deref().map(serde_yaml::from_str).transpose() {
+        let question = match ask.map.as_deref().map(crate::yaml::parse).transpose() {
             Ok(map) => map.map_or(Question::Prepare, Question::Accept),
             Err(error) => return Answer::refused(format!("ERR no map of a cluster: {error}")),
         };
@@ -190,7 +190,7 @@ fn unpacked(vote: TellVote, is_prepare: bool) -> Option<Vote> {
     match (is_granted, map) {
         (false, _) => Some(Vote::Refused(ballot()?)),
         (true, Some(map)) => {
-            let (ballot, map) = (ballot()?, serde_yaml::from_str(&map).ok()?);
+            let (ballot, map) = (ballot()?, crate::yaml::parse(&map).ok()?);
             Some(Vote::Promised(Some(Accepted { ballot, map })))
         }
         (true, None) if is_prepare => Some(Vote::Promised(None)),
