@@ -155,7 +155,7 @@ pub(crate) fn html(
         load_notes: load::notes(summary),
         coverage: Coverage::of(&summary.marks),
     };
-    page.render()
+    page.render().map(|html| crate::printable::lines(&html))
 }
 
 fn charts(history: &History, workload: &str, run: Run<'_>) -> WorkloadCharts {

@@ -16,6 +16,7 @@ use quick_junit::{NonSuccessKind, Property, Report, TestCase, TestCaseStatus, Te
 
 use crate::levels::LevelTable;
 use crate::plain::Style;
+use crate::printable::is_unprintable;
 use crate::summary::Summary;
 use crate::wording;
 
@@ -46,8 +47,8 @@ pub(crate) fn encode(suites: impl IntoIterator<Item = TestSuite>) -> Result<Stri
     report.add_test_suites(suites);
     // The schema of Jenkins allows this attribute of a test suite, but not of the root.
     let xml = report.to_string()?.replacen(r#" skipped="0""#, "", 1);
-    // XML allows neither character, and the encoder keeps them.
-    Ok(xml.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}"))
+    // The encoder keeps U+FFFE and U+FFFF, which XML forbids.
+    Ok(xml.replace(|it: char| is_unprintable(it) && !it.is_ascii_whitespace(), "\u{fffd}"))
 }
 
 fn test_case(suite: &str, finding: &Finding) -> TestCase {

@@ -43,6 +43,7 @@ mod percentile_distribution;
 mod percentiles;
 mod picture;
 mod plain;
+pub mod printable;
 mod quantiles;
 mod quantity;
 mod render;

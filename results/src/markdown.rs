@@ -14,7 +14,7 @@ use crate::levels::{self, LevelTable};
 use crate::operation_row::{OperationRow, fault_rows, operation_rows};
 use crate::summary::Summary;
 use crate::witness::Layout;
-use crate::{load, quantity, wording};
+use crate::{load, printable, quantity, wording};
 
 const IN_MEMORY: &str = "writing to a string cannot fail";
 
@@ -172,6 +172,7 @@ pub(crate) fn fenced(code: &str) -> String {
 /// Formats `code` as a code block that is highlighted as `language`. Its fence is longer than any sequence of backticks
 /// in `code`.
 pub(crate) fn fenced_as(language: &str, code: &str) -> String {
+    let code = printable::lines(code);
     let longest = code.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
     let fence = "`".repeat(longest.max(2) + 1);
     format!("{fence}{language}\n{code}\n{fence}")
@@ -185,11 +186,11 @@ pub(crate) fn escape(text: &str) -> String {
             '&' => escaped.push_str("&amp;"),
             '<' => escaped.push_str("&lt;"),
             '>' => escaped.push_str("&gt;"),
-            '\\' | '|' | '`' | '*' | '_' | '[' | ']' | '~' | '#' => {
+            '\\' | '|' | '`' | '*' | '_' | '[' | ']' | '~' | '#' | '$' => {
                 escaped.push('\\');
                 escaped.push(letter);
             }
-            control if control.is_control() => escaped.push(' '),
+            control if printable::is_unprintable(control) => escaped.push(' '),
             plain => escaped.push(plain),
         }
     }

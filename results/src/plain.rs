@@ -1,8 +1,8 @@
 //! Formats text for terminals: wraps paragraphs, aligns columns and adds colours.
 
-use std::fmt::Write as _;
-
 use checker::Verdict;
+
+use crate::printable::is_unprintable;
 
 /// Default width if the output is no terminal, and largest width of a wrapped line.
 const COLUMNS_MOST: usize = 100;
@@ -70,7 +70,8 @@ impl Style {
         for word in text.split_ascii_whitespace() {
             let width = word.chars().count();
             if column > indent && column + 1 + width > self.columns {
-                write!(lines, "\n{:indent$}", "").expect("writing to a string cannot fail");
+                lines.push('\n');
+                lines.push_str(&" ".repeat(indent));
                 column = indent;
             }
             if column > indent {
@@ -98,7 +99,8 @@ pub(crate) fn table<const N: usize>(indent: &str, rows: &[[String; N]]) -> Strin
         let mut line = indent.to_owned();
         for (cell, width) in row.iter().zip(widths) {
             if width > 0 {
-                write!(line, "{cell:width$}  ").expect("writing to a string cannot fail");
+                line.push_str(cell);
+                line.push_str(&" ".repeat(width - cell.chars().count() + 2));
             }
         }
         lines.push_str(line.trim_end());
@@ -135,7 +137,7 @@ pub(crate) fn shorten(text: &str, most: usize) -> String {
 
 /// Replaces control characters except line feeds, because replies of the store must not control the terminal.
 pub(crate) fn replace_control_characters(text: &str) -> String {
-    text.chars().map(|c| if c.is_control() && c != '\n' { '\u{fffd}' } else { c }).collect()
+    text.chars().map(|c| if is_unprintable(c) && c != '\n' { '\u{fffd}' } else { c }).collect()
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use askama::Template;
 use itertools::Itertools as _;
 
 use crate::markdown::escape;
+use crate::printable::is_unprintable;
 
 /// A table with names on the left and numbers on the right. Its [`Template`] is the HTML.
 #[derive(Template)]
@@ -29,7 +30,8 @@ impl Table {
         let widest = |column: usize| lines().map(|row| row[column].chars().count()).max();
         let widths: Vec<usize> = (0..self.head.len()).filter_map(widest).collect();
         let cell = |(column, cell): (usize, &String)| {
-            let (cell, width) = (cell.replace(char::is_control, " "), widths[column]);
+            let (cell, width) =
+                (cell.replace(is_unprintable, " "), widths[column].min(u16::MAX.into()));
             if column < self.names { format!("{cell:width$}") } else { format!("{cell:>width$}") }
         };
         let line = |row: &Vec<String>| row.iter().enumerate().map(cell).join("  ");

@@ -23,12 +23,15 @@ use checker::{Anomaly, FaultWindow, Finding, Verdict};
 use crate::anomalies::{Found, ON_A_TERMINAL, Selection};
 use crate::cycle::{self, Cycle, Edge};
 use crate::levels::LevelTable;
-use crate::plain::{Style, fill, replace_control_characters, table};
+use crate::plain::{Style, fill, replace_control_characters, shorten, table};
 use crate::summary::Summary;
 use crate::witness::{Layout, Row};
 use crate::{load, quantity, wording};
 
 const IN_MEMORY: &str = "writing to a string cannot fail";
+
+/// Largest number of characters of a summary or an explanation.
+const PARAGRAPH_CHARS: usize = 8_000;
 
 /// Smallest number of columns to which a transaction is wrapped to make room for the bars.
 const NARROWEST_TRANSACTION: usize = 24;
@@ -121,6 +124,11 @@ fn in_full(findings: &[Finding], faults: &[FaultWindow], place: &str, style: Sty
     text
 }
 
+/// Returns a text of a checker, printable and of limited length.
+fn paragraph(text: &str) -> String {
+    replace_control_characters(&shorten(text, PARAGRAPH_CHARS))
+}
+
 fn numbers(summary: &Summary, style: Style) -> String {
     let run = &summary.run;
     let nodes = quantity::counted(run.nodes.len() as u64, "node");
@@ -150,7 +158,7 @@ fn one_line_each(findings: &[Finding], style: Style) -> String {
         let verdict = format!("{:7}", wording::verdict(finding.verdict));
         let line = style.wrap(
             &format!("  {verdict}  {name:widest$}  "),
-            &replace_control_characters(&wording::summary(finding)),
+            &paragraph(&wording::summary(finding)),
         );
         text.push_str(&line.replacen(&verdict, &style.verdict(finding.verdict, &verdict), 1));
     }
@@ -164,7 +172,7 @@ fn anomaly_text(found: &Found<'_>, faults: &[FaultWindow], place: &str, style: S
         style.dim(&format!("by {}", replace_control_characters(&wording::checkers(&found.by))));
     let because = match Cycle::of(anomaly) {
         Some(cycle) => edges_text(&cycle, &cycle::conclusion(anomaly, faults), place, style),
-        None => style.wrap("  ", &replace_control_characters(&wording::because(anomaly, faults))),
+        None => style.wrap("  ", &paragraph(&wording::because(anomaly, faults))),
     };
     format!("{name}, {by}\n\n{}{because}", witness_text(anomaly, place, style))
 }
@@ -174,14 +182,14 @@ fn edges_text(cycle: &Cycle<'_>, conclusion: &str, place: &str, style: Style) ->
     let mut text = style.wrap("  ", cycle::INTRODUCTION);
     let widest = cycle.listed().iter().map(|edge| edge.arrow.chars().count()).max().unwrap_or(0);
     for Edge { arrow, dependency, .. } in cycle.listed() {
-        let because = replace_control_characters(&dependency.because);
+        let because = paragraph(&dependency.because);
         let line = style.wrap(&format!("    {arrow:widest$}  "), &because);
         text.push_str(&line.replacen(arrow, &style.bold(arrow), 1));
     }
     text.extend(cycle.left_out(place).map(|more| style.wrap("    ", &more)));
     if !conclusion.is_empty() {
         text.push('\n');
-        text.push_str(&style.wrap("  ", &replace_control_characters(conclusion)));
+        text.push_str(&style.wrap("  ", &paragraph(conclusion)));
     }
     text
 }

@@ -9,7 +9,7 @@
 
 use checker::{Anomaly, Operation, Outcome};
 
-use crate::{quantity, transaction, wording};
+use crate::{printable, quantity, transaction, wording};
 
 /// Largest number of operations of a witness that are shown. The others are only counted.
 pub(crate) const SHOWN: usize = 24;
@@ -144,7 +144,7 @@ impl Row<'_> {
         [
             self.name.to_owned(),
             operation.process.to_string(),
-            operation.node.clone().unwrap_or_default(),
+            printable::name(operation.node.as_deref().unwrap_or_default()),
             self.words().map_or_else(|| wording::operation(operation), |words| words.join(" ")),
             moment(operation.began),
             operation.ended.map_or_else(|| "–".to_owned(), moment),

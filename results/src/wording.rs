@@ -8,7 +8,7 @@ use checker::{Anomaly, FaultWindow, Finding, Function, Operation, Outcome, Value
 
 use crate::anomalies::{self, Selection};
 use crate::summary::{Counts, Summary};
-use crate::{quantity, transaction};
+use crate::{printable, quantity, transaction};
 
 /// Largest number of elements of a set that are shown. Of a larger set the middle is left out.
 const ELEMENTS_SHOWN: usize = 6;
@@ -29,14 +29,14 @@ pub(crate) fn workload(operation: &Operation) -> &str {
 /// Formats function and argument: `write 42`, `read`. An update that recorded which values it replaced also lists them:
 /// `write 42 over {7 9}`.
 pub(crate) fn request(operation: &Operation) -> String {
-    let over = over(operation);
+    let (f, over) = (printable::name(operation.f.name()), over(operation));
     match &operation.argument {
-        Value::Nil => format!("{}{over}", operation.f),
+        Value::Nil => format!("{f}{over}"),
         // A compare-and-set records its two arguments as a `Value::Set`.
         Value::Set(pair) if operation.f == Function::Cas && pair.len() == 2 => {
             format!("cas {} for {}", pair[0], pair[1])
         }
-        argument => format!("{} {}{over}", operation.f, value(argument)),
+        argument => format!("{f} {}{over}", value(argument)),
     }
 }
 
@@ -112,7 +112,7 @@ fn enumerate(parts: &[String]) -> String {
 /// Names an anomaly with its key: `stale read of register:7`.
 pub(crate) fn anomaly(anomaly: &Anomaly) -> String {
     match &anomaly.key {
-        Some(key) => format!("{} of {key}", anomaly.name),
+        Some(key) => format!("{} of {}", anomaly.name, printable::name(key)),
         None => anomaly.name.clone(),
     }
 }
@@ -171,7 +171,7 @@ fn plural(name: &str) -> String {
 /// Names a checker with its keyspace: `linearizability (register)`.
 pub(crate) fn checker(finding: &Finding) -> String {
     match &finding.keyspace {
-        Some(keyspace) => format!("{} ({keyspace})", finding.checker),
+        Some(keyspace) => format!("{} ({})", finding.checker, printable::name(keyspace)),
         None => finding.checker.clone(),
     }
 }
@@ -231,7 +231,7 @@ fn asks(f: &Function) -> bool {
 fn value(value: &Value) -> String {
     match value {
         Value::Set(elements) if elements.len() > ELEMENTS_SHOWN => long_set(elements),
-        short => short.to_string(),
+        other => printable::name(&other.to_string()),
     }
 }
 

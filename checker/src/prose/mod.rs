@@ -16,6 +16,9 @@ use crate::operation::{Operation, Outcome};
 /// Longer sets are abbreviated to their first and last elements.
 const ELEMENTS_SHOWN: usize = 8;
 
+/// Longer keys and values are abbreviated.
+const BYTES_SHOWN: usize = 400;
+
 /// The operations of one proof, each with a label.
 pub(crate) struct LabelledOperations<'h> {
     members: Vec<(&'h Operation, String)>,
@@ -107,7 +110,7 @@ fn letter(f: &Function) -> char {
 /// `process 0 writes 1 at n1 (1.000–2.000 ms)`.
 pub(crate) fn phrase(operation: &Operation) -> String {
     let node = operation.node.as_deref();
-    let at = node.map(|node| format!(" at {node}")).unwrap_or_default();
+    let at = node.map(|node| format!(" at {}", abbreviate(node))).unwrap_or_default();
     let argument = shorten(&operation.argument);
     let results = operation.reply().and_then(|reply| steps::steps(reply, true));
     if let Some(steps) = results.or_else(|| steps::steps(&operation.argument, false)) {
@@ -182,8 +185,18 @@ pub(crate) fn shorten(value: &Value) -> String {
             let last = elements[elements.len() - 1];
             format!("{{{} … {last}}} ({} elements)", first.join(" "), elements.len())
         }
-        _ => value.to_string(),
+        _ => abbreviate(&value.to_string()),
     }
+}
+
+/// Returns `text`, or only its two ends and its length if it is long.
+pub(crate) fn abbreviate(text: &str) -> String {
+    if text.len() <= BYTES_SHOWN {
+        return text.to_owned();
+    }
+    let head = &text[..text.floor_char_boundary(BYTES_SHOWN / 10)];
+    let tail = &text[text.ceil_char_boundary(text.len() - BYTES_SHOWN / 10)..];
+    format!("{head}…{tail} ({})", count(text.len(), "byte"))
 }
 
 /// Formats nanoseconds as milliseconds: `1.500 ms`.
@@ -207,7 +220,7 @@ pub(crate) fn enumerate(parts: &[String]) -> String {
 
 /// Prefixes `what` with its key: `register:7: stale read`. Without a key, returns `what` alone.
 pub(crate) fn of_key(key: &str, what: &str) -> String {
-    if key.is_empty() { what.to_owned() } else { format!("{key}: {what}") }
+    if key.is_empty() { what.to_owned() } else { format!("{}: {what}", abbreviate(key)) }
 }
 
 /// Formats a number with its noun: `1 key`, `10 512 keys`.

@@ -1,5 +1,6 @@
 //! Puts the steps of a transaction into words: `r(3)=[1 2] append(4, 7)`.
 
+use super::abbreviate;
 use crate::event::Value;
 
 /// How many elements of a list are shown.
@@ -13,10 +14,10 @@ pub(crate) fn shown(value: &Value) -> String {
 /// Formats a value or a list. Of a long list it shows `element` with its neighbours, or else the end.
 pub(crate) fn shown_around(value: &Value, element: &Value) -> String {
     let words: Vec<String> = match value {
-        Value::Text(keyword) if keyword.starts_with(':') => return keyword.clone(),
+        Value::Text(keyword) if keyword.starts_with(':') => return abbreviate(keyword),
         Value::Set(numbers) => numbers.iter().map(i64::to_string).collect(),
         Value::List(values) => values.iter().map(shown).collect(),
-        other => return other.to_string(),
+        other => return abbreviate(&other.to_string()),
     };
     let (wanted, last) = (shown(element), words.len().saturating_sub(ELEMENTS_SHOWN));
     let position = words.iter().position(|word| *word == wanted);
@@ -38,7 +39,8 @@ pub(super) fn steps(value: &Value, has_results: bool) -> Option<String> {
     let step = |step: &Value| {
         let Value::List(parts) = step else { return None };
         let [Value::Text(name), key, rest @ ..] = &parts[..] else { return None };
-        let (key, value) = (self::key(key), shown(rest.first().unwrap_or(&Value::Nil)));
+        let (key, value) =
+            (abbreviate(&self::key(key)), shown(rest.first().unwrap_or(&Value::Nil)));
         match name.trim_start_matches(':') {
             "r" | "read" if has_results => Some(format!("r({key})={value}")),
             "r" | "read" => Some(format!("r({key})")),

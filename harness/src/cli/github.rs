@@ -11,7 +11,7 @@ use checker::Verdict;
 use results::batch::{Report, Run, Status};
 use results::{Annotation, Severity};
 
-use super::{Failure, print_error};
+use super::{Failure, print_error, print_error_verbatim};
 use crate::plan::suite::{Embedded, SuiteError};
 use crate::trials;
 
@@ -25,7 +25,10 @@ fn is_active() -> bool {
 /// Reports a batch.
 pub(super) fn publish_batch(report: &Report) {
     if is_active() {
-        report.annotations().iter().for_each(|annotation| print_error(&annotation.to_string()));
+        report
+            .annotations()
+            .iter()
+            .for_each(|annotation| print_error_verbatim(&annotation.to_string()));
         add_to_summary(&report.markdown(), &report.headline());
     }
 }
@@ -45,7 +48,7 @@ pub(super) fn publish_run(directory: &Path, source: &str) {
     (run.file, run.directory) = (suite_file(source), Some(directory.to_owned()));
     if status != Status::Valid {
         run.explain(&summary, &findings);
-        print_error(&run.annotation().to_string());
+        print_error_verbatim(&run.annotation().to_string());
     }
     let headline = format!("{}: {}.", run.title(), status.word());
     add_to_summary(&results::markdown(&summary, &findings), &headline);
@@ -60,7 +63,7 @@ pub(super) fn publish_failure(failure: &Failure) {
     if let Some(mistake) = failure.error.downcast_ref::<SuiteError>() {
         (annotation.file, annotation.line) = (suite_file(mistake.file()), mistake.line());
     }
-    print_error(&annotation.to_string());
+    print_error_verbatim(&annotation.to_string());
     add_to_summary(&annotation.markdown(), "schism failed.");
 }
 

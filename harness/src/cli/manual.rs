@@ -7,7 +7,7 @@ use anyhow::Context;
 use clap::{Args, CommandFactory};
 use clap_complete::Shell;
 
-use super::{Arguments, Failure, say};
+use super::{Arguments, Failure, say_verbatim};
 
 /// Arguments of `schism completions`
 #[derive(Debug, Args)]
@@ -34,7 +34,7 @@ pub(crate) struct ManArguments {
 pub(crate) fn completions(arguments: &CompletionsArguments) -> Result<u8, Failure> {
     let mut text = Vec::new();
     clap_complete::generate(arguments.shell, &mut Arguments::command(), "schism", &mut text);
-    say(&String::from_utf8_lossy(&text))?;
+    say_verbatim(&String::from_utf8_lossy(&text))?;
     Ok(0)
 }
 

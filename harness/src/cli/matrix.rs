@@ -127,7 +127,11 @@ fn print<'m>(cells: impl Iterator<Item = &'m Cell>) -> Result<u8, Failure> {
     for (number, cell) in cells.enumerate() {
         let text = serde_yaml::to_string(&cell.suite);
         let text = text.context("failed to write a suite").map_err(Failure::harness)?;
-        say(&format!("{}{}", if number == 0 { "" } else { "---\n" }, text.trim_end()))?;
+        super::say_verbatim(&format!(
+            "{}{}",
+            if number == 0 { "" } else { "---\n" },
+            text.trim_end()
+        ))?;
     }
     Ok(0)
 }

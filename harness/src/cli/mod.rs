@@ -46,7 +46,7 @@ use anyhow::Context;
 use checker::Verdict;
 use clap::{Args, Parser, Subcommand};
 use itertools::Itertools as _;
-use results::Style;
+use results::{Style, printable};
 
 use crate::cluster::sandbox::container;
 use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite, SuiteError};
@@ -313,16 +313,26 @@ pub(crate) fn style() -> Style {
     if std::env::var_os("NO_COLOR").is_none() { style.coloured() } else { style }
 }
 
-/// Prints a line to standard output. A closed pipe, as with `| head`, is not an error.
+/// Prints text or JSON to standard output, with escapes for what a terminal or a CI runner would execute.
 pub(crate) fn say(text: &str) -> Result<(), Failure> {
+    say_verbatim(&printable::for_log(text, io::stdout().is_terminal()))
+}
+
+/// Prints YAML or a script, whose meaning escapes would change. A closed pipe, as with `| head`, is not an error.
+fn say_verbatim(text: &str) -> Result<(), Failure> {
     match writeln!(io::stdout().lock(), "{text}") {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         said => said.context("failed to write to standard output").map_err(Failure::harness),
     }
 }
 
-/// Prints a line to standard error. Errors are ignored, because there is no other place for them.
+/// Prints a line to standard error, escaped as by [`say`].
 pub(crate) fn print_error(text: &str) {
+    print_error_verbatim(&printable::for_log(text, false));
+}
+
+/// Prints a line to standard error. Errors are ignored, because there is no other place for them.
+fn print_error_verbatim(text: &str) {
     let _ = writeln!(io::stderr().lock(), "{text}");
 }
 

@@ -134,7 +134,7 @@ fn run_one(source: &str, arguments: &RunArguments) -> Result<u8, Failure> {
     let plan = Plan::resolve(suite, seed);
     if arguments.plan_only {
         ground::announce(&plan.suite, plan.cuts_links());
-        say(plan_text(&plan)?.trim_end())?;
+        super::say_verbatim(plan_text(&plan)?.trim_end())?;
         return Ok(0);
     }
     let (command, kept) = (command_name(), runs_option(&arguments.runs));

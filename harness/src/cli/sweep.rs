@@ -68,7 +68,7 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Result<u8, Failure> {
     let faults = Faults { kinds: arguments.fault.clone(), lasting: arguments.lasting };
     let grid = table.compose(&faults).map_err(Failure::usage)?;
     if arguments.print {
-        say(serde_yaml::to_string(&table).map_err(Failure::harness)?.trim_end())?;
+        super::say_verbatim(serde_yaml::to_string(&table).map_err(Failure::harness)?.trim_end())?;
         return Ok(0);
     }
     super::profile::warn_about_measurements();

@@ -75,6 +75,7 @@ impl Progress {
 
     /// Prints a note for the user above the progress line.
     pub fn note(&self, text: &str) {
+        let text = results::printable::for_log(text, false);
         write(&format!("{}note: {text}\n", self.clear()));
     }
 

@@ -3,6 +3,11 @@
 use std::fmt::Write as _;
 
 use super::WIDTH;
+use crate::plain::shorten;
+use crate::printable::is_unprintable;
+
+/// Largest number of characters of a label, a tooltip or a description.
+const TEXT_CHARS: usize = 2_000;
 
 /// An SVG image under construction.
 #[derive(Debug)]
@@ -128,11 +133,11 @@ fn n(value: f64) -> String {
     format!("{}", rounded + 0.0)
 }
 
-/// Escapes `text` for use as content or attribute of an element, so that text from a run can end neither. Control
-/// characters, which XML cannot represent, become U+FFFD.
+/// Escapes `text` for use as content or attribute of an element, so that text from a run can end neither. Unprintable
+/// characters, some of which XML cannot represent, become U+FFFD.
 pub(super) fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
-    for letter in text.chars() {
+    for letter in shorten(text, TEXT_CHARS).chars() {
         match letter {
             '&' => escaped.push_str("&amp;"),
             '<' => escaped.push_str("&lt;"),
@@ -140,7 +145,7 @@ pub(super) fn escape(text: &str) -> String {
             '"' => escaped.push_str("&quot;"),
             '\'' => escaped.push_str("&#39;"),
             '\n' | '\t' => escaped.push(letter),
-            control if control.is_control() => escaped.push('\u{fffd}'),
+            control if is_unprintable(control) => escaped.push('\u{fffd}'),
             plain => escaped.push(plain),
         }
     }

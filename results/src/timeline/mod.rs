@@ -113,7 +113,7 @@ pub fn timeline(
         more_anomalies: &witnesses.more,
         parts: excerpt.parts(),
     };
-    Ok(page.render()?)
+    Ok(crate::printable::lines(&page.render()?))
 }
 
 /// Returns the window that begins at `start`, or the last one if no operation begins so late.

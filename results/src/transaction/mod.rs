@@ -11,7 +11,7 @@ mod step;
 
 use checker::{Function, Operation, Outcome, Value};
 
-use crate::plain::shorten;
+use crate::printable::one_line;
 use crate::quantity;
 
 /// Largest number of steps or accounts that a row of a table shows.
@@ -118,7 +118,7 @@ fn bare(value: &Value) -> String {
 
 /// Formats a key or an account, shortened if it is long.
 fn name(value: &Value) -> String {
-    shorten(&bare(value), LONGEST_SCALAR)
+    one_line(&bare(value), LONGEST_SCALAR)
 }
 
 #[cfg(test)]

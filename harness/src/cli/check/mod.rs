@@ -11,8 +11,9 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use checker::{FaultWindow, Finding, Format, History, Promise, Terms, Verdict};
+use checker::{FaultWindow, Finding, Format, History, HistoryError, Promise, Terms, Verdict};
 use clap::Args;
+use results::printable::one_line;
 use results::{RunDirectory, RunInfo};
 use serde::Serialize;
 
@@ -26,6 +27,9 @@ use crate::plan::words::duration;
 use crate::run::judge;
 
 const TIME_BUDGET: Duration = Duration::from_mins(1);
+
+/// Largest number of characters of a path or an error that is printed.
+const MESSAGE_CHARS: usize = 2_000;
 
 /// The warning for a history that is only sound in the order of its times.
 const BY_TIMES: &str = "times contradict the order of the lines, as where the logs of several clients were joined: \
@@ -87,7 +91,7 @@ pub(crate) fn check(arguments: &CheckArguments) -> Result<u8, Failure> {
             Err(failure) => return Err(failure),
         };
         if !arguments.json && arguments.verify.is_none() && judged.error.is_none() {
-            say(&format!("{}", path.display()))?;
+            say(&one_line(&path.to_string_lossy(), MESSAGE_CHARS))?;
             say(&results::findings_text(&judged.findings, &judged.faults, style()))?;
         }
         all.push(judged);
@@ -128,7 +132,12 @@ impl Judged<'_> {
 /// Prints `failure`, and returns the result for a history that was not judged because of it.
 fn unread<'a>(path: &'a Path, failure: &Failure) -> Judged<'a> {
     let told = failure.to_string();
-    print_error(&told);
+    // The error for a history quotes it, while that for a plan has several lines of its own.
+    if failure.error.is::<HistoryError>() {
+        print_error(&one_line(&told, MESSAGE_CHARS));
+    } else {
+        print_error(&told);
+    }
     let error = told.strip_prefix("error: ").unwrap_or(&told).to_owned();
     Judged { error: Some(error), ..Judged::of(path, Verdict::Unknown, Vec::new()) }
 }
