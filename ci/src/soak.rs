@@ -20,9 +20,9 @@ pub fn run(root: &Path, parts: &[String], report: impl Fn(&str)) -> Result<()> {
         bail!("a soak has no part `{unknown}`; its parts are {}", PARTS.join(", "));
     }
     let includes = |name: &str| parts.is_empty() || parts.iter().any(|part| part == name);
-    let store = root.join("store");
+
     // First, so that a missing tool does not end the soak after an hour.
-    let fuzz_targets = if includes("fuzz") { list_fuzz_targets(&store)? } else { String::new() };
+    let fuzz_targets = if includes("fuzz") { list_fuzz_targets(root)? } else { String::new() };
     if includes("seeds") {
         report(&format!(
             "soak: {SEEDS} seeds of the simulated cluster, and all cases of other tests"
@@ -45,14 +45,14 @@ pub fn run(root: &Path, parts: &[String], report: impl Fn(&str)) -> Result<()> {
     for target in fuzz_targets.lines() {
         report(&format!("soak: fuzzing `{target}` for {FUZZ_SECONDS_PER_TARGET} s"));
         // A sanitizer needs a nightly compiler, and finds little in safe Rust.
-        let mut fuzz = cargo(&store, &format!("fuzz run --sanitizer none {target} --"));
+        let mut fuzz = cargo(root, &format!("fuzz run --sanitizer none {target} --"));
         command::run(fuzz.arg(format!("-max_total_time={FUZZ_SECONDS_PER_TARGET}")))?;
     }
     Ok(())
 }
 
-fn list_fuzz_targets(store: &Path) -> Result<String> {
-    output(&mut cargo(store, "fuzz list")).context(
+fn list_fuzz_targets(root: &Path) -> Result<String> {
+    output(&mut cargo(root, "fuzz list")).context(
         "fuzzing needs cargo-fuzz: run `cargo install cargo-fuzz`, or name the other parts",
     )
 }

@@ -3,7 +3,7 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use store_fuzz::{GOOD, crc, try_with};
+use schism_fuzz::{GOOD, crc, try_with};
 
 const SALT: u32 = 7;
 
