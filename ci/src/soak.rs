@@ -12,7 +12,16 @@ pub const PARTS: &[&str] = &["seeds", "kills", "mutants", "fuzz"];
 
 const SEEDS: &str = "10000";
 const KILLS: &str = "100";
-const FUZZ_SECONDS_PER_TARGET: u32 = 120;
+const FUZZ_SECONDS_PER_TARGET: &str = "600";
+
+/// Directories whose files are the first inputs of a fuzz target.
+const FUZZ_SEEDS: &[(&str, &str)] = &[
+    ("history", "checker/tests/histories"),
+    ("history", "checker/testdata"),
+    ("history", "fuzz/seeds"),
+    ("suite", "ci/suites"),
+    ("suite", "harness/tests/compat"),
+];
 
 /// Runs the parts with these names, or all if there are none. Progress goes to `report`.
 pub fn run(root: &Path, parts: &[String], report: impl Fn(&str)) -> Result<()> {
@@ -42,17 +51,28 @@ pub fn run(root: &Path, parts: &[String], report: impl Fn(&str)) -> Result<()> {
         report("soak: mutants of the checkers");
         mutants::run(root, &[], &report)?;
     }
+    let seconds = std::env::var("SCHISM_TEST_FUZZ_SECONDS");
+    let seconds = seconds.as_deref().unwrap_or(FUZZ_SECONDS_PER_TARGET);
     for target in fuzz_targets.lines() {
-        report(&format!("soak: fuzzing `{target}` for {FUZZ_SECONDS_PER_TARGET} s"));
-        // A sanitizer needs a nightly compiler, and finds little in safe Rust.
-        let mut fuzz = cargo(root, &format!("fuzz run --sanitizer none {target} --"));
-        command::run(fuzz.arg(format!("-max_total_time={FUZZ_SECONDS_PER_TARGET}")))?;
+        report(&format!("soak: fuzzing `{target}` for {seconds} s"));
+        fuzz(root, target, seconds)?;
     }
     Ok(())
 }
 
+fn fuzz(root: &Path, target: &str, seconds: &str) -> Result<()> {
+    // libFuzzer writes new inputs to the first directory, and only reads the others.
+    let corpus = root.join("fuzz/corpus").join(target);
+    std::fs::create_dir_all(&corpus).context("failed to create the corpus directory")?;
+    let seeds = FUZZ_SEEDS.iter().filter(|(name, _)| *name == target).map(|(_, path)| path);
+    // A sanitizer needs a nightly compiler, and finds little in safe Rust.
+    let mut fuzz = cargo(root, &format!("fuzz run --sanitizer none {target}"));
+    fuzz.arg(corpus).args(seeds).args(["--", "-max_len=4096", "-timeout=60"]);
+    command::run(fuzz.arg(format!("-max_total_time={seconds}")))
+}
+
 fn list_fuzz_targets(root: &Path) -> Result<String> {
     output(&mut cargo(root, "fuzz list")).context(
-        "fuzzing needs cargo-fuzz: run `cargo install cargo-fuzz`, or name the other parts",
+        "fuzzing needs cargo-fuzz: run `cargo install cargo-fuzz --locked`, or name the other parts",
     )
 }

@@ -1,0 +1,16 @@
+//! A suite or a plan of any text is accepted, or refused with an error that can be printed.
+#![no_main]
+
+use harness::plan::Plan;
+use harness::plan::suite::Suite;
+use libfuzzer_sys::fuzz_target;
+
+fuzz_target!(|input: &[u8]| {
+    let text = String::from_utf8_lossy(input);
+    let error = if text.contains("seed:") {
+        Plan::parse("plan.yaml", &text).err()
+    } else {
+        Suite::parse("suite.yaml", &text).err()
+    };
+    assert!(error.is_none_or(|error| error.to_string().starts_with("error")));
+});
