@@ -1,8 +1,11 @@
 //! Tests the messages, exit codes and effects of individual commands.
 
+mod check_options;
 mod cli;
 mod compare;
 mod histories;
+mod limits;
+mod printable;
 mod profile;
 mod redis;
 mod scale;
