@@ -10,6 +10,7 @@ use super::{Certificate, Claim, OfKey, balances, elements, progress, transaction
 use crate::event::Function;
 use crate::finding::Verdict;
 use crate::history::History;
+use crate::ledger::Datum;
 use crate::operation::Operation;
 use crate::promise::Promise;
 use crate::prose::of_key;
@@ -30,6 +31,9 @@ pub fn verify(history: &History, certificate: &Certificate) -> Result<Verdict, R
     let refuted = |key: &str, why: String| Refuted { key: key.to_owned(), why };
     if certificate.operations != history.operations().len() {
         return Err(refuted("", "it was made of another history".to_owned()));
+    }
+    if let Some(line) = certificate.keys.iter().find_map(|of| unordered_read(history, of)) {
+        return Err(refuted("", format!("line {line} reads a list as a set, which has no order")));
     }
     let time = match certificate.promise {
         Promise::Linearizability => Time::Real,
@@ -62,6 +66,24 @@ pub fn verify(history: &History, certificate: &Certificate) -> Result<Verdict, R
         }
         None => Ok(Verdict::worst(verdicts)),
     }
+}
+
+/// Returns a line of the claim whose operation reads a list as a set. An [`Operation`] has it sorted.
+fn unordered_read(history: &History, of: &OfKey) -> Option<usize> {
+    let (Claim::Valid { order: lines } | Claim::Invalid { witness: lines, .. }) = &of.claim else {
+        return None;
+    };
+    let (entries, words) = (history.ledger().entries(), history.ledger().words());
+    let has_appends = words.find(":append").or(words.find("append")).is_some();
+    let is_set = |step: &Datum| matches!(words.members(*step), Some([_, _, it, ..]) if words.is_unordered(*it));
+    let reads_set = |reply| match of.model {
+        Some(Kind::Kv) => words.is_unordered(reply),
+        _ => has_appends && words.members(reply).is_some_and(|steps| steps.iter().any(is_set)),
+    };
+    lines.iter().copied().find(|line| {
+        let at = entries.binary_search_by_key(line, |entry| entry.invoked as usize + 1);
+        at.is_ok_and(|at| reads_set(entries[at].reply))
+    })
 }
 
 /// Verifies the claim about one key, whose operations are `all`. A claim that fails becomes

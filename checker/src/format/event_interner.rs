@@ -117,7 +117,7 @@ impl EventInterner {
             }
         });
         self.members.truncate(begin);
-        list.map(Datum::List)
+        list.map(|list| Datum::List(if close == b'}' { words.mark_as_set(list) } else { list }))
     }
 
     /// Pushes members to the stack, and consumes the closing bracket.

@@ -15,7 +15,7 @@
 
 use std::hash::BuildHasher;
 
-use hashbrown::{DefaultHashBuilder, HashTable};
+use hashbrown::{DefaultHashBuilder, HashSet, HashTable};
 
 use super::datum::{Datum, List, Text};
 use super::packed::{self, Packed, PackedStep};
@@ -33,6 +33,8 @@ pub struct Words {
     lists: HashTable<(u32, u32)>,
     /// For each list, whether it is interned.
     is_shared: Vec<bool>,
+    /// The lists of several members that the file has as a set somewhere. Only EDN has sets.
+    sets: HashSet<List>,
     packed: Option<Box<Packed>>,
     // The tables are only looked up, never iterated, so the hash order cannot affect results.
     hasher: DefaultHashBuilder,
@@ -98,6 +100,19 @@ impl Words {
         self.cuts.push(self.items.len());
         self.is_shared.push(is_shared);
         List(number)
+    }
+
+    /// Records that the file has `list` as a set.
+    pub(crate) fn mark_as_set(&mut self, list: List) -> List {
+        if self.items(list).len() > 1 {
+            self.sets.insert(list);
+        }
+        list
+    }
+
+    /// Whether the order of the members of `datum` may be the reader's own, because the file has them as a set.
+    pub(crate) fn is_unordered(&self, datum: Datum) -> bool {
+        matches!(datum, Datum::List(list) if self.sets.contains(&list))
     }
 
     /// Returns the text with this number.

@@ -161,3 +161,24 @@ fn a_register_is_invalid_exactly_if_no_initial_value_explains_it() {
         assert_eq!(is_invalid(&history, &terms()), always, "{log}");
     }
 }
+
+#[test]
+fn a_list_that_is_read_as_a_set_shows_no_order() {
+    let history = |a, b, read| {
+        serial(&format!(
+            "ok txn [[:append 9 {b}]]; ok txn [[:append 9 {a}]]; ok txn [[:r 9 {read}]]"
+        ))
+    };
+    for (a, b, read, expected) in [
+        ("1", "2", "#{1 2}", Unknown),
+        (":a", ":b", "#{:b :a}", Unknown),
+        ("1", "2", "#{2}", Invalid),
+    ] {
+        assert_eq!(certified(&history(a, b, read), "strict-serializable"), expected, "{read}");
+    }
+    let promise: Promise = "strict-serializable".parse().unwrap();
+    let of_list = promise.certificate(&history("1", "2", "[1 2]"), &terms()).unwrap();
+    assert!(verify(&history("1", "2", "#{1 2}"), &of_list).is_err());
+    assert_eq!(verdict(&serial("ok append 2; ok append 1; ok read #{1 2}")), Unknown);
+    assert_eq!(verdict(&serial("ok txn [[:w 9 #{1 2}]]; ok txn [[:r 9 #{2 1}]]")), Valid);
+}

@@ -142,7 +142,11 @@ impl<'t> Form<'t> {
             Form::Number(text) | Form::Text(text) | Form::Keyword(text) => {
                 Datum::Text(recent.text(words, text.as_bytes()).expect("a `str` is valid UTF-8"))
             }
-            Form::List(members) | Form::Set(members) => Datum::List(list(&mut members.iter())),
+            Form::List(members) => Datum::List(list(&mut members.iter())),
+            Form::Set(members) => {
+                let sorted = list(&mut members.iter());
+                Datum::List(words.mark_as_set(sorted))
+            }
             Form::Tuple(pair) => Datum::List(list(&mut [&pair.0, &pair.1].into_iter())),
             Form::Map(entries) => {
                 let mut pairs = Vec::with_capacity(entries.len());

@@ -60,6 +60,10 @@ pub(super) fn infer(table: &Table<'_>, key: &Key) -> Result<Versions, String> {
         versions: Versions::default(),
     };
     let mut reads = reads(table, key)?;
+    if reads.extract_if(.., |read| table.ledger.words().is_unordered(read.access.value)).count() > 0
+    {
+        list.versions.doubt = Some("it was read as a set, which has no order".to_owned());
+    }
     reads.retain(|read| list.is_unambiguous(key, read) && list.shows_own_appends(read));
     let reads = list.vetted(reads);
     let longest = longest(&reads);

@@ -199,7 +199,11 @@ impl Linearizability {
             Taken::Siblings => return key.judge(&Register::default()),
             Taken::Foreign(foreign) => return Ruling::open(foreign.why().to_owned()),
         };
+        let is_set = |number: &u32| ledger.words().is_unordered(ledger.entry(*number).reply);
         match model {
+            ModelName::KeyValue if entries.iter().any(is_set) => {
+                Ruling::open("it was read as a set, which has no order".to_owned())
+            }
             ModelName::Register => key.judge_register(self.failed_cas),
             ModelName::KeyValue => match KeyValue::of(ledger, entries) {
                 Some(model) => key.judge(&model),
