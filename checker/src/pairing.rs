@@ -8,6 +8,9 @@
 //! has is a note if it completes nothing. This module rejects only what no client can record; whether a
 //! value can be explained is for the model to decide.
 //!
+//! A file of transactions may have only completions, as bug reports quote them. Each gets an invocation,
+//! and the history has no real-time order.
+//!
 //! Some clients record each dequeue of a drain, while the drain is open. The drain itself then only
 //! shows by its end that the queue was empty, and becomes a dequeue that found nothing.
 //!
@@ -97,6 +100,8 @@ pub(crate) struct Pairing {
     /// Whether error messages count events instead of lines, because events need not have a line
     /// each.
     counts_events: bool,
+    /// Whether the first client event was the completion of a transaction.
+    lacks_invocations: bool,
 }
 
 impl Pairing {
@@ -131,7 +136,35 @@ impl Pairing {
     }
 
     /// Adds the next event, from a client. Its texts are numbered in [`Pairing::words`].
-    pub(crate) fn client(&mut self, mut line: Line) -> Result<(), String> {
+    #[inline]
+    pub(crate) fn client(&mut self, line: Line) -> Result<(), String> {
+        if self.lacks_invocations || self.ledger.len() == 0 {
+            self.add_missing_invocation(line)?;
+        }
+        self.pair(line)
+    }
+
+    /// Adds the invocation for `line`, if the file has only completions.
+    #[cold]
+    fn add_missing_invocation(&mut self, line: Line) -> Result<(), String> {
+        if line.kind == Kind::Invoke && self.lacks_invocations {
+            // The beginning of the file was lost, with writes that later reads may return.
+            let process = self.ledger.entry(0).process;
+            return Err(format!(
+                "this is the first invocation, and before it process {process} completes what it never invoked"
+            ));
+        }
+        if line.kind == Kind::Invoke || !is_transaction(&self.ledger, line) {
+            return Ok(());
+        }
+        self.lacks_invocations = true;
+        self.ledger.forget_real_time();
+        let value =
+            if *function(&self.ledger, line) == Function::Read { Datum::Nil } else { line.value };
+        self.pair(Line { kind: Kind::Invoke, value, ..line })
+    }
+
+    fn pair(&mut self, mut line: Line) -> Result<(), String> {
         line.time = self.at(line.time)?;
         let Pairing { ledger, processes, drains, lines, .. } = self;
         let process = line.process;
@@ -282,6 +315,18 @@ fn note(ledger: &Ledger, line: Line) -> Event {
 
 fn function(ledger: &Ledger, line: Line) -> &Function {
     &ledger.functions()[usize::from(line.f)]
+}
+
+/// Whether `line` is about several keys: a transaction, a transfer, or a read of balances.
+fn is_transaction(ledger: &Ledger, line: Line) -> bool {
+    let members = |datum| ledger.words().members(datum).unwrap_or_default();
+    let first = members(line.value).first().map(|first| members(*first));
+    matches!(
+        (function(ledger, line), first),
+        (Function::Txn | Function::Transfer, _)
+            | (Function::Read | Function::Write, Some([Datum::Text(_), _, _]))
+            | (Function::Read, Some([_, _]))
+    )
 }
 
 /// Whether `line` is a dequeue, and operation `number` the drain that it belongs to.

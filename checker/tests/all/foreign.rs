@@ -182,3 +182,31 @@ fn a_list_that_is_read_as_a_set_shows_no_order() {
     assert_eq!(verdict(&serial("ok append 2; ok append 1; ok read #{1 2}")), Unknown);
     assert_eq!(verdict(&serial("ok txn [[:w 9 #{1 2}]]; ok txn [[:r 9 #{2 1}]]")), Valid);
 }
+
+#[test]
+fn completions_alone_are_checked_without_real_time() {
+    let line = |process, steps| {
+        format!(
+            "{{\"time\":1,\"process\":{process},\"type\":\"ok\",\"f\":\"txn\",\"value\":{steps}}}\n"
+        )
+    };
+    let first = line(1, r#"[["r",1,null],["w",2,1]]"#);
+    let skew = read(&(first.clone() + &line(2, r#"[["r",2,null],["w",1,1]]"#)));
+    assert_eq!(
+        ["snapshot-isolation", "serializable"].map(|it| certified(&skew, it)),
+        [Valid, Invalid]
+    );
+
+    let stale = |process| read(&(first.clone() + &line(process, r#"[["r",2,null]]"#)));
+    assert_eq!([1, 2].map(|it| certified(&stale(it), "strict-serializable")), [Invalid, Unknown]);
+    let mut exported = Vec::new();
+    checker::write_subhistory(&stale(2), None, &mut exported).unwrap();
+    assert_eq!(verdict(&read(str::from_utf8(&exported).unwrap())), Valid);
+
+    assert_eq!(
+        certified(&read("0 :ok :read {0 1, 1 1}\n1 :ok :read {0 1, 1 2}\n"), "bank"),
+        Invalid
+    );
+    let headless = first.clone() + &first.replace("ok", "invoke");
+    assert!(History::read(headless.as_bytes(), &Options::default()).is_err());
+}

@@ -17,7 +17,7 @@
 use std::collections::{HashMap, HashSet};
 use std::io::{self, Write};
 
-use super::write::{Keys, map};
+use super::write::{Keys, is_recorded, map};
 use crate::event::{Event, Function, Kind, Process, Value};
 use crate::history::History;
 
@@ -43,7 +43,7 @@ pub fn write_subhistory(
         }
     });
     let all = nothing.first_update(key).into_iter().flatten().chain(told);
-    for (index, event) in all.enumerate() {
+    for (index, event) in all.filter(|it| is_recorded(history, it)).enumerate() {
         writeln!(out, "{}", map(index, &event, Keys::Field, history.has_times()))?;
     }
     Ok(())

@@ -25,10 +25,17 @@ pub enum Keys {
 
 /// Writes `history` as EDN.
 pub fn write_edn(history: &History, keys: Keys, out: &mut impl Write) -> io::Result<()> {
-    for (index, event) in history.stream().enumerate() {
+    for (index, event) in history.stream().filter(|it| is_recorded(history, it)).enumerate() {
         writeln!(out, "{}", map(index, &event, keys, history.has_times()))?;
     }
     Ok(())
+}
+
+/// Whether `event` is not an invocation that the reader added, which would claim an order in real time.
+pub(super) fn is_recorded(history: &History, event: &Event) -> bool {
+    history.ledger().has_real_time()
+        || event.kind != Kind::Invoke
+        || event.process == Process::Nemesis
 }
 
 /// Formats an event as a map.
