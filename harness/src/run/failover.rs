@@ -5,6 +5,8 @@
 //! started again as soon as they reach it, and follow it. An earlier primary that still runs goes on
 //! answering its clients until then: nothing stops it.
 //!
+//! A primary that is merely slow is not replaced: that would lose writes in a run without faults.
+//!
 //! Before the choice it is fenced: cut off from the other nodes, until it follows the new primary.
 //! Otherwise a replica could confirm a write to it that the new primary never sees. So with
 //! synchronous replication nothing is lost: a majority has a node with every write that was
@@ -68,6 +70,7 @@ impl Failover {
         if let Some((name, promoted)) = self.promoted.take_if(|(_, task)| task.is_finished()) {
             match promoted.await? {
                 Ok(()) => {
+                    self.missing = None;
                     let nodes = cluster.addresses().into_keys();
                     self.followers = nodes.filter(|node| *node != name).collect();
                     let from = std::mem::replace(&mut self.primary, name);
@@ -95,10 +98,14 @@ impl Failover {
         self.asked = None;
         self.copying.retain(|node| !standings.contains_key(node));
         let nodes = cluster.addresses().into_keys().collect::<Vec<_>>();
+        let is_faulted = self.is_primary_faulted(cluster, nemesis, &nodes);
         let connects = |one: &str, other: &str| cluster.connects(one, other);
         if has_majority(&self.primary, &nodes, &standings, connects) {
             self.missing = None;
             return self.start_followers(cluster, nemesis).await;
+        }
+        if self.missing.is_none() && !is_faulted {
+            return Ok(());
         }
         if self.missing.get_or_insert_with(Instant::now).elapsed() < PATIENCE {
             return Ok(());
@@ -113,6 +120,22 @@ impl Failover {
             self.promoted = Some((next, tokio::spawn(promotion)));
         }
         Ok(())
+    }
+
+    /// Whether the primary is down, held by a fault or not back from one, or partitioned from a majority
+    /// of running `nodes`.
+    fn is_primary_faulted(
+        &self,
+        cluster: &mut Cluster,
+        nemesis: &Nemesis,
+        nodes: &[String],
+    ) -> bool {
+        let held: BTreeSet<_> = nemesis.held().into_iter().chain(nemesis.restarting()).collect();
+        let up: Vec<_> =
+            nodes.iter().filter(|it| cluster.is_running(it) && !held.contains(*it)).collect();
+        let reached =
+            up.iter().filter(|it| ***it == self.primary || cluster.connects(&self.primary, it));
+        !up.contains(&&self.primary) || reached.count() <= nodes.len() / 2
     }
 
     /// Starts nodes again that reach the primary, unless a fault holds them. A node that is down

@@ -114,6 +114,11 @@ impl Nemesis {
         open.cloned().collect()
     }
 
+    /// Returns the nodes that were restarted after a fault and are not back yet.
+    pub(crate) fn restarting(&self) -> impl Iterator<Item = String> {
+        self.behind.values().flat_map(|state| state.started.iter().cloned())
+    }
+
     /// Returns the nodes that faults hold now, or will hold when they no longer have to wait.
     pub(crate) fn claimed(&self) -> BTreeSet<String> {
         let waiting = self.held_back.values().flat_map(|(fault, _)| fault.act.holds());

@@ -238,9 +238,10 @@ fn embedded(name: &str, edit: impl Fn(String) -> String) -> (Option<i32>, String
 #[ignore = "slow tier"]
 fn healthy_replicas_of_postgres_show_long_forks_and_its_primary_alone_does_not() {
     require::target(&["postgres"]);
-    // Beside other tests, clients get a tenth of their usual rate.
-    let longer = |suite: String| replaced(&suite, "warm-up: 10s", "warm-up: 25s");
-    let (code, said) = embedded("postgres-long-fork", longer);
+    // A long fork takes a narrow race, and beside other tests clients get a tenth of their usual rate.
+    let run = |time| embedded("postgres-long-fork", |suite| replaced(&suite, "10s", time));
+    let mut runs = ["10s", "25s", "60s"].into_iter().map(run);
+    let (code, said) = runs.find(|(code, _)| *code != Some(0)).expect("a run finds the race");
     assert_eq!(code, Some(1), "{said}");
     assert!(said.contains("(long fork)"), "{said}");
     let (code, said) =
@@ -295,25 +296,54 @@ fn etcd_keeps_its_promises_whatever_the_faults_are() {
 #[test]
 #[ignore = "slow tier"]
 fn redis_loses_what_a_primary_acknowledged_while_it_was_cut_off() {
-    require::target(&["redis-server"]);
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    let output = schism(&["run", "redis", "--seed", "1"], scratch.path());
-    assert_eq!(output.status.code(), Some(1), "{}", said(&output));
-    assert!(said(&output).contains("lost acknowledged write of register:"), "{}", said(&output));
+    let report = assert_invalid_after_failover("redis-server", "redis");
+    assert!(report.contains("lost acknowledged write of register:"), "{report}");
 }
 
 /// Asserts the exit code of an embedded suite whose target needs `program`.
 fn assert_verdict(program: &str, suite: &str, expected: i32) {
+    assert_conclusive_run(program, suite, expected, |_| true);
+}
+
+/// Asserts that a run in which a replica was promoted is invalid, and returns its report. No
+/// partition is long enough to guarantee a promotion: Sentinels can split their votes repeatedly, and
+/// do nothing for 30 s after a stall of 2 s.
+fn assert_invalid_after_failover(program: &str, suite: &str) -> String {
+    const PROMOTED: [&str; 3] =
+        ["+promoted-slave", "Failover election won", "selected new timeline"];
+    assert_conclusive_run(program, suite, 1, |log| PROMOTED.iter().any(|line| log.contains(line)))
+}
+
+/// Asserts the exit code of the first conclusive run of three, and returns its report. A run is
+/// inconclusive if it is unknown, or valid although no node's log `shows_scenario`.
+fn assert_conclusive_run(
+    program: &str,
+    suite: &str,
+    expected: i32,
+    shows_scenario: impl Fn(&str) -> bool,
+) -> String {
     require::target(&[program]);
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    let output = schism(&["run", suite, "--seed", "1"], scratch.path());
-    assert_eq!(output.status.code(), Some(expected), "{}", said(&output));
+    for _ in 0..3 {
+        let scratch = tempfile::tempdir().expect("a scratch directory");
+        let output = schism(&["run", suite, "--seed", "1"], scratch.path());
+        let nodes = fs::read_dir(scratch.path().join(format!("runs/{suite}/latest/nodes")));
+        let nodes = nodes.into_iter().flatten().flatten();
+        let mut logs = nodes.flat_map(|node| fs::read(node.path().join("node.log")));
+        let is_reached = logs.any(|log| shows_scenario(&String::from_utf8_lossy(&log)));
+        let (code, report) = (output.status.code(), said(&output));
+        if code != Some(2) && (code != Some(0) || is_reached) {
+            assert_eq!(code, Some(expected), "{report}");
+            return report;
+        }
+        eprintln!("inconclusive: {report}");
+    }
+    panic!("no run of {suite} was conclusive");
 }
 
 #[test]
 #[ignore = "slow tier"]
 fn postgres_with_asynchronous_replicas_is_invalid() {
-    assert_verdict("postgres", "postgres", 1);
+    assert_invalid_after_failover("postgres", "postgres");
 }
 
 #[test]
@@ -325,7 +355,7 @@ fn postgres_with_synchronous_replicas_is_valid() {
 #[test]
 #[ignore = "slow tier"]
 fn postgres_is_invalid_if_clients_cancel_their_commits() {
-    assert_verdict("postgres", "postgres-impatient", 1);
+    assert_invalid_after_failover("postgres", "postgres-impatient");
 }
 
 #[test]
@@ -337,19 +367,19 @@ fn postgres_transactions_keep_their_isolation() {
 #[test]
 #[ignore = "slow tier"]
 fn redis_is_invalid_despite_wait() {
-    assert_verdict("redis-server", "redis-wait", 1);
+    assert_invalid_after_failover("redis-server", "redis-wait");
 }
 
 #[test]
 #[ignore = "slow tier"]
 fn redis_cluster_is_invalid() {
-    assert_verdict("redis-server", "redis-cluster", 1);
+    assert_invalid_after_failover("redis-server", "redis-cluster");
 }
 
 #[test]
 #[ignore = "slow tier"]
 fn redis_loses_transactions_in_a_failover() {
-    assert_verdict("redis-server", "redis-append", 1);
+    assert_invalid_after_failover("redis-server", "redis-append");
 }
 
 #[test]

@@ -24,7 +24,8 @@ files:
     sentinel announce-ip {{ip}}
     sentinel monitor main {{members[0].ip}} {{port}} {{members|length // 2 + 1}}
     sentinel down-after-milliseconds main 1000
-    sentinel failover-timeout main 5000
+    # After a split vote, the next election begins twice this time later.
+    sentinel failover-timeout main 2000
     # They would find the others by themselves, but only after some seconds.
     {% for m in members %}{% if not loop.first %}sentinel known-replica main {{m.ip}} {{port}}
     {% endif %}{% if m.node != node %}sentinel known-sentinel main {{m.ip}} 26379 00000000000000000000000000000000000000{{loop.index + 10}}
