@@ -15,6 +15,9 @@ use super::{KeyDistribution, Kind, Mix, Request};
 /// The exponent of Zipf's distribution, and the longest scan, as in YCSB.
 const SKEW: f64 = 0.99;
 const SCAN_MAX: u64 = 100;
+/// `zipfian` draws from this many ranks and folds them onto the records, as YCSB's
+/// `ScrambledZipfianGenerator` does. So the hottest record gets about 3.8 %, however large the table is.
+const ZIPFIAN_RANKS: f64 = 1e10;
 /// A prime above every number of records. Multiplying by it permutes them, which scatters the popular ones.
 const SCATTER: u64 = 4_294_967_311;
 
@@ -64,7 +67,9 @@ impl Operations {
         records: u32,
         random: ChaCha8Rng,
     ) -> Operations {
-        let ranks = Zipf::new(records.into(), SKEW).expect("there is at least one record");
+        let ranks =
+            if distribution == KeyDistribution::Zipfian { ZIPFIAN_RANKS } else { records.into() };
+        let ranks = Zipf::new(ranks, SKEW).expect("there is at least one record");
         let (initial, ahead, failed) = (records.into(), BTreeSet::new(), BTreeSet::new());
         Operations { mix, distribution, random, ranks, initial, stored: 0, ahead, fresh: 0, failed }
     }
@@ -113,10 +118,12 @@ impl Operations {
     }
 
     fn record(&mut self) -> u64 {
-        let mut rank = || (self.random.sample(self.ranks) as u64).min(self.initial);
+        let mut rank = || self.random.sample(self.ranks) as u64;
         match self.distribution {
-            KeyDistribution::Zipfian => rank() * (SCATTER % self.initial) % self.initial,
-            KeyDistribution::Latest => self.stored - rank(),
+            KeyDistribution::Zipfian => {
+                rank() % self.initial * (SCATTER % self.initial) % self.initial
+            }
+            KeyDistribution::Latest => self.stored - rank().min(self.initial),
             KeyDistribution::Uniform => self.random.random_range(0..self.stored),
         }
     }
@@ -155,12 +162,13 @@ mod tests {
         assert!(uniform[..100].iter().all(|count| count.abs_diff(950) < 130), "{uniform:?}");
         // The sum of k^-0.99 up to 100 is 5.295: the first gets 18.9 %, the second 9.5 %, the last 0.2 %.
         let latest = reads(&mut loaded("c", KeyDistribution::Latest));
+        assert!(latest[99].abs_diff(18_900) < 500 && latest[98].abs_diff(9_500) < 400);
+        assert!(latest[0].abs_diff(200) < 60, "{latest:?}");
+        // Up to 10^10 the sum is 26.469: 3.8 % and 1.9 %, and each record gets 0.8 % from later ranks.
         let mut zipfian = reads(&mut loaded("c", KeyDistribution::Zipfian));
         zipfian[..100].sort_unstable();
-        for counts in [latest, zipfian] {
-            assert!(counts[99].abs_diff(18_900) < 500 && counts[98].abs_diff(9_500) < 400);
-            assert!(counts[0].abs_diff(200) < 60, "{counts:?}");
-        }
+        assert!(zipfian[99].abs_diff(4_600) < 250 && zipfian[98].abs_diff(2_700) < 200);
+        assert!(zipfian[0].abs_diff(800) < 100, "{zipfian:?}");
     }
 
     #[test]
