@@ -8,12 +8,16 @@
 read -r build && read -r bytes && IFS= read -r directory ||
     { echo "schism: standard input does not reach the host" >&2; exit 1; };
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/schism";
+# A container often has a read-only root file system, and a volume for the data.
+test -z "$directory" || test -x "$cache/$build/schism" ||
+    { mkdir -p "$cache/$build" 2> /dev/null && test -w "$cache/$build"; } ||
+    cache="$directory/schism-cache";
 program="$cache/$build/schism";
 # The shell may write to a connection that has ended, and must still remove its files.
 trap : PIPE HUP;
 unusable() {
     rm -f "$program.$$";
-    echo "schism: cannot keep and run a program in $cache; XDG_CACHE_HOME names another place" >&2;
+    echo "schism: cannot keep and run a program in $cache; XDG_CACHE_HOME names another place, as does the key directory of a host with a read-only home" >&2;
     exit 1;
 };
 test -x "$program" || {

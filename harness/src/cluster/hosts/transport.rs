@@ -154,6 +154,20 @@ mod tests {
     }
 
     #[test]
+    fn the_program_is_cached_in_the_directory_if_the_home_is_not_writable() {
+        let directory = tempfile::tempdir().unwrap();
+        let (input, program) = (directory.path().join("input"), "#!/bin/sh\n");
+        let lines = format!("build\n{}\n{}\n{program}", program.len(), directory.path().display());
+        std::fs::write(&input, lines).unwrap();
+        let mut shell = std::process::Command::new("sh");
+        // Not even root can create a directory below a file.
+        shell.args(["-c", &script()]).env("HOME", &input).env_remove("XDG_CACHE_HOME");
+        let output = shell.stdin(std::fs::File::open(&input).unwrap()).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        assert!(directory.path().join("schism-cache/build/schism").exists());
+    }
+
+    #[test]
     fn values_of_a_suite_are_arguments_of_their_own() {
         assert_eq!(
             command(
