@@ -69,12 +69,7 @@ impl std::fmt::Display for Trouble {
 /// Returns the outcome of an operation `f` that ended with `trouble`: never `Ok`, and `Fail` only
 /// if the operation certainly had no effect.
 pub fn classify(f: &Function, trouble: &Trouble) -> Completion {
-    classify_by(&DEFINITE, f, trouble)
-}
-
-/// As [`classify`], for a server whose definite errors begin with these words.
-pub(crate) fn classify_by(definite: &[&str], f: &Function, trouble: &Trouble) -> Completion {
-    unanswered(f, trouble.to_string(), is_definite(definite, trouble))
+    unanswered(f, trouble.to_string(), is_definite(trouble))
 }
 
 /// Returns the outcome of an operation `f` that ended with the error `said`. `is_definite`: the
@@ -88,11 +83,11 @@ pub(crate) fn is_read(f: &Function) -> bool {
     matches!(f, Function::Read | Function::ReadReplica)
 }
 
-fn is_definite(definite: &[&str], trouble: &Trouble) -> bool {
+fn is_definite(trouble: &Trouble) -> bool {
     match trouble {
         Trouble::Unsent(_) => true,
         Trouble::Timeout | Trouble::Lost(_) | Trouble::Garbled(_) => false,
-        Trouble::Refused(_) => trouble.begins_with(definite),
+        Trouble::Refused(_) => trouble.begins_with(&DEFINITE),
     }
 }
 

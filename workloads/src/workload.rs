@@ -76,8 +76,8 @@ pub trait Workload: Send + Sync {
     fn final_transactions(&self, _history: &History) -> Vec<Invocation> {
         Vec::new()
     }
-    /// Returns its checkers, limited to its keyspace. Each key has `replicas` copies, and `budget`
-    /// limits the search of each key.
+    /// Returns its checkers, limited to its keyspace. Each key has `replicas` copies (0: not
+    /// known), and `budget` limits the search of each key.
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>>;
 }
 

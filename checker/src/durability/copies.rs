@@ -45,11 +45,12 @@ impl<'h> Copies<'h> {
 
     /// Returns why copies of the key may be missing here, or `None` if all are known. Once
     /// `promised` replicas have answered, a silent node cannot be another one. Without a promised
-    /// number, it may be.
+    /// number, or with 0, it may be.
     pub(crate) fn lack(&self, promised: Option<usize>) -> Option<String> {
         if !self.were_asked() {
             return Some("no replica was read".to_owned());
         }
+        let promised = promised.filter(|promised| *promised > 0);
         let answered = self.held.len();
         if promised.map_or(self.silent.is_empty(), |promised| answered >= promised) {
             return None;

@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::cluster::control;
 use crate::cluster::leadership;
-use crate::cluster::probe::Probe;
+use crate::cluster::probe::{Other, Probe};
 
 /// How long a node may take to report its state, and the interval between two questions.
 const ANSWER: Duration = Duration::from_millis(250);
@@ -111,7 +111,7 @@ impl Watch {
             if must_catch_up {
                 join_all(started.iter().map(async |(name, node, poller)| match node {
                     Probe::Bundled(_) => poller.until(node, start, |behind| behind == 0).await,
-                    Probe::Other(_) => until_abreast(name, &nodes).await,
+                    Probe::Other(server) => until_abreast(name, server, &nodes).await,
                 }))
                 .await;
             }
@@ -182,21 +182,25 @@ pub(crate) async fn until_healthy(
         waits_for.send_replace(why);
         sleep(ASK_AGAIN).await;
     }
-    if let Some(Probe::Other(_)) = nodes.get(name) {
+    if let Some(Probe::Other(server)) = nodes.get(name) {
         waits_for.send_replace(format!("{name} has yet to catch up"));
-        until_abreast(name, nodes).await;
+        until_abreast(name, server, nodes).await;
     }
 }
 
 /// Waits until the server `name` has received all that another one had when it first answered. A
 /// server whose protocol does not tell has caught up when it answers.
-async fn until_abreast(name: &str, nodes: &BTreeMap<String, Probe>) {
+async fn until_abreast(name: &str, server: &Other, nodes: &BTreeMap<String, Probe>) {
     let mut goal = None;
     loop {
         let standings = leadership::ask(nodes.clone()).await;
         if let Some(own) = standings.get(name) {
             goal = goal.or_else(|| most_received(name, &own.group, &standings));
-            if goal.is_some_and(|goal| own.received >= goal) {
+            if let Some(goal) = goal.filter(|goal| own.received >= *goal)
+                && let Ok(replica) =
+                    server.speaks.replica_standing(server.client, server.request_timeout()).await
+                && replica.is_none_or(|replica| replica.received >= goal)
+            {
                 return;
             }
         }

@@ -9,13 +9,11 @@ use futures_util::future::join_all;
 use workloads::Standing;
 
 use super::Cluster;
-use crate::cluster::probe::Probe;
+use crate::cluster::probe::{Other, Probe};
 use crate::plan::grudge::Grudge;
 
 /// How long a node may take to say whether it leads. It is short, because a paused node uses all of it.
 const ANSWER: Duration = Duration::from_millis(100);
-/// The timeout of the second attempt, for a busy machine or slow links.
-pub(super) const SLOW_ANSWER: Duration = Duration::from_secs(1);
 
 /// The number under which the network keeps the cuts of fenced nodes, which no fault has.
 const FENCE: u64 = u64::MAX;
@@ -23,16 +21,20 @@ const FENCE: u64 = u64::MAX;
 /// What each node says of itself. Nodes that do not answer are absent.
 pub(crate) type Standings = BTreeMap<String, Standing>;
 
-/// Asks all of `nodes` at the same time, and again with a longer timeout unless a majority answers.
+/// Asks all of `nodes` at the same time, and again with `timeouts.connect` unless a majority answers.
 pub(crate) async fn ask(nodes: BTreeMap<String, Probe>) -> Standings {
-    let standings = ask_within(nodes.clone(), ANSWER).await;
-    if standings.len() > nodes.len() / 2 { standings } else { ask_within(nodes, SLOW_ANSWER).await }
+    let standings = ask_within(nodes.clone(), |_| ANSWER).await;
+    if standings.len() > nodes.len() / 2 {
+        standings
+    } else {
+        ask_within(nodes, Other::request_timeout).await
+    }
 }
 
-async fn ask_within(nodes: BTreeMap<String, Probe>, timeout: Duration) -> Standings {
+async fn ask_within(nodes: BTreeMap<String, Probe>, timeout: fn(&Other) -> Duration) -> Standings {
     let asked = nodes.into_iter().map(|(name, probe)| async move {
         let Probe::Other(other) = probe else { return None };
-        Some((name, other.standing(timeout).await.ok()?))
+        Some((name, other.standing(timeout(&other)).await.ok()?))
     });
     join_all(asked).await.into_iter().flatten().collect()
 }

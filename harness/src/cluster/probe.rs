@@ -85,9 +85,13 @@ impl Probe {
                 Ok((control::quiet(*client, patience).await?, roots.await?))
             }
             Probe::Other(other) => {
-                self.answers(patience).await?;
                 let patience = other.timeouts.connect.unwrap_or(patience);
-                let standing = other.speaks.standing(other.client, patience).await?;
+                if let Err(error) = self.answers(patience).await
+                    && !other.speaks.is_up_to_date(other.client, patience).await
+                {
+                    return Err(error);
+                }
+                let standing = other.speaks.replica_standing(other.client, patience).await?;
                 let all = standing.map(|standing| (standing.group, standing.progress));
                 Ok((BackgroundWork::default(), all.into_iter().collect()))
             }
@@ -96,6 +100,11 @@ impl Probe {
 }
 
 impl Other {
+    /// Returns the timeout of a request of the harness itself.
+    pub(super) fn request_timeout(&self) -> Duration {
+        self.timeouts.connect.unwrap_or(Duration::from_secs(1))
+    }
+
     async fn is_ready(&self) -> Result<()> {
         let failed = || format!("failed to connect to {}", self.client);
         match &self.ready {

@@ -9,19 +9,18 @@ use super::suite::Suite;
 pub(crate) fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> {
     let mut checkers: Vec<Box<dyn Checker>> = Vec::new();
     let configuration = Configuration::initial(suite);
-    // Other servers copy every key to every node.
-    let everywhere = suite.cluster.definition().map(|_| suite.cluster.nodes);
+    let of_target = suite.cluster.definition().map(|it| it.client.replicas(suite.cluster.nodes));
     for load in &suite.workloads {
         let keyspace = load.workload.keyspace();
         let of_keyspace = || {
             let keyspace = suite.cluster.keyspaces.get(keyspace);
             keyspace.map_or(1, |it| configuration.replicas(it.n).iter().sum())
         };
-        let replicas = everywhere.unwrap_or_else(of_keyspace);
+        let replicas = of_target.unwrap_or_else(of_keyspace);
         checkers.extend(load.workload.build().checkers(replicas, budget));
     }
     checkers.push(Box::new(checker::Crashes));
-    if everywhere.is_some() {
+    if of_target.is_some() {
         checkers.push(Box::<checker::Assertions>::default());
     }
     if suite.must_recover {

@@ -6,8 +6,6 @@
 //! | `write`, `add` | put | put of `KEY/ELEMENT` |
 //! | `delete` | delete | |
 //! | `read-replica` | as `read`, from the member's own copy | the same |
-//!
-//! Source of the table of errors: jepsen-io/etcd, `client.clj`; etcd, `api/v3rpc/rpctypes/error.go`.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -15,12 +13,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use checker::{Function, Value};
 
-use super::Standing;
+use super::{Standing, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::elements::integer;
 use crate::etcd::{CallError, EtcdClient, Found, Reads};
 use crate::generator::Invocation;
-use crate::trouble::is_read;
+use crate::trouble::unanswered;
 
 /// Opens clients of etcd.
 pub(super) struct EtcdConnector {
@@ -43,13 +41,6 @@ struct KeyClient {
 
 /// The number of conditions in each write of `etcd-transactions`.
 pub(super) const CONDITIONS: usize = 120;
-/// Status codes of gRPC after which a write has certainly not happened: not found, already exists,
-/// failed precondition, out of range, unimplemented; resource exhausted, such as `too many
-/// requests` or `database space exceeded`.
-const DEFINITE: [u32; 6] = [5, 6, 9, 11, 12, 8];
-/// Messages that say the same with another code.
-const DEFINITE_MESSAGES: [&str; 4] =
-    ["raft: stopped", "unhealthy cluster", "not capable", "raft proposal dropped"];
 
 impl Connector for EtcdConnector {
     fn connect(
@@ -83,9 +74,7 @@ impl Client for KeyClient {
                 }
                 Err(_) => CallError::Lost("no reply in time".to_owned()),
             };
-            let is_definite = is_read(&invocation.f) || is_definite(&why);
-            let said = why.to_string();
-            if is_definite { Completion::Fail(said) } else { Completion::Info(said) }
+            unanswered(&invocation.f, why.to_string(), definite::in_etcd(&why))
         })
     }
 
@@ -149,41 +138,7 @@ pub(super) async fn standing(member: SocketAddr) -> std::io::Result<Standing> {
     Ok(Standing::at(leads, revision.cast_unsigned()))
 }
 
-/// Whether a write that ended with this error has certainly not happened.
-pub(super) fn is_definite(error: &CallError) -> bool {
-    match error {
-        CallError::Unsent(_) => true,
-        CallError::Refused { code, message } => {
-            DEFINITE.contains(code) || DEFINITE_MESSAGES.iter().any(|it| message.contains(it))
-        }
-        CallError::Lost(_) | CallError::Garbled(_) => false,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_an_error_that_rules_the_write_out_is_definite() {
-        let refused = |code, message: &str| CallError::Refused { code, message: message.into() };
-        for error in [
-            CallError::Unsent("connection refused".into()),
-            refused(8, "etcdserver: too many requests"),
-            refused(14, "etcdserver: unhealthy cluster"),
-            refused(2, "raft: stopped"),
-        ] {
-            assert!(is_definite(&error), "{error}");
-        }
-        for error in [
-            CallError::Lost("reset".into()),
-            CallError::Garbled("no status".into()),
-            refused(14, "etcdserver: leader changed"),
-            refused(14, "etcdserver: request timed out"),
-            refused(4, "context deadline exceeded"),
-            refused(2, "etcdserver: request timed out, possibly due to previous leader failure"),
-        ] {
-            assert!(!is_definite(&error), "{error}");
-        }
-    }
+/// Returns once a member has applied all that the cluster had committed.
+pub(super) async fn read_index(member: SocketAddr) -> Result<(), CallError> {
+    EtcdClient::connect(member).await?.get(&"health".into(), Reads::Linearizable).await.map(drop)
 }

@@ -4,10 +4,11 @@
 //! Server (suite) + Datatype (workload) -connector-> Connector -connect-> Client
 //! ```
 //!
-//! Each speaks the protocol of its server, and has its own table of errors after which a write has
-//! certainly not happened. [`command`] leaves both to a program of the user.
+//! Each speaks the protocol of its server, and has a table of definite errors in `definite.rs`.
+//! [`command`] leaves both to a program of the user.
 
 pub mod command;
+mod definite;
 mod etcd;
 mod nats;
 pub(crate) mod postgres;
@@ -25,6 +26,9 @@ use tokio::net::TcpStream;
 use crate::client::Connector;
 use crate::etcd::Reads;
 use crate::promise::Datatype;
+
+/// The first word of the error that tells checkers that a node has no replica of a key.
+const NOT_REPLICA: &str = "NOTREPLICA";
 
 /// The clients of a server: the protocol they speak, and what they wait for.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -103,11 +107,34 @@ impl Speaks {
         tokio::time::timeout(timeout, asked).await?
     }
 
+    /// Returns a server's standing with the progress of its own replica. For NATS this takes more
+    /// requests than [`Speaks::standing`], which reports the leader's progress.
+    pub async fn replica_standing(
+        &self,
+        server: SocketAddr,
+        timeout: Duration,
+    ) -> std::io::Result<Option<Standing>> {
+        if *self != Speaks::Nats {
+            return self.standing(server, timeout).await;
+        }
+        tokio::time::timeout(timeout, nats::replica_standing(server, timeout)).await?.map(Some)
+    }
+
     /// Returns the clients, these among them, that make other requests and are promised the same.
     pub fn equivalents(&self) -> &'static [Speaks] {
         match self {
             Speaks::Etcd | Speaks::EtcdTransactions => &[Speaks::Etcd, Speaks::EtcdTransactions],
             _ => &[],
+        }
+    }
+
+    /// Returns how many of `nodes` hold each key. 0: only the servers know, so each of them must
+    /// answer a final read or say that it is no replica.
+    pub fn replicas(&self, nodes: usize) -> usize {
+        match self {
+            Speaks::RedisCluster => 0,
+            Speaks::Nats => nodes.min(nats::REPLICAS_MAX),
+            _ => nodes,
         }
     }
 
@@ -136,10 +163,17 @@ impl Speaks {
         }
     }
 
+    /// Whether a server proves by a linearizable read that it is up to date. Only etcd can. Its health
+    /// check fails during an alarm, such as a full quota, although the member works.
+    pub async fn is_up_to_date(&self, server: SocketAddr, timeout: Duration) -> bool {
+        matches!(self, Speaks::Etcd | Speaks::EtcdSerializable | Speaks::EtcdTransactions)
+            && matches!(tokio::time::timeout(timeout, etcd::read_index(server)).await, Ok(Ok(())))
+    }
+
     /// Prepares a new cluster for clients, where these need more than its data directories.
     pub async fn prepare(&self, server: SocketAddr, nodes: usize) -> std::io::Result<()> {
         match self {
-            Speaks::Nats => nats::prepare(server, nodes).await,
+            Speaks::Nats => nats::prepare(server, self.replicas(nodes)).await,
             _ => Ok(()),
         }
     }

@@ -12,9 +12,9 @@
 //! `register (key text primary key, value bigint)` and
 //! `element (key text, value bigint, primary key (key, value))`.
 //!
-//! An error of severity `ERROR` has undone the transaction. A commit that waits for replicas and is
-//! cancelled succeeds all the same, with a warning that it may not have been replicated. Most
-//! drivers do not show such warnings; `postgres-impatient` clients do as they do.
+//! A commit that waits for replicas and is cancelled succeeds all the same, with a warning that it may
+//! not have been replicated. Most drivers do not show such warnings; `postgres-impatient` clients do
+//! as they do.
 //!
 //! Source: PostgreSQL, `syncrep.c` (`SyncRepWaitForLSN`); jepsen-io/postgres, `client.clj`.
 
@@ -31,7 +31,7 @@ use tokio::time::{Instant, timeout_at};
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{AsyncMessage, Config, Connection, NoTls, Row};
 
-use super::Standing;
+use super::{Standing, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::generator::Invocation;
 use crate::trouble::{is_read, unanswered};
@@ -40,8 +40,11 @@ const USER: &str = "schism";
 const DATABASE: &str = "postgres";
 /// The error of an operation that only the primary takes, if a replica was asked.
 const REPLICA: &str = "it is a replica";
-/// Part of the warning of a commit that was not replicated as asked for.
-const ONLY_LOCAL: &str = "synchronous replication";
+/// The function that warns of a commit that was not replicated. The warning has no SQLSTATE of its
+/// own, and its text follows `lc_messages`.
+const REPLICATION_WAIT: &str = "SyncRepWaitForLSN";
+/// Overrides a server configuration that would hide that warning.
+pub(super) const SHOW_WARNINGS: &str = "SET client_min_messages = warning";
 /// The error of an operation that ended with that warning.
 pub(super) const NOT_REPLICATED: &str = "committed, but perhaps not replicated";
 /// Code of the error of a write on a replica.
@@ -98,6 +101,7 @@ impl Connector for PostgresConnector {
         Box::pin(async move {
             let opened = async {
                 let (client, is_warned) = open(address).await?;
+                client.batch_execute(SHOW_WARNINGS).await.map_err(io::Error::other)?;
                 let standing = ask_standing(&client).await?;
                 Ok::<_, io::Error>((client, is_warned, standing.leads))
             };
@@ -202,7 +206,11 @@ impl PostgresClient {
             match timeout_at(patience, &mut asked).await {
                 Ok(answer) => return answer.map_err(lack),
                 // If this fails, the answer will be missing, too.
-                Err(_) => drop(self.client.cancel_token().cancel_query(NoTls).await),
+                Err(_) => {
+                    drop(
+                        timeout_at(deadline, self.client.cancel_token().cancel_query(NoTls)).await,
+                    );
+                }
             }
         }
         match timeout_at(deadline, asked).await {
@@ -212,17 +220,8 @@ impl PostgresClient {
     }
 }
 
-/// An error of severity `ERROR` has undone the transaction. After others the connection ends, also
-/// if the transaction was committed before.
 fn lack(error: tokio_postgres::Error) -> Lack {
-    match error.as_db_error() {
-        Some(refused) if is_undone(refused.severity()) => Lack::Refused(error),
-        _ => Lack::Unknown(told(&error)),
-    }
-}
-
-pub(super) fn is_undone(severity: &str) -> bool {
-    severity == "ERROR"
+    if definite::in_postgres(&error) { Lack::Refused(error) } else { Lack::Unknown(told(&error)) }
 }
 
 /// Returns the message of the server, or what went wrong before there was one.
@@ -251,7 +250,7 @@ where
 {
     while let Some(Ok(message)) = poll_fn(|context| connection.poll_message(context)).await {
         if let AsyncMessage::Notice(notice) = message
-            && notice.message().contains(ONLY_LOCAL)
+            && notice.routine() == Some(REPLICATION_WAIT)
         {
             is_warned.store(true, Ordering::Release);
         }
@@ -277,17 +276,4 @@ async fn ask_standing(client: &tokio_postgres::Client) -> io::Result<Standing> {
     let received = progress.max(number(2));
     let leads = !row.get::<_, bool>(0);
     Ok(Standing { received, ..Standing::at(leads, progress) })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_an_error_has_certainly_undone_the_transaction() {
-        assert!(is_undone("ERROR"));
-        for severity in ["FATAL", "PANIC", ""] {
-            assert!(!is_undone(severity), "{severity}");
-        }
-    }
 }

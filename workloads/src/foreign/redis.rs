@@ -8,7 +8,8 @@
 //! | `read-replica` | as `read`, of the node's own copy | the same |
 //!
 //! Clients use the primary, also for reads, because replicas are behind. Which server that is changes
-//! after a failover: a client that finds a replica moves on to the next server.
+//! after a failover: a client that finds a replica moves on to the next server. `REPLICAOF` demotes a
+//! primary without closing its connections, so each read is followed by `ROLE` in the same packet.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -17,32 +18,16 @@ use std::time::Duration;
 use checker::{Function, Value};
 use store::client::resp::Reply;
 
-use super::Standing;
+use super::{Standing, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::connection::Connection;
 use crate::elements::integer;
 use crate::generator::Invocation;
 use crate::resp_client::{Answer, garbled};
-use crate::trouble::{Trouble, classify_by, is_read};
+use crate::trouble::{Trouble, is_read, unanswered};
 
-/// The first words of errors after which a request has certainly had no effect.
-pub(super) const DEFINITE: [&str; 13] = [
-    "ERR",
-    "WRONGTYPE",
-    "READONLY",
-    "MOVED",
-    "ASK",
-    "CLUSTERDOWN",
-    "TRYAGAIN",
-    "CROSSSLOT",
-    "LOADING",
-    "MASTERDOWN",
-    "NOREPLICAS",
-    "MISCONF",
-    "NOAUTH",
-];
 /// The error of an operation that only the primary takes, if a replica was asked.
-const REPLICA: &str = "READONLY it is a replica";
+pub(super) const REPLICA: &str = "READONLY it is a replica";
 /// The error of a write for which `WAIT` has counted no replica.
 pub(super) const UNCONFIRMED: &str = "no replica has confirmed the write";
 /// Errors of a server that will take no writes, or none of this key, for some time.
@@ -61,8 +46,7 @@ struct RedisClient {
     has_sets: bool,
     /// How long `WAIT` waits, if a write does.
     waits: Option<Duration>,
-    /// Whether the server was the primary when the client connected. Redis closes connections when
-    /// that changes.
+    /// Whether the server was the primary when the client connected.
     is_primary: bool,
     is_elsewhere: bool,
 }
@@ -98,7 +82,7 @@ impl Client for RedisClient {
                 self.connection.give_up();
             }
             self.is_elsewhere = trouble.begins_with(&ELSEWHERE);
-            classify_by(&DEFINITE, &invocation.f, &trouble)
+            unanswered(&invocation.f, trouble.to_string(), definite::in_redis(&trouble))
         })
     }
 
@@ -116,7 +100,13 @@ impl RedisClient {
         if !self.is_primary && invocation.f != Function::ReadReplica {
             return Err(Trouble::Refused(REPLICA.to_owned()));
         }
-        carry_out(&mut self.connection, invocation, self.has_sets).await
+        if invocation.f != Function::Read {
+            return carry_out(&mut self.connection, invocation, self.has_sets).await;
+        }
+        let requests = [read_request(&invocation.key, self.has_sets), vec!["ROLE".to_owned()]];
+        let replies = self.connection.pipeline(&requests).await?;
+        let answer = read_answer(&invocation.f, &replies[0])?;
+        if is_primary(&replies[1]) { Ok(answer) } else { Err(Trouble::Refused(REPLICA.to_owned())) }
     }
 
     /// Waits until a replica has what was written, if that is asked for. A write that no replica
@@ -151,21 +141,32 @@ pub(super) async fn carry_out(
     let number = if let Value::Int(number) = value { number.to_string() } else { String::new() };
     let reply = match (f, value) {
         (Function::Read | Function::ReadReplica, _) => {
-            let command = if has_sets { "SMEMBERS" } else { "GET" };
-            let reply = connection.request(&[command, key]).await?;
-            let value = read(&reply).ok_or_else(|| garbled(&reply))?;
-            let version = (*f == Function::ReadReplica).then(|| value.to_string());
-            return Ok((value, version));
+            return read_answer(f, &connection.request(&read_request(key, has_sets)).await?);
         }
         (Function::Write, Value::Int(_)) => connection.request(&["SET", key, &number]).await?,
         (Function::Add, Value::Int(_)) => connection.request(&["SADD", key, &number]).await?,
         (Function::Delete, _) => connection.request(&["DEL", key]).await?,
-        _ => return Err(Trouble::Refused(format!("ERR these clients have no {f}"))),
+        _ => return Err(Trouble::Refused(format!("ERR unknown command {f}"))),
     };
     match reply {
         Reply::Simple(_) | Reply::Integer(_) => Ok((value.clone(), None)),
         other => Err(garbled(&other)),
     }
+}
+
+/// Returns the request that reads `key`.
+pub(super) fn read_request(key: &str, has_sets: bool) -> Vec<String> {
+    vec![if has_sets { "SMEMBERS" } else { "GET" }.to_owned(), key.to_owned()]
+}
+
+/// Parses the reply to a [`read_request`] of the operation `f`.
+pub(super) fn read_answer(f: &Function, reply: &Reply) -> Result<Answer, Trouble> {
+    if let Reply::Error(text) = reply {
+        return Err(Trouble::Refused(text.clone()));
+    }
+    let value = read(reply).ok_or_else(|| garbled(reply))?;
+    let version = (*f == Function::ReadReplica).then(|| value.to_string());
+    Ok((value, version))
 }
 
 /// Whether a reply to `ROLE` is that of a primary.
@@ -226,24 +227,6 @@ fn read(reply: &Reply) -> Option<Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_refused_write_is_definite_and_any_other_is_not() {
-        let outcome =
-            |text: &str| classify_by(&DEFINITE, &Function::Write, &Trouble::Refused(text.into()));
-        for text in [
-            "READONLY You can't write against a read only replica.",
-            "MOVED 3999 10.0.0.2:6379",
-            "CLUSTERDOWN The cluster is down",
-            "NOREPLICAS Not enough good replicas to write.",
-            "LOADING Redis is loading the dataset in memory",
-        ] {
-            assert!(matches!(outcome(text), Completion::Fail(_)), "{text}");
-        }
-        for text in ["BUSY Redis is busy running a script", "UNKILLABLE", ""] {
-            assert!(matches!(outcome(text), Completion::Info(_)), "{text}");
-        }
-    }
 
     #[test]
     fn replies_are_read_as_the_values_they_hold() {

@@ -2,6 +2,9 @@
 //!
 //! Each key belongs to one of several primaries. A server that has not got it names the one that
 //! has, and the client goes there. In the history, `node` is the server that a client asks first.
+//!
+//! Replicas redirect reads too, except after `READONLY` (`getNodeByQuery` in `src/cluster.c`). So only
+//! `read-replica` sends that.
 
 use std::collections::HashMap;
 use std::io;
@@ -9,14 +12,15 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use checker::Function;
+use store::client::resp::Reply;
 
-use super::Standing;
-use super::redis::{DEFINITE, ask, carry_out, field, standing as standing_of_one};
+use super::redis::{ask, carry_out, field, read_answer, read_request, standing as standing_of_one};
+use super::{NOT_REPLICA, Standing, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::connection::Connection;
 use crate::generator::Invocation;
-use crate::resp_client::Answer;
-use crate::trouble::{Trouble, classify_by};
+use crate::resp_client::{Answer, garbled};
+use crate::trouble::{Trouble, unanswered};
 
 /// How often a client follows a key to another server.
 const REDIRECTS_MAX: usize = 3;
@@ -46,7 +50,7 @@ impl Connector for ClusterConnector {
         timeout: Duration,
     ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
         Box::pin(async move {
-            let connections = HashMap::from([(address, open(address, timeout).await?)]);
+            let connections = HashMap::from([(address, Connection::open(address, timeout).await?)]);
             let (owners, is_elsewhere) = (HashMap::new(), false);
             let (home, has_sets) = (address, self.has_sets);
             let client =
@@ -56,20 +60,15 @@ impl Connector for ClusterConnector {
     }
 }
 
-/// Connects to a server, which then answers reads of its own copy, too.
-async fn open(server: SocketAddr, timeout: Duration) -> io::Result<Connection> {
-    let mut connection = Connection::open(server, timeout).await?;
-    let greeted = connection.request(&["READONLY"]).await;
-    greeted.map_err(|error| io::Error::other(error.to_string()))?;
-    Ok(connection)
-}
-
 impl Client for ClusterClient {
     fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> BoxFuture<'a, Completion> {
         Box::pin(async move {
-            match self.follow(invocation).await {
+            let answer = tokio::time::timeout(self.timeout, self.follow(invocation)).await;
+            match answer.unwrap_or(Err(Trouble::Timeout)) {
                 Ok((value, version)) => Completion::Ok(value, version),
-                Err(trouble) => classify_by(&DEFINITE, &invocation.f, &trouble),
+                Err(trouble) => {
+                    unanswered(&invocation.f, trouble.to_string(), definite::in_redis(&trouble))
+                }
             }
         })
     }
@@ -88,9 +87,11 @@ impl ClusterClient {
     async fn follow(&mut self, invocation: &Invocation) -> Result<Answer, Trouble> {
         let key = &invocation.key;
         if invocation.f == Function::ReadReplica {
-            return self.ask(self.home, invocation).await;
+            let answer = self.ask(self.home, invocation).await;
+            self.is_elsewhere = answer.as_ref().is_err_and(|error| error.begins_with(&LOST));
+            return answer;
         }
-        let mut server = self.owners.get(key).copied().unwrap_or(self.home);
+        let mut server = self.owners.remove(key).unwrap_or(self.home);
         for _ in 0..REDIRECTS_MAX {
             let trouble = match self.ask(server, invocation).await {
                 Ok(answer) => {
@@ -99,7 +100,6 @@ impl ClusterClient {
                 }
                 Err(trouble) => trouble,
             };
-            self.owners.remove(key);
             let Some(other) = owner(&trouble) else {
                 self.is_elsewhere = server == self.home && trouble.begins_with(&LOST);
                 return Err(trouble);
@@ -116,14 +116,38 @@ impl ClusterClient {
     ) -> Result<Answer, Trouble> {
         let mut connection = match self.connections.remove(&server) {
             Some(connection) => connection,
-            None => open(server, self.timeout).await.map_err(|it| Trouble::Unsent(it.kind()))?,
+            None => Connection::open(server, self.timeout)
+                .await
+                .map_err(|it| Trouble::Unsent(it.kind()))?,
         };
-        let answer = carry_out(&mut connection, invocation, self.has_sets).await;
-        if connection.is_usable() {
+        let answer = match invocation.f {
+            Function::ReadReplica => {
+                read_replica(&mut connection, &invocation.key, self.has_sets).await
+            }
+            _ => carry_out(&mut connection, invocation, self.has_sets).await,
+        };
+        if answer.as_ref().err().is_none_or(Trouble::can_continue) {
             self.connections.insert(server, connection);
         }
         answer
     }
+}
+
+/// Reads a server's own copy of `key`. A server that redirects even this read belongs to another shard.
+async fn read_replica(
+    connection: &mut Connection,
+    key: &str,
+    has_sets: bool,
+) -> Result<Answer, Trouble> {
+    let requests = [vec!["READONLY".into()], read_request(key, has_sets), vec!["READWRITE".into()]];
+    let replies = connection.pipeline(&requests).await?;
+    let [Reply::Simple(_), reply, Reply::Simple(_)] = &replies[..] else {
+        return Err(garbled(&Reply::Array(replies)));
+    };
+    read_answer(&Function::ReadReplica, reply).map_err(|error| match owner(&error) {
+        Some(primary) => Trouble::Refused(format!("{NOT_REPLICA} the key's primary is {primary}")),
+        None => error,
+    })
 }
 
 /// Returns the server that has a key, as another one says: `MOVED 3999 10.0.0.2:6379`.

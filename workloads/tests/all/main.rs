@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod clients;
+mod external;
 mod fake;
 mod generators;
 mod transactions;

@@ -17,8 +17,8 @@ use checker::Value;
 use super::{Attempt, Failure, OVERDRAWN, Session, TransactionConnector, has_writes};
 use crate::elements;
 use crate::etcd::{CallError, EtcdClient, Found, Reads};
-use crate::foreign::Speaks;
-use crate::foreign::etcd::{CONDITIONS, is_definite};
+use crate::foreign::etcd::CONDITIONS;
+use crate::foreign::{Speaks, definite};
 use crate::transactions::Transfer;
 use crate::transactions::micro_op::{Action, MicroOp};
 
@@ -154,7 +154,9 @@ fn encode(value: &Value) -> Bytes {
 /// After a definite refusal the connection is still good; after `Unsent` it is not.
 fn failure(error: &CallError) -> Failure {
     match error {
-        CallError::Refused { .. } if is_definite(error) => Failure::Aborted(error.to_string()),
+        CallError::Refused { .. } if definite::in_etcd(error) => {
+            Failure::Aborted(error.to_string())
+        }
         _ => Failure::Unknown(error.to_string()),
     }
 }

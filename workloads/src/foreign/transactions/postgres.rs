@@ -23,8 +23,8 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::{Error, NoTls, Row, Statement};
 
 use super::{Attempt, Failure, OVERDRAWN, Session, TransactionConnector, has_writes};
-use crate::foreign::Speaks;
-use crate::foreign::postgres::{self, NOT_REPLICATED, is_undone, told};
+use crate::foreign::postgres::{self, NOT_REPLICATED, SHOW_WARNINGS, told};
+use crate::foreign::{Speaks, definite};
 use crate::transactions::micro_op::MicroOp;
 use crate::transactions::{Pattern, SqlIsolation, Transfer};
 
@@ -168,7 +168,7 @@ impl PostgresSession {
             Ok(value) => return Ok(value),
             Err(error) => error,
         };
-        if !error.as_db_error().is_some_and(|it| is_undone(it.severity())) {
+        if !definite::in_postgres(&error) {
             return Err(Failure::Unknown(told(&error)));
         }
         if error.code() == Some(&SqlState::READ_ONLY_SQL_TRANSACTION) {
@@ -234,7 +234,7 @@ fn settings(isolation: Option<SqlIsolation>, is_replica: bool, timeout: Duration
     let lock_timeout_ms = (timeout / 4).as_millis().max(1);
     format!(
         "SET default_transaction_isolation = '{isolation}'; SET lock_timeout = {lock_timeout_ms}; \
-         SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off"
+         SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off; {SHOW_WARNINGS}"
     )
 }
 

@@ -18,8 +18,8 @@ use store::client::resp::Reply;
 use super::{Attempt, Failure, OVERDRAWN, Session, TransactionConnector, has_writes};
 use crate::connection::Connection;
 use crate::elements::integer;
-use crate::foreign::Speaks;
-use crate::foreign::redis::{ELSEWHERE, UNCONFIRMED, is_primary};
+use crate::foreign::redis::{ELSEWHERE, REPLICA, UNCONFIRMED, is_primary};
+use crate::foreign::{Speaks, definite};
 use crate::resp_client::garbled;
 use crate::transactions::Transfer;
 use crate::transactions::micro_op::{Action, MicroOp};
@@ -30,9 +30,10 @@ pub(super) struct RedisSession {
     has_lists: bool,
     /// How long `WAIT` waits, if a commit does.
     waits: Option<Duration>,
-    /// Whether the server was a replica when the client connected. Sentinel closes connections when
-    /// that changes.
+    /// Whether the server was a replica at the last `ROLE`.
     is_replica: bool,
+    /// Whether a replica may answer read-only transactions.
+    replica_reads: bool,
 }
 
 impl RedisSession {
@@ -45,7 +46,8 @@ impl RedisSession {
         let role = connection.request(&["ROLE"]).await;
         let is_replica = !is_primary(&role.map_err(|error| io::Error::other(error.to_string()))?);
         let waits = (connector.server == Speaks::RedisWait).then_some(timeout / 2);
-        Ok(RedisSession { connection, has_lists: connector.pattern.has_lists(), waits, is_replica })
+        let (has_lists, replica_reads) = (connector.pattern.has_lists(), connector.replica_reads);
+        Ok(RedisSession { connection, has_lists, waits, is_replica, replica_reads })
     }
 
     fn command(&self, database: &str, op: &MicroOp) -> Vec<String> {
@@ -84,9 +86,17 @@ impl Session for RedisSession {
         // Sent alone: behind a refused `MULTI`, the commands would take effect one by one.
         self.prepare(&["MULTI"]).await?;
         let commands = ops.iter().map(|op| self.command(attempt.database, op));
-        let commands: Vec<_> = commands.chain([vec!["EXEC".to_owned()]]).collect();
+        // A demoted primary refuses writes, but keeps its connections and answers reads.
+        let role = (!has_writes(ops)).then(|| vec!["ROLE".to_owned()]);
+        let commands: Vec<_> = commands.chain([vec!["EXEC".to_owned()]]).chain(role).collect();
         attempt.is_commit_sent = has_writes(ops);
-        let replies = self.connection.pipeline(&commands).await.map_err(|it| unknown(&it))?;
+        let mut replies = self.connection.pipeline(&commands).await.map_err(|it| unknown(&it))?;
+        if let Some(role) = replies.pop_if(|_| !has_writes(ops)) {
+            self.is_replica = !is_primary(&role);
+            if self.is_replica && !self.replica_reads {
+                return Err(Failure::NotPrimary(REPLICA.to_owned()));
+            }
+        }
         let results = executed(&replies, ops.len())?;
         for (op, result) in ops.iter_mut().zip(results) {
             complete(op, result)?;
@@ -136,10 +146,14 @@ fn executed(replies: &[Reply], steps: usize) -> Result<&[Reply], Failure> {
     match replies.last() {
         Some(Reply::Array(results)) if results.len() == steps => Ok(results),
         Some(Reply::Nil) => Err(Failure::Aborted("a watched key has changed".to_owned())),
-        Some(Reply::Error(text)) if text.starts_with("EXECABORT") => Err(match first_error() {
-            Some(cause) if cause.begins_with(&ELSEWHERE) => Failure::NotPrimary(cause.to_string()),
-            cause => Failure::Aborted(cause.map_or_else(|| text.clone(), |it| it.to_string())),
-        }),
+        Some(Reply::Error(text)) if definite::in_redis(&Trouble::Refused(text.clone())) => {
+            Err(match first_error() {
+                Some(cause) if cause.begins_with(&ELSEWHERE) => {
+                    Failure::NotPrimary(cause.to_string())
+                }
+                cause => Failure::Aborted(cause.map_or_else(|| text.clone(), |it| it.to_string())),
+            })
+        }
         other => Err(unknown(&garbled(other.unwrap_or(&Reply::Nil)))),
     }
 }

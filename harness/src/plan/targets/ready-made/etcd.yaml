@@ -41,7 +41,7 @@ start:
   - --pre-vote
   - --logger=zap
   - --log-level=warn
-ready: { http: "http://{{ip}}:{{port}}/health" }
+ready: { http: "http://{{ip}}:{{port}}/health?exclude=NOSPACE" }
 client: etcd
 metrics: "http://{{ip}}:{{port}}/metrics"
 marks:

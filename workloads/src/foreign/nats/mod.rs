@@ -1,0 +1,163 @@
+//! Clients of NATS JetStream, which keep each set as messages of one stream.
+//!
+//! | operation | requests |
+//! |---|---|
+//! | `add` | publishes to `schism.KEY.ELEMENT` |
+//! | `read` | publishes a barrier, then lists the key's subjects with `STREAM.INFO` |
+//! | `read-replica` | consumes the key's messages from the server's own [`replica`] |
+//!
+//! `STREAM.INFO` promises no fresh reply: deposed leaders and members without a leader answer from
+//! their own store (`jsStreamInfoRequest` in `server/jetstream_api.go`). A store that has the barrier
+//! must also have every message that was acknowledged before the read began.
+//!
+//! A message that is stored twice is listed twice.
+
+mod connection;
+mod replica;
+mod stream;
+
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::net::SocketAddr;
+use std::time::Duration;
+use std::{io, iter};
+
+use checker::{Function, Value};
+
+use super::{NOT_REPLICA, Standing, definite};
+use crate::client::{BoxFuture, Client, Completion, Connector};
+use crate::elements::integer;
+use crate::generator::Invocation;
+use crate::resp_client::Answer;
+use crate::trouble::unanswered;
+use connection::{Connection, Error};
+
+/// The most replicas that a stream can have.
+pub(super) const REPLICAS_MAX: usize = 5;
+
+/// Opens clients of NATS JetStream.
+pub(super) struct NatsConnector;
+
+struct NatsClient {
+    connection: Connection,
+    timeout: Duration,
+    is_usable: bool,
+}
+
+impl Connector for NatsConnector {
+    fn connect(
+        &self,
+        address: SocketAddr,
+        timeout: Duration,
+    ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
+        Box::pin(async move {
+            let connection = tokio::time::timeout(timeout, Connection::open(address)).await??;
+            let client = NatsClient { connection, timeout, is_usable: true };
+            Ok(Box::new(client) as Box<dyn Client>)
+        })
+    }
+}
+
+impl Client for NatsClient {
+    fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> BoxFuture<'a, Completion> {
+        Box::pin(async move {
+            let error = match tokio::time::timeout(self.timeout, self.execute(invocation)).await {
+                Ok(Ok((value, version))) => return Completion::Ok(value, version),
+                Ok(Err(error)) => error,
+                Err(_) => Error::other("no reply in time"),
+            };
+            let is_unsent = matches!(error, Error::Unsent(_));
+            let is_refused = matches!(error, Error::Status(status) if definite::in_nats(status));
+            // A final read is retried only if its client has become unusable.
+            self.is_usable = is_unsent || (is_refused && invocation.f != Function::ReadReplica);
+            unanswered(&invocation.f, error.to_string(), is_unsent || is_refused)
+        })
+    }
+
+    fn is_usable(&self) -> bool {
+        self.is_usable
+    }
+}
+
+impl NatsClient {
+    async fn execute(&mut self, invocation: &Invocation) -> Result<Answer, Error> {
+        let Invocation { f, key, value } = invocation;
+        match (f, value) {
+            (Function::Read, _) => Ok((self.read(key).await?, None)),
+            (Function::ReadReplica, _) => self.read_replica(key).await,
+            (Function::Add, Value::Int(element)) => {
+                stream::publish(&mut self.connection, &format!("{key}.{element}")).await?;
+                Ok((value.clone(), None))
+            }
+            _ => Err(Error::Unsent(format!("these clients have no {f}"))),
+        }
+    }
+
+    async fn read(&mut self, key: &str) -> Result<Value, Error> {
+        let barrier = stream::publish(&mut self.connection, "barrier").await?;
+        let info = stream::info(&mut self.connection, key).await?;
+        let info = info.filter(|info| info.state.last_seq >= barrier);
+        let info = info.ok_or_else(|| Error::other("the server that replied is behind"))?;
+        let subjects = info.state.subjects.iter();
+        Ok(elements(subjects.flat_map(|(subject, count)| iter::repeat_n(subject, *count))))
+    }
+
+    /// The version is a hash of the order of the messages, on which all replicas must agree.
+    async fn read_replica(&mut self, key: &str) -> Result<Answer, Error> {
+        let Some(info) = stream::info(&mut self.connection, key).await? else {
+            // The stream is lost, with all its messages.
+            return Ok((Value::Set(Vec::new()), Some("no stream".to_owned())));
+        };
+        if info.excludes(&self.connection.server) {
+            return Err(Error::Unsent(format!("{NOT_REPLICA} the stream is on other servers")));
+        }
+        let expected = info.state.subjects.values().sum();
+        let subjects = replica::read(&mut self.connection, key, expected, self.timeout).await?;
+        let order = BuildHasherDefault::<DefaultHasher>::new().hash_one(&subjects);
+        Ok((elements(subjects.iter()), Some(format!("order {order:016x}"))))
+    }
+}
+
+/// Returns the elements that are the last tokens of `subjects`, in ascending order.
+fn elements<'a>(subjects: impl Iterator<Item = &'a String>) -> Value {
+    let tokens = subjects.filter_map(|subject| subject.rsplit('.').next());
+    let mut elements: Vec<i64> = tokens.map(|token| integer(token.as_bytes())).collect();
+    elements.sort_unstable();
+    Value::Set(elements)
+}
+
+/// Creates the stream.
+pub(super) async fn prepare(server: SocketAddr, replicas: usize) -> io::Result<()> {
+    stream::create(&mut Connection::open(server).await?, replicas).await.map_err(io::Error::other)
+}
+
+/// Returns whether a server leads the stream, and the leader's last sequence number. Fails if the
+/// leader knows that the server's replica has not caught up.
+pub(super) async fn standing(server: SocketAddr) -> io::Result<Standing> {
+    let mut connection = Connection::open(server).await?;
+    let Some(info) = stream::info(&mut connection, "-").await.map_err(io::Error::other)? else {
+        return Ok(Standing::default());
+    };
+    let name = &connection.server;
+    if !info.is_current_on(name) && !info.excludes(name) {
+        return Err(io::Error::other("its copy of the stream is not current"));
+    }
+    Ok(Standing::at(info.cluster.is_led_by(name), info.state.last_seq))
+}
+
+/// Returns whether a server leads the stream, and the last sequence number of its own replica, if it
+/// has one. The leader's view is not enough: it calls a follower current that has only the Raft log,
+/// and has yet to fetch the messages of a snapshot.
+pub(super) async fn replica_standing(
+    server: SocketAddr,
+    timeout: Duration,
+) -> io::Result<Standing> {
+    let mut connection = Connection::open(server).await?;
+    let Some(info) = stream::info(&mut connection, "-").await.map_err(io::Error::other)? else {
+        return Ok(Standing::default());
+    };
+    if info.excludes(&connection.server) {
+        return Ok(Standing::at(false, info.state.last_seq));
+    }
+    let last_seq = replica::last_seq(&mut connection, timeout).await.map_err(io::Error::other)?;
+    Ok(Standing::at(info.cluster.is_led_by(&connection.server), last_seq))
+}
