@@ -123,7 +123,7 @@ enum Command {
     #[command(after_help = schema::EXAMPLE)]
     Schema,
     /// List the servers that schism can test besides its own, and say which are installed
-    Targets,
+    Targets(targets::TargetsArguments),
     /// Test a client of your own, in any language, before a suite uses it
     Adapter(adapter::AdapterArguments),
     /// List the faults that a suite can inject, with parameters and evidence
@@ -233,7 +233,7 @@ fn run_command_line() -> u8 {
         Some(Command::Serve(arguments)) => serve::serve(&arguments),
         Some(Command::Suites(arguments)) => suites(&arguments),
         Some(Command::Schema) => schema::schema(),
-        Some(Command::Targets) => targets::targets(),
+        Some(Command::Targets(arguments)) => targets::targets(&arguments),
         Some(Command::Adapter(arguments)) => adapter::adapter(&arguments),
         Some(Command::Faults(arguments)) => faults::faults(&arguments),
         Some(Command::Bugs(arguments)) => bugs::bugs(&arguments),

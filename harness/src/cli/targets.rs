@@ -1,12 +1,19 @@
-//! `schism targets`: lists the servers that schism can start, and says which are installed.
+//! `schism targets`: lists the servers that schism can start, says which are installed, or prints one.
 
 use super::{Failure, say};
 use crate::cluster::skew::find_program;
 use crate::plan::suite::{Embedded, OF_TARGETS, Suite};
 use crate::plan::targets::{READY_MADE, Target};
 
-const HINT: &str =
-    "\nAny other server: docs/targets.md says how a suite starts it, and how clients speak to it.";
+const HINT: &str = "\n`schism targets NAME` prints a definition.\n\
+    Any other server: docs/targets.md says how a suite starts it, and how clients speak to it.";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct TargetsArguments {
+    /// Print this target's definition, to copy into `cluster.target` of a suite
+    #[arg(value_parser = READY_MADE.map(|made| made.name))]
+    name: Option<String>,
+}
 
 /// Whether a suite tests the servers of this target.
 fn is_for(suite: &Embedded, target: &str) -> bool {
@@ -15,7 +22,13 @@ fn is_for(suite: &Embedded, target: &str) -> bool {
 }
 
 /// Prints each ready-made target with its program, or with the command that installs it, and its suites.
-pub(crate) fn targets() -> Result<u8, Failure> {
+/// With a name, prints the definition of that target instead.
+pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
+    if let Some(made) = READY_MADE.iter().find(|made| arguments.name.as_deref() == Some(made.name))
+    {
+        say(made.text.trim_end())?;
+        return Ok(0);
+    }
     for made in READY_MADE {
         let target = Target::Named(made.name.to_owned()).resolve().ok().flatten();
         let program = target.and_then(|target| target.program().map(str::to_owned));

@@ -42,16 +42,23 @@ impl Clients {
         matches!(self.speaks, Speaks::Command(_))
     }
 
+    /// Returns the addresses in the order of the node numbers: n10 after n2.
+    fn addresses(&self) -> Vec<SocketAddr> {
+        let mut nodes: Vec<_> = self.nodes.iter().collect();
+        nodes.sort_by_key(|(name, _)| name.len());
+        nodes.into_iter().map(|(_, address)| *address).collect()
+    }
+
     /// Returns the connector for the clients of a workload.
     pub(super) fn connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
-        let nodes: Vec<SocketAddr> = self.nodes.values().copied().collect();
+        let nodes = self.addresses();
         let connector = workload.connector_to(&self.speaks, &nodes);
         connector.expect("the suite was checked for what its target cannot do")
     }
 
     /// Returns the connector for the final reads of a workload.
     pub(super) fn final_connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
-        let nodes: Vec<SocketAddr> = self.nodes.values().copied().collect();
+        let nodes = self.addresses();
         let connector = workload.final_connector_to(&self.speaks, &nodes);
         connector.expect("the suite was checked for what its target cannot do")
     }

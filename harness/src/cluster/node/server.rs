@@ -83,12 +83,17 @@ impl Server {
     ) -> Result<Server> {
         let home = std::path::absolute(place.home);
         let home = home.context("failed to find the working directory")?;
-        let members =
-            addresses.iter().map(|(node, &ip)| Member { node: node.clone(), ip, addresses: None });
+        // Not in the order of `addresses`, where n10 comes before n2.
+        let names = plan.suite.node_names();
+        let members = names.iter().map(|node| Member {
+            node: node.clone(),
+            ip: addresses[node],
+            addresses: None,
+        });
         let ip = addresses[name];
         let seat = Seat {
             node: name.to_owned(),
-            number: addresses.keys().position(|other| other == name).unwrap_or_default() + 1,
+            number: names.iter().position(|other| other == name).unwrap_or_default() + 1,
             ip,
             data: disk_of(&home),
             home: home.clone(),

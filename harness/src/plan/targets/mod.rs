@@ -38,7 +38,7 @@ const PORT: u16 = 7000;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReadyMade {
     pub(crate) name: &'static str,
-    text: &'static str,
+    pub(crate) text: &'static str,
     /// The package of Debian that has its program.
     pub(crate) package: &'static str,
 }

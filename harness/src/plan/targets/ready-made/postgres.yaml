@@ -1,4 +1,4 @@
-# PostgreSQL: a primary with streaming replicas. Debian: postgresql.
+# PostgreSQL 12 or later: a primary with streaming replicas. Debian: postgresql.
 program: postgres
 port: 5432
 files:
@@ -26,6 +26,10 @@ files:
     set -eu
     bin=$(dirname "$(readlink -f "$(command -v {{program|quote}})")")
     data={{data|quote}}
+    case $("$bin/postgres" --version) in
+      *"(PostgreSQL) "9.* | *"(PostgreSQL) "1[01].*) echo "this target needs PostgreSQL 12 or later" >&2; exit 1 ;;
+      *"(PostgreSQL) "12.*) sed -i 's/^wal_keep_size = 1GB/wal_keep_segments = 64/' {{home|quote}}/postgresql.conf ;;
+    esac
     # A primary that has lost its data must not begin anew: it waits until another has taken its place.
     while [ -e {{home|quote}}/wiped ] && [ ! -e "$data/ready" ] && [ "$(cat {{home|quote}}/leader)" = '{{ip}}' ]; do
       sleep 0.2

@@ -20,9 +20,15 @@ start: ["{{program}}", "{{home}}/redis.conf"]
 setup:
   - sh
   - -c
-  - >-
-    redis-cli --cluster create {% for m in members %}{{m.ip}}:{{port}} {% endfor %}
-    --cluster-replicas 1 --cluster-yes
+  - |
+    # Prefers the client that is installed beside the server.
+    bin=$(dirname "$(readlink -f "$(command -v {{program|quote}})")")
+    for cli in "$bin/redis-cli" "$bin/valkey-cli" redis-cli valkey-cli; do
+      command -v "$cli" > /dev/null || continue
+      exec "$cli" --cluster create {% for m in members %}{{m.ip}}:{{port}} {% endfor %}--cluster-replicas 1 --cluster-yes
+    done
+    echo "neither redis-cli nor valkey-cli is in $bin or in PATH" >&2
+    exit 1
 client: redis-cluster
 marks:
   full-resync: { log: Full resync from }
