@@ -20,6 +20,10 @@ use crate::operation::Operation;
 use crate::prose::{LabelledOperations, enumerate, ms, shorten};
 use crate::tally::{Judgement, Tally};
 
+/// The first word of the version of a copy that its client did not read, but inferred from an answer
+/// for the whole cluster. Such copies can show a loss, but not that replicas agree.
+const INFERRED: &str = "INFERRED";
+
 /// Checks that all replicas of each key hold the same data.
 pub struct Convergence {
     keyspace: Keyspace,
@@ -46,6 +50,9 @@ impl Convergence {
             ),
             (Some(anomaly), _) => Judgement::Broken(vec![anomaly]),
             (None, Some(lack)) => Judgement::Open(lack),
+            (None, None) if copies.held.iter().any(is_inferred) => {
+                Judgement::Open("its replicas were not read individually".to_owned())
+            }
             (None, None) => Judgement::Kept,
         }
     }
@@ -81,6 +88,10 @@ impl Checker for Convergence {
         }
         finding
     }
+}
+
+fn is_inferred(copy: &Act<'_>) -> bool {
+    copy.version().is_some_and(|version| version.starts_with(INFERRED))
 }
 
 /// Whether an update was still running while `copies` were read, so that they may legitimately

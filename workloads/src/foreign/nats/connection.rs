@@ -6,6 +6,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -62,6 +63,18 @@ pub(super) struct Message {
     body: Vec<u8>,
 }
 
+impl Message {
+    /// Parses a reply of JetStream.
+    fn parse<T: DeserializeOwned>(&self) -> Result<T, Error> {
+        let reply: serde_json::Value =
+            serde_json::from_slice(&self.body).map_err(io::Error::from)?;
+        match reply.get("error") {
+            Some(error) => Err(Error::Api(ApiError::deserialize(error).map_err(io::Error::from)?)),
+            None => Ok(T::deserialize(reply).map_err(io::Error::from)?),
+        }
+    }
+}
+
 #[derive(Deserialize)]
 struct ServerInfo {
     server_name: String,
@@ -93,22 +106,46 @@ impl Connection {
         payload: &str,
     ) -> Result<T, Error> {
         self.send(subject, payload).await?;
-        let body = loop {
+        loop {
             let message = self.receive().await?;
             if message.subject == self.reply_subject() {
-                break message.body;
+                return message.parse();
             }
-        };
-        let reply: serde_json::Value = serde_json::from_slice(&body).map_err(io::Error::from)?;
-        match reply.get("error") {
-            Some(error) => Err(Error::Api(ApiError::deserialize(error).map_err(io::Error::from)?)),
-            None => Ok(T::deserialize(reply).map_err(io::Error::from)?),
+        }
+    }
+
+    /// Repeats a request until a reply `is_wanted`: after each other reply, and after `interval` without
+    /// one. So the requests overlap on slow links, and one that is never answered blocks no other.
+    pub(super) async fn request_until<T: DeserializeOwned>(
+        &mut self,
+        subject: &str,
+        payload: &str,
+        interval: Duration,
+        is_wanted: impl Fn(&T) -> bool,
+    ) -> Result<T, Error> {
+        self.last += 1;
+        loop {
+            self.publish(subject, payload).await?;
+            // Unlike `receive`, `fill_buf` loses no input when it is cancelled.
+            while tokio::time::timeout(interval, self.stream.fill_buf()).await.is_ok() {
+                let message = self.read_frame().await?;
+                if let Some(message) = message.filter(|it| it.subject == self.reply_subject()) {
+                    match message.parse()? {
+                        reply if is_wanted(&reply) => return Ok(reply),
+                        _ => break,
+                    }
+                }
+            }
         }
     }
 
     /// Publishes `payload` with a new reply subject.
     pub(super) async fn send(&mut self, subject: &str, payload: &str) -> io::Result<()> {
         self.last += 1;
+        self.publish(subject, payload).await
+    }
+
+    async fn publish(&mut self, subject: &str, payload: &str) -> io::Result<()> {
         let reply_to = self.reply_subject();
         let message = format!("PUB {subject} {reply_to} {}\r\n{payload}\r\n", payload.len());
         self.stream.write_all(message.as_bytes()).await
@@ -117,33 +154,42 @@ impl Connection {
     /// Returns the next message. A status message for the last request is an error.
     pub(super) async fn receive(&mut self) -> Result<Message, Error> {
         loop {
-            let mut line = String::new();
-            if self.stream.read_line(&mut line).await? == 0 {
-                return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
+            if let Some(message) = self.read_frame().await? {
+                return Ok(message);
             }
-            let words: Vec<&str> = line.split_whitespace().collect();
-            let (subject, reply_to, header_bytes, bytes) = match words[..] {
-                ["MSG", subject, _, ref reply_to @ .., bytes] => (subject, reply_to, "0", bytes),
-                ["HMSG", subject, _, ref reply_to @ .., header_bytes, bytes] => {
-                    (subject, reply_to, header_bytes, bytes)
-                }
-                ["PING"] => {
-                    self.stream.write_all(b"PONG\r\n").await?;
-                    continue;
-                }
-                ["-ERR", ..] => return Err(Error::other(line.trim_end())),
-                _ => continue,
-            };
-            let length = |word: &str| word.parse::<u32>().map_err(io::Error::other);
-            let (header_bytes, bytes) = (length(header_bytes)? as usize, length(bytes)? as usize);
-            let mut header = vec![0; bytes + 2];
-            self.stream.read_exact(&mut header).await?;
-            header.truncate(bytes);
-            let body = header.split_off(header_bytes.min(bytes));
-            return match status(&header) {
-                Some(status) if subject == self.reply_subject() => Err(Error::Status(status)),
-                _ => Ok(Message { subject: subject.to_owned(), reply_to: reply_to.concat(), body }),
-            };
+        }
+    }
+
+    /// Reads one frame, and returns it if it is a message.
+    async fn read_frame(&mut self) -> Result<Option<Message>, Error> {
+        let mut line = String::new();
+        if self.stream.read_line(&mut line).await? == 0 {
+            return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
+        }
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let (subject, reply_to, header_bytes, bytes) = match words[..] {
+            ["MSG", subject, _, ref reply_to @ .., bytes] => (subject, reply_to, "0", bytes),
+            ["HMSG", subject, _, ref reply_to @ .., header_bytes, bytes] => {
+                (subject, reply_to, header_bytes, bytes)
+            }
+            ["PING"] => {
+                self.stream.write_all(b"PONG\r\n").await?;
+                return Ok(None);
+            }
+            ["-ERR", ..] => return Err(Error::other(line.trim_end())),
+            _ => return Ok(None),
+        };
+        let length = |word: &str| word.parse::<u32>().map_err(io::Error::other);
+        let (header_bytes, bytes) = (length(header_bytes)? as usize, length(bytes)? as usize);
+        let mut header = vec![0; bytes + 2];
+        self.stream.read_exact(&mut header).await?;
+        header.truncate(bytes);
+        let body = header.split_off(header_bytes.min(bytes));
+        match status(&header) {
+            Some(status) if subject == self.reply_subject() => Err(Error::Status(status)),
+            _ => {
+                Ok(Some(Message { subject: subject.to_owned(), reply_to: reply_to.concat(), body }))
+            }
         }
     }
 

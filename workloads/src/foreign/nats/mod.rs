@@ -104,8 +104,8 @@ impl NatsClient {
     /// The version is a hash of the order of the messages, on which all replicas must agree.
     async fn read_replica(&mut self, key: &str) -> Result<Answer, Error> {
         let Some(info) = stream::info(&mut self.connection, key).await? else {
-            // The stream is lost, with all its messages.
-            return Ok((Value::Set(Vec::new()), Some("no stream".to_owned())));
+            // The stream is lost, with all its messages. This version makes convergence unknown.
+            return Ok((Value::Set(Vec::new()), Some("INFERRED no stream".to_owned())));
         };
         if info.excludes(&self.connection.server) {
             return Err(Error::Unsent(format!("{NOT_REPLICA} the stream is on other servers")));

@@ -15,6 +15,9 @@ use super::stream::{Placement, STREAM, filter};
 
 /// The status that ends a pull request when it expires.
 const EXPIRED: u16 = 408;
+/// The least number of consumers that are requested within a timeout. With five replicas, all miss
+/// the wanted server once in 800 times.
+const ATTEMPTS: u32 = 30;
 
 #[derive(Deserialize)]
 struct Consumer {
@@ -82,12 +85,9 @@ async fn local_consumer(
     });
     let request = json!({ "stream_name": STREAM, "config": config }).to_string();
     let subject = format!("$JS.API.CONSUMER.CREATE.{STREAM}");
-    loop {
-        let consumer: Consumer = connection.request(&subject, &request).await?;
-        if consumer.cluster.is_led_by(&connection.server) {
-            return Ok(consumer);
-        }
-    }
+    let server = connection.server.clone();
+    let is_local = |consumer: &Consumer| consumer.cluster.is_led_by(&server);
+    connection.request_until(&subject, &request, timeout / ATTEMPTS, is_local).await
 }
 
 fn nanos(duration: Duration) -> i64 {

@@ -7,7 +7,8 @@ mod redis;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use checker::{Function, Value};
+use checker::{Checker, Convergence, Function, History, Value, Verdict};
+use serde_json::json;
 use serde_yaml::with::singleton_map;
 use workloads::{Client, Completion, Invocation, Speaks, WorkloadSpec};
 
@@ -33,5 +34,31 @@ async fn invoke(client: &mut dyn Client, f: Function) -> String {
         Completion::Ok(value, _) => format!("ok {value}"),
         Completion::Fail(error) => format!("fail {error}"),
         Completion::Info(error) => format!("info {error}"),
+    }
+}
+
+#[test]
+fn convergence_needs_an_individual_answer_of_each_node() {
+    for (version, error, expected) in [
+        ("a", "NOTREPLICA", Verdict::Valid),
+        ("a", "CLUSTERDOWN", Verdict::Unknown),
+        ("INFERRED no stream", "NOTREPLICA", Verdict::Unknown),
+    ] {
+        let mut events = [
+            json!({ "type": "invoke", "node": "n1" }),
+            json!({ "type": "ok", "node": "n1", "value": [], "version": version }),
+            json!({ "type": "invoke", "node": "n2" }),
+            json!({ "type": "fail", "node": "n2", "error": error }),
+        ];
+        for (time, event) in events.iter_mut().enumerate() {
+            event["time"] = json!(time);
+            event["process"] = json!(0);
+            event["f"] = json!("read-replica");
+            event["key"] = json!("k:1");
+        }
+        let history =
+            History::parse(events.map(|it| it.to_string()).join("\n").as_bytes()).unwrap();
+        let checker = Convergence::new("k").with_replicas(Speaks::RedisCluster.replicas(2));
+        assert_eq!(checker.check(&history).verdict, expected, "{version}, {error}");
     }
 }

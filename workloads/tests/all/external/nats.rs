@@ -30,7 +30,9 @@ async fn serve(listener: TcpListener, mut script: Script) -> io::Result<()> {
     while let Some(line) = lines.next_line().await? {
         if let ["PUB", subject, inbox, _] = line.split(' ').collect::<Vec<_>>()[..] {
             let (_, replies) = script.iter_mut().find(|(it, _)| subject.starts_with(*it)).unwrap();
-            writer.write_all(replies.remove(0).replace("INBOX", inbox).as_bytes()).await?;
+            if !replies.is_empty() {
+                writer.write_all(replies.remove(0).replace("INBOX", inbox).as_bytes()).await?;
+            }
         }
     }
     Ok(())
@@ -76,7 +78,8 @@ fn consumer(server: &str, stored: u64) -> String {
 
 #[tokio::test]
 async fn a_follower_that_its_leader_calls_current_reports_its_own_progress() {
-    let consumers = vec![consumer("n2", 9), consumer("n1", 4)];
+    // The second request is never answered.
+    let consumers = vec![consumer("n2", 9), String::new(), consumer("n1", 4)];
     let server = start([(INFO, info(Some("n2"), "n1", 9)), (CREATE, consumers)]).await;
     let standing = Speaks::Nats.replica_standing(server, TIMEOUT).await.unwrap().unwrap();
     assert_eq!(standing.progress, "4");
