@@ -18,7 +18,7 @@ const FUZZ_SECONDS_PER_TARGET: &str = "600";
 const FUZZ_SEEDS: &[(&str, &str)] = &[
     ("history", "checker/tests/histories"),
     ("history", "checker/testdata"),
-    ("history", "fuzz/seeds"),
+    ("history", "ci/fuzz/seeds"),
     ("suite", "ci/suites"),
     ("suite", "harness/tests/compat"),
 ];
@@ -62,17 +62,17 @@ pub fn run(root: &Path, parts: &[String], report: impl Fn(&str)) -> Result<()> {
 
 fn fuzz(root: &Path, target: &str, seconds: &str) -> Result<()> {
     // libFuzzer writes new inputs to the first directory, and only reads the others.
-    let corpus = root.join("fuzz/corpus").join(target);
+    let corpus = root.join("ci/fuzz/corpus").join(target);
     std::fs::create_dir_all(&corpus).context("failed to create the corpus directory")?;
     let seeds = FUZZ_SEEDS.iter().filter(|(name, _)| *name == target).map(|(_, path)| path);
     // A sanitizer needs a nightly compiler, and finds little in safe Rust.
-    let mut fuzz = cargo(root, &format!("fuzz run --sanitizer none {target}"));
+    let mut fuzz = cargo(root, &format!("fuzz run --fuzz-dir ci/fuzz --sanitizer none {target}"));
     fuzz.arg(corpus).args(seeds).args(["--", "-max_len=4096", "-timeout=60"]);
     command::run(fuzz.arg(format!("-max_total_time={seconds}")))
 }
 
 fn list_fuzz_targets(root: &Path) -> Result<String> {
-    output(&mut cargo(root, "fuzz list")).context(
+    output(&mut cargo(root, "fuzz list --fuzz-dir ci/fuzz")).context(
         "fuzzing needs cargo-fuzz: run `cargo install cargo-fuzz --locked`, or name the other parts",
     )
 }

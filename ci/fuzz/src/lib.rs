@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! cargo install cargo-fuzz
-//! cd store && cargo +nightly fuzz run log -- -max_total_time=300      (or: table, manifest)
+//! cargo ci soak fuzz
 //! ```
 //!
 //! A fuzzer cannot guess a checksum. Where the first byte of an input is odd, `log` and `manifest` seal
