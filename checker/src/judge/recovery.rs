@@ -8,9 +8,13 @@
 //! info unserved {"node":"n2","key":"register:7","error":"UNAVAILABLE …"}
 //! ```
 
+use super::starvation::stalled;
 use crate::event::Note;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::history::History;
+
+/// A stall of the harness of this length can explain a missed deadline.
+const LONG_STALL_MS: u64 = 1000;
 
 /// Checks that the cluster came to rest after the last fault, and serves clients again.
 #[derive(Clone, Copy, Debug, Default)]
@@ -26,6 +30,10 @@ impl Checker for Recovery {
         let unrest = rest.filter(|note| note.get("at rest").is_some_and(|it| it == false));
         let unserved = history.notes("unserved").map(unserved);
         let anomalies: Vec<Anomaly> = unrest.map(restless).into_iter().chain(unserved).collect();
+        if let Some(stall) = stalled(history, LONG_STALL_MS).filter(|_| !anomalies.is_empty()) {
+            let summary = format!("the cluster missed its deadline, but {stall}");
+            return Finding::new(self.name(), Verdict::Unknown, summary);
+        }
         let (verdict, summary) = match (rest, anomalies.is_empty()) {
             (None, _) => (Verdict::Unknown, "not observed whether the cluster recovered"),
             (_, true) => (Verdict::Valid, "the cluster recovered after the last fault"),

@@ -280,12 +280,22 @@ impl Cluster {
     }
 
     /// Shuts down all nodes at the same time, and writes how each ended beside its log.
-    pub async fn stop(self) -> Result<()> {
+    pub async fn stop(mut self) -> Result<()> {
         self.stop_with_assertions().await.map(drop)
     }
 
+    /// Returns the assertions so far of the nodes on this machine. A host may be lost, and not answer.
+    pub(crate) fn local_assertions(&mut self) -> BTreeMap<String, Assertions> {
+        let local = self.nodes.iter_mut().filter(|(_, node)| node.runner.local_disk().is_some());
+        let reported = local.filter_map(|(name, node)| {
+            let assertions: Assertions = node.runner.ask(Request::Assertions).ok()?;
+            (!assertions.is_empty()).then(|| (name.clone(), assertions))
+        });
+        reported.collect()
+    }
+
     /// Stops the cluster, and returns the assertions of each node that has reported any.
-    pub(crate) async fn stop_with_assertions(mut self) -> Result<BTreeMap<String, Assertions>> {
+    pub(crate) async fn stop_with_assertions(&mut self) -> Result<BTreeMap<String, Assertions>> {
         let stops = self.nodes.iter_mut().map(|(name, node)| async move {
             node.stop().await.with_context(|| format!("failed to stop node {name}"))
         });

@@ -2,40 +2,35 @@
 //!
 //! Clients get no replies during such a stall, and the kernel does not count it as a wait for a CPU.
 
-use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread;
 use std::time::{Duration, Instant};
-
-use anyhow::Result;
-use tokio::task::{JoinHandle, spawn_blocking};
 
 const TICK: Duration = Duration::from_millis(50);
 
-/// A measurement in progress. Dropping it ends the measurement.
-pub(crate) struct StallWatch {
-    running: Sender<()>,
-    thread: JoinHandle<Duration>,
-}
+/// A measurement in progress: the time of the last tick, and the longest stall. Dropping it ends the
+/// measurement.
+pub(crate) struct StallWatch(Arc<Mutex<(Instant, Duration)>>);
 
 impl StallWatch {
     pub(crate) fn start() -> StallWatch {
-        let (running, stopped) = channel();
-        let (mut longest, mut last) = (Duration::ZERO, Instant::now());
-        let thread = spawn_blocking(move || {
-            loop {
-                let is_last = stopped.recv_timeout(TICK) != Err(RecvTimeoutError::Timeout);
-                let now = Instant::now();
-                (longest, last) = (longest.max((now - last).saturating_sub(TICK)), now);
-                if is_last {
-                    return longest;
-                }
+        let state = Arc::new(Mutex::new((Instant::now(), Duration::ZERO)));
+        let watched = Arc::downgrade(&state);
+        thread::spawn(move || {
+            while let Some(state) = watched.upgrade() {
+                StallWatch(state).longest();
+                thread::sleep(TICK);
             }
         });
-        StallWatch { running, thread }
+        StallWatch(state)
     }
 
-    /// Returns the longest stall.
-    pub(crate) async fn finish(self) -> Result<Duration> {
-        drop(self.running);
-        Ok(self.thread.await?)
+    /// Returns the longest stall so far, including one that has just ended.
+    pub(crate) fn longest(&self) -> Duration {
+        let (last, longest) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = Instant::now();
+        *longest = (now - *last).saturating_sub(TICK).max(*longest);
+        *last = now;
+        *longest
     }
 }

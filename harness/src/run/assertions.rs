@@ -10,8 +10,7 @@ use workloads::antithesis::Assertions;
 use super::clients::Clients;
 use super::nemesis::Nemesis;
 
-/// Records the assertions of `nodes`; those that failed in a client are operations already. Returns
-/// the coverage marks of both.
+/// Records the assertions of `nodes` and `clients`, and returns their coverage marks.
 pub(super) fn record(
     nemesis: &Nemesis,
     nodes: BTreeMap<String, Assertions>,
@@ -23,14 +22,19 @@ pub(super) fn record(
         all.merge(assertions);
     }
     for workload in &clients.workloads {
-        all.merge(workload.assertions());
+        let assertions = workload.assertions();
+        if assertions.iter().any(|(_, it)| it.violation.is_some()) {
+            nemesis.assertions("a client", &assertions)?;
+        }
+        all.merge(assertions);
     }
-    let unevaluated = all
-        .iter()
-        .filter(|(_, it)| it.must_be_evaluated && it.passes == 0 && it.violation.is_none());
+    let unevaluated = all.iter().filter(|(_, it)| {
+        (it.must_be_evaluated || it.is_coverage) && it.passes == 0 && it.violation.is_none()
+    });
     let messages = unevaluated.map(|(message, _)| format!("{message:?}")).join(", ");
     if !messages.is_empty() {
-        nemesis.not_checked(&format!("assertions that were never evaluated: {messages}"))?;
+        nemesis
+            .not_checked(&format!("assertions that were never evaluated as true: {messages}"))?;
     }
     let marks = all.iter().filter(|(_, it)| it.is_coverage).map(|(message, it)| {
         (message.to_owned(), Hits { about: "an Antithesis assertion".to_owned(), hits: it.passes })

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::{Budget, History, Verdict};
+use checker::{Budget, Function, History, Verdict};
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep_until};
+use workloads::promise::Datatype;
 use workloads::{Invocation, Workload};
 
 use super::final_reads::FinalReads;
@@ -32,7 +33,25 @@ impl Conductor<'_> {
                 .iter()
                 .try_for_each(|it| self.nemesis.not_checked(it))?;
         }
+        self.record_refusals(history.operations().len())?;
         self.record_crashes()
+    }
+
+    /// Lists final transactions that a node has never answered. The checkers of replica reads notice
+    /// such gaps themselves. `start` is the number of earlier operations.
+    fn record_refusals(&self, start: usize) -> Result<()> {
+        if self.clients.workloads.iter().all(|it| it.datatype() != Datatype::Transactional) {
+            return Ok(());
+        }
+        let history = self.history()?;
+        let reads = history.operations()[start..].iter().filter(|it| it.f != Function::ReadReplica);
+        let last = reads.rev().unique_by(|&it| (&it.node, &it.key, it.argument.to_string()));
+        for read in last.filter(|it| !it.is_ok()).unique_by(|&it| (&it.node, &it.key)) {
+            let [node, key, error] =
+                [&read.node, &read.key, &read.error].map(|it| it.as_deref().unwrap_or_default());
+            self.nemesis.not_checked(&format!("the final state of {key} on {node}: {error}"))?;
+        }
+        Ok(())
     }
 
     /// Runs the final transactions. A subprocess client may read an old snapshot on all nodes alike,

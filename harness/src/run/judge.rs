@@ -22,7 +22,10 @@ pub fn read_history(path: &Path) -> Result<History> {
 pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding> {
     let last = configuration::at_end(plan, history);
     let mut checkers = promises(&last.applied_to(&plan.suite), budget);
-    checkers.retain(|it| it.name() != "assertions" || history.notes("assertions").next().is_some());
+    checkers.retain(|it| it.name() != "assertions");
+    if history.notes("assertions").next().is_some() {
+        checkers.push(Box::<checker::Assertions>::default());
+    }
     let faults = checker::Faults::new().at_least(plan.faults.len()).left_out(plan.left_out());
     checkers.push(Box::new(faults));
     checkers.push(Box::new(checker::Quiescence));

@@ -68,6 +68,8 @@ use crate::run::workers::Workers;
 /// operations.
 const GLANCE: Duration = Duration::from_millis(50);
 const QUICK_GLANCE: Duration = Duration::from_millis(5);
+/// A stall of the harness of this length can make a healthy server miss a deadline.
+const LONG_STALL: Duration = Duration::from_secs(1);
 /// From which size on the user is told what the nodes leave on the disk.
 const LARGE_MEGABYTES: u64 = 100;
 
@@ -108,6 +110,8 @@ async fn conduct(
         cluster,
         recorder,
         looked: None,
+        stalls: StallWatch::start(),
+        is_complete: false,
     };
     conductor.clients.can_connect().await?;
     conductor
@@ -120,13 +124,16 @@ async fn conduct(
     if is_at_rest && plan.suite.must_recover {
         conductor.probe_service().await?;
     }
-    let Conductor { cluster, recorder, nemesis, clients, .. } = conductor;
+    conductor.record_late_stall()?;
+    let Conductor { cluster, recorder, nemesis, clients, is_complete, .. } = &mut conductor;
     progress.phase("stopping");
     let counters = scrapers.finish().await;
-    let mut marks = assertions::record(&nemesis, cluster.stop_with_assertions().await?, &clients)?;
+    let mut marks = assertions::record(nemesis, cluster.stop_with_assertions().await?, clients)?;
     marks.extend(marks::collect(&plan.suite, directory, &counters)?);
     nemesis.marks(&marks)?;
+    *is_complete = true;
     recorder.finish()?;
+    drop(conductor);
     let nodes = directory.path().join("nodes");
     let megabytes = disk::measure(&nodes).map_or(0, |found| found.bytes >> 20);
     if megabytes >= LARGE_MEGABYTES {
@@ -168,6 +175,21 @@ struct Conductor<'p> {
     recorder: Recorder,
     /// Time of the conductor's last check.
     looked: Option<Instant>,
+    stalls: StallWatch,
+    /// Whether the history has all its events.
+    is_complete: bool,
+}
+
+impl Drop for Conductor<'_> {
+    /// Records what the verdict on a run depends on that was interrupted or has failed.
+    fn drop(&mut self) {
+        if self.is_complete {
+            return;
+        }
+        // The cause of the early end is the error to report.
+        let _ = self.record_late_stall();
+        let _ = assertions::record(&self.nemesis, self.cluster.local_assertions(), &self.clients);
+    }
 }
 
 impl Conductor<'_> {
@@ -175,7 +197,6 @@ impl Conductor<'_> {
     async fn work(&mut self) -> Result<()> {
         let seats = self.take_seats().await;
         let delays = self.cluster.watch_delays(self.directory.path()).await?;
-        let stalls = StallWatch::start();
         let start = Instant::now();
         let (stop, stopped) = watch::channel(false);
         let open = OpenLoops::new(self.plan, start, self.recorder.clock())?;
@@ -191,7 +212,7 @@ impl Conductor<'_> {
         }
         self.nemesis.arrivals(open.finish(self.plan, end).await)?;
         self.starvation.delays = delays.finish().await?;
-        self.starvation.stall = Some(stalls.finish().await?);
+        self.starvation.stall = Some(self.stalls.longest());
         self.nemesis.starved(&self.starvation)?;
         let wan = self.plan.suite.wan();
         wan.map_or(Ok(()), |wan| {
@@ -270,6 +291,15 @@ impl Conductor<'_> {
         failover.look(&mut self.cluster, &self.nemesis).await?;
         self.nemesis.note_failover(!failover.is_settled());
         Ok(())
+    }
+
+    /// Records the measurements of the machine again, if they lack a long stall of the harness.
+    fn record_late_stall(&mut self) -> Result<()> {
+        let stall = self.stalls.longest();
+        if stall < LONG_STALL || self.starvation.stall.replace(stall) == Some(stall) {
+            return Ok(());
+        }
+        self.nemesis.starved(&self.starvation)
     }
 
     /// Records the nodes that have ended by themselves since the last call.

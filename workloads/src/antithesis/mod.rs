@@ -36,10 +36,13 @@ pub struct Assertion {
 }
 
 impl Assertions {
-    /// Parses the output of an SDK. Other events and a line that a kill has torn are skipped.
+    /// Parses the output of an SDK. Other events are skipped.
     fn parse(output: &str) -> Assertions {
         let mut assertions = Assertions::default();
-        for line in output.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
+        for line in output
+            .lines()
+            .filter_map(|line| serde_json::from_str(line).ok().or_else(|| salvage(line)))
+        {
             // Early releases of the Rust SDK write the event without its wrapper.
             let event = line.get("antithesis_assert").unwrap_or(&line);
             let message = event["message"].as_str().or(event["id"].as_str()).unwrap_or_default();
@@ -95,6 +98,19 @@ impl Assertion {
     }
 }
 
+/// Returns the deciding fields of a line that is not valid JSON, because a kill has torn it or its
+/// details have a lone surrogate.
+fn salvage(line: &str) -> Option<Value> {
+    let field = |name: &str| {
+        let (_, rest) = line.split_once(&format!("\"{name}\":"))?;
+        Value::deserialize(&mut serde_json::Deserializer::from_str(rest)).ok()
+    };
+    Some(serde_json::json!({
+        "assert_type": field("assert_type")?, "hit": field("hit")?, "must_hit": field("must_hit")?,
+        "condition": field("condition")?, "message": field("message"),
+    }))
+}
+
 fn describe(message: &str, event: &Value) -> String {
     let (location, details) = (&event["location"], &event["details"]);
     let file = location["file"].as_str().filter(|file| !file.is_empty());
@@ -113,6 +129,16 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_violation_counts_although_its_details_cannot_be_parsed() {
+        let start =
+            r#"{"condition": false, "must_hit": true, "hit": true, "assert_type": "always", "#;
+        for end in [r#""details": {"file": "\udcff"}}"#, r#""deta"#] {
+            let parsed = Assertions::parse(&format!("{start}{end}"));
+            assert!(parsed.iter().any(|(_, it)| it.violation.is_some()), "{end}");
+        }
+    }
 
     #[test]
     fn only_a_false_always_and_a_reached_unreachable_are_violations() {

@@ -198,8 +198,14 @@ impl CommandClient {
         let line = format!("{message}\n");
         let ended = |_| broken("has ended; see its messages above".to_owned());
         self.input.write_all(line.as_bytes()).await.map_err(ended)?;
-        let patience = self.timeout + if name == "init" { START_GRACE } else { GRACE };
-        let answer = tokio::time::timeout(patience, self.output.next_line()).await;
+        let grace = if name == "init" { START_GRACE } else { GRACE };
+        let patience = self.timeout + grace;
+        // Two waits, so that a stall of the whole machine uses up only one of them.
+        let answer =
+            match tokio::time::timeout(self.timeout + grace / 2, self.output.next_line()).await {
+                Err(_) => tokio::time::timeout(grace / 2, self.output.next_line()).await,
+                answer => answer,
+            };
         let answer = answer.map_err(|_| {
             let limit = self.timeout;
             broken(format!(

@@ -181,16 +181,30 @@ impl Workload for TestTemplate {
     }
 
     fn assertions(&self) -> Assertions {
-        self.0.assertions().clone()
+        self.0.assertions()
     }
 
     fn not_checked(&self, history: &History) -> Vec<String> {
-        let (started, mut names) =
-            (history.keys(KEYSPACE), programs(&self.0.options.directory).unwrap_or_default());
-        names.retain(|name| !started.contains(&&*run_of(name).key));
-        let sentence =
-            || format!("test commands that this run did not choose: {}", names.join(", "));
-        (!names.is_empty()).then(sentence).into_iter().collect()
+        let (started, directory) = (history.keys(KEYSPACE), &self.0.options.directory);
+        let mut commands = programs(directory).unwrap_or_default();
+        let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
+        let executable =
+            entries.filter(|it| it.metadata().is_ok_and(|it| it.permissions().mode() & 0o111 != 0));
+        let mut ignored: Vec<String> =
+            executable.map(|it| it.file_name().to_string_lossy().into_owned()).collect();
+        ignored.retain(|name| {
+            !commands.contains(name)
+                && !name.starts_with(['.', '_'])
+                && !name.starts_with("helper_")
+        });
+        ignored.sort();
+        commands.retain(|name| !started.contains(&&*run_of(name).key));
+        let lists = [
+            ("test commands that this run did not choose", commands),
+            ("programs and folders that are not named like a test command or `helper_*`", ignored),
+        ];
+        let lists = lists.iter().filter(|(_, names)| !names.is_empty());
+        lists.map(|(what, names)| format!("{what}: {}", names.join(", "))).collect()
     }
 
     fn last(&self) -> Vec<Invocation> {

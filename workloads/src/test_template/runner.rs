@@ -29,16 +29,31 @@ pub(super) struct Shared {
     /// Locked by a serial driver, and shared by parallel ones.
     drivers: RwLock<()>,
     assertions: Mutex<Assertions>,
+    /// The logs of setups, to which processes that they have left running may still write.
+    setups: Mutex<Vec<(AssertionLog, tempfile::TempDir)>>,
 }
 
 impl Shared {
     pub(super) fn new(options: TestTemplateOptions) -> Shared {
-        Shared { options, drivers: RwLock::default(), assertions: Mutex::default() }
+        Shared {
+            options,
+            drivers: RwLock::default(),
+            assertions: Mutex::default(),
+            setups: Mutex::default(),
+        }
     }
 
-    pub(super) fn assertions(&self) -> MutexGuard<'_, Assertions> {
-        self.assertions.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn assertions(&self) -> Assertions {
+        let mut all = lock(&self.assertions).clone();
+        for (log, _directory) in lock(&self.setups).iter() {
+            all.merge(log.read().unwrap_or_default());
+        }
+        all
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Opens the clients of a template.
@@ -116,14 +131,17 @@ impl Runner {
         }
         let assertions = log.read()?;
         let violation = assertions.iter().find_map(|(_, it)| it.violation.clone());
-        self.shared.assertions().merge(assertions);
+        let line = ["stderr", "stdout"].iter().find_map(|it| last_line(&scratch.path().join(it)));
+        if name.starts_with(FIRST) {
+            lock(&self.shared.setups).push((log, scratch));
+        } else {
+            lock(&self.shared.assertions).merge(assertions);
+        }
         Ok(match (violation, status) {
             (Some(violation), _) => Completion::Fail(format!("a violation: {violation}")),
             (None, None) => Completion::Info(format!("stopped after {timeout:?}")),
             (None, Some(status)) if status.success() => Completion::Ok(Value::Int(0), None),
             (None, Some(status)) => {
-                let line =
-                    ["stderr", "stdout"].iter().find_map(|it| last_line(&scratch.path().join(it)));
                 Completion::Fail(format!("{status}: {}", line.unwrap_or_default()))
             }
         })

@@ -39,7 +39,7 @@ impl Checker for LostWrites {
             _ if all == 0 => (Verdict::Unknown, "no write was committed".to_owned()),
             (0, 0) => (
                 Verdict::Valid,
-                format!("{all} written keys: no final read misses a committed write"),
+                format!("{all} written keys: no final read lacks a committed append or is empty"),
             ),
             (0, _) => (
                 Verdict::Unknown,

@@ -183,6 +183,9 @@ impl Workload for TransactionWorkload {
     fn not_checked(&self, _: &History) -> Vec<String> {
         let gap = match self.pattern {
             Pattern::Bank { .. } => "lost transfers, which leave the total unchanged",
+            Pattern::Random(_) if !self.pattern.has_lists() => {
+                "a register that falls back to an older value, unless the isolation level forbids it"
+            }
             _ if self.promises().contains(&TransactionPromise::LostWrites) => return Vec::new(),
             Pattern::Random(_) => {
                 "lost writes that the isolation level allows; add `lost-writes` to `checkers`"

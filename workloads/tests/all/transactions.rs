@@ -137,7 +137,8 @@ fn the_default_promise_follows_from_the_isolation() {
     ] {
         let checkers = workload(yaml).checkers(3, &Budget::default());
         let names: Vec<&str> = checkers.iter().map(|checker| checker.name()).collect();
-        assert_eq!(names, ["activity", promise], "{yaml}");
+        let lost_writes = yaml.starts_with("append").then_some("lost-writes");
+        assert_eq!(names, [&["activity", promise], lost_writes.as_slice()].concat(), "{yaml}");
     }
 }
 

@@ -14,7 +14,8 @@ pub(crate) async fn run(words: &[String], patience: Duration) -> Result<()> {
     let done = timeout(patience, command.output()).await;
     let done = done.map_err(|_| anyhow!("{program} did not end within {patience:?}"))?;
     let done = done.with_context(|| format!("failed to start {program}"))?;
-    let said = String::from_utf8_lossy(&done.stderr);
+    let said =
+        String::from_utf8_lossy(if done.stderr.is_empty() { &done.stdout } else { &done.stderr });
     ensure!(done.status.success(), "{program}: {}: {}", done.status, said.trim());
     Ok(())
 }

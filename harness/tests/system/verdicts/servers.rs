@@ -92,3 +92,11 @@ fn setup_waits_for_a_client_and_is_repeated_if_only_the_port_was_checked() {
     workspace.script("client", "touch asked; exec python3 client.py");
     workspace.schism("run suite.yaml", 0);
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn a_failed_assertion_counts_although_the_run_ends_early() {
+    let workspace = suite(&assertion("always", "terms grow", false), "", "");
+    workspace.script("client", "python3 client.py | sed -u '5a stray line'");
+    assert_has(&workspace.schism("run suite.yaml", 1).out, "terms grow");
+}

@@ -76,3 +76,17 @@ fn serial_drivers_of_different_clients_do_not_overlap() {
     edit_suite(&workspace, "clients: 1\n    rate: 20", "clients: 4");
     workspace.schism("run good.yaml", 0);
 }
+
+#[test]
+fn an_assertion_of_a_process_that_the_setup_has_left_running_counts() {
+    let monitor =
+        format!("mkfifo go back; (cat go; {}; echo >back) &", assertion("always", "quiet", false));
+    let workspace = template(&[
+        ("first_a", &monitor),
+        ("finally_a", "echo >go; cat back"),
+        ("finally-typo", "false"),
+    ]);
+    let report = workspace.schism("run good.yaml", 1).out;
+    assert_has(&report, r#"assertion "quiet" failed"#);
+    assert_has(&report, "finally-typo");
+}
