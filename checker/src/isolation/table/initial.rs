@@ -6,7 +6,7 @@
 //!
 //! - a read of it began before any write of the key was acknowledged;
 //! - that read ended before any write of the value began;
-//! - the value is 0, or some key evidently began with a value.
+//! - the value is 0, some key evidently began with a value, or an unknown operation came first.
 
 use hashbrown::HashMap;
 use rayon::prelude::*;
@@ -22,6 +22,7 @@ pub(super) fn infer(table: &mut Table<'_>) {
     let is_preloaded = keys.iter().any(|key| key.initial != table.ledger.initial(None))
         || candidates.iter().flatten().any(|(_, signs)| *signs == 2);
     for (key, candidates) in keys.iter_mut().zip(candidates) {
+        let is_preloaded = is_preloaded || key.unwritten == Unwritten::Elsewhere;
         let values = candidates.into_iter().map(|(value, _)| value);
         key.maybe_initial =
             values.filter(|value| is_preloaded || *value == Datum::Int(0)).collect();
@@ -59,12 +60,15 @@ fn candidates(table: &Table<'_>, key: &mut Key) -> Vec<(Datum, u8)> {
         return Vec::new();
     }
     let settled = updates.filter_map(|write| table.entry(write.txn).returned()).min();
+    let is_zero_installed = key.installed_values(table).any(|value| value == Datum::Int(0));
     let signs = |read: &Access| {
         let (reader, is_timed) = (table.entry(read.txn), table.has_real_time());
         let is_early = !is_timed || settled.is_none_or(|line| reader.invoked < line);
         let writer = writers[&read.value].iter().find(|txn| **txn != read.txn);
         let is_premature = writer.is_none_or(|txn| is_timed && reader.precedes(table.entry(*txn)));
-        (read.value, u8::from(is_early) + u8::from(is_premature))
+        // Without real time, a late read may see the initial state too.
+        let is_unexplained_zero = read.value == Datum::Int(0) && !is_zero_installed;
+        (read.value, (u8::from(is_early) + u8::from(is_premature)).max(is_unexplained_zero.into()))
     };
     reads().map(signs).filter(|(value, signs)| *signs > 0 && *value != key.initial).collect()
 }

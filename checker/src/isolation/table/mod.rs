@@ -85,6 +85,12 @@ impl Key {
         self.accesses.chunk_by(|a, b| a.txn == b.txn)
     }
 
+    /// Returns the last value that each transaction wrote, unless it failed.
+    fn installed_values(&self, table: &Table<'_>) -> impl Iterator<Item = Datum> {
+        let last = self.by_transaction().filter_map(|steps| steps.iter().rfind(|it| it.is_write()));
+        last.filter(|write| !table.has_failed(write.txn)).map(|write| write.value)
+    }
+
     fn new((database, name): KeyId, initial: Datum, unwritten: Unwritten) -> Key {
         let (accesses, maybe_initial) = (Vec::new(), Vec::new());
         Key {

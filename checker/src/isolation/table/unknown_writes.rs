@@ -18,11 +18,13 @@ struct Habits {
     placeholders: HashSet<Datum>,
     /// Whether replies have writes beyond the steps of their invocations.
     adds_writes: bool,
+    /// Whether a write of nil can be a delete, as well as a placeholder.
+    deletes: bool,
 }
 
 impl Habits {
     fn of(table: &Table<'_>) -> Habits {
-        let (mut habits, mut deletes) = (Habits::default(), false);
+        let mut habits = Habits::default();
         let entries = (0..table.len()).map(|txn| table.entry(txn));
         if entries.clone().all(|entry| entry.ended != Ended::Info) {
             return habits;
@@ -34,13 +36,13 @@ impl Habits {
                 else {
                     continue;
                 };
-                deletes |= done.value.is_nil();
+                habits.deletes |= done.value.is_nil();
                 let asked = members(entry.argument).get(at).and_then(|it| table.parser.step(*it));
                 habits.adds_writes |= asked.is_none();
                 habits.placeholders.extend(asked.map(|it| it.value).filter(|it| *it != done.value));
             }
         }
-        habits.placeholders.extend((!deletes).then_some(Datum::Nil));
+        habits.placeholders.extend((!habits.deletes).then_some(Datum::Nil));
         habits
     }
 }
@@ -82,6 +84,7 @@ pub(super) fn apply(table: &mut Table<'_>, unparsed: &[u32], suspects: &[(u32, K
     let mut keys = std::mem::take(&mut table.keys);
     for key in &mut keys {
         let is_list = key.is_list;
+        let is_nil_computed = habits.deletes && has_unexplained_read(table, key);
         let is_unknown = |access: &mut Access| {
             let is_placeholder = || {
                 let entry = table.entry(access.txn);
@@ -89,10 +92,15 @@ pub(super) fn apply(table: &mut Table<'_>, unparsed: &[u32], suspects: &[(u32, K
             };
             is_list && access.action == Action::Write
                 || access.is_write()
-                    && habits.placeholders.contains(&access.value)
+                    && (habits.placeholders.contains(&access.value)
+                        || is_nil_computed && access.value.is_nil())
                     && is_placeholder()
         };
-        let end = if is_list || !habits.placeholders.is_empty() { key.accesses.len() } else { 0 };
+        let end = if is_list || is_nil_computed || !habits.placeholders.is_empty() {
+            key.accesses.len()
+        } else {
+            0
+        };
         let own: Vec<&Entry> =
             key.accesses.extract_if(..end, is_unknown).map(|it| table.entry(it.txn)).collect();
         let Some(first) = key.accesses.first().map(|access| table.entry(access.txn)) else {
@@ -105,13 +113,41 @@ pub(super) fn apply(table: &mut Table<'_>, unparsed: &[u32], suspects: &[(u32, K
         let all = own.into_iter().filter(|entry| entry.may_have_happened()).chain(others);
         if let Some(write) = all.min_by_key(|write| (write.precedes(first), write.invoked)) {
             doubt(ledger, key, write);
-            if !write.precedes(first) {
+            if !write.precedes(first) || is_list && may_have_had_appended_element(table, key) {
                 let is_earlier = |txn| table.has_real_time() && table.entry(txn).precedes(write);
                 key.accesses.retain(|access| access.is_write() || is_earlier(access.txn));
             }
         }
     }
     table.keys = keys;
+}
+
+/// Whether a transaction found a value in a register that none is known to have left there.
+fn has_unexplained_read(table: &Table<'_>, key: &Key) -> bool {
+    let installed: HashSet<Datum> = key.installed_values(table).collect();
+    let mut reads =
+        key.by_transaction().flat_map(|steps| steps.iter().take_while(|it| !it.is_write()));
+    reads.any(|read| read.value != key.initial && !installed.contains(&read.value))
+}
+
+/// Whether the unknown initial contents of a list may include an element that is also appended: no read
+/// is empty, and one shows such an element more often than appends explain.
+fn may_have_had_appended_element(table: &Table<'_>, key: &Key) -> bool {
+    let (appends, reads): (Vec<&Access>, Vec<&Access>) =
+        key.accesses.iter().partition(|it| it.is_write());
+    let writers: HashMap<_, _> = appends.iter().map(|it| (it.value, it.txn)).collect();
+    let elements = |read: &Access| table.ledger.words().members(read.value).unwrap_or_default();
+    let has_surplus = |read: &&Access| {
+        let mut seen = HashSet::new();
+        elements(read).iter().any(|element| {
+            writers.get(element).is_some_and(|&writer| {
+                !seen.insert(element)
+                    || table.has_failed(writer)
+                    || table.entry(read.txn).precedes(table.entry(writer))
+            })
+        })
+    };
+    reads.iter().all(|read| !elements(read).is_empty()) && reads.iter().any(has_surplus)
 }
 
 fn doubt(ledger: &Ledger, key: &mut Key, write: &Entry) {

@@ -125,3 +125,24 @@ fn repeated_values_and_deletes_are_checked_where_the_version_is_clear() {
         (Valid, &["gx wx1", "|", "wx", "|", "gx wx1", "|", "gx1"]),
     ]);
 }
+
+#[test]
+#[rustfmt::skip]
+fn an_unknown_write_may_have_written_a_value_that_others_write_too() {
+    let init = ":f :init :value nil";
+    assert_verdicts(sequential, &[
+        (Unknown, &["[[:w :z nil]]", "[[:w :x 1]]", "[[:r :x 1]]", "[[:w :x nil]] => info ", "[[:r :x 2]]"]),
+        (Unknown, &["[[:w :x [1]]]", "[[:r :x [1]]]", "[[:append :x 1]]", "[[:r :x [1 1]]]"]),
+        (Invalid, &[init, "[[:r :x []]]", "[[:append :x 1]]", "[[:r :x [1 1]]]"]),
+        (Unknown, &[init, "[[:w :x 5]] => fail ", "[[:r :x 5] [:w :x 6]]"]),
+    ]);
+}
+
+#[test]
+fn a_late_read_of_zero_may_see_the_initial_state_if_real_time_does_not_count() {
+    let history = history(&["wx1", "|", "gx1 wx0 wx2", "|", "gx0"]);
+    let terms = Terms { is_initial_unknown: true, ..Terms::default() };
+    let serializable = Promise::Isolation(checker::Isolation::Serializable.into());
+    assert_eq!(serializable.checker(&terms).check(&history).verdict, Unknown);
+    assert_eq!(verdict(&history), Invalid);
+}
