@@ -15,14 +15,15 @@ use super::members::Role;
 use super::network::Network;
 use super::network::network_faults::NetworkFaults;
 use super::node::{Node, Place, Runner, Server};
+use super::probe::Probe;
 use super::{Cluster, GREETING_PATIENCE, catch_up};
 use crate::plan::Plan;
 use crate::plan::seed::Seed;
 use crate::plan::suite::Timeouts;
 
-/// How long a node whose data directory is a mounted disk may take to its first answer. Creating
-/// many files takes longer there.
-const START_DEADLINE_MOUNTED: Duration = Duration::from_mins(1);
+/// How long an external server may take to its first answer. PostgreSQL first creates and fsyncs a
+/// thousand files, which is slow on a busy disk.
+const EXTERNAL_FIRST_START: Duration = Duration::from_mins(2);
 /// How much longer than `timeouts.startup` a new cluster may take to catch up, for each pair of nodes.
 const CATCH_UP_PAIR: Duration = Duration::from_millis(40);
 
@@ -107,8 +108,8 @@ impl Cluster {
 
 /// Waits for the first answer of a node. Returns `None` when it came, else why it did not.
 async fn await_answer(node: &mut Node, timeouts: &Timeouts) -> Result<Option<String>> {
-    let patience = if node.is_mounted {
-        timeouts.startup.unwrap_or(START_DEADLINE_MOUNTED)
+    let patience = if matches!(node.probe, Probe::Other(_)) {
+        timeouts.startup.unwrap_or(EXTERNAL_FIRST_START)
     } else {
         timeouts.startup()
     };

@@ -29,8 +29,6 @@ pub(super) struct Node {
     pub(super) runner: Runner,
     pub(super) client: SocketAddr,
     pub(super) probe: Probe,
-    /// Whether its data directory is a mounted disk.
-    pub(super) is_mounted: bool,
     /// The command that makes one cluster of all nodes, once they are ready.
     pub(super) setup: Vec<String>,
     /// The command that makes the node the primary, if the harness appoints it.
@@ -56,12 +54,11 @@ pub(super) enum Excuse {
 impl Node {
     /// Returns a node that runs `server`, and has not been started.
     pub(super) fn new(server: Server, runner: Runner, directory: PathBuf) -> Node {
-        let Server { instance, client, probe, setup, promote } = server;
+        let Server { client, probe, setup, promote, .. } = server;
         Node {
             directory,
             runner,
             client,
-            is_mounted: instance.has_disk_faults && matches!(probe, Probe::Other(_)),
             probe,
             setup,
             promote,
