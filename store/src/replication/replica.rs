@@ -35,6 +35,7 @@ mod serving;
 mod shared;
 mod standing;
 mod step;
+mod tombstones;
 mod trees;
 mod walk;
 

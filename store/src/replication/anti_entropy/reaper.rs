@@ -2,12 +2,16 @@
 //!
 //! For each tree, the first replica by name does this. If it is down, no other takes its place,
 //! because reaping needs every member. A round that fails has forgotten nothing.
+//!
+//! Each pass scans a keyspace once, to its end. A round covers tombstones of all trees that this node
+//! leads there, because its cost does not depend on their number.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
+use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
@@ -25,8 +29,10 @@ use crate::replication::settle::{Settling, Undelivered};
 
 /// Timeout for a member to settle, or for a replica to forget.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// The number of consecutive rounds for one tree before the others get their turn.
-const ROUNDS: usize = 16;
+/// The pages of tombstones in one round, which limits its memory: 32,768 keys, or 16 MiB of them.
+const ROUND_PAGES: usize = 64;
+/// The pages that are forgotten concurrently, and so share round trips and fsyncs.
+const CONCURRENT_PAGES: usize = 4;
 
 /// Reaps tombstones.
 pub struct Reaper {
@@ -65,8 +71,8 @@ impl Reaper {
                     self.forget_after(every).await;
                     continue;
                 }
-                for tree in self.led() {
-                    if let Err(error) = self.reap(tree).await {
+                for trees in self.led() {
+                    if let Err(error) = self.reap(&trees).await {
                         Mark::ReapingPostponed.hit();
                         self.anti_entropy.stats.reaping_failures.add();
                         tracing::debug!("tombstones stay for now: {error}");
@@ -80,30 +86,29 @@ impl Reaper {
         }
     }
 
-    /// The trees whose first replica is this node.
-    fn led(&self) -> Vec<TreeId> {
+    /// The trees whose first replica is this node, grouped by keyspace.
+    fn led(&self) -> Vec<BTreeSet<TreeId>> {
         let placement = self.anti_entropy.placement.now();
-        let trees = placement.my_trees();
-        let led = trees.filter(|(_, tree)| tree.replicas.nodes().first() == Some(placement.me()));
-        led.map(|(id, _)| id).collect()
+        let mut led = BTreeMap::<_, BTreeSet<TreeId>>::new();
+        for (id, tree) in placement.my_trees() {
+            if tree.replicas.nodes().first() == Some(placement.me()) {
+                led.entry(&tree.keyspace).or_default().insert(id);
+            }
+        }
+        led.into_values().collect()
     }
 
-    /// Runs rounds for one tree until it has no tombstones, or a round fails.
-    async fn reap(&self, tree: TreeId) -> Result<(), RoundError> {
+    /// Runs rounds for trees of one keyspace until its end, or until a round fails.
+    async fn reap(&self, trees: &BTreeSet<TreeId>) -> Result<(), RoundError> {
         let replica = &self.anti_entropy.replica;
         let mut after = None;
-        for _ in 0..ROUNDS {
-            if replica.tombstones() == 0 {
-                return Ok(());
-            }
+        while replica.tombstones() > 0 {
             self.can_succeed()?;
-            let page = replica.list_tombstones(tree, after.as_ref()).await?;
-            if !page.keys.is_empty() {
-                after = page.keys.last().map(|(key, _)| key.clone());
-                self.round(tree, page.keys).await?;
-            }
-            if !page.more {
-                return Ok(());
+            let found = replica.find_tombstones(trees, after.as_ref(), ROUND_PAGES).await?;
+            self.round(&found.pages).await?;
+            after = found.resume_after;
+            if after.is_none() {
+                break;
             }
         }
         Ok(())
@@ -145,17 +150,16 @@ impl Reaper {
         }
     }
 
-    async fn round(&self, tree: TreeId, tombstones: Vec<Listed>) -> Result<(), RoundError> {
+    async fn round(&self, pages: &[(TreeId, Vec<Listed>)]) -> Result<(), RoundError> {
         let AntiEntropy { placement, peers, .. } = &*self.anti_entropy;
         let placement = placement.now();
-        if !placement.has_tree(tree) {
+        if pages.is_empty() || !pages.iter().all(|(tree, _)| placement.has_tree(*tree)) {
             return Ok(());
         }
-        let replicas = placement.tree(tree).replicas.nodes();
-        let fellows: BTreeSet<NodeId> =
-            replicas.iter().filter(|node| *node != placement.me()).cloned().collect();
+        let replicas = pages.iter().flat_map(|(tree, _)| placement.tree(*tree).replicas.nodes());
+        let fellows = replicas.filter(|node| *node != placement.me()).cloned().collect();
         let members = peers.nodes().into_iter().chain([placement.me().clone()]).collect();
-        let mut reaping = Reaping::begin(fellows.clone(), members);
+        let mut reaping = Reaping::begin(fellows, members);
         loop {
             match reaping.step() {
                 Step::Compare(fellows) => {
@@ -173,9 +177,14 @@ impl Reaper {
                         settled.map_err(|why| RoundError::NotSettled(member, why))?;
                     }
                 }
-                Step::Forget => return self.forget(tree, fellows, tombstones).await,
+                Step::Forget => break,
             }
         }
+        for pages in pages.chunks(CONCURRENT_PAGES) {
+            let results = join_all(pages.iter().map(|(tree, keys)| self.forget(*tree, keys))).await;
+            results.into_iter().collect::<Result<(), _>>()?;
+        }
+        Ok(())
     }
 
     async fn compare(&self, fellow: &NodeId) -> Result<(), RoundError> {
@@ -196,12 +205,7 @@ impl Reaper {
 
     /// The other replicas forget first. If this node stops in between, it still has the tombstones,
     /// and the next round finds them.
-    async fn forget(
-        &self,
-        tree: TreeId,
-        fellows: BTreeSet<NodeId>,
-        tombstones: Vec<Listed>,
-    ) -> Result<(), RoundError> {
+    async fn forget(&self, tree: TreeId, tombstones: &[Listed]) -> Result<(), RoundError> {
         let AntiEntropy { placement, replica, .. } = &*self.anti_entropy;
         let placement = placement.now();
         if !placement.has_tree(tree) {
@@ -210,11 +214,12 @@ impl Reaper {
         let name = &placement.tree(tree).name;
         let keys = tombstones.iter().cloned().map(|(key, hash)| KeyHash { key, hash });
         let keys: Vec<KeyHash> = keys.collect();
-        for fellow in fellows {
+        let replicas = placement.tree(tree).replicas.nodes();
+        for fellow in replicas.iter().filter(|node| *node != placement.me()) {
             let ask = Ask::Forget(Forget { tree: name.clone(), keys: keys.clone() });
-            self.ask(&fellow, ask).await?;
+            self.ask(fellow, ask).await?;
         }
-        let forgotten = replica.forget(tree, &tombstones).await?;
+        let forgotten = replica.forget(tree, tombstones).await?;
         self.anti_entropy.stats.tombstones_reaped.add_all(forgotten);
         Mark::TombstoneReaped.hit_if(|| forgotten > 0);
         tracing::debug!(tree = name, forgotten, "forgot tombstones");

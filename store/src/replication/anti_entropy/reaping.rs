@@ -41,7 +41,7 @@ use crate::peer::message::Calm;
 /// How often every member must settle: before the comparison, and after it.
 const TIMES: [usize; 2] = [1, 3];
 
-/// A round that may forget some tombstones of one tree.
+/// A round that may forget some tombstones.
 #[derive(Clone, Debug)]
 pub struct Reaping {
     /// Replicas that are not yet compared.
@@ -78,7 +78,7 @@ pub enum NotSettled {
 }
 
 impl Reaping {
-    /// Begins a round for a tree that this node shares with `fellows`, in a cluster of these
+    /// Begins a round for trees that this node shares with `fellows`, in a cluster of these
     /// `members`, which include this node. *Requires* that this node already held the tombstones to
     /// be forgotten.
     pub fn begin(fellows: BTreeSet<NodeId>, members: BTreeSet<NodeId>) -> Reaping {

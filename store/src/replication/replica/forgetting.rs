@@ -14,14 +14,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use tokio::sync::oneshot;
-use xxhash_rust::xxh3::xxh3_64;
 
-use super::walk::Walk;
-use super::{Listed, Page, Replica, ReplicaError};
+use super::{Listed, Replica, ReplicaError};
 use crate::bug::Bug;
 use crate::cluster::placement::TreeId;
 use crate::replication::layout;
-use crate::replication::version::{Encoded, Record};
+use crate::replication::version::Encoded;
 use crate::storage::engine::{Batch, Engine, EngineError};
 
 /// The highest counter forgotten.
@@ -76,47 +74,6 @@ impl Replica {
             };
             self.shared.engine.write(Batch { entries: vec![entry] }, Box::new(told));
         }
-    }
-
-    /// Lists tombstones of a tree that may be forgotten some day, after the key `after`, with their
-    /// digests. Reads every record of the keyspace from there on.
-    ///
-    /// # Errors
-    ///
-    /// If the engine fails, or a record cannot be read.
-    pub async fn list_tombstones(
-        &self,
-        tree: TreeId,
-        after: Option<&Bytes>,
-    ) -> Result<Page, ReplicaError> {
-        let placement = self.placement.now();
-        if !placement.has_tree(tree) {
-            return Ok(Page::default());
-        }
-        let keyspace = placement.tree(tree).keyspace.clone();
-        let mut page = Page::default();
-        let mut bytes = 0;
-        let mut walk = Walk::everywhere(&*self.shared.engine, &keyspace, after);
-        while let Some(records) = walk.next()? {
-            for (key, encoded) in records {
-                let record = Record::decode(&encoded)?;
-                let is_dead = record.is_tombstone() && record.counter().is_some();
-                if !is_dead || placement.home(&key).tree != tree {
-                    continue;
-                }
-                // The tree may not include a record in flight yet, and a comparison would miss it.
-                if self.shared.is_flying(&keyspace, &key) {
-                    continue;
-                }
-                if page.keys.len() == Page::KEYS_MAX || bytes >= Page::KEY_BYTES {
-                    return Ok(Page { more: true, ..page });
-                }
-                bytes += key.len();
-                page.keys.push((key, xxh3_64(&encoded)));
-            }
-            tokio::task::yield_now().await;
-        }
-        Ok(page)
     }
 
     /// Forgets these tombstones, unless their keys have other records by now. Returns their number

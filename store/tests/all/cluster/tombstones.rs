@@ -121,3 +121,31 @@ async fn what_a_node_that_is_away_keeps_for_another_keeps_tombstones() {
         assert_eq!(fleet.ask(node, &["GET", "r:1"]).await, Reply::Nil, "n{node}");
     }
 }
+
+async fn delete_all(fleet: &Fleet, keys: impl Iterator<Item = String>) {
+    let keys: Vec<String> = keys.collect();
+    let deletes: Vec<_> = keys.iter().map(|key| vec!["KV.DEL", key]).collect();
+    for reply in fleet.ask_together(1, &deletes).await {
+        assert!(matches!(reply, Reply::Bulk(_)), "{reply:?}");
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn one_pass_reaps_more_tombstones_than_fit_into_a_round() {
+    let mut fleet = Fleet::start(1, "sync: never\nlimits: { reap-every-ms: 3600000 }").await;
+    delete_all(&fleet, (0..34_000).map(|number| format!("k{number}"))).await;
+    assert_eq!(fleet.count(1, "tombstones").await, 34_000);
+    // The first pass begins at the start.
+    fleet.restart(&[1], |_| {}).await;
+    fleet.until_info(1, "tombstones", "0").await;
+}
+
+#[tokio::test]
+async fn tombstones_of_trees_with_different_replicas_are_reaped() {
+    let lines = "sync: never\ndefault: { policy: lww, n: 2, r: 1, w: 1 }";
+    let mut fleet = Fleet::start(3, lines).await;
+    delete_all(&fleet, (0..30).map(|number| format!("k{number}"))).await;
+    fleet.restart(&[1, 2, 3], |config| config.limits.reap_every_ms = 50).await;
+    until_no_tombstones(&fleet).await;
+}

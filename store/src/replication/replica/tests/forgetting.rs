@@ -106,3 +106,31 @@ fn a_counter_that_no_honest_client_brought_about_is_kept_with_its_tombstone() {
     assert_eq!(landed(&engine, replica.forget(home.tree, &listed)).unwrap(), 0);
     assert_eq!((replica.get(&home, b"k").unwrap(), replica.floor()), (Some(tombstone), 0));
 }
+
+#[tokio::test]
+async fn the_tombstones_of_all_trees_are_found_in_one_scan() {
+    let member = |i| format!("{{node: n{i}, client: '127.0.0.1:7{i}', peer: '127.0.0.1:8{i}'}}");
+    let config = format!(
+        "{{cluster: demo, node: n1, data: /nowhere, members: [{}], \
+         default: {{policy: siblings, n: 3, r: 2, w: 2}}}}",
+        [1, 2, 3, 4].map(member).join(", ")
+    );
+    let placement = Arc::new(Placement::new(&serde_yaml::from_str(&config).unwrap()).unwrap());
+    let (engine, actor) = (Arc::new(Slow::default()), Actor::new(node("n1"), 1));
+    let replica = Replica::open(engine.clone(), placement, actor, 1 << 20).unwrap();
+    let keys = (0..).map(|number| Bytes::from(format!("k{number}")));
+    for key in keys.filter(|key| replica.placement.home(key).is_mine).take(1800) {
+        let (home, context) = (replica.placement.home(&key), Context::default());
+        let delete = tokio::task::unconstrained(replica.update(&home, &key, &context, None));
+        landed(&engine, delete).unwrap();
+    }
+    let trees = replica.placement.now().my_trees().map(|(id, _)| id).collect();
+    engine.looked_at.store(0, Ordering::Relaxed);
+    let found = replica.find_tombstones(&trees, None, 4).await.unwrap();
+    assert_eq!((trees.len(), engine.looked_at.load(Ordering::Relaxed)), (3, 1800));
+    assert_eq!(found.pages.iter().map(|(_, keys)| keys.len()).sum::<usize>(), 1800);
+    for (tree, keys) in found.pages {
+        assert!(keys.len() <= Page::KEYS_MAX, "replicas refuse {} keys", keys.len());
+        assert!(keys.iter().all(|(key, _)| replica.placement.home(key).tree == tree));
+    }
+}
