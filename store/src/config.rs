@@ -95,6 +95,16 @@ pub struct Limits {
     /// Left out if it is the default, because older releases do not know it.
     #[serde(skip_serializing_if = "is_usual_gossip")]
     pub gossip_every_ms: u64,
+    /// The memory for the requests and replies of all clients together, in bytes.
+    ///
+    /// Left out if it is the default, because older releases do not know it.
+    #[serde(skip_serializing_if = "is_default_client_bytes")]
+    pub client_bytes: usize,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_default_client_bytes(bytes: &usize) -> bool {
+    *bytes == Limits::default().client_bytes
 }
 
 /// The default of [`Limits::gossip_every_ms`].
@@ -115,6 +125,7 @@ impl Default for Limits {
             reap_every_ms: 60_000,
             memtable_bytes: 64 << 20,
             gossip_every_ms: USUAL_GOSSIP_MS,
+            client_bytes: 256 << 20,
         }
     }
 }

@@ -5,7 +5,7 @@ use bytes::BytesMut;
 /// Enough space for what usually arrives at once.
 const SPARE_BYTES: usize = 4 << 10;
 /// Space that is reserved if less than [`SPARE_BYTES`] is left.
-const ROOM_BYTES: usize = 16 << 10;
+pub(crate) const ROOM_BYTES: usize = 16 << 10;
 
 /// Reserves space in `buffer` for the next read if little is left. Data read before is usually
 /// still referenced, so the space is a new allocation; making one for each read would cost as much

@@ -15,6 +15,7 @@ mod asks;
 mod check;
 mod claim;
 mod directory;
+mod fail_stop;
 mod figures;
 mod front;
 mod incarnation;
@@ -23,6 +24,7 @@ mod join;
 mod leftovers;
 pub mod machine;
 mod maps;
+mod multi_read;
 mod open;
 mod repair;
 
@@ -43,7 +45,6 @@ use tokio_util::sync::CancellationToken;
 
 use crate::background::Background;
 use crate::client::server;
-use crate::client::server::serve;
 use crate::cluster::identity::IdentityFile;
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::{DEFAULT_KEYSPACE, Replication, Topology};
@@ -206,10 +207,18 @@ impl Node {
             engine.clone(),
         );
         let maps = Arc::new(maps);
-        begin(&mut loops, &coordinator, &anti_entropy, &maps, nodes, &mut random, &stop);
+        let serving = stop.child_token();
+        loops.spawn(fail_stop::watch(engine.clone(), serving.clone()));
+        begin(&mut loops, &coordinator, &anti_entropy, &maps, nodes, &mut random, &serving);
         let requests = Arc::new(Requests::new(config.keyspaces.keys()));
-        let figures =
-            figures::Figures::new(&config, coordinator.clone(), engine.clone(), requests.clone());
+        let budget = Arc::new(server::Budget::new(config.limits.client_bytes));
+        let figures = figures::Figures::new(
+            &config,
+            coordinator.clone(),
+            engine.clone(),
+            requests.clone(),
+            budget.clone(),
+        );
         let figures = Arc::new(figures);
         let metrics_at = collectors.as_ref().and_then(|it| it.local_addr().ok());
         if let Some(collectors) = collectors {
@@ -222,6 +231,9 @@ impl Node {
             anti_entropy,
             info,
             requests,
+            engine: engine.clone(),
+            limits: server::Limits::configured(&config.limits),
+            budget,
             maps: maps.clone(),
         };
         let front = Arc::new(front);
@@ -256,7 +268,8 @@ impl Node {
                 end = maps.ended() => failed = end.reason(),
             }
         };
-        serve(clients, front, server::Limits::fitting_file_limit(), shutdown).await;
+        let (budget, limits) = (front.budget.clone(), front.limits);
+        server::serve_within(budget, clients, front, limits, shutdown).await;
         coordinator.late.close();
         if tokio::time::timeout(LATE, coordinator.late.wait()).await.is_err() {
             tracing::warn!(node = name, "closing although some writes have not finished");

@@ -4,7 +4,8 @@
 //! Each connection has one task. Its requests are executed as if one after the other; independent
 //! ones run concurrently (see `batch`). Replies are sent in the order of the requests, and the
 //! replies to requests that arrived together are sent together. When the node shuts down, each
-//! connection finishes the requests it has read, answers them, and closes.
+//! connection finishes the requests it has read, answers them, and closes. All connections share
+//! one memory budget (see `budget`).
 //!
 //! Data flow: `accept -> permit -> (read -> (decode -> batch)* -> execute -> encode)* -> flush`.
 
@@ -23,13 +24,23 @@ use tokio::task::JoinSet;
 use crate::client::command::Command;
 use crate::client::resp;
 use crate::client::resp::{Protocol, Reply};
+use crate::config;
 
+mod account;
 mod batch;
+mod budget;
 mod connection;
 mod room;
 mod session;
+mod socket;
 
+pub(crate) use account::Reservation;
+pub(crate) use budget::Budget;
+
+use account::{ACCOUNT, Account};
 use connection::Connection;
+use session::Session;
+use socket::Socket;
 
 /// Executes the commands of clients.
 pub trait Service: Send + Sync + 'static {
@@ -40,6 +51,12 @@ pub trait Service: Send + Sync + 'static {
     /// Called for each request that was refused as invalid, with the error sent to its client.
     fn refused(&self, error: &str) {
         let _ = error;
+    }
+
+    /// The error for `PING` and all commands except `INFO`, `CONFIG GET` and `TIME`, if the service
+    /// has stopped working.
+    fn outage(&self) -> Option<String> {
+        None
     }
 }
 
@@ -52,6 +69,26 @@ pub struct Limits {
     pub request: resp::Limits,
     /// How long connections may take to finish their requests when the node shuts down.
     pub drain: Duration,
+    /// The memory for the requests and replies of all connections together.
+    pub memory_bytes: usize,
+    /// How many commands of one connection run concurrently; at most 64 do.
+    pub window: usize,
+}
+
+impl Limits {
+    /// The limits of a node with this configuration.
+    pub(crate) fn configured(config: &config::Limits) -> Limits {
+        let limits = Limits::fitting_file_limit();
+        // The replies to a pipeline must fit into the budget even if all values are of full size.
+        let window =
+            (config.client_bytes / Limits::memory_bytes_min(config)).clamp(1, limits.window);
+        Limits { memory_bytes: config.client_bytes, window, ..limits }
+    }
+
+    /// The memory with which one client can write and read the largest value.
+    pub(crate) fn memory_bytes_min(config: &config::Limits) -> usize {
+        4 * config.pair_bytes.clamp(1, resp::Limits::default().bulk_bytes)
+    }
 }
 
 impl Default for Limits {
@@ -60,6 +97,8 @@ impl Default for Limits {
             connections: 10_000,
             request: resp::Limits::default(),
             drain: Duration::from_secs(5),
+            memory_bytes: config::Limits::default().client_bytes,
+            window: batch::COMMANDS_MAX,
         }
     }
 }
@@ -70,6 +109,18 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
 /// Serves clients until `shutdown` is ready. Then returns when every connection has drained, or
 /// after `limits.drain`.
 pub async fn serve<S: Service>(
+    listener: TcpListener,
+    service: Arc<S>,
+    limits: Limits,
+    shutdown: impl Future<Output = ()> + Send,
+) {
+    let budget = Arc::new(Budget::new(limits.memory_bytes));
+    serve_within(budget, listener, service, limits, shutdown).await;
+}
+
+/// [`serve`] with a budget whose metrics the caller can read.
+pub(crate) async fn serve_within<S: Service>(
+    budget: Arc<Budget>,
     listener: TcpListener,
     service: Arc<S>,
     limits: Limits,
@@ -91,11 +142,16 @@ pub async fn serve<S: Service>(
                     connections.spawn(refuse(stream));
                     continue;
                 };
-                let connection = Connection::new(next_id, peer, stream, limits.request);
+                let account = Arc::new(Account::new(next_id, budget.clone()));
+                let connection = Connection {
+                    socket: Socket::new(stream, &limits, account.clone()),
+                    session: Session::new(next_id, peer),
+                    window: limits.window,
+                };
                 next_id += 1;
                 let (service, stopped) = (service.clone(), stopped.clone());
                 connections.spawn(async move {
-                    connection.run(service, stopped).await;
+                    ACCOUNT.scope(account, connection.run(service, stopped)).await;
                     drop(permit);
                 });
             }

@@ -39,6 +39,7 @@ impl Statistics {
             cache_bytes: _,
             damaged_blocks: _,
             is_busy: _,
+            has_failed: _,
         } = self;
         vec![
             counter("schism_engine_writes", "Batches written to the log.")
@@ -105,7 +106,7 @@ impl Statistics {
         ]
     }
 
-    fn kept(&self) -> [Metric; 6] {
+    fn kept(&self) -> [Metric; 7] {
         [
             Metric::gauge("schism_engine_memtable", "Bytes of memtables, full ones included.")
                 .unit(Unit::Bytes)
@@ -141,6 +142,12 @@ impl Statistics {
             Metric::gauge("schism_engine_busy", "1 while a flush or merge is under way or due.")
                 .reads(u64::from(self.is_busy))
                 .shown(Section::Persistence, "engine_busy"),
+            Metric::gauge(
+                "schism_engine_failed",
+                "1 if an error has stopped the engine and the node.",
+            )
+            .reads(u64::from(self.has_failed))
+            .shown(Section::Persistence, "engine_failed"),
         ]
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::client::server;
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::DEFAULT_KEYSPACE;
 use crate::config::{Config, Keyspace, Limits, Member};
@@ -47,6 +48,10 @@ pub fn check(config: &Config) -> Result<(), ConfigError> {
         let what = "limits `deadline-ms`, `pair-bytes`, `reap-every-ms` and `memtable-bytes` must be \
                     at least 1";
         complaints.push(what.to_owned());
+    }
+    let least = server::Limits::memory_bytes_min(&config.limits).max(1 << 20);
+    if config.limits.client_bytes < least {
+        complaints.push(format!("limit `client-bytes` must be at least {least}"));
     }
     if !GOSSIP_EVERY_MS.contains(&gossip_every_ms) {
         let (least, most) = GOSSIP_EVERY_MS.into_inner();

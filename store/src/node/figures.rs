@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 
+use crate::client::server::Budget;
 use crate::cluster::membership::Health;
 use crate::cluster::ring::NodeId;
 use crate::config::Config;
@@ -21,6 +22,7 @@ pub(super) struct Figures {
     coordinator: Arc<Coordinator>,
     engine: Arc<Lsm>,
     requests: Arc<Requests>,
+    budget: Arc<Budget>,
 }
 
 impl Figures {
@@ -29,6 +31,7 @@ impl Figures {
         coordinator: Arc<Coordinator>,
         engine: Arc<Lsm>,
         requests: Arc<Requests>,
+        budget: Arc<Budget>,
     ) -> Figures {
         let identity = vec![
             ("version", env!("CARGO_PKG_VERSION").to_owned()),
@@ -36,7 +39,7 @@ impl Figures {
             ("node", config.node.clone()),
             ("sync", config.sync.to_string()),
         ];
-        Figures { start: Instant::now(), identity, coordinator, engine, requests }
+        Figures { start: Instant::now(), identity, coordinator, engine, requests, budget }
     }
 
     /// The health of every member, in ascending order.
@@ -51,6 +54,7 @@ impl Figures {
         metrics.extend(self.engine.statistics().metrics());
         metrics.extend(self.coordinator.stats.metrics());
         metrics.extend(self.requests.metrics());
+        metrics.extend(self.budget.metrics());
         metrics.extend(health(members));
         metrics.extend(self.others());
         metrics

@@ -13,11 +13,11 @@ use futures_util::{StreamExt, stream};
 
 use super::info::Info;
 use super::maps::Maps;
-use super::repair;
+use super::{fail_stop, repair};
 use crate::bug::Bug;
 use crate::client::command::{Command, Keys, Pairs, Touched};
 use crate::client::resp::Reply;
-use crate::client::server::Service;
+use crate::client::server::{Budget, Limits, Service};
 use crate::config::Level;
 use crate::metrics::{Histogram, Request, Requests};
 use crate::replication::anti_entropy::AntiEntropy;
@@ -25,6 +25,7 @@ use crate::replication::coordinator;
 use crate::replication::coordinator::{Change, Coordinator};
 use crate::replication::request::{Failure, Outcome};
 use crate::replication::version::{Context, Record};
+use crate::storage::lsm::Lsm;
 use crate::turn::yield_to_ready_tasks;
 
 /// The number of keys of one command that are processed concurrently.
@@ -37,6 +38,9 @@ pub(super) struct ClientHandler {
     pub(super) info: Info,
     pub(super) requests: Arc<Requests>,
     pub(super) maps: Arc<Maps>,
+    pub(super) engine: Arc<Lsm>,
+    pub(super) limits: Limits,
+    pub(super) budget: Arc<Budget>,
 }
 
 /// The state of a command after its start.
@@ -81,6 +85,10 @@ impl Service for ClientHandler {
             return vec![self.end(alone, start).await];
         }
         join_all(begun.into_iter().map(|it| self.end(it, start))).await
+    }
+
+    fn outage(&self) -> Option<String> {
+        fail_stop::outage(&self.engine)
     }
 
     fn refused(&self, error: &str) {
@@ -169,10 +177,8 @@ impl ClientHandler {
             Command::Set { pairs } => self.set(pairs).await?,
             Command::Delete { keys } => self.delete(keys).await?,
             Command::Exists { keys } => {
-                let held = self.read_all(keys).await?;
-                let count =
-                    held.iter().filter(|record| greatest(record.as_ref()).is_some()).count();
-                integer(count)
+                let found = self.read_all(keys, |_| Reply::OK).await?;
+                integer(found.iter().filter(|reply| **reply != Reply::Nil).count())
             }
             Command::KvGet { key, r } => self.kv_get(key, r).await?,
             Command::KvPut { key, value, context, r, w } => {
@@ -214,22 +220,9 @@ impl ClientHandler {
     }
 
     async fn get(&self, keys: Keys, many: bool) -> Result<Reply, Failure> {
-        let held = self.read_all(keys).await?;
-        let mut replies: Vec<Reply> = held
-            .iter()
-            .map(|record| greatest(record.as_ref()).map_or(Reply::Nil, Reply::Bulk))
-            .collect();
+        // Values are copied, because a slice would keep its record or its block alive.
+        let mut replies = self.read_all(keys, Reply::bulk).await?;
         Ok(if many { Reply::Array(replies) } else { replies.pop().unwrap_or(Reply::Nil) })
-    }
-
-    async fn read_all(&self, mut keys: Keys) -> Result<Vec<Option<Record>>, Failure> {
-        if keys.len() == 1 {
-            let key = keys.pop().expect("the length was checked");
-            return Ok(vec![self.read(key, None).await?]);
-        }
-        let reads = stream::iter(keys).map(|key| self.read(key, None));
-        let results: Vec<_> = reads.buffered(WINDOW).collect().await;
-        results.into_iter().collect()
     }
 
     async fn set(&self, mut pairs: Pairs) -> Result<Reply, Failure> {
@@ -278,7 +271,11 @@ impl ClientHandler {
         Ok(Reply::Array(vec![text(context.to_text(&key)), values(record.as_ref())]))
     }
 
-    async fn read(&self, key: Bytes, r: Option<Level>) -> Result<Option<Record>, Failure> {
+    pub(super) async fn read(
+        &self,
+        key: Bytes,
+        r: Option<Level>,
+    ) -> Result<Option<Record>, Failure> {
         let latency = self.requests.latency(Request::Read, &key);
         timed(latency, self.coordinator.read(key, r)).await
     }
@@ -348,10 +345,6 @@ fn all_or_uncertain<T>(results: Vec<Result<T, Failure>>) -> Result<Vec<T>, Failu
 /// `[seconds, microseconds]`, both as text, as in Redis.
 fn time(micros: u64) -> Reply {
     Reply::Array([micros / 1_000_000, micros % 1_000_000].map(|it| text(it.to_string())).to_vec())
-}
-
-fn greatest(record: Option<&Record>) -> Option<Bytes> {
-    record.and_then(Record::greatest)
 }
 
 fn values(record: Option<&Record>) -> Reply {

@@ -5,6 +5,24 @@ use bytes::{BufMut, BytesMut};
 use super::{Protocol, Reply};
 
 impl Reply {
+    /// An upper bound on the bytes that [`Reply::encode`] appends.
+    pub(crate) fn encoded_bytes_max(&self) -> usize {
+        const FRAMING_BYTES: usize = "$-9223372036854775808\r\n\r\n".len();
+        let content = match self {
+            Reply::Simple(text) => text.len(),
+            Reply::Error(text) => text.len(),
+            Reply::Bulk(bytes) => bytes.len(),
+            Reply::Integer(_) | Reply::Nil => 0,
+            Reply::Array(elements) => elements.iter().map(Reply::encoded_bytes_max).sum(),
+            Reply::Map(pairs) => pairs
+                .iter()
+                .flat_map(|(key, value)| [key, value])
+                .map(Reply::encoded_bytes_max)
+                .sum(),
+        };
+        FRAMING_BYTES + content
+    }
+
     /// Appends this reply to `out` in the version `protocol`.
     ///
     /// A simple string or an error is one line: CR and LF in it are written as spaces, because the

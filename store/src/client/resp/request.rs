@@ -21,6 +21,8 @@ use super::{Limits, ProtocolError, inline};
 const INLINE_BYTES_MAX: usize = 64 * 1024;
 /// The most bytes to reserve before the data has arrived.
 const RESERVE_BYTES_MAX: usize = 64 * 1024;
+/// Space for more arguments is freed after their request.
+const KEPT_ARGUMENTS: usize = 128;
 /// The end of each argument.
 const CRLF: &[u8] = b"\r\n";
 
@@ -50,6 +52,11 @@ impl RequestDecoder {
     /// A decoder for a new connection.
     pub fn new(limits: Limits) -> RequestDecoder {
         RequestDecoder { limits, ..RequestDecoder::default() }
+    }
+
+    /// The memory that the decoder uses beside the buffer.
+    pub(crate) fn heap_bytes(&self) -> usize {
+        self.arguments.capacity() * size_of::<Range<usize>>()
     }
 
     /// Reads `*3\r\n`, the number of arguments. A request without arguments is skipped, as in
@@ -128,7 +135,11 @@ impl RequestDecoder {
     fn finish(&mut self, buffer: &mut BytesMut) -> Arguments {
         let whole = buffer.split_to(self.read).freeze();
         (self.read, self.missing, self.argument_bytes) = (0, None, 0);
-        self.arguments.drain(..).map(|place| whole.slice(place)).collect()
+        let arguments = self.arguments.drain(..).map(|place| whole.slice(place)).collect();
+        if self.arguments.capacity() > KEPT_ARGUMENTS {
+            self.arguments = SmallVec::new();
+        }
+        arguments
     }
 }
 

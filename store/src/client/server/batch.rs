@@ -15,7 +15,7 @@ use crate::mark::Mark;
 
 /// The maximum number of concurrent commands of one connection, which limits the memory for
 /// replies.
-const COMMANDS_MAX: usize = 64;
+pub(super) const COMMANDS_MAX: usize = 64;
 /// Capacity reserved when a second command arrives.
 const COMMANDS_USUAL: usize = 16;
 /// The limit of keys, because they are searched one by one; a batch with more accepts no further
@@ -68,6 +68,10 @@ impl Batch {
             self.keys.truncate(known);
         }
         is_apart
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.commands.len()
     }
 
     /// Removes and returns all commands, in order.

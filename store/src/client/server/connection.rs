@@ -1,54 +1,48 @@
 //! The connection of one client.
 
-use std::io;
-use std::net::SocketAddr;
-use std::pin::{Pin, pin};
+use std::pin::pin;
 use std::sync::Arc;
 
-use bytes::BytesMut;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::sync::watch;
-use tokio_util::codec::Decoder;
 
 use super::Service;
 use super::batch::Batch;
+use super::budget::OverBudget;
 use super::session::{Next, Session};
-use crate::client::command::{Parsed, Refused, parse};
-use crate::client::resp::{Arguments, Limits, ProtocolError, Reply, RequestDecoder};
-use crate::incoming::make_room;
+use super::socket::{Socket, SocketError};
+use crate::client::command::{Command, ConnectionCommand, Parsed, Refused, parse};
+use crate::client::resp::{Arguments, ProtocolError, Reply};
 
-/// Replies are sent when they reach this size, so that a long pipeline does not accumulate them.
-const FLUSH_BYTES: usize = 64 * 1024;
+/// An estimate of the memory that a command needs for each argument: its handle and its result.
+const ARGUMENT_BYTES: usize = 128;
+/// The arguments of shorter requests are not charged.
+const FREE_ARGUMENTS: usize = 128;
 
 /// One client's connection.
 pub(super) struct Connection {
-    stream: TcpStream,
-    session: Session,
-    decoder: RequestDecoder,
-    incoming: BytesMut,
-    outgoing: BytesMut,
+    pub(super) socket: Socket,
+    pub(super) session: Session,
+    /// See [`Limits::window`](super::Limits::window).
+    pub(super) window: usize,
 }
 
 impl Connection {
-    pub(super) fn new(id: i64, peer: SocketAddr, stream: TcpStream, limits: Limits) -> Connection {
-        Connection {
-            stream,
-            session: Session::new(id, peer),
-            decoder: RequestDecoder::new(limits),
-            incoming: BytesMut::new(),
-            outgoing: BytesMut::new(),
-        }
-    }
-
-    /// Serves the client until it disconnects, violates the protocol, or `stopped` becomes true.
+    /// Serves the client until it disconnects, violates the protocol, exceeds the memory budget, or
+    /// `stopped` becomes true.
     pub(super) async fn run<S: Service>(
         mut self,
         service: Arc<S>,
         mut stopped: watch::Receiver<bool>,
     ) {
-        if let Err(error) = self.converse(&*service, &mut stopped).await {
-            tracing::debug!(%error, "a connection broke");
+        match self.converse(&*service, &mut stopped).await {
+            Ok(()) => {}
+            Err(SocketError::Io(error)) => tracing::debug!(%error, "a connection broke"),
+            Err(error) => {
+                tracing::warn!(client = %self.session.peer(), "closed a connection: {error}");
+                let error = OverBudget.to_string();
+                service.refused(&error);
+                self.socket.abort(error);
+            }
         }
     }
 
@@ -56,30 +50,19 @@ impl Connection {
         &mut self,
         service: &S,
         stopped: &mut watch::Receiver<bool>,
-    ) -> io::Result<()> {
-        self.stream.set_nodelay(true)?;
+    ) -> Result<(), SocketError> {
         let is_stopped = stopped.clone();
         // One future for all reads, because registering and removing a waiter costs more than a
         // read.
         let mut stop = pin!(stopped.wait_for(|stopped| *stopped));
-        while self.read(stop.as_mut()).await? {
+        while self.socket.read(stop.as_mut()).await? {
             let next = self.answer_all(service, &is_stopped).await?;
-            self.flush().await?;
+            self.socket.flush().await?;
             if next == Next::Close {
-                return self.stream.shutdown().await;
+                return Ok(self.socket.shutdown().await?);
             }
         }
         Ok(())
-    }
-
-    /// Waits for data; returns false if the client has disconnected or the node shuts down.
-    async fn read(&mut self, stop: Pin<&mut impl Future>) -> io::Result<bool> {
-        make_room(&mut self.incoming);
-        tokio::select! {
-            biased;
-            count = self.stream.read_buf(&mut self.incoming) => Ok(count? > 0),
-            _ = stop => Ok(false),
-        }
     }
 
     /// Answers every request that has arrived completely.
@@ -87,29 +70,29 @@ impl Connection {
         &mut self,
         service: &S,
         stopped: &watch::Receiver<bool>,
-    ) -> io::Result<Next> {
+    ) -> Result<Next, SocketError> {
         let mut batch = Batch::default();
         loop {
-            let next = match self.decoder.decode(&mut self.incoming) {
+            let next = match self.socket.decode() {
                 Ok(None) => {
-                    self.carry_out(service, &mut batch).await;
+                    self.carry_out(service, &mut batch).await?;
                     return Ok(Next::Continue);
                 }
-                Ok(Some(request)) => self.answer(service, &mut batch, request).await,
-                Err(ProtocolError::Io(error)) => return Err(error),
+                Ok(Some(request)) => self.answer(service, &mut batch, request).await?,
+                Err(ProtocolError::Io(error)) => return Err(error.into()),
                 Err(error) => {
-                    self.carry_out(service, &mut batch).await;
+                    self.carry_out(service, &mut batch).await?;
                     let error = format!("ERR {error}");
                     service.refused(&error);
-                    self.reply(&Reply::Error(error));
+                    self.reply(Reply::Error(error)).await?;
                     Next::Close
                 }
             };
             if next == Next::Close || *stopped.borrow() {
                 return Ok(Next::Close);
             }
-            if self.outgoing.len() >= FLUSH_BYTES {
-                self.flush().await?;
+            if self.socket.needs_flush() {
+                self.socket.flush().await?;
             }
         }
     }
@@ -120,28 +103,47 @@ impl Connection {
         service: &S,
         batch: &mut Batch,
         mut request: Arguments,
-    ) -> Next {
-        let answered = match parse(&mut request).and_then(|request| self.session.admit(request)) {
+    ) -> Result<Next, OverBudget> {
+        let is_long = request.len() > FREE_ARGUMENTS;
+        if is_long {
+            // It runs alone, so that its arguments are charged for as long as they exist.
+            self.carry_out(service, batch).await?;
+            self.socket.charge(request.len() * ARGUMENT_BYTES).await?;
+        }
+        let parsed = parse(&mut request).and_then(|request| self.session.admit(request));
+        if let Some(error) = service.outage()
+            && parsed.as_ref().is_ok_and(needs_service)
+        {
+            self.carry_out(service, batch).await?;
+            service.refused(&error);
+            self.reply(Reply::Error(error)).await?;
+            return Ok(Next::Continue);
+        }
+        let answered = match parsed {
             Ok(Parsed::Node(command)) => {
                 if let Some(command) = batch.offer(command) {
-                    self.carry_out(service, batch).await;
+                    self.carry_out(service, batch).await?;
                     let refused = batch.offer(command);
                     assert!(refused.is_none(), "an empty batch must accept any command");
                 }
-                return Next::Continue;
+                if is_long || batch.len() >= self.window {
+                    self.carry_out(service, batch).await?;
+                }
+                return Ok(Next::Continue);
             }
             Ok(Parsed::Connection(command)) => {
-                self.carry_out(service, batch).await;
+                self.carry_out(service, batch).await?;
                 self.session.answer(command)
             }
             Err(refused) => {
-                self.carry_out(service, batch).await;
+                self.carry_out(service, batch).await?;
                 Err(refused)
             }
         };
         let (reply, next) = answered.unwrap_or_else(|refused| self.refuse(service, &refused));
-        self.reply(&reply);
-        next
+        self.socket.session_bytes = self.session.heap_bytes();
+        self.reply(reply).await?;
+        Ok(next)
     }
 
     fn refuse<S: Service>(&self, service: &S, refused: &Refused) -> (Reply, Next) {
@@ -158,22 +160,30 @@ impl Connection {
     }
 
     /// Executes the commands in `batch`, and appends their replies in order.
-    async fn carry_out<S: Service>(&mut self, service: &S, batch: &mut Batch) {
+    async fn carry_out<S: Service>(
+        &mut self,
+        service: &S,
+        batch: &mut Batch,
+    ) -> Result<(), OverBudget> {
         let commands = batch.take();
-        if !commands.is_empty() {
-            for reply in service.execute(commands).await {
-                self.reply(&reply);
-            }
+        if commands.is_empty() {
+            return Ok(());
         }
+        let replies = service.execute(commands).await;
+        self.socket.push(&replies, self.session.protocol()).await
     }
 
-    fn reply(&mut self, reply: &Reply) {
-        reply.encode(self.session.protocol(), &mut self.outgoing);
+    async fn reply(&mut self, reply: Reply) -> Result<(), OverBudget> {
+        self.socket.push(&[reply], self.session.protocol()).await
     }
+}
 
-    async fn flush(&mut self) -> io::Result<()> {
-        self.stream.write_all(&self.outgoing).await?;
-        self.outgoing.clear();
-        Ok(())
+/// Whether a request fails during an [outage](Service::outage). `PING` does, for health checks.
+fn needs_service(request: &Parsed) -> bool {
+    match request {
+        Parsed::Node(command) => {
+            !matches!(command, Command::Info { .. } | Command::ConfigGet { .. } | Command::Time)
+        }
+        Parsed::Connection(command) => matches!(command, ConnectionCommand::Ping(_)),
     }
 }

@@ -75,7 +75,7 @@ impl Session {
             }
             ConnectionCommand::Hello { protocol, name } => self.hello(protocol, name),
             ConnectionCommand::SetName(name) => {
-                self.name = name;
+                self.rename(&name);
                 Reply::OK
             }
             ConnectionCommand::GetName if self.name.is_empty() => Reply::Nil,
@@ -113,6 +113,15 @@ impl Session {
         })
     }
 
+    /// Copies the name, because a slice would keep the whole input buffer alive.
+    fn rename(&mut self, name: &[u8]) {
+        self.name = Bytes::copy_from_slice(name);
+    }
+
+    pub(super) fn heap_bytes(&self) -> usize {
+        self.name.len()
+    }
+
     fn end_transaction(&mut self, command: &'static str) -> Result<(), Refused> {
         let was_in_one = std::mem::take(&mut self.is_in_transaction);
         if was_in_one { Ok(()) } else { Err(Refused::WithoutMulti(command)) }
@@ -120,7 +129,9 @@ impl Session {
 
     fn hello(&mut self, protocol: Option<Protocol>, name: Option<Bytes>) -> Reply {
         self.protocol = protocol.unwrap_or(self.protocol);
-        self.name = name.unwrap_or_else(|| self.name.clone());
+        if let Some(name) = name {
+            self.rename(&name);
+        }
         let field = |name: &str, value| (Reply::bulk(name), value);
         Reply::Map(vec![
             field("server", Reply::bulk("schism")),

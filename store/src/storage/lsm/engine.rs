@@ -245,8 +245,7 @@ struct PanicGuard(Arc<Tree>);
 impl Drop for PanicGuard {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            self.0.queue.refuse_all("a thread of the engine panicked");
-            self.0.view.nudge();
+            self.0.fail("a thread of the engine panicked");
         }
     }
 }

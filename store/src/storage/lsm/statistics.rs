@@ -53,6 +53,8 @@ pub struct Statistics {
     pub damaged_blocks: usize,
     /// Whether a flush or a compaction is under way or due.
     pub is_busy: bool,
+    /// Whether an error or a panic has stopped the engine.
+    pub has_failed: bool,
 }
 
 impl Statistics {

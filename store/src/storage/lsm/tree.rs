@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, TryLockError};
 use std::time::Instant;
 
 use bytes::Bytes;
+use tokio::sync::SetOnce;
 
 use super::completions::CompletionHandler;
 use super::compression::Compression;
@@ -71,6 +72,7 @@ pub struct Tree {
     pub(super) loads: Mutex<BTreeSet<u64>>,
     /// Tells merges to stop because the engine is closing.
     is_ending: AtomicBool,
+    failure: SetOnce<String>,
 }
 
 impl Tree {
@@ -96,6 +98,7 @@ impl Tree {
             merging: Mutex::default(),
             loads: Mutex::default(),
             is_ending: AtomicBool::new(false),
+            failure: SetOnce::new(),
             options,
         })
     }
@@ -170,6 +173,7 @@ impl Tree {
             table_bytes: levels().map(|level| state.levels.bytes(level)).collect(),
             damaged_blocks: self.damaged().iter().filter(|range| !range.released).count(),
             is_busy: !self.is_settled(),
+            has_failed: self.failure.initialized(),
             ..self.counters.read()
         }
     }
@@ -197,8 +201,19 @@ impl Tree {
     pub(super) fn stop_after_error(&self, error: &EngineError) {
         Mark::EngineFailed.hit();
         tracing::error!(%error, "the engine takes no more writes");
-        self.queue.refuse_all(&format!("it stopped after an error: failed to {error}"));
+        self.fail(&format!("it stopped after an error: failed to {error}"));
+    }
+
+    /// Refuses all writes from now on. The first reason is kept.
+    pub(super) fn fail(&self, reason: &str) {
+        let _ = self.failure.set(reason.to_owned());
+        self.queue.refuse_all(reason);
         self.view.nudge();
+    }
+
+    /// Set to the reason when an error or a panic stops the engine.
+    pub(crate) fn failure(&self) -> &SetOnce<String> {
+        &self.failure
     }
 
     pub(super) fn begin_close(&self) {

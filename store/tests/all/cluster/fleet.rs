@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use bytes::BytesMut;
 use store::client::resp::{Reply, ReplyDecoder, encode_request};
 use store::cluster::topology::Topology;
+use store::node::machine::Machine;
 use store::peer::frame::{Hello, ask_to_join};
 use store::peer::message::{Answer, Ask};
 use store::peer::{CallError, Link, Timing};
@@ -184,7 +185,12 @@ members: [{}]
 
     /// Starts a node that is not running.
     pub(crate) async fn begin(&mut self, node: usize) {
-        let started = Node::start(self.configs[&node].clone()).await;
+        self.begin_on(Machine::default(), node).await;
+    }
+
+    /// Starts a node with another clock or file system.
+    pub(crate) async fn begin_on(&mut self, machine: Machine, node: usize) {
+        let started = Node::start_on(machine, self.configs[&node].clone()).await;
         let started = started.unwrap_or_else(|error: StartError| panic!("n{node}: {error}"));
         let (stop, stopped) = oneshot::channel();
         let ended = tokio::spawn(started.run_until(async {
@@ -195,11 +201,16 @@ members: [{}]
 
     /// Stops a node cleanly, and waits until its data is closed.
     pub(crate) async fn stop(&mut self, node: usize) {
+        self.try_stop(node).await.unwrap();
+    }
+
+    /// Stops a node, and returns how it ended.
+    pub(crate) async fn try_stop(&mut self, node: usize) -> Result<(), EndError> {
         let Running { stop, ended } = self.running.remove(&node).expect("the node is running");
         stop.send(()).unwrap();
         let ended =
             tokio::time::timeout(PATIENCE, ended).await.expect("the node stops within 30 s");
-        ended.unwrap().unwrap();
+        ended.unwrap()
     }
 
     /// Deletes the data directory of a stopped node.
@@ -274,7 +285,7 @@ members: [{}]
         ask_together(self.client(node), requests).await
     }
 
-    fn client(&self, node: usize) -> SocketAddr {
+    pub(crate) fn client(&self, node: usize) -> SocketAddr {
         let config = &self.configs[&node];
         config.members.iter().find(|member| member.node == config.node).unwrap().client
     }

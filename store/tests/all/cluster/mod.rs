@@ -4,8 +4,10 @@
 mod absence;
 mod alone;
 mod changes;
+mod client_memory;
 mod convergence;
 mod datacentres;
+mod failed_engine;
 mod fleet;
 mod formats;
 mod partition;
