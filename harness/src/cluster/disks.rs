@@ -9,6 +9,7 @@ use rand::RngExt;
 use super::Cluster;
 use crate::cluster::disk::{Erased, Hits, Lost, Orders};
 use crate::cluster::instance::{ProcessOrder, Request};
+use crate::cluster::node::Excuse;
 use crate::cluster::process::ExitEvidence;
 use crate::plan::fault::{Point, Rot};
 
@@ -19,7 +20,38 @@ impl Cluster {
         assert!(!self.is_running(name), "{name} must be stopped before its disk is erased");
         let node = self.node(name)?;
         node.has_damaged_disk = false;
+        node.is_rolled_back = false;
         node.runner.ask(Request::Erase)
+    }
+
+    /// Copies the data directory of a paused node, and returns the size of the copy.
+    pub(crate) fn copy_disk(&mut self, name: &str) -> Result<Erased> {
+        self.node(name)?.runner.ask(Request::CopyDisk)
+    }
+
+    /// Replaces the data of a killed node with its copy, and returns how many files had changed.
+    /// Until [`Cluster::end_rollback`], the node may exit without that being a crash.
+    pub(crate) fn roll_back_disk(&mut self, name: &str) -> Result<u64> {
+        let node = self.node(name)?;
+        node.is_rolled_back = true;
+        node.runner.ask(Request::RollBackDisk)
+    }
+
+    /// Returns how a node ended by itself on an old copy of its data. It can then be started again.
+    pub(crate) fn exit_on_old_copy(&mut self, name: &str) -> Result<Option<ExitEvidence>> {
+        let node = self.node(name)?;
+        if let Some(exit) = node.ended()?
+            && node.excuse(exit)? == Some(Excuse::BadDisk)
+        {
+            node.is_started = false;
+        }
+        Ok(node.exit_on_old_copy)
+    }
+
+    /// Counts further exits of a node as crashes again.
+    pub(crate) fn end_rollback(&mut self, name: &str) -> Result<()> {
+        self.node(name)?.is_rolled_back = false;
+        Ok(())
     }
 
     /// Kills nodes at once, and interrupts their fsyncs. Returns how each ended, and `None` for nodes

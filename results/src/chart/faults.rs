@@ -112,7 +112,7 @@ pub(crate) fn kind_class(kind: &str) -> &'static str {
         "partition" | "impair" => "partition",
         "kill" | "restart" | "storm" | "slow-start" | "power-loss" => "kill",
         "pause" => "pause",
-        "wipe" | "damage" | "disk" | "replace" | "lose-datacentre" => "wipe",
+        "wipe" | "rollback" | "damage" | "disk" | "replace" | "lose-datacentre" => "wipe",
         _ => "other",
     }
 }

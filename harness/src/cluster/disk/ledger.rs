@@ -31,7 +31,7 @@ use super::faulty_file::Changes;
 
 /// Directory of the ledger within the data directory. The leading dot keeps it apart from the
 /// engine's files.
-const ROOM: &str = ".unsynced";
+pub(super) const ROOM: &str = ".unsynced";
 /// By how much a ledger grows at least before it is rewritten.
 const GROWTH_BYTES: u64 = 4 << 20;
 

@@ -9,7 +9,7 @@
 //! any server     MountedDisk does the same behind a mounted file system
 //!
 //! node is down   lose_power(data)  ◄── Ledger     undoes these changes
-//!                damage, erase                    changes or deletes durable data
+//!                damage, erase, mirror            changes or deletes durable data
 //! ```
 //!
 //! | type | file | purpose |
@@ -28,6 +28,7 @@
 
 mod book;
 mod checked_numbers;
+mod copy;
 mod damage;
 mod erase;
 mod faulty;
@@ -40,6 +41,7 @@ mod power_loss;
 mod rewind;
 mod survival;
 
+pub(crate) use copy::{count_changed, mirror};
 pub use damage::{Damage, damage};
 pub use erase::{Erased, count_entries, erase, measure};
 pub use faulty::FaultyDisk;

@@ -14,6 +14,9 @@ use crate::plan::fault::{Decay, Rot};
 use crate::plan::seed::Seed;
 use crate::plan::skew::Skew;
 
+/// The copy of the data directory, in the directory of its node.
+const COPY: &str = "data.copy";
+
 /// A request to the machine of a node. Those that name no answer are answered by `()`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(in crate::cluster) enum Request {
@@ -41,6 +44,10 @@ pub(in crate::cluster) enum Request {
     Hits,
     /// Deletes all data. Answered by [`Erased`].
     Erase,
+    /// Copies the data directory. Answered by the size of the copy, as [`Erased`].
+    CopyDisk,
+    /// Replaces the data with its copy. Answered by the number of files that had changed.
+    RollBackDisk,
     /// Discards what was not synced, except for a part drawn from the stream. Answered by [`Lost`]
     /// and the limits of the simulation that bear on it.
     LosePower { seed: Seed, stream: String, append_holes: Option<bool> },
@@ -79,6 +86,12 @@ impl Instance {
             Request::OrderDisk(orders) => json!(self.order_disk(&orders)?),
             Request::Hits => json!(self.hits()?),
             Request::Erase => json!(self.erase()?),
+            Request::CopyDisk => json!(self.on_disk("copy", |data| disk::mirror(
+                data,
+                &self.home.join(COPY),
+                false
+            ))?),
+            Request::RollBackDisk => json!(self.roll_back()?),
             Request::LosePower { seed, stream, append_holes } => {
                 json!(self.lose_power(seed, &stream, append_holes)?)
             }
@@ -122,6 +135,17 @@ impl Instance {
         let erased = self.on_disk("erase", disk::erase)?;
         write_file(&self.home.join("wiped"), "")?;
         Ok(erased)
+    }
+
+    fn roll_back(&self) -> Result<u64> {
+        let copy = self.home.join(COPY);
+        self.on_disk("roll back", |data| {
+            let changed = disk::count_changed(data, &copy)?;
+            // A mounted disk would lose unsynced files in a later power loss.
+            disk::mirror(&copy, data, self.mounted.is_some())?;
+            std::fs::remove_dir_all(&copy)?;
+            Ok(changed)
+        })
     }
 
     fn lose_power(

@@ -35,6 +35,10 @@ pub(super) struct Node {
     pub(super) promote: Vec<String>,
     /// Whether the disk was damaged and not yet replaced.
     pub(super) has_damaged_disk: bool,
+    /// Whether its data was replaced with an old copy, and it has not caught up since.
+    pub(super) is_rolled_back: bool,
+    /// How the last process ended, if it did so by itself on an old copy.
+    pub(super) exit_on_old_copy: Option<ExitEvidence>,
     /// Counts of the node's disk at the last start of its process.
     pub(super) hits_before: Hits,
     /// Whether it has a process that runs, or whose end has yet to be explained or reported.
@@ -63,6 +67,8 @@ impl Node {
             setup,
             promote,
             has_damaged_disk: false,
+            is_rolled_back: false,
+            exit_on_old_copy: None,
             hits_before: Hits::default(),
             is_started: false,
             role: Role::default(),
@@ -75,6 +81,7 @@ impl Node {
         self.hits_before = self.hits().unwrap_or_default();
         self.runner.order::<()>(ProcessOrder::Start).await?;
         self.is_started = true;
+        self.exit_on_old_copy = None;
         Ok(())
     }
 
@@ -145,6 +152,10 @@ impl Node {
         let is_killed = exit.signal == Some(Signal::SIGKILL as i32);
         if is_killed && self.hits()?.crashes > self.hits_before.crashes {
             return Ok(Some(Excuse::ReachedPoint));
+        }
+        if self.is_rolled_back {
+            self.exit_on_old_copy = Some(exit);
+            return Ok(Some(Excuse::BadDisk));
         }
         let has_bad_disk = self.has_damaged_disk || self.has_disk_failed()?;
         Ok(has_bad_disk.then_some(Excuse::BadDisk))

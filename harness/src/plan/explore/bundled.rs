@@ -283,7 +283,7 @@ fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
     match fault {
         FaultSpec::Clock(_) => cluster.keyspaces.values().all(|it| it.policy != Policy::Lww),
         FaultSpec::PowerLoss(_) | FaultSpec::Disk(_) | FaultSpec::CrashAt(_) => is_synced,
-        FaultSpec::Wipe(_) => has_two_copies,
+        FaultSpec::Wipe(_) | FaultSpec::Rollback(_) => has_two_copies,
         FaultSpec::Damage(_) => has_two_copies && cluster.memtable_bytes.is_some(),
         FaultSpec::SwapDisks(_) | FaultSpec::Reconfigure(_) => cluster.spares == 0,
         // The member is cut off, not dead: on its own it answers reads with R=1 from a copy that gets no more writes.

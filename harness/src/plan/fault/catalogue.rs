@@ -377,6 +377,17 @@ const CATALOGUE: &[Entry] = &[
         evidence: CHANGED,
         example: "reweigh: { nodes: [n2], weight: 3, at: 2s, lasting: 10s }",
     },
+    Entry {
+        kind: "rollback",
+        what: "A node is restored from an old copy of its data. The copy is made at the beginning, \
+            during a short pause. At the end the node is killed and started on the copy. If it \
+            exits before it has caught up, it gets an empty directory. This counts as a lost disk: \
+            a write needs a second replica to survive, and no other disk is lost meanwhile.",
+        parameters: &[NODES],
+        evidence: "files and bytes copied, wait status, files that had changed since the copy, \
+            whether the node kept running, time to catch up",
+        example: "rollback: { every: 4s, lasting: 2s }",
+    },
 ];
 
 #[cfg(test)]

@@ -87,6 +87,7 @@ impl Act {
             Act::OutOfFiles(node) => Act::OutOfFiles(swap(node)),
             Act::Disk(disk) => Act::Disk(BadDisk { node: swap(&disk.node), ..*disk }),
             Act::Wipe(node) => Act::Wipe(swap(node)),
+            Act::Rollback(node) => Act::Rollback(swap(node)),
             Act::Damage(rot) => Act::Damage(Rot { node: swap(&rot.node), ..rot.clone() }),
             Act::Clock(WrongClock { node, skew }) => {
                 Act::Clock(WrongClock { node: swap(node), skew: skew.clone() })

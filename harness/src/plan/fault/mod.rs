@@ -107,6 +107,8 @@ pub enum FaultSpec {
     Replace(MemberSpec),
     /// Gives a member another weight while the cluster works.
     Reweigh(ReweighSpec),
+    /// Copies the data of a node, and later restarts the node on that copy.
+    Rollback(ProcessSpec),
 }
 
 /// What a planned fault does to the cluster.
@@ -158,6 +160,8 @@ pub enum Act {
     Replace(Replacement),
     /// Gives a member another weight.
     Reweigh(Reweighing),
+    /// Copies the data of this node. At the end, kills it and starts it on the copy.
+    Rollback(String),
 }
 
 /// A kind of fault with the parameters of a suite.
@@ -204,6 +208,7 @@ impl FaultSpec {
             FaultSpec::Disk(_) => "disk",
             FaultSpec::Damage(_) => "damage",
             FaultSpec::Wipe(_) => "wipe",
+            FaultSpec::Rollback(_) => "rollback",
             FaultSpec::Reconfigure(_) => "reconfigure",
             FaultSpec::SwapDisks(_) => "swap-disks",
             FaultSpec::LoseDatacentre(_) => "lose-datacentre",
@@ -231,6 +236,7 @@ impl FaultSpec {
             | FaultSpec::Disk(_)
             | FaultSpec::Damage(_)
             | FaultSpec::Wipe(_)
+            | FaultSpec::Rollback(_)
             | FaultSpec::Clock(_) => false,
             FaultSpec::CrashAt(_)
             | FaultSpec::Reconfigure(_)
@@ -260,6 +266,7 @@ impl FaultSpec {
             FaultSpec::Disk(spec) => Box::new(disk::Disks(spec)),
             FaultSpec::Damage(spec) => Box::new(damage::Damages(spec)),
             FaultSpec::Wipe(spec) => Box::new(wipe::Wipes(spec, Act::Wipe)),
+            FaultSpec::Rollback(spec) => Box::new(wipe::Wipes(spec, Act::Rollback)),
             FaultSpec::Reconfigure(spec) => Box::new(reconfigure::Reconfigurations(spec)),
             FaultSpec::SwapDisks(spec) => Box::new(swap_disks::Swaps(spec)),
             FaultSpec::LoseDatacentre(spec) => Box::new(lose_datacentre::LostDatacentres(spec)),
@@ -290,6 +297,7 @@ impl Act {
             Act::Disk(_) => "disk",
             Act::Damage(_) => "damage",
             Act::Wipe(_) => "wipe",
+            Act::Rollback(_) => "rollback",
             Act::Reconfigure(_) => "reconfigure",
             Act::SwapDisks(_) => "swap-disks",
             Act::LoseDatacentre(_) => "lose-datacentre",
@@ -326,6 +334,7 @@ impl Act {
             | Act::SlowStart(node)
             | Act::OutOfFiles(node)
             | Act::Damage(Rot { node, .. })
+            | Act::Rollback(node)
             | Act::Wipe(node) => std::slice::from_ref(node),
         }
     }
@@ -333,7 +342,7 @@ impl Act {
     /// Returns the node that has lost its disk when this fault is over and must catch up.
     pub(crate) fn costs_disk(&self) -> Option<&str> {
         match self {
-            Act::Damage(Rot { node, .. }) | Act::Wipe(node) => Some(node),
+            Act::Damage(Rot { node, .. }) | Act::Rollback(node) | Act::Wipe(node) => Some(node),
             _ => None,
         }
     }

@@ -72,6 +72,7 @@ impl FaultSpec {
             | FaultSpec::SlowStart(spec)
             | FaultSpec::OutOfFiles(spec)
             | FaultSpec::PowerLoss(spec)
+            | FaultSpec::Rollback(spec)
             | FaultSpec::Wipe(spec) => &spec.nodes,
             FaultSpec::Restart(spec) => &spec.nodes,
             FaultSpec::CrashAt(spec) => &spec.nodes,

@@ -20,7 +20,7 @@ use crate::plan::targets::READY_MADE;
 const REQUIRED: [&str; 3] = ["skews", "points", "trouble"];
 
 /// Faults of a single node. They share their parser with `kill`, so that they accept `at-once: one`.
-const OF_ONE_NODE: [&str; 4] = ["storm", "slow-start", "out-of-files", "wipe"];
+const OF_ONE_NODE: [&str; 5] = ["storm", "slow-start", "out-of-files", "wipe", "rollback"];
 
 /// Returns the schema, in draft 7 of JSON Schema.
 pub(crate) fn schema() -> Value {

@@ -124,7 +124,7 @@ fn target(suite: &Suite) -> Result<(), Mistake> {
         if fault.needs_bundled_store() {
             let message = format!("`{}` needs the bundled store, not {name}", fault.kind());
             return Err(Mistake::at(steps!["faults", index], message).help(
-                "these work with every server: partition, impair, kill, pause, storm, slow-start, out-of-files, power-loss, disk, damage, wipe, clock",
+                "these work with every server: partition, impair, kill, pause, storm, slow-start, out-of-files, power-loss, disk, damage, wipe, rollback, clock",
             ));
         }
     }

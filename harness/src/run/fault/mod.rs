@@ -20,6 +20,7 @@
 //! | `disk` | failing or slow operations | ending them | such operations were counted |
 //! | `damage` | SIGKILL, a damaged file, and a start | replacing the disk | a file was changed |
 //! | `wipe` | SIGKILL, and deleting all data | starting the node | files were removed, and none was left |
+//! | `rollback` | copying the data | SIGKILL, and a start on the copy | files had changed since the copy |
 //! | `reconfigure` | SIGTERM, and a new configuration | starting the nodes | all nodes show the new replica sets |
 //! | `swap-disks` | SIGTERM, and a start on the other disk | swapping back | both were stopped, and the disks swapped |
 //! | `lose-datacentre` | SIGKILL, deleting all data, and `KV.CHANGE` | starting the nodes, which join | the others have taken out its members |
@@ -28,7 +29,7 @@
 //! | `remove` | a cut, and `KV.CHANGE` | ending the cut | the same |
 //! | `replace` | SIGKILL, deleting all data, and starting a spare node | – | the same |
 //!
-//! After `damage`, `wipe` and `reconfigure`, nodes must also catch up with each other. After
+//! After `damage`, `wipe`, `rollback` and `reconfigure`, nodes must also catch up with each other. After
 //! `disk`, a node that was refused an operation is restarted. `swap-disks` swaps back only if a
 //! node refused to start.
 
@@ -47,6 +48,7 @@ mod pause;
 mod power_loss;
 mod reconfigure;
 mod restart;
+mod rollback;
 mod slow_start;
 mod storm;
 mod swap_disks;
@@ -131,6 +133,7 @@ pub(crate) fn action(act: &Act) -> Box<dyn FaultAction> {
         Act::Disk(what) => Box::new(disk::Disk::new(what.clone())),
         Act::Damage(what) => Box::new(damage::Damage::new(what.clone())),
         Act::Wipe(node) => Box::new(wipe::Wipe::new(node.clone())),
+        Act::Rollback(node) => Box::new(rollback::Rollback::new(node.clone())),
         Act::Reconfigure(change) => Box::new(reconfigure::Reconfigure::new(change.clone())),
         Act::SwapDisks(nodes) => Box::new(swap_disks::SwapDisks::new(nodes.clone())),
         Act::LoseDatacentre(what) => Box::new(lose_datacentre::LoseDatacentre::new(what.clone())),

@@ -50,7 +50,7 @@ workloads:
   - workload: { register: { keyspace: register, keys: 20 } }
     clients: 6
     rate: 300
-phases: { warm-up: 500ms, faults: 70s, recovery: 500ms, quiesce: 60s }
+phases: { warm-up: 500ms, faults: 75s, recovery: 500ms, quiesce: 60s }
 faults:
   - partition: { shapes: [isolate], after-operations: 200, lasting: 700ms }
   - impair: { like: slow, at: 1500ms, lasting: 700ms }
@@ -70,6 +70,7 @@ faults:
   # Each of three disks holds every key, so that a store which does not notice loses nothing either.
   - swap-disks: { nodes: [n1, n2], at: 53s, lasting: 500ms }
   - restart: { at: 59s, lasting: 10s }
+  - rollback: { nodes: [n3], at: 72s, lasting: 2s }
 ";
 
 /// One change of each kind to the members of a working cluster.
@@ -171,6 +172,11 @@ fn the_store_survives_a_membership_change() {
 #[test]
 fn the_store_survives_a_full_disk() {
     assert_survives("disk: { nodes: [n1], trouble: full, at: 0s, lasting: 2s }");
+}
+
+#[test]
+fn the_store_survives_a_restore_from_an_old_copy() {
+    assert_survives("rollback: { nodes: [n1], at: 0s, lasting: 2s }");
 }
 
 #[test]
@@ -350,7 +356,7 @@ faults:
 ";
 
 /// One fault of each kind, on nodes that are dead the whole time.
-const ON_THE_DEAD: [&str; 22] = [
+const ON_THE_DEAD: [&str; 23] = [
     "kill: [n1]",
     "restart: { nodes: [n1, n2] }",
     "pause: [n1]",
@@ -365,6 +371,7 @@ const ON_THE_DEAD: [&str; 22] = [
     "impair: { links: { n1: [n2], n2: [n1] }, how: { delay: 50ms } }",
     "damage: { node: n2, files: log, decay: bit-flip }",
     "wipe: n1",
+    "rollback: n2",
     "reconfigure: { nodes: [n1, n2, n3], weights: { n1: 2 } }",
     "swap-disks: [n1, n2]",
     "lose-datacentre: { datacentre: east, nodes: [n1, n2] }",
@@ -397,7 +404,7 @@ fn a_fault_of_any_kind_that_finds_nothing_to_break_makes_the_run_unknown() {
     assert_eq!(output.status.code(), Some(2), "{}", said(&output));
     let history = history(scratch.path(), "nobody-home");
     let told = Faults::new().check(&history).summary;
-    let unnamed = (2..=23).find(|number| !told.contains(&format!("fault {number} (")));
+    let unnamed = (2..=24).find(|number| !told.contains(&format!("fault {number} (")));
     assert_eq!(unnamed, None, "{told}");
     let faults = history.faults();
     for entry in harness::plan::fault::catalogue() {

@@ -78,6 +78,7 @@ faults:
   - remove: { every: 400ms, lasting: 600ms }
   - replace: { every: 400ms, lasting: 600ms }
   - reweigh: { every: 400ms, lasting: 600ms }
+  - rollback: { every: 200ms, lasting: 600ms }
 ";
 
 /// A suite whose runs soon reach quiescence, final reads and checkers.

@@ -16,6 +16,11 @@ const SERVE: &str = "exec python3 server.py {{ip}}:{{port}} --fixed";
 /// Runs one node, which `script` starts, under `fault`. The run must end with
 /// `code`. Returns its history and the node's log.
 fn run(script: &str, fault: &str, code: i32) -> [String; 2] {
+    run_nodes(1, script, fault, code)
+}
+
+/// [`run`] with several independent nodes. The log is that of n1.
+fn run_nodes(nodes: usize, script: &str, fault: &str, code: i32) -> [String; 2] {
     require::target(&["python3"]);
     let workspace = Workspace::new();
     for file in ["server.py", "client.py"] {
@@ -26,7 +31,7 @@ fn run(script: &str, fault: &str, code: i32) -> [String; 2] {
     let suite = format!(
         "suite: external
 cluster:
-  nodes: 1
+  nodes: {nodes}
   target: {{ start: {start}, client: {{ command: [python3, client.py] }} }}
 workloads:
   - {{ workload: {{ test-template: {{ directory: good.template }} }}, clients: 1, rate: 5 }}
@@ -93,6 +98,38 @@ fn a_clock_fault_counts_only_if_the_server_itself_reads_the_clock() {
     let [history, _] = run(&format!("while sleep 0.1; do date; done & {SERVE}"), fault, 2);
     assert_has(&history, "a clock fault did not reach the server");
     run(&serve_and_repeat("time.time(); time.sleep(0.01)"), fault, 0);
+}
+
+const ROLLBACK: &str = "rollback: { nodes: [n1], at: 0s, lasting: 2s }";
+/// Appends to `log` in the data directory, and then to `log` beside it.
+const APPEND: &str =
+    "while echo >> {{data|quote}}/log; do echo >> {{home|quote}}/log; sleep 0.05; done";
+
+#[test]
+#[ignore = "slow tier"]
+fn a_rollback_restarts_a_server_on_older_files() {
+    let compare = "[ -s {{data|quote}}/log ] && \
+                   [ $(wc -l < {{data|quote}}/log) -lt $(wc -l < {{home|quote}}/log) ]";
+    let script = format!("if {compare}; then echo lines are missing; fi; {APPEND} & {SERVE}");
+    let [history, log] = run_nodes(2, &script, ROLLBACK, 0);
+    assert_has(&log, "lines are missing\n");
+    assert_has(&history, "it kept running");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_server_that_refuses_its_old_files_gets_an_empty_directory() {
+    let script = format!("[ ! -e {{{{data|quote}}}}/log ]; {APPEND} & {SERVE}");
+    let [history, _] = run_nodes(2, &script, ROLLBACK, 0);
+    assert_has(&history, "restarted with an empty directory");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_rollback_of_unchanged_files_proves_nothing() {
+    let script = format!("echo same > {{{{data|quote}}}}/log; {SERVE}");
+    let [history, _] = run_nodes(2, &script, ROLLBACK, 2);
+    assert_has(&history, "\"files rolled back\":0");
 }
 
 #[test]
