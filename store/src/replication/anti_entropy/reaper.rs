@@ -73,9 +73,7 @@ impl Reaper {
                 }
                 for trees in self.led() {
                     if let Err(error) = self.reap(&trees).await {
-                        Mark::ReapingPostponed.hit();
-                        self.anti_entropy.stats.reaping_failures.add();
-                        tracing::debug!("tombstones stay for now: {error}");
+                        self.postpone(&error);
                     }
                 }
             }
@@ -84,6 +82,12 @@ impl Reaper {
             () = shutdown.cancelled() => {}
             () = rounds => {}
         }
+    }
+
+    fn postpone(&self, error: &RoundError) {
+        Mark::ReapingPostponed.hit();
+        self.anti_entropy.stats.reaping_failures.add();
+        tracing::debug!("tombstones stay for now: {error}");
     }
 
     /// The trees whose first replica is this node, grouped by keyspace.
@@ -105,7 +109,7 @@ impl Reaper {
         while replica.tombstones() > 0 {
             self.can_succeed()?;
             let found = replica.find_tombstones(trees, after.as_ref(), ROUND_PAGES).await?;
-            self.round(&found.pages).await?;
+            self.round(found.pages).await?;
             after = found.resume_after;
             if after.is_none() {
                 break;
@@ -150,7 +154,7 @@ impl Reaper {
         }
     }
 
-    async fn round(&self, pages: &[(TreeId, Vec<Listed>)]) -> Result<(), RoundError> {
+    async fn round(&self, mut pages: Vec<(TreeId, Vec<Listed>)>) -> Result<(), RoundError> {
         let AntiEntropy { placement, peers, .. } = &*self.anti_entropy;
         let placement = placement.now();
         if pages.is_empty() || !pages.iter().all(|(tree, _)| placement.has_tree(*tree)) {
@@ -164,7 +168,16 @@ impl Reaper {
             match reaping.step() {
                 Step::Compare(fellows) => {
                     for fellow in fellows {
-                        self.compare(&fellow).await?;
+                        if let Err(error) = self.compare(&fellow).await {
+                            // The round goes on for the trees that need no comparison with it.
+                            pages.retain(|(tree, _)| {
+                                !placement.tree(*tree).replicas.contains(&fellow)
+                            });
+                            if pages.is_empty() {
+                                return Err(error);
+                            }
+                            self.postpone(&error);
+                        }
                         reaping.compared(&fellow);
                     }
                 }
