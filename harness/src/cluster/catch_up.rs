@@ -87,16 +87,27 @@ pub(crate) struct Back {
     pub(crate) caught_up: Option<Duration>,
 }
 
+/// When a restarted node counts as back.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Recovery {
+    /// It answers.
+    Answers,
+    /// It has caught up.
+    CaughtUp,
+    /// It has caught up after reaching all others, because only they know that its data is old.
+    Reconnected,
+}
+
 impl Watch {
-    /// Follows those of all `nodes` that were just `started`, until they answer, or with
-    /// `must_catch_up` until they have caught up.
+    /// Follows those of all `nodes` that were just `started`, until they are back.
     pub(crate) fn follow(
         &mut self,
         fault: u64,
         started: Vec<String>,
         nodes: BTreeMap<String, Probe>,
-        must_catch_up: bool,
+        recovery: Recovery,
     ) {
+        let must_catch_up = recovery != Recovery::Answers;
         let start = Instant::now();
         let followed = started.into_iter().filter_map(|name| {
             let node = nodes.get(&name)?.clone();
@@ -110,6 +121,11 @@ impl Watch {
             let answered = start.elapsed();
             if must_catch_up {
                 join_all(started.iter().map(async |(name, node, poller)| match node {
+                    Probe::Bundled(client) if recovery == Recovery::Reconnected => {
+                        while control::healthy(*client, nodes.len() - 1, ANSWER).await.is_err() {
+                            sleep(ASK_AGAIN).await;
+                        }
+                    }
                     Probe::Bundled(_) => poller.until(node, start, |behind| behind == 0).await,
                     Probe::Other(server) => until_abreast(name, server, &nodes).await,
                 }))
@@ -246,7 +262,7 @@ mod tests {
     /// Follows `n1` for so many faults at once, until all have ended.
     async fn follow(watch: &mut Watch, nodes: &BTreeMap<String, Probe>, faults: u64) {
         for fault in 0..faults {
-            watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), false);
+            watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), Recovery::Answers);
         }
         for fault in 0..faults {
             assert!(watch.next(Duration::from_mins(1)).await.is_some(), "only {fault} have ended");
@@ -268,7 +284,7 @@ mod tests {
             BTreeMap::from([("n1".to_owned(), Probe::Bundled(listener.local_addr().unwrap()))]);
         let mut watch = Watch::default();
         for fault in 0..50 {
-            watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), false);
+            watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), Recovery::Answers);
         }
         let next = async || {
             let accepted = timeout(Duration::from_mins(1), listener.accept()).await;

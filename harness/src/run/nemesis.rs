@@ -29,8 +29,9 @@ use tokio::time::{Instant, sleep, timeout};
 
 use self::notes::{describe, given_up};
 use crate::cluster::Cluster;
-use crate::cluster::catch_up::{self, Back, Standings, Watch};
+use crate::cluster::catch_up::{self, Back, Recovery, Standings, Watch};
 use crate::cluster::leadership;
+use crate::plan::fault::Act;
 use crate::plan::schedule::PlannedFault;
 use crate::run::fault::{self, Evidence, FaultAction, Healed, Target, hindrance, millis};
 use crate::run::recorder::Recorder;
@@ -223,8 +224,12 @@ impl Nemesis {
         match action.heal(target).await? {
             Healed::Over => self.ended(&state),
             Healed::Started(nodes) => {
-                let must_catch_up = state.fault.act.moves_keys();
-                self.watch.follow(fault, nodes.clone(), cluster.probes(), must_catch_up);
+                let recovery = match &state.fault.act {
+                    Act::Rollback(_) => Recovery::Reconnected,
+                    act if act.moves_keys() => Recovery::CaughtUp,
+                    _ => Recovery::Answers,
+                };
+                self.watch.follow(fault, nodes.clone(), cluster.probes(), recovery);
                 self.behind.insert(fault, InForce { started: nodes, ..state });
                 Ok(())
             }

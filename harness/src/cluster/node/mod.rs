@@ -153,7 +153,10 @@ impl Node {
         if is_killed && self.hits()?.crashes > self.hits_before.crashes {
             return Ok(Some(Excuse::ReachedPoint));
         }
-        if self.is_rolled_back {
+        // The bundled store refuses with an error. Other servers, such as etcd, panic instead.
+        let is_refusal =
+            matches!(self.probe, Probe::Other(_)) || matches!(exit.code, Some(254 | 255));
+        if self.is_rolled_back && is_refusal {
             self.exit_on_old_copy = Some(exit);
             return Ok(Some(Excuse::BadDisk));
         }
