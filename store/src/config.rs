@@ -21,6 +21,7 @@
 //!   memtable-bytes: 67108864
 //! join: true              # optional: joins a cluster that works, see docs/changing-a-cluster.md
 //! replaces: n3            # optional, with `join`: takes the place of this dead member
+//! accept-loss: true       # optional, with `replaces`: even if it may hold the only copies of writes
 //! ```
 
 mod causality;
@@ -69,6 +70,9 @@ pub struct Config {
     /// The dead member whose place the node takes when it joins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaces: Option<String>,
+    /// Whether to replace that member even if it may hold the only copies of acknowledged writes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accept_loss: bool,
 }
 
 /// Limits on requests, hints and memory.
@@ -221,6 +225,14 @@ impl Default for Keyspace {
             vector_limit: None,
             max_siblings: None,
         }
+    }
+}
+
+/// Prints the settings as one line of YAML.
+impl std::fmt::Display for Keyspace {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let lines = serde_yaml::to_string(self).map_err(|_| std::fmt::Error)?;
+        write!(f, "{{ {} }}", lines.trim_end().replace('\n', ", "))
     }
 }
 

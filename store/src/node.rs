@@ -1,7 +1,7 @@
 //! A node: starts from its configuration, serves until it is told to stop, and shuts down cleanly.
 //!
 //! ```text
-//! start      check -> bind all ports -> open engine -> claim -> incarnation -> build trees -> background loops
+//! start      check -> resolve settings -> bind all ports -> open engine -> join -> build trees -> background loops
 //! run_until  serve clients … shutdown -> drain clients -> late work -> loops -> close engine
 //! ```
 //!
@@ -24,11 +24,16 @@ mod join;
 mod leftovers;
 pub mod machine;
 mod maps;
+mod mismatched;
 mod multi_read;
 mod open;
+mod recovery;
 mod repair;
+mod settings;
+mod warnings;
 
 pub use check::{ConfigError, check};
+pub use recovery::recover;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -46,9 +51,7 @@ use tokio_util::sync::CancellationToken;
 use crate::background::Background;
 use crate::client::server;
 use crate::cluster::identity::IdentityFile;
-use crate::cluster::ring::NodeId;
-use crate::cluster::topology::{DEFAULT_KEYSPACE, Replication, Topology};
-use crate::config::{Causality, Config};
+use crate::config::Config;
 use crate::metrics;
 use crate::metrics::Requests;
 use crate::node::machine::Machine;
@@ -98,6 +101,9 @@ pub enum StartError {
     /// The operating system cannot start a thread.
     #[error("failed to start a thread: {0}")]
     Thread(std::io::Error),
+    /// A recovery found no identity in the data directory.
+    #[error("there is nothing to recover in {0}: it has no identity.yaml")]
+    NothingToRecover(PathBuf),
 }
 
 /// Advice for an operator about damaged data.
@@ -108,6 +114,9 @@ fn way_on(source: &ReplicaError) -> &'static str {
         | ReplicaError::Unreadable { .. } => {
             ". If other nodes have replicas of its keys, start it with an empty directory: it fetches them. \
              `schism store verify` lists all damage"
+        }
+        ReplicaError::Moved { .. } | ReplicaError::Kind { .. } => {
+            ". Start it with the keyspaces that it had before, and change them with `schism store keyspace`"
         }
         _ => "",
     }
@@ -169,15 +178,12 @@ impl Node {
 
     async fn open_and_listen(machine: Machine, config: Config) -> Result<Node, StartError> {
         check(&config)?;
-        warn_of_lost_writes(&config);
-        let me = config.members.iter().find(|member| member.node == config.node);
-        let me = me.expect("the configuration was validated");
+        let me = settings::own_entry(&config);
         let unusable = |source| StartError::Data { path: config.data.clone(), source };
-        let name = NodeId::new(&config.node).expect("the names were validated");
-        let found = directory::look(machine.disk.clone(), &config.data, &config.cluster, &name);
-        let found = found.map_err(unusable)?;
+        let found = directory::look(machine.disk.clone(), &config).map_err(unusable)?;
+        let last_boot = found.as_ref().map(|identity| identity.boot);
         // Asks before it listens: otherwise, nodes that start together would wait for each other.
-        let known = join::known(&config, found.as_ref()).await?;
+        let mut settings = settings::Settings::resolve(&config, found).await?;
         let clients = bind("clients", me.client).await?;
         let nodes = bind("nodes", me.peer).await?;
         let collectors = match config.metrics {
@@ -186,13 +192,16 @@ impl Node {
         };
         let mut random = ChaCha8Rng::try_from_rng(&mut SysRng)
             .map_err(|error| StartError::Random(error.to_string()))?;
-        let map = match known {
-            Some(map) => Some(map),
-            None if found.is_none() && config.join => Some(join::ask(&config).await?),
-            None => None,
-        };
-        let opened = open::open(&config, map, found, machine, &mut random).await;
-        let (engine, coordinator, identity) = opened.map_err(unusable)?;
+        // A node that cannot use its directory must not become a member.
+        let engine = open::engine(&config, machine.disk).await.map_err(unusable)?;
+        if config.join && settings.found.is_none() && settings.map.is_none() {
+            settings.map = Some(join::ask(&config).await?);
+        }
+        let active = settings.config(&config);
+        let opened =
+            open::coordinator(&active, settings, &engine, machine.clock, &mut random).await;
+        let (coordinator, identity) = opened.map_err(unusable)?;
+        identity.read(|identity| warnings::log(&config, identity));
         // The actual addresses: with port 0 the operating system chose the ports.
         let at = clients.local_addr().unwrap_or(me.client);
         let nodes_at = nodes.local_addr().unwrap_or(me.peer);
@@ -200,17 +209,20 @@ impl Node {
         let mut loops = JoinSet::new();
         let anti_entropy = anti_entropy(&coordinator, identity).map_err(StartError::Thread)?;
         let anti_entropy = Arc::new(anti_entropy);
+        let requests = Arc::new(Requests::new(active.keyspaces.keys()));
+        let identity = anti_entropy.identity.clone();
         let maps = maps::Maps::new(
             config.clone(),
             coordinator.clone(),
-            anti_entropy.identity.clone(),
-            engine.clone(),
+            identity,
+            requests.clone(),
+            last_boot,
         );
         let maps = Arc::new(maps);
         let serving = stop.child_token();
         loops.spawn(fail_stop::watch(engine.clone(), serving.clone()));
         begin(&mut loops, &coordinator, &anti_entropy, &maps, nodes, &mut random, &serving);
-        let requests = Arc::new(Requests::new(config.keyspaces.keys()));
+        maps.await_former_cluster().await;
         let budget = Arc::new(server::Budget::new(config.limits.client_bytes));
         let figures = figures::Figures::new(
             &config,
@@ -274,6 +286,9 @@ impl Node {
         if tokio::time::timeout(LATE, coordinator.late.wait()).await.is_err() {
             tracing::warn!(node = name, "closing although some writes have not finished");
         }
+        if outdated.is_none() && failed.is_none() {
+            maps.flush().await;
+        }
         stop.cancel();
         while loops.join_next().await.is_some() {}
         drop((coordinator, maps));
@@ -291,27 +306,6 @@ impl Node {
 async fn tell(listener: TcpListener, figures: Arc<figures::Figures>, stop: CancellationToken) {
     let text = move || metrics::text(figures.metrics(&figures.members()));
     metrics::serve(listener, text, metrics::Bounds::default(), stop).await;
-}
-
-/// Logs a warning for settings that lose writes on purpose, in case they were chosen by mistake.
-fn warn_of_lost_writes(config: &Config) {
-    let default = (DEFAULT_KEYSPACE, &config.default);
-    let keyspaces = config.keyspaces.iter().map(|(name, keyspace)| (name.as_str(), keyspace));
-    for (keyspace, settings) in keyspaces.chain([default]) {
-        if settings.causality == Causality::ServerVector {
-            tracing::warn!(keyspace, "server vectors lose writes of clients that share a server");
-        }
-        let (topology, replication) = (Topology::of(config), Replication::from(settings));
-        let centres = topology.replicas(settings.n);
-        if replication.is_consistent(&[settings.n]) && !replication.is_consistent(&centres) {
-            let all = centres.iter().sum::<usize>();
-            tracing::warn!(
-                keyspace,
-                "with {all} replicas in {} data centres, reads may miss acknowledged writes: set r and w to QUORUM",
-                centres.len()
-            );
-        }
-    }
 }
 
 async fn bind(who: &'static str, address: SocketAddr) -> Result<TcpListener, StartError> {

@@ -8,16 +8,20 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
 use store::client::resp::Reply;
-use store::cluster::map::ClusterMap;
+use store::cluster::map::{ClusterMap, KeyspaceChange};
 use tokio::time::sleep;
 use workloads::connection::Connection;
 
 use super::{Failure, say};
 
-/// Timeout for one answer. A change is answered when more than half of the members have agreed.
+/// Timeout for the answer to a change. The members must agree, and may first have to read a whole keyspace.
+const DECISION: Duration = Duration::from_mins(5);
+/// Timeout for any other answer.
 const ANSWER: Duration = Duration::from_secs(8);
-/// After this time, members for which a change waits are named.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// Interval at which the members that a change waits for are named.
+const REPORT_INTERVAL: Duration = Duration::from_secs(5);
+/// A command stops waiting once its member has not answered for this long.
+const ABSENCE: Duration = Duration::from_mins(1);
 /// Pause between two looks at the progress of a change.
 const LOOK: Duration = Duration::from_millis(100);
 
@@ -39,7 +43,7 @@ pub(super) struct LeaveArguments {
     #[arg(value_name = "NODE")]
     node: String,
     #[command(flatten)]
-    patience: Patience,
+    wait: Wait,
 }
 
 /// Arguments of `schism store remove`
@@ -55,7 +59,7 @@ pub(super) struct RemoveArguments {
     #[arg(long)]
     accept_loss: bool,
     #[command(flatten)]
-    patience: Patience,
+    wait: Wait,
 }
 
 /// Arguments of `schism store weight`
@@ -71,7 +75,7 @@ pub(super) struct WeightArguments {
     #[arg(value_name = "WEIGHT")]
     weight: u32,
     #[command(flatten)]
-    patience: Patience,
+    wait: Wait,
 }
 
 /// Arguments of `schism store cancel`
@@ -81,14 +85,14 @@ pub(super) struct CancelArguments {
     #[arg(value_name = "ADDRESS")]
     address: SocketAddr,
     #[command(flatten)]
-    patience: Patience,
+    wait: Wait,
 }
 
 #[derive(Debug, Args)]
-struct Patience {
+pub(super) struct Wait {
     /// Return when the change has begun, without waiting for its end
     #[arg(long)]
-    no_wait: bool,
+    pub(super) no_wait: bool,
 }
 
 /// Prints the members of the cluster, and what the asked one believes of them.
@@ -96,34 +100,34 @@ pub(super) fn members(arguments: &MembersArguments) -> Result<u8, Failure> {
     run(async {
         let rows = ask(arguments.address, &["KV.MEMBERS"]).await?;
         let map = map(arguments.address).await?;
-        Ok(table(&rows)? + &state(&map))
+        Ok(table(&rows)? + &state(&map) + &awaited(&rows))
     })
 }
 
 /// Takes out a member that works.
 pub(super) fn leave(arguments: &LeaveArguments) -> Result<u8, Failure> {
-    change(arguments.address, &["LEAVE", &arguments.node], &arguments.patience)
+    change(arguments.address, &["LEAVE", &arguments.node], &arguments.wait)
 }
 
 /// Takes out a dead member.
 pub(super) fn remove(arguments: &RemoveArguments) -> Result<u8, Failure> {
     let mut request = vec!["REMOVE", &arguments.node];
     request.extend(arguments.accept_loss.then_some("ACCEPT-LOSS"));
-    change(arguments.address, &request, &arguments.patience)
+    change(arguments.address, &request, &arguments.wait)
 }
 
 /// Changes the weight of a member.
 pub(super) fn weight(arguments: &WeightArguments) -> Result<u8, Failure> {
     let weight = arguments.weight.to_string();
-    change(arguments.address, &["WEIGHT", &arguments.node, &weight], &arguments.patience)
+    change(arguments.address, &["WEIGHT", &arguments.node, &weight], &arguments.wait)
 }
 
 /// Undoes the change that is under way.
 pub(super) fn cancel(arguments: &CancelArguments) -> Result<u8, Failure> {
-    change(arguments.address, &["CANCEL"], &arguments.patience)
+    change(arguments.address, &["CANCEL"], &arguments.wait)
 }
 
-fn run(work: impl Future<Output = Result<String>>) -> Result<u8, Failure> {
+pub(super) fn run(work: impl Future<Output = Result<String>>) -> Result<u8, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Failure::harness(anyhow!(error)))?;
     let text = runtime.block_on(work).map_err(Failure::harness)?;
@@ -131,52 +135,75 @@ fn run(work: impl Future<Output = Result<String>>) -> Result<u8, Failure> {
     Ok(0)
 }
 
-fn change(address: SocketAddr, request: &[&str], patience: &Patience) -> Result<u8, Failure> {
-    run(async {
-        ask(address, &[&["KV.CHANGE"], request].concat()).await?;
-        if patience.no_wait {
-            return Ok(state(&map(address).await?));
-        }
-        until_complete(address).await
-    })
+fn change(address: SocketAddr, request: &[&str], wait: &Wait) -> Result<u8, Failure> {
+    run(request_change(address, request, wait))
+}
+
+/// Sends `KV.CHANGE`, and returns the text to print at the end.
+pub(super) async fn request_change(
+    address: SocketAddr,
+    request: &[&str],
+    wait: &Wait,
+) -> Result<String> {
+    // Fails soon if the member does not answer at all.
+    ask(address, &["PING"]).await?;
+    ask(address, &[&["KV.CHANGE"], request].concat()).await?;
+    if wait.no_wait {
+        return Ok(state(&map(address).await?));
+    }
+    // The removal of a joiner cancels its join.
+    until_complete(address, matches!(request[0], "CANCEL" | "REMOVE")).await
 }
 
 /// Waits for the end of the change, and prints each step.
-async fn until_complete(address: SocketAddr) -> Result<String> {
-    let (start, mut last) = (Instant::now(), String::new());
-    let mut is_told_who_is_away = false;
+async fn until_complete(address: SocketAddr, expects_cancel: bool) -> Result<String> {
+    let start = Instant::now();
+    let (mut answered, mut reported) = (start, start);
+    let (mut last_state, mut last_awaited) = (String::new(), String::new());
     loop {
-        // The asked member may be paused or restarted meanwhile.
-        if let Ok(map) = map(address).await {
-            if map.is_complete() && has_settled(address).await.unwrap_or(false) {
-                let seconds = start.elapsed().as_secs_f64();
-                return Ok(format!("complete after {seconds:.1} s, epoch {}\n", map.epoch));
-            }
-            let now = state(&map);
-            if now != last {
-                // An error is ignored, because progress is optional.
-                let _ = write!(std::io::stderr().lock(), "{now}");
-                last = now;
-            }
-            if start.elapsed() > PATIENCE && !is_told_who_is_away {
-                is_told_who_is_away = true;
-                for node in down(address, &map).await.unwrap_or_default() {
-                    let told = "is down: start it, or remove it too from another terminal";
-                    let _ = writeln!(std::io::stderr().lock(), "waiting for {node}, which {told}");
-                }
-            }
-        }
         sleep(LOOK).await;
+        let map = match map(address).await {
+            Ok(map) => map,
+            // The asked member may be paused or restarted meanwhile.
+            Err(_) if answered.elapsed() < ABSENCE => continue,
+            Err(error) => bail!(
+                "{error:#}; the change goes on: ask another member with `schism store members`"
+            ),
+        };
+        answered = Instant::now();
+        if map.is_complete() && has_settled(address).await.unwrap_or(false) {
+            let seconds = start.elapsed().as_secs_f64();
+            return Ok(format!("complete after {seconds:.1} s, epoch {}\n", map.epoch));
+        }
+        if !expects_cancel && map.change.as_ref().is_some_and(|change| change.cancelled) {
+            bail!("the change was cancelled");
+        }
+        print_if_new(state(&map), &mut last_state);
+        if reported.elapsed() > REPORT_INTERVAL
+            && let Ok(rows) = ask(address, &["KV.MEMBERS"]).await
+        {
+            reported = Instant::now();
+            print_if_new(awaited(&rows), &mut last_awaited);
+        }
     }
 }
 
-/// Members that are down and were not declared dead. A change waits for them.
-async fn down(address: SocketAddr, map: &ClusterMap) -> Result<Vec<String>> {
-    let Reply::Array(rows) = ask(address, &["KV.MEMBERS"]).await? else { return Ok(Vec::new()) };
-    let members = rows.iter().filter_map(fields);
-    let down = members.filter(|it| it.get("health").is_some_and(|health| text(health) == "down"));
-    let names = down.filter_map(|it| it.get("node").map(|node| text(node)));
-    Ok(names.filter(|name| !map.dead.iter().any(|dead| dead.as_str() == name)).collect())
+fn print_if_new(progress: String, last: &mut String) {
+    if progress != *last {
+        // An error is ignored, because progress is optional.
+        let _ = write!(std::io::stderr().lock(), "{progress}");
+        *last = progress;
+    }
+}
+
+/// One line for each member that the cluster waits for.
+fn awaited(rows: &Reply) -> String {
+    let Reply::Array(rows) = rows else { return String::new() };
+    let lines = rows.iter().filter_map(fields).filter_map(|member| {
+        let (node, why) = (text(member.get("node")?), text(member.get("awaited")?));
+        (!why.is_empty()).then(|| format!("waiting for {node}, which {why}\n"))
+    });
+    lines.collect()
 }
 
 /// Whether the asked member knows that all members have what they need for the next change.
@@ -189,8 +216,9 @@ async fn has_settled(address: SocketAddr) -> Result<bool> {
     Ok(is_zero("catching_up") && is_zero("misplaced_records"))
 }
 
-async fn ask(address: SocketAddr, request: &[&str]) -> Result<Reply> {
-    let connection = Connection::open(address, ANSWER).await;
+pub(super) async fn ask(address: SocketAddr, request: &[&str]) -> Result<Reply> {
+    let connection =
+        Connection::open(address, if request[0] == "KV.CHANGE" { DECISION } else { ANSWER }).await;
     let mut connection = connection.with_context(|| format!("failed to reach {address}"))?;
     match connection.request(request).await {
         Ok(reply) => Ok(reply),
@@ -225,8 +253,17 @@ fn state(map: &ClusterMap) -> String {
         let before = from.get(node).filter(|before| *before != weight)?;
         Some(format!("{node} goes from weight {before} to {weight}"))
     });
-    let changes: Vec<String> = joins.chain(leaves).chain(weights).collect();
-    format!("epoch {}: {}, phase `{}`\n", map.epoch, changes.join(", "), change.phase)
+    let keyspaces = change.keyspaces.iter().flat_map(|KeyspaceChange { from, to, .. }| {
+        from.changed(to).into_iter().map(|name| match to.get(&name) {
+            Some(settings) => format!("keyspace `{name}` becomes {settings}"),
+            None => format!("keyspace `{name}` is dropped"),
+        })
+    });
+    let pending = map.pending.keys().map(|node| format!("{node} joins next"));
+    let changes: Vec<String> =
+        joins.chain(leaves).chain(weights).chain(keyspaces).chain(pending).collect();
+    let cancelled = if change.cancelled { "cancelled, so " } else { "" };
+    format!("epoch {}: {cancelled}{}, phase `{}`\n", map.epoch, changes.join(", "), change.phase)
 }
 
 /// The fields of one member.

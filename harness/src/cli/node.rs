@@ -128,7 +128,7 @@ fn runtime(threads: u8) -> Result<Runtime, Failure> {
     runtime.context("failed to start the runtime").map_err(Failure::harness)
 }
 
-fn read_config(path: &Path) -> Result<store::Config, Failure> {
+pub(super) fn read_config(path: &Path) -> Result<store::Config, Failure> {
     let text = text_file::read(path)
         .with_context(|| format!("failed to read {}", path.display()))
         .map_err(Failure::usage)?;
@@ -153,6 +153,7 @@ fn single(arguments: &NodeArguments) -> store::Config {
         limits: store::Limits::default(),
         join: false,
         replaces: None,
+        accept_loss: false,
     }
 }
 

@@ -11,11 +11,11 @@ use clap::{Args, Subcommand};
 use store::storage::lsm::vfs::SystemDisk;
 use store::storage::lsm::{Inspection, Progress, Start, inspect, verify};
 
-use super::members;
 use super::members::{
     CancelArguments, LeaveArguments, MembersArguments, RemoveArguments, WeightArguments,
 };
 use super::{Failure, HARNESS_FAILED, say};
+use super::{keyspace, members, recover};
 
 /// Interval at which the progress of a verification is printed.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
@@ -63,6 +63,11 @@ enum StoreCommand {
     Weight(WeightArguments),
     /// Undo the change that is under way
     Cancel(CancelArguments),
+    /// List, add, alter or drop the keyspaces of a running cluster
+    #[command(subcommand)]
+    Keyspace(keyspace::KeyspaceCommand),
+    /// Let a stopped node go on after the majority of its cluster was lost
+    Recover(recover::RecoverArguments),
 }
 
 const INSPECT: &str = "\
@@ -101,6 +106,8 @@ pub(crate) fn store(arguments: &StoreArguments) -> Result<u8, Failure> {
         StoreCommand::Remove(arguments) => members::remove(arguments),
         StoreCommand::Weight(arguments) => members::weight(arguments),
         StoreCommand::Cancel(arguments) => members::cancel(arguments),
+        StoreCommand::Keyspace(command) => keyspace::keyspace(command),
+        StoreCommand::Recover(arguments) => recover::recover(arguments),
     }
 }
 

@@ -94,6 +94,8 @@ pub enum Command {
     KvMembers,
     /// `KV.MAP`.
     KvMap,
+    /// `KV.KEYSPACES`.
+    KvKeyspaces,
     /// `KV.CHANGE`.
     KvChange(ChangeOfMembers),
     /// `INFO`, for one section or all.
@@ -112,7 +114,7 @@ pub enum Command {
     },
 }
 
-/// A change of the members of a working cluster.
+/// A change of the members or keyspaces of a working cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ChangeOfMembers {
     /// `LEAVE node`.
@@ -128,6 +130,17 @@ pub enum ChangeOfMembers {
     Weight(String, u32),
     /// `CANCEL`: undoes the change that is under way.
     Cancel,
+    /// `ADD-KEYSPACE name settings`, with the settings as a YAML mapping.
+    AddKeyspace(String, String),
+    /// `ALTER-KEYSPACE name settings`, with only those that change.
+    AlterKeyspace(String, String),
+    /// `DROP-KEYSPACE name [ACCEPT-LOSS]`.
+    DropKeyspace {
+        /// The keyspace.
+        name: String,
+        /// Whether to drop it even if it has values.
+        accepts_loss: bool,
+    },
 }
 
 impl ChangeOfMembers {
@@ -176,6 +189,7 @@ impl Command {
             Command::KvRoots
             | Command::KvMembers
             | Command::KvMap
+            | Command::KvKeyspaces
             | Command::KvChange(_)
             | Command::KvRepair { .. }
             | Command::Info { .. }

@@ -81,6 +81,16 @@ impl Votes {
         self.promised.as_ref().map_or(0, |promised| promised.round)
     }
 
+    /// Takes over the votes of another member, in place of own ones that were lost.
+    ///
+    /// A proposer stores its own vote first. So after a merge with *all* other members, these votes
+    /// cover every ballot in which this member has taken part.
+    pub fn merge(&mut self, other: Votes) {
+        self.promised = self.promised.take().max(other.promised);
+        let both = self.accepted.take().into_iter().chain(other.accepted);
+        self.accepted = both.max_by(|one, other| one.ballot.cmp(&other.ballot));
+    }
+
     /// Answers a proposer. The votes must be durable before the answer is sent.
     pub fn answer(&mut self, ballot: &Ballot, question: &Question) -> Vote {
         if let Some(promised) = self.promised.as_ref().filter(|promised| *promised > ballot) {

@@ -37,18 +37,21 @@ pub use file::{IdentityFile, NAME as FILE_NAME, ReadError, read};
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::agreement::Votes;
+use crate::cluster::keyspaces::StoredKeyspaces;
 use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
+use crate::cluster::roster::{Checkpoint, Roster};
 use crate::cluster::topology::{Loss, Topology};
 
 /// The latest format of data directories. Format 1 had no identity. A directory gets a higher format than
-/// 2 only when it needs one: earlier releases would ignore its map, sites or token seeds, and look for
+/// 2 only when it needs one: earlier releases would ignore its map, sites, token seeds or keyspaces, and look for
 /// keys on other nodes.
-pub const FORMAT: u32 = 5;
+pub const FORMAT: u32 = 6;
 
 /// The format of directories without a map.
 const FORMAT_WITHOUT_MAP: u32 = 2;
@@ -56,13 +59,15 @@ const FORMAT_WITHOUT_MAP: u32 = 2;
 const FORMAT_WITHOUT_SITES: u32 = 3;
 /// The format of a directory whose cluster has named data centres or racks, and no token seeds.
 const FORMAT_WITHOUT_SEEDS: u32 = 4;
+/// The format of a directory with token seeds, whose map has had no keyspaces or pending members.
+const FORMAT_WITHOUT_KEYSPACES: u32 = 5;
 
 /// The lowest format whose releases place keys as `topology` says.
 fn format_of(topology: &Topology) -> u32 {
     match (topology.seeds.is_empty(), topology.sites.is_empty()) {
         (true, true) => FORMAT_WITHOUT_MAP,
         (true, false) => FORMAT_WITHOUT_SEEDS,
-        (false, _) => FORMAT,
+        (false, _) => FORMAT_WITHOUT_KEYSPACES,
     }
 }
 
@@ -106,6 +111,25 @@ pub struct Identity {
     /// The votes on the next map.
     #[serde(default, skip_serializing_if = "Votes::is_empty")]
     pub votes: Votes,
+    /// Whether votes may have been lost. The node then does not vote until it has
+    /// [merged](Votes::merge) those of all other members.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub abstains: bool,
+    /// The keyspaces; `None` if an earlier release wrote the directory.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keyspaces: Option<StoredKeyspaces>,
+    /// How far it has got with removing records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checkpoint: Option<Checkpoint>,
+    /// The `ctime` of the lock file in nanoseconds, which no copy of the files can preserve.
+    #[serde(rename = "lock-ctime", default, skip_serializing_if = "Option::is_none")]
+    pub lock_ctime: Option<i64>,
+    /// The addresses at which the node has listened for other nodes, the current one last.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub addresses: Vec<SocketAddr>,
+    /// What the node remembers of the other members.
+    #[serde(default, skip_serializing_if = "Roster::is_empty")]
+    pub roster: Roster,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it with a reference")]
@@ -166,7 +190,7 @@ pub enum IdentityError {
         "members were taken out of the cluster that may hold the only copies of acknowledged writes: {}. \
          Start them once more with `weight: 0`, and take them out when INFO says `catching_up:0` and \
          `misplaced_records:0` on every node. (If their disks are lost, or another node has already started \
-         without them, add the line `accept-loss: true` to identity.yaml in this directory)", Gone(.0)
+         without them, run `schism store recover`, or add the line `accept-loss: true` to identity.yaml in this directory)", Gone(.0)
     )]
     Irreplaceable(Loss),
 }
@@ -190,6 +214,12 @@ impl Identity {
         Identity {
             map: None,
             votes: Votes::default(),
+            abstains: true,
+            keyspaces: None,
+            checkpoint: None,
+            lock_ctime: None,
+            addresses: Vec::new(),
+            roster: Roster::default(),
             format: format_of(&topologies[0]),
             cluster,
             node,
@@ -240,12 +270,38 @@ impl Identity {
         if std::mem::take(&mut self.accept_loss) {
             // The other replicas may have newer records than this directory.
             self.state = State::New;
+            // Members take it for a new directory, also if it is an old copy.
+            self.checkpoint = None;
         }
         self.boot = boot;
         if is_changed {
             self.record(now);
         }
         Ok(())
+    }
+
+    /// The epoch of the map; 0 if there is none.
+    pub(crate) fn epoch(&self) -> u64 {
+        self.map.as_ref().map_or(0, |map| map.epoch)
+    }
+
+    /// Records that the directory may lack writes and votes that its node has acknowledged.
+    pub fn distrust(&mut self) {
+        (self.state, self.abstains) = (State::New, true);
+    }
+
+    /// Whether reads have switched to another ring in `map` without this directory. That needs every
+    /// member, so the node has run with another directory meanwhile.
+    fn has_forgotten_steps_to(&self, map: &ClusterMap, topology: &Topology) -> bool {
+        let holders = |ring: &BTreeMap<NodeId, u32>| {
+            ring.clone().into_iter().filter(|(_, weight)| *weight > 0).collect::<Vec<_>>()
+        };
+        let Some(last) = self.topologies.last() else { return false };
+        let mut known = [&last.members].into_iter().chain(&last.other);
+        // A cluster of one decides each map itself.
+        let has_missed_own_map =
+            last.members.len() == 1 && self.votes.is_empty() && map.members.len() > 1;
+        has_missed_own_map || known.all(|ring| holders(ring) != holders(&topology.members))
     }
 
     /// Records that the topology was changed to `now` while the node worked.
@@ -264,14 +320,21 @@ impl Identity {
 
     /// Records the map that is used from now on.
     pub fn use_map(&mut self, map: ClusterMap) {
-        self.format = self.format.max(FORMAT_WITHOUT_SITES);
+        let format = if map.needs_format_6() { FORMAT } else { FORMAT_WITHOUT_SITES };
+        self.format = self.format.max(format);
+        if let (Some(stored), Some(agreed)) = (&mut self.keyspaces, &map.keyspaces)
+            && stored.current != *agreed
+        {
+            stored.current = agreed.clone();
+            (stored.is_edit_pending, stored.before_edit) = (false, None);
+        }
         (self.map, self.votes) = (Some(map), Votes::default());
     }
 
     /// Members whose copies of an acknowledged write may have been the only ones. A member that was
     /// removed and added again counts as gone, because it may have returned with an empty
     /// directory.
-    fn loss(&self, now: &Topology, is_used: impl Fn(&str) -> bool) -> Option<Loss> {
+    pub(crate) fn loss(&self, now: &Topology, is_used: impl Fn(&str) -> bool) -> Option<Loss> {
         let mut stayed = now.clone();
         for earlier in self.topologies.iter().rev() {
             if let Some(loss) = earlier.irreplaceable(&stayed, &is_used) {
@@ -358,7 +421,7 @@ mod tests {
             other: None,
             dead: BTreeSet::new(),
             sites: Sites::default(),
-            seeds: BTreeMap::new(),
+            ..Topology::default()
         }
     }
 
@@ -412,7 +475,7 @@ mod tests {
         assert_eq!(identity.format, FORMAT_WITHOUT_SEEDS);
         let seeds = [(node("n4"), "n3".to_owned())].into();
         identity.adopt(Topology { seeds, ..topology(["n1", "n2", "n4"]) });
-        assert_eq!(identity.format, FORMAT);
+        assert_eq!(identity.format, FORMAT_WITHOUT_KEYSPACES);
     }
 
     #[test]

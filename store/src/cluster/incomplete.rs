@@ -20,8 +20,13 @@ pub fn incomplete_trees(placement: &Placement, earlier: &[Topology]) -> BTreeSet
             let was_complete = |(rings, topology): &(Rings, &Topology)| {
                 // A keyspace that did not exist has no acknowledged writes.
                 topology.keyspaces.get(&*home.keyspace).is_none_or(|before| {
-                    let nodes = rings.place(token, before.n);
-                    let was = (&nodes.list.primaries[..], &topology.sites);
+                    let other_n = topology.other_n.get(&*home.keyspace).copied();
+                    let nodes = rings.place_resized(token, before.n, other_n);
+                    // Writes had a quorum with each `n`, so the one that reads use now counts.
+                    let is_resized =
+                        before.n != home.settings.n && other_n == Some(home.settings.n);
+                    let resized = nodes.other.as_ref().filter(|_| is_resized);
+                    let was = (&resized.unwrap_or(&nodes.list.primaries)[..], &topology.sites);
                     let is = (&home.primaries[..], placement.sites());
                     nodes.owners().contains(placement.me())
                         && before.is_met_by(replication(home), is, was)

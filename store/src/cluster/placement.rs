@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use crate::cluster::owners::Owners;
 use crate::cluster::ring::{KeyNodes, NameError, NodeId, ReplicaSet, Rings, Sites, Token};
-use crate::cluster::topology::{DEFAULT_KEYSPACE, Topology};
+use crate::cluster::topology::{DEFAULT_KEYSPACE, Fence, Topology};
 use crate::config::{Config, Keyspace, Level, Policy, Quorum};
 
 /// Identifies a tree of the cluster. Each [placement](Placement::after) of a node has others.
@@ -105,6 +105,9 @@ pub struct Placement {
     /// For each keyspace, the home of each arc.
     keyspaces: BTreeMap<String, Vec<Arc<Home>>>,
     default: Vec<Arc<Home>>,
+    /// The name of each [`KeyspaceId`] since the node started, dropped keyspaces included.
+    names: Vec<String>,
+    fences: BTreeMap<String, Fence>,
     /// The number of the first tree.
     first_tree: TreeId,
     trees: Vec<Tree>,
@@ -125,29 +128,37 @@ impl Placement {
     /// Computes the placement for another `topology` than that of `config`, with the settings of its
     /// keyspaces.
     pub fn with(config: &Config, topology: &Topology) -> Result<Placement, NameError> {
-        Placement::numbered(config, topology, 0)
+        Placement::numbered(config, topology, 0, vec![DEFAULT_KEYSPACE.to_owned()])
     }
 
     /// Computes the placement that replaces this one, with a new topology.
     pub fn after(&self, config: &Config, topology: &Topology) -> Result<Placement, NameError> {
-        Placement::numbered(config, topology, self.first_tree + self.trees.len())
+        Placement::numbered(
+            config,
+            topology,
+            self.first_tree + self.trees.len(),
+            self.names.clone(),
+        )
     }
 
     fn numbered(
         config: &Config,
         topology: &Topology,
         first_tree: TreeId,
+        mut names: Vec<String>,
     ) -> Result<Placement, NameError> {
         let rings = topology.rings();
         let tokens: Vec<Token> = rings.tokens().into_iter().collect();
         let me = NodeId::new(&config.node)?;
         let trees = Vec::new();
         let sites = &topology.sites;
-        let mut survey = Survey { me, rings: &rings, sites, tokens: &tokens, first_tree, trees };
-        let keyspaces = config.keyspaces.iter().zip(1..);
-        let keyspaces = keyspaces
-            .map(|((name, settings), id)| (name.clone(), survey.homes(name, id, settings)))
-            .collect();
+        let mut survey = Survey { me, rings: &rings, topology, tokens: &tokens, first_tree, trees };
+        let added = config.keyspaces.keys().filter(|name| !names.contains(name));
+        names.extend(added.cloned().collect::<Vec<_>>());
+        let keyspaces = names.iter().zip(0..).filter_map(|(name, id)| {
+            Some((name.clone(), survey.homes(name, id, config.keyspaces.get(name)?)))
+        });
+        let keyspaces = keyspaces.collect();
         let default = survey.homes(DEFAULT_KEYSPACE, 0, &config.default);
         let Survey { me, trees, .. } = survey;
         let (dead, sites) = (topology.dead.clone(), sites.clone());
@@ -155,7 +166,47 @@ impl Placement {
         let mut mine: Vec<_> = ids.filter(|(_, tree)| tree.replicas.contains(&me)).collect();
         mine.sort_unstable_by_key(|(_, tree)| &tree.name);
         let mine = mine.into_iter().map(|(id, _)| id).collect();
-        Ok(Placement { me, dead, sites, tokens, keyspaces, default, first_tree, trees, mine })
+        let fences = topology.fences.clone();
+        Ok(Placement {
+            me,
+            dead,
+            sites,
+            tokens,
+            keyspaces,
+            default,
+            names,
+            fences,
+            first_tree,
+            trees,
+            mine,
+        })
+    }
+
+    /// The replicas of a tree that were not declared dead. A former replica deletes its records only
+    /// once all of them hold these, and keeps them if there is none.
+    pub fn live_replicas(&self, tree: TreeId) -> Vec<NodeId> {
+        let replicas = self.tree(tree).replicas.nodes().iter();
+        replicas.filter(|node| !self.is_dead(node)).cloned().collect()
+    }
+
+    /// The keyspaces that are out of service.
+    pub(crate) fn fences(&self) -> &BTreeMap<String, Fence> {
+        &self.fences
+    }
+
+    /// The keyspace whose change puts `key` out of service, if there is one.
+    pub(crate) fn fence(&self, key: &[u8]) -> Option<(&String, &Fence)> {
+        self.fences.iter().find(|(name, _)| self.belongs_to(key, name))
+    }
+
+    /// Whether `key` is in the keyspace `name`, or would be once that is added.
+    pub(crate) fn belongs_to(&self, key: &[u8], name: &str) -> bool {
+        keyspace_prefix(key) == Some(name) || *self.home(key).keyspace == *name
+    }
+
+    /// The keyspace that stores the keys with the prefix `name`.
+    pub(crate) fn keyspace_for<'a>(&self, name: &'a str) -> &'a str {
+        if self.keyspaces.contains_key(name) { name } else { DEFAULT_KEYSPACE }
     }
 
     /// Whether a member was declared dead. It may still be an owner of keys, until they have moved.
@@ -219,7 +270,7 @@ impl Placement {
 
     /// The replicas and settings of keys at `token` in one keyspace.
     pub fn home_at(&self, keyspace: KeyspaceId, token: Token) -> &Arc<Home> {
-        let named = keyspace.checked_sub(1).and_then(|at| self.keyspaces.values().nth(at.into()));
+        let named = self.names.get(usize::from(keyspace)).and_then(|it| self.keyspaces.get(it));
         &named.unwrap_or(&self.default)[self.arc(token)]
     }
 
@@ -271,7 +322,7 @@ fn keyspace_prefix(key: &[u8]) -> Option<&str> {
 struct Survey<'a> {
     me: NodeId,
     rings: &'a Rings,
-    sites: &'a Sites,
+    topology: &'a Topology,
     tokens: &'a [Token],
     first_tree: TreeId,
     trees: Vec<Tree>,
@@ -280,8 +331,9 @@ struct Survey<'a> {
 impl Survey<'_> {
     fn homes(&mut self, name: &str, id: KeyspaceId, settings: &Keyspace) -> Vec<Arc<Home>> {
         let keyspace: Arc<str> = name.into();
-        let placed: Vec<KeyNodes> =
-            self.tokens.iter().map(|token| self.rings.place(*token, settings.n)).collect();
+        let other_n = self.topology.other_n.get(name).copied();
+        let place = |token: &Token| self.rings.place_resized(*token, settings.n, other_n);
+        let placed: Vec<KeyNodes> = self.tokens.iter().map(place).collect();
         let sets: BTreeSet<_> = placed.iter().map(KeyNodes::replica_sets).collect();
         let first = self.first_tree + self.trees.len();
         self.trees.extend(sets.iter().map(|(set, other)| {
@@ -315,7 +367,7 @@ impl Survey<'_> {
         tree: TreeId,
     ) -> Home {
         let KeyNodes { list, .. } = nodes;
-        let Survey { me, sites, .. } = self;
+        let (me, sites) = (&self.me, &self.topology.sites);
         let is_near = |node: &&NodeId| sites.datacentre(node) == sites.datacentre(me);
         let others = list.primaries.iter().filter(|node| *node != me);
         let mut readers: Vec<NodeId> = others.cloned().collect();

@@ -18,7 +18,7 @@ use crate::config::{Config, Keyspace, Level, Member, Quorum, may_hold_all_copies
 pub const DEFAULT_KEYSPACE: &str = "default";
 
 /// Which nodes hold which keys, and the sizes of quorums.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Topology {
     /// Every member, with its shares of the ring.
     pub members: BTreeMap<NodeId, u32>,
@@ -38,6 +38,23 @@ pub struct Topology {
     /// The token seeds that are not the names of their members.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub seeds: TokenSeeds,
+    /// While the settings of keyspaces change: their `n` in the other ring.
+    #[serde(default, rename = "other-n", skip_serializing_if = "BTreeMap::is_empty")]
+    pub other_n: BTreeMap<String, usize>,
+    /// Keyspaces that are being added or dropped, or that get another policy.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub fences: BTreeMap<String, Fence>,
+}
+
+/// How far the keys of a keyspace are out of service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Fence {
+    /// Requests of clients are refused.
+    Closed,
+    /// In addition, nodes delete their records and store no new ones.
+    Purging,
 }
 
 /// The token seeds of `members`. *Requires* valid names.
@@ -54,7 +71,7 @@ pub fn sites(members: &[Member]) -> Sites {
 }
 
 /// The name of a member of a validated configuration or map.
-pub(super) fn name(member: &Member) -> NodeId {
+pub(crate) fn name(member: &Member) -> NodeId {
     NodeId::new(&member.node).expect("the names were validated")
 }
 
@@ -121,17 +138,16 @@ impl Topology {
         Topology {
             members: members.collect(),
             keyspaces: keyspaces.map(|(name, it)| (name.to_owned(), it.into())).collect(),
-            other: None,
-            dead: BTreeSet::new(),
             sites: sites(&config.members),
             seeds: seeds(&config.members),
+            ..Topology::default()
         }
     }
 
     /// A digest that is equal on nodes with the same placement of keys and the same quorums.
     pub fn digest(&self) -> u64 {
         // Nodes of earlier releases digest the first two fields as this text.
-        let Topology { members, keyspaces, other, dead, sites, seeds } = self;
+        let Topology { members, keyspaces, other, dead, sites, seeds, other_n, fences } = self;
         let mut text = format!("Topology {{ members: {members:?}, keyspaces: {keyspaces:?} }}");
         if other.is_some() || !dead.is_empty() {
             write!(text, " {other:?} {dead:?}").expect("writing to a String cannot fail");
@@ -141,6 +157,9 @@ impl Topology {
         }
         if !seeds.is_empty() {
             write!(text, " {seeds:?}").expect("writing to a String cannot fail");
+        }
+        if !other_n.is_empty() || !fences.is_empty() {
+            write!(text, " {other_n:?} {fences:?}").expect("writing to a String cannot fail");
         }
         xxh3_64(text.as_bytes())
     }

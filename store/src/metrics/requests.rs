@@ -5,6 +5,7 @@
 //! waited for the timeout.
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use super::{Histogram, Metric, Section, Spread};
@@ -45,12 +46,30 @@ impl Request {
 /// Metrics of client requests.
 #[derive(Debug)]
 pub struct Requests {
-    /// Latencies by keyspace, in ascending order of names. For a handful of keyspaces, searching a
+    /// Latencies by keyspace. For a handful of keyspaces, searching a
     /// list takes a quarter of the instructions of a map lookup.
-    keyspaces: Vec<(String, Latencies)>,
+    keyspaces: Chain,
     default: Latencies,
     /// The number of errors for each of [`WORDS`].
     errors: [AtomicU64; WORDS.len()],
+}
+
+/// A list that grows while others read it without a lock.
+#[derive(Debug, Default)]
+struct Chain(OnceLock<Box<(String, Latencies, Chain)>>);
+
+impl Chain {
+    fn iter(&self) -> impl Iterator<Item = (&String, &Latencies)> {
+        std::iter::successors(self.0.get(), |link| link.2.0.get()).map(|link| (&link.0, &link.1))
+    }
+
+    fn add(&self, name: &str) {
+        let new = || Box::new((name.to_owned(), Latencies::default(), Chain::default()));
+        let (first, _, rest) = &**self.0.get_or_init(new);
+        if first != name {
+            rest.add(name);
+        }
+    }
 }
 
 /// The latencies of one keyspace, in the order of [`Request::ALL`].
@@ -59,12 +78,15 @@ type Latencies = [Histogram; 3];
 impl Requests {
     /// Empty metrics for these keyspaces and the default one.
     pub fn new<'a>(keyspaces: impl IntoIterator<Item = &'a String>) -> Requests {
-        let keyspaces = keyspaces.into_iter().map(|name| (name.clone(), Latencies::default()));
-        Requests {
-            keyspaces: keyspaces.collect(),
-            default: Latencies::default(),
-            errors: Default::default(),
-        }
+        let (default, errors) = Default::default();
+        let requests = Requests { keyspaces: Chain::default(), default, errors };
+        requests.add_keyspaces(keyspaces);
+        requests
+    }
+
+    /// Adds metrics for those keyspaces that have none.
+    pub(crate) fn add_keyspaces<'a>(&self, keyspaces: impl IntoIterator<Item = &'a String>) {
+        keyspaces.into_iter().for_each(|name| self.keyspaces.add(name));
     }
 
     /// The histogram for this type of request to `key`.

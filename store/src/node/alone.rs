@@ -99,6 +99,7 @@ impl ClientHandler {
         };
         let spot = placement.locate(key);
         let is_simple = is_local(spot.home, || self.coordinator.replica.answers(spot.home).is_ok())
+            && placement.fence(key).is_none()
             && self.coordinator.fits(key, value).is_ok();
         let place = || layout::place(&spot.home.keyspace, spot.token, key);
         is_simple.then(|| Simple { key, value, spot, place: place() })

@@ -8,10 +8,8 @@ use bytes::Bytes;
 
 use crate::bug::Bug;
 use crate::cluster::identity::{Identity, IdentityFile, State};
-use crate::cluster::map::Wish;
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::Topology;
-use crate::config::Member;
 use crate::peer::frame::{Hello, OUTDATED};
 use crate::peer::grace::Entered;
 use crate::peer::message::{
@@ -25,8 +23,7 @@ use crate::replication::settle::Settling;
 use crate::replication::version::Record;
 
 use super::directory;
-use super::join::NOT_YET;
-use super::maps::{ChangeError, Maps};
+use super::maps::{Maps, blocking};
 
 /// Handles the requests of other nodes.
 pub(super) struct Asks {
@@ -55,6 +52,7 @@ impl Handler for Asks {
             let way_on = "start it with an empty directory and `join: true` to add it";
             return Some(format!("{OUTDATED}{why} of the cluster any more: {way_on}"));
         }
+        self.maps.note_stranger(hello);
         let others = self.coordinator.peers.nodes();
         let others: Vec<&str> = others.iter().map(NodeId::as_str).collect();
         let me = self.coordinator.placement.me().as_str();
@@ -69,7 +67,7 @@ impl Handler for Asks {
                  nodes refuse each other, empty the directory of one of them only)",
                 hello.from
             )
-        })
+        }).or_else(|| self.maps.vet(hello))
     }
 
     fn born(&self) -> u64 {
@@ -81,28 +79,13 @@ impl Handler for Asks {
         if let Some(refusal) = hello.refusal_to_join(&self.cluster, me) {
             return Err(refusal);
         }
-        let member = hello.joins.as_deref().unwrap_or_default();
-        if member.is_empty() {
-            let map = self.maps.current();
-            return if map.epoch > 0 { Ok(self.maps.text()) } else { Err(String::new()) };
+        if hello.joins.as_ref().is_none_or(String::is_empty) {
+            return self.maps.answer_query(hello).await;
         }
-        let keyspaces = self.identity.topology().keyspaces_digest();
-        if hello.keyspaces != keyspaces {
-            return Err("its keyspaces have other names, `n`, `r`, `w` or quorums".to_owned());
-        }
-        let member: Member = crate::yaml::parse(member).map_err(|error| error.to_string())?;
-        NodeId::new(&member.node).map_err(|error| error.to_string())?;
-        let wish = match hello.replaces.as_deref().map(NodeId::new).transpose() {
-            Ok(None) => Wish::Join(member),
-            Ok(Some(dead)) => Wish::Replace(dead, member),
-            Err(error) => return Err(error.to_string()),
-        };
-        let refused = |error: ChangeError| {
-            let is_final = !error.may_pass();
-            if is_final { error.to_string() } else { format!("{NOT_YET}{error}") }
-        };
-        let map = self.maps.change(wish, false).await.map_err(refused)?;
-        serde_yaml::to_string(&map).map_err(|error| error.to_string())
+        // In a task of its own, because the handshake may time out in the middle of a decision.
+        let (maps, hello) = (self.maps.clone(), hello.clone());
+        let admitted = tokio::spawn(async move { maps.admit(&hello).await }).await;
+        admitted.map_err(|error| error.to_string())?
     }
 
     fn serves(&self, from: &str) -> bool {
@@ -169,7 +152,7 @@ impl Handler for Asks {
                 Err(why) => Answer::refused(format!("ERR {why}")),
             },
             Ask::Vote(ask) => self.maps.vote(&from, ask).await,
-            Ask::Map(told) => self.maps.learn(&told).await,
+            Ask::Map(told) => self.maps.answer(&from, told).await,
             Ask::Roots(_)
             | Ask::Children(_)
             | Ask::List(_)
@@ -193,7 +176,11 @@ impl Asks {
     /// Learns of topologies that were in use while this node was down, and whether the asking node
     /// needs exchanges.
     async fn learn(&self, told: &TellHoldings) -> Result<(), String> {
-        let TellHoldings { topologies, changes, exchanges_since_ms } = told;
+        let TellHoldings { topologies, changes, exchanges_since_ms, wants_sync } = told;
+        if *wants_sync {
+            let identity = self.identity.clone();
+            blocking(move || identity.sync_data()).await?;
+        }
         if let Some(age_ms) = exchanges_since_ms {
             self.coordinator.replica.want_exchanges(Duration::from_millis(*age_ms));
         }
@@ -211,16 +198,13 @@ impl Asks {
             let Coordinator { replica, placement, limits, .. } = &*coordinator;
             replica.catch_up_anew(directory::catch_up(identity, *limits, &placement.get()));
         };
-        let learn = move || identity.learn(&topologies, changes, catch_up);
-        let learned =
-            tokio::task::spawn_blocking(learn).await.map_err(|error| error.to_string())?;
-        learned.map_err(|error| error.to_string())
+        blocking(move || identity.learn(&topologies, changes, catch_up)).await
     }
 
     /// The records and hints that this node holds for other nodes.
     fn holdings(&self) -> Holdings {
         let Coordinator { replica, hints, .. } = &*self.coordinator;
-        let misplaced = replica.misplaced();
+        let misplaced = replica.misplaced_to_hand_over();
         let (departed, changes) = self.identity.departures();
         // Rounded up, because an age that is too low could make an old hint look new.
         let age_ms = |age: Duration| (age.as_millis() + 1).try_into().unwrap_or(u64::MAX);

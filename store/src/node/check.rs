@@ -21,6 +21,32 @@ pub struct ConfigError(pub Vec<String>);
 pub fn check(config: &Config) -> Result<(), ConfigError> {
     let mut complaints = Vec::new();
     members(config, &mut complaints);
+    keyspaces(config, &mut complaints);
+    let Limits { deadline_ms, pair_bytes, reap_every_ms, memtable_bytes, gossip_every_ms, .. } =
+        config.limits;
+    if deadline_ms == 0 || pair_bytes == 0 || reap_every_ms == 0 || memtable_bytes == 0 {
+        let what = "limits `deadline-ms`, `pair-bytes`, `reap-every-ms` and `memtable-bytes` must be \
+                    at least 1";
+        complaints.push(what.to_owned());
+    }
+    let least = server::Limits::memory_bytes_min(&config.limits).max(1 << 20);
+    if config.limits.client_bytes < least {
+        complaints.push(format!("limit `client-bytes` must be at least {least}"));
+    }
+    if !GOSSIP_EVERY_MS.contains(&gossip_every_ms) {
+        let (least, most) = GOSSIP_EVERY_MS.into_inner();
+        complaints.push(format!("limit `gossip-every-ms` must be {least} to {most}"));
+    }
+    if config.accept_loss && config.replaces.is_none() {
+        let what =
+            "`accept-loss` needs `replaces`; after a lost majority, run `schism store recover`";
+        complaints.push(what.to_owned());
+    }
+    if complaints.is_empty() { Ok(()) } else { Err(ConfigError(complaints)) }
+}
+
+/// Validates the keyspaces of `config` against its members.
+pub(super) fn keyspaces(config: &Config, complaints: &mut Vec<String>) {
     let mut centres: BTreeMap<&str, usize> = BTreeMap::new();
     for member in config.members.iter().filter(|member| member.weight > 0) {
         *centres.entry(&member.datacentre).or_default() += 1;
@@ -37,27 +63,11 @@ pub fn check(config: &Config) -> Result<(), ConfigError> {
             complaints
                 .push(format!("keyspace `{name}` is set by `default:`, not under `keyspaces:`"));
         }
-        quorums(name, keyspace, members.as_deref(), &mut complaints);
-        causality(name, keyspace, &mut complaints);
+        quorums(name, keyspace, members.as_deref(), complaints);
+        causality(name, keyspace, complaints);
     }
-    causality(DEFAULT_KEYSPACE, &config.default, &mut complaints);
-    quorums(DEFAULT_KEYSPACE, &config.default, members.as_deref(), &mut complaints);
-    let Limits { deadline_ms, pair_bytes, reap_every_ms, memtable_bytes, gossip_every_ms, .. } =
-        config.limits;
-    if deadline_ms == 0 || pair_bytes == 0 || reap_every_ms == 0 || memtable_bytes == 0 {
-        let what = "limits `deadline-ms`, `pair-bytes`, `reap-every-ms` and `memtable-bytes` must be \
-                    at least 1";
-        complaints.push(what.to_owned());
-    }
-    let least = server::Limits::memory_bytes_min(&config.limits).max(1 << 20);
-    if config.limits.client_bytes < least {
-        complaints.push(format!("limit `client-bytes` must be at least {least}"));
-    }
-    if !GOSSIP_EVERY_MS.contains(&gossip_every_ms) {
-        let (least, most) = GOSSIP_EVERY_MS.into_inner();
-        complaints.push(format!("limit `gossip-every-ms` must be {least} to {most}"));
-    }
-    if complaints.is_empty() { Ok(()) } else { Err(ConfigError(complaints)) }
+    causality(DEFAULT_KEYSPACE, &config.default, complaints);
+    quorums(DEFAULT_KEYSPACE, &config.default, members.as_deref(), complaints);
 }
 
 fn members(config: &Config, complaints: &mut Vec<String>) {

@@ -42,7 +42,8 @@ pub(super) async fn forget(engine: &dyn Engine, name: &str) -> Result<(), Engine
     write(engine, Batch { entries: vec![(layout::meta(name), None)] }).await
 }
 
-async fn write(engine: &dyn Engine, batch: Batch) -> Result<(), EngineError> {
+/// Applies a batch; returns when it is durable.
+pub(super) async fn write(engine: &dyn Engine, batch: Batch) -> Result<(), EngineError> {
     let (told, durable) = oneshot::channel();
     engine.write(batch, Box::new(move |result| drop(told.send(result))));
     durable.await.map_err(|_| EngineError::Closed("it ended at once".to_owned()))?

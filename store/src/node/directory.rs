@@ -1,6 +1,7 @@
 //! Opens a data directory for a node: checks its identity, and determines which data may be
 //! missing.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,11 +9,11 @@ use std::time::Duration;
 use crate::bug::Bug;
 use crate::cluster::identity;
 use crate::cluster::identity::{Identity, IdentityFile, State};
-use crate::cluster::map::ClusterMap;
 use crate::cluster::placement::Placement;
 use crate::cluster::ring::NodeId;
+use crate::cluster::roster::{Checkpoint, push_latest};
 use crate::cluster::topology::Topology;
-use crate::config::{Config, Limits};
+use crate::config::{Config, Limits, Sync};
 use crate::replication::catch_up::{CatchUp, Gap};
 use crate::replication::layout;
 use crate::replication::merkle::Bucket;
@@ -22,6 +23,8 @@ use crate::storage::lsm::Lsm;
 use crate::storage::lsm::vfs::Vfs;
 
 use super::claim;
+use super::incarnation::Incarnation;
+use super::settings::{Settings, own_entry};
 
 /// Reads the identity of the directory, before anything in it is touched. `None` if the directory
 /// is new, or of format 1.
@@ -29,20 +32,45 @@ use super::claim;
 /// # Errors
 ///
 /// If it belongs to another node.
-pub(super) fn look(
-    disk: Arc<dyn Vfs>,
-    path: &Path,
-    cluster: &str,
-    me: &NodeId,
-) -> Result<Option<Identity>, ReplicaError> {
-    let found = identity::read(disk, path)?;
+pub(super) fn look(disk: Arc<dyn Vfs>, config: &Config) -> Result<Option<Identity>, ReplicaError> {
+    let found = identity::read(disk, &config.data)?;
     if let Some(identity) = found.as_ref().filter(|_| !Bug::AnyDirectory.is_planted()) {
-        identity.check(cluster, me)?;
+        identity.check(
+            &config.cluster,
+            &NodeId::new(&config.node).expect("the names were validated"),
+        )?;
     }
     Ok(found)
 }
 
-/// Records in the directory's identity that it is used with the topology `now`, and this `map`.
+/// See [`Identity::lock_ctime`].
+pub(super) fn lock_ctime(path: &Path) -> Option<i64> {
+    let lock = std::fs::metadata(path.join("LOCK")).ok()?;
+    Some(lock.ctime().wrapping_mul(1_000_000_000).wrapping_add(lock.ctime_nsec()))
+}
+
+/// Distrusts an identity that vouches for other files than those of `engine`: they were deleted, or
+/// replaced by older ones.
+pub(super) fn check_files(
+    identity: &mut Identity,
+    engine: &Lsm,
+    sync: Sync,
+) -> Result<(), EngineError> {
+    // With another mode, a power loss may take the record of the last start.
+    let is_older = sync == Sync::Always && claim::load(engine, layout::BOOT)? < Some(identity.boot);
+    if is_older || claim::load(engine, layout::BORN)? != Some(identity.born) {
+        tracing::warn!(
+            "the data files are not those that identity.yaml was written for: the node catches up with the other replicas"
+        );
+        identity.distrust();
+        // Only data that is gone cannot bring deleted keys back.
+        let checkpoint = identity.checkpoint.map(|it| Checkpoint::new(it.directory));
+        identity.checkpoint = if is_empty(engine)? { None } else { checkpoint };
+    }
+    Ok(())
+}
+
+/// Records in the directory's identity that it is used with the topology `now`, and these settings.
 ///
 /// # Errors
 ///
@@ -51,9 +79,8 @@ pub(super) async fn enter(
     config: &Config,
     engine: &Arc<Lsm>,
     now: Topology,
-    map: Option<ClusterMap>,
-    found: Option<Identity>,
-    boot: u64,
+    Settings { found, map, keyspaces, .. }: Settings,
+    Incarnation { epoch, boot }: Incarnation,
 ) -> Result<(IdentityFile, Identity), ReplicaError> {
     let is_first = found.is_none();
     let mut identity = if let Some(identity) = found {
@@ -65,7 +92,13 @@ pub(super) async fn enter(
         let me = NodeId::new(&config.node).expect("the names were validated");
         Identity::first(&config.cluster, me, state, now.clone())
     };
-    identity.enter(now, boot, |keyspace| holds_any(&**engine, keyspace))?;
+    let used = identity.roster.used.clone();
+    identity
+        .enter(now, boot, |keyspace| used.contains(keyspace) || holds_any(&**engine, keyspace))?;
+    identity.keyspaces = Some(keyspaces);
+    identity.checkpoint.get_or_insert(Checkpoint::new(epoch ^ boot));
+    identity.lock_ctime = lock_ctime(&config.data);
+    push_latest(&mut identity.addresses, own_entry(config).peer);
     if let Some(map) = map.filter(|map| identity.map.as_ref() != Some(map)) {
         identity.use_map(map);
     }

@@ -196,6 +196,7 @@ impl ClientHandler {
             Command::KvRoots => self.roots(),
             Command::KvMembers => self.members(),
             Command::KvMap => text(self.maps.text()),
+            Command::KvKeyspaces => text(super::maps::text(&self.maps.keyspaces())),
             Command::KvChange(change) => match self.maps.carry_out(change).await {
                 Ok(map) => text(format!("epoch {}", map.epoch)),
                 Err(why) => Reply::Error(format!("ERR {why}")),
@@ -307,6 +308,7 @@ impl ClientHandler {
                 ("share", text(format!("{:.4}", member.share))),
                 ("health", text(member.health.to_owned())),
                 ("suspected-by", Reply::Array(suspicions.collect())),
+                ("awaited", text(member.awaited.clone())),
             ];
             Reply::Map(fields.into_iter().map(|(name, value)| (Reply::bulk(name), value)).collect())
         });

@@ -19,8 +19,6 @@ pub(super) struct Info {
     node: String,
     cluster: String,
     sync: Sync,
-    /// The largest `n` of all keyspaces: fewer members cannot hold the data.
-    largest_n: usize,
     settings: Vec<(&'static str, String)>,
     figures: Arc<Figures>,
     maps: Arc<Maps>,
@@ -45,12 +43,10 @@ impl Info {
             ("pair-bytes", config.limits.pair_bytes.to_string()),
             ("save", String::new()),
         ];
-        let keyspaces = config.keyspaces.values().chain([&config.default]);
         Info {
             node: config.node.clone(),
             cluster: config.cluster.clone(),
             sync: config.sync,
-            largest_n: keyspaces.map(|keyspace| keyspace.n).max().unwrap_or(1),
             settings,
             figures,
             maps,
@@ -109,7 +105,10 @@ impl Info {
                 ("nodes_suspected_by", self.suspicions()),
                 ("cluster_epoch", self.maps.state().0.to_string()),
                 ("cluster_change", self.maps.state().1),
-                ("largest_n", self.largest_n.to_string()),
+                (
+                    "largest_n",
+                    self.maps.keyspaces().iter().fold(1, |n, (_, it)| it.n.max(n)).to_string(),
+                ),
             ],
             _ => Vec::new(),
         }

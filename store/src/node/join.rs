@@ -1,23 +1,24 @@
-//! Finds out by which map of the cluster a node starts: the one in its data directory, or, if it joins
-//! a cluster that works, the one that the members agree on.
+//! Talks to members before this node is connected with them: asks for the state of the cluster, or to join it.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use super::StartError;
-use crate::cluster::identity::Identity;
+use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::map::ClusterMap;
 use crate::cluster::topology::Topology;
-use crate::config::{Config, Member};
-use crate::peer::frame::{HandshakeError, Hello, ask_to_join};
+use crate::config::Config;
+use crate::peer::frame::{DUPLICATE, HandshakeError, Hello, OUTDATED, ask_to_join};
+use crate::peer::message::Introduction;
 
-/// Timeout for the answer of one member, which decides with the others.
-const PATIENCE: Duration = Duration::from_secs(2);
-/// Timeout for the answer of a member that may start at the same time, and cannot answer then.
-const GLANCE: Duration = Duration::from_millis(500);
+/// Timeout for the answer of a member.
+pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+/// Timeout for a connection to a member, whose machine may be gone.
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// Pause before the members are asked again.
 const PAUSE: Duration = Duration::from_millis(200);
 /// The number of rounds between two warnings.
@@ -26,38 +27,46 @@ const QUIET_ROUNDS: u32 = 50;
 /// The first word of a refusal that may be withdrawn later.
 pub(super) const NOT_YET: &str = "NOTYET ";
 
-/// The map by which the node starts, as far as it is known before the node joins: the one in its
-/// directory, whose identity is `found`, or that of the other members. `None` if the configuration has
-/// the members.
-pub(super) async fn known(
-    config: &Config,
-    found: Option<&Identity>,
-) -> Result<Option<ClusterMap>, StartError> {
-    let map = match found {
-        Some(identity) => identity.map.clone(),
-        None if config.join => None,
-        None => latest(config).await,
-    };
-    if map.as_ref().is_some_and(|map| !map.has_member(&config.node)) {
-        let way_on = "to add it, start it with an empty directory and `join: true`";
-        return Err(StartError::Join(format!("it has left the cluster; {way_on}")));
-    }
-    Ok(map)
+/// The state of the cluster, as a running member reports it.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct ClusterState {
+    /// `None` while the files have the members.
+    pub(super) map: Option<ClusterMap>,
+    /// `None` from an earlier release.
+    pub(super) keyspaces: Option<Keyspaces>,
+    /// The digest of its topology; 0 from an earlier release.
+    pub(super) topology: u64,
 }
 
-/// The map of the cluster, for a node without data: members may have changed since its configuration
-/// was written. `None` if no member answers, or none has a map, as at the first start of a cluster.
-async fn latest(config: &Config) -> Option<ClusterMap> {
-    let others = config.members.iter().filter(|member| member.node != config.node);
-    let asked = others.map(async |other| {
-        let hello = Hello {
-            joins: Some(String::new()),
-            ..Hello::new(&config.cluster, &config.node, &other.node)
-        };
-        timeout(GLANCE, ask_one(other, &hello)).await.ok()?.ok()
-    });
-    let maps = join_all(asked).await.into_iter().flatten();
-    maps.max_by_key(|map| map.epoch)
+/// Asks the member `node` for the state of the cluster; `None` if it does not answer within `limit`.
+///
+/// # Errors
+///
+/// If it knows that this node must not run.
+pub(super) async fn query(
+    config: &Config,
+    (node, address): (&str, SocketAddr),
+    introduction: Introduction,
+    limit: Duration,
+) -> Result<Option<ClusterState>, StartError> {
+    let hello = Hello {
+        joins: Some(String::new()),
+        introduction: Some(introduction),
+        ..Hello::new(&config.cluster, &config.node, node)
+    };
+    match request(address, &hello, limit).await {
+        Ok(text) => Ok(crate::yaml::parse(&text).ok().or_else(|| {
+            Some(ClusterState {
+                map: Some(crate::yaml::parse(&text).ok()?),
+                ..ClusterState::default()
+            })
+        })),
+        Err(HandshakeError::Refused(refusal)) => {
+            let why = [OUTDATED, DUPLICATE].into_iter().find_map(|it| refusal.strip_prefix(it));
+            why.map_or(Ok(None), |why| Err(StartError::Join(format!("`{node}` refuses: {why}"))))
+        }
+        Err(_) => Ok(None),
+    }
 }
 
 /// Asks the members until they let this node join. Returns the map with it.
@@ -76,10 +85,17 @@ pub(super) async fn ask(config: &Config) -> Result<ClusterMap, StartError> {
                 joins: Some(joins.clone()),
                 keyspaces: Topology::of(config).keyspaces_digest(),
                 replaces: config.replaces.clone(),
+                accepts_loss: config.accept_loss,
+                introduction: Some(Introduction {
+                    keyspaces: Keyspaces::of(config).digest(),
+                    ..Introduction::default()
+                }),
                 ..Hello::new(&config.cluster, &config.node, &other.node)
             };
-            let why = match ask_one(other, &hello).await {
-                Ok(map) => return Ok(map),
+            let why = match request(other.peer, &hello, ANSWER_TIMEOUT).await {
+                Ok(map) => {
+                    return crate::yaml::parse(&map).map_err(|it| StartError::Join(it.to_string()));
+                }
                 Err(why) => why,
             };
             if let HandshakeError::Refused(why) = &why
@@ -96,12 +112,12 @@ pub(super) async fn ask(config: &Config) -> Result<ClusterMap, StartError> {
     unreachable!("the number of rounds has no end")
 }
 
-async fn ask_one(other: &Member, hello: &Hello) -> Result<ClusterMap, HandshakeError> {
-    let asked = async {
-        let stream = TcpStream::connect(other.peer).await?;
-        ask_to_join(stream, hello).await
-    };
-    let timed_out = |_| std::io::Error::from(std::io::ErrorKind::TimedOut);
-    let map = timeout(PATIENCE, asked).await.map_err(timed_out)??;
-    crate::yaml::parse(&map).map_err(|error| HandshakeError::Refused(error.to_string()))
+async fn request(
+    address: SocketAddr,
+    hello: &Hello,
+    limit: Duration,
+) -> Result<String, HandshakeError> {
+    let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
+    let stream = stream.map_err(std::io::Error::from)??;
+    timeout(limit, ask_to_join(stream, hello)).await.map_err(std::io::Error::from)?
 }

@@ -11,11 +11,12 @@
 //! redis-cli -p PORT --pipe < DIR/set-aside-1766268000000000.resp
 //! ```
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 
 use crate::client::resp::encode_request;
 use crate::replication::replica::{Replica, ReplicaError};
-use crate::storage::lsm::{Directory, Lsm};
+use crate::replication::version::Record;
+use crate::storage::lsm::Lsm;
 
 /// Commands are written to the file once they have this size.
 const BUFFER_BYTES: usize = 64 * 1024;
@@ -27,7 +28,9 @@ pub(super) fn set_aside(replica: &Replica, engine: &Lsm, boot: u64) -> Result<()
     if trees.is_empty() {
         return Ok(());
     }
-    engine.tree().with_directory(|directory| write_commands(replica, directory, boot))?;
+    write_commands(engine, &boot.to_string(), "records of other nodes' keys", |each| {
+        replica.misplaced_records(each)
+    })?;
     for tree in trees {
         let mut after = None;
         while let (_, Some(last)) = replica.remove_misplaced(tree, after.as_ref())? {
@@ -37,31 +40,37 @@ pub(super) fn set_aside(replica: &Replica, engine: &Lsm, boot: u64) -> Result<()
     Ok(())
 }
 
-/// Publishes the commands that restore the misplaced records, except tombstones.
-fn write_commands(replica: &Replica, directory: &Directory, boot: u64) -> Result<(), ReplicaError> {
-    let path = directory.path().join(format!("set-aside-{boot}.resp"));
+/// Receives a key and its record.
+pub(super) type Visit<'a> = &'a mut dyn FnMut(&Bytes, Record) -> Result<(), ReplicaError>;
+
+/// Publishes `set-aside-NAME.resp` with the commands that restore the values which `scan` visits.
+pub(super) fn write_commands(
+    engine: &Lsm,
+    name: &str,
+    what: &str,
+    scan: impl FnOnce(Visit<'_>) -> Result<(), ReplicaError>,
+) -> Result<(), ReplicaError> {
+    let name = format!("set-aside-{name}.resp");
     let (mut records, mut buffer) = (0_u64, BytesMut::new());
-    directory.publish_in_parts(&path, |file| {
-        replica.misplaced_records(|key, record| {
-            let values = record.values();
-            if !values.is_empty() {
-                // A key that has a value by then keeps it.
-                let words = [vec!["KV.RESTORE".into(), key.clone()], values].concat();
-                encode_request(&words, &mut buffer);
-                records += 1;
-            }
-            if buffer.len() >= BUFFER_BYTES {
-                file.append(&buffer.split())?;
-            }
-            Ok(())
-        })?;
-        file.append(&buffer).map_err(ReplicaError::from)
+    engine.tree().with_directory(|directory| {
+        directory.publish_in_parts(&directory.path().join(&name), |file| {
+            scan(&mut |key, record| {
+                let values = record.values();
+                if !values.is_empty() {
+                    // A key that has a value by then keeps it.
+                    let words = [vec!["KV.RESTORE".into(), key.clone()], values].concat();
+                    encode_request(&words, &mut buffer);
+                    records += 1;
+                }
+                if buffer.len() >= BUFFER_BYTES {
+                    file.append(&buffer.split())?;
+                }
+                Ok(())
+            })?;
+            file.append(&buffer).map_err(ReplicaError::from)
+        })
     })?;
-    tracing::warn!(
-        records,
-        "the release before left records of other nodes' keys here; they are set aside in {}",
-        path.display()
-    );
+    tracing::warn!(records, "{what} are set aside in {name}; `redis-cli --pipe` restores them");
     Ok(())
 }
 
@@ -71,7 +80,6 @@ mod tests {
     use std::path::Path;
     use std::sync::Arc;
 
-    use bytes::Bytes;
     use tokio_util::codec::Decoder;
 
     use super::*;

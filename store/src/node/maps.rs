@@ -1,4 +1,4 @@
-//! Keeps this node's map of the cluster up to date: begins changes of members and weights, votes on
+//! Keeps this node's map of the cluster up to date: begins changes of members and keyspaces, votes on
 //! the next map, and uses the one that was decided.
 //!
 //! ```text
@@ -7,44 +7,48 @@
 //! ```
 //!
 //! What a change does, and in which steps, is decided by [`ClusterMap`]; which map is used, by
-//! [`Proposal`] and the votes in the directory's identity.
+//! [`Proposal`](crate::cluster::agreement::Proposal) and the votes in the directory's identity.
 
-use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
-
-use rand::Rng;
-use rand::rngs::ChaCha8Rng;
-use tokio::sync::Notify;
-use tokio::time::{MissedTickBehavior, interval, sleep};
-use tokio_util::sync::CancellationToken;
-
+mod admission;
+mod adoption;
 mod ballots;
 mod changing;
+mod error;
+mod keyspaces;
 mod known;
+mod status;
+mod upkeep;
 
-pub(super) use changing::ChangeError;
+pub(super) use admission::{OTHER_KEYSPACES, has_joined};
+pub(super) use adoption::dialled_members;
+pub(super) use status::introduction;
 
-use super::directory;
-use crate::background::in_turns;
-use crate::bug::Bug;
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use rand::rngs::ChaCha8Rng;
+use tokio::sync::Notify;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use super::settings::own_entry;
 use crate::cluster::identity::{IdentityFile, State};
 use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
-use crate::cluster::topology::Topology;
+use crate::cluster::roster::{Roster, is_routable};
 use crate::config::{Config, Member};
-use crate::mark::Mark;
-use crate::peer::message::{Answer, Ask, TellMap};
+use crate::metrics::Requests;
+use crate::peer::message::TellMap;
 use crate::replication::coordinator::Coordinator;
-use crate::replication::replica::ReplicaError;
-use crate::storage::lsm::Lsm;
+use error::ChangeError;
 
-/// Pause between two looks for a later map, and for a step that can begin.
+/// Pause between two polls for a later map, and for a step that can begin.
 const TICK: Duration = Duration::from_millis(100);
-/// While no change is under way, only every so many looks ask for a later map.
-const QUIET_LOOKS: u32 = 10;
-/// Timeout for the answer of one member.
-const PATIENCE: Duration = Duration::from_millis(500);
+/// Timeout for a message that is repeated anyway.
+const POLL_TIMEOUT: Duration = Duration::from_millis(500);
 /// The first member by name begins each step. Another one does if that has not happened for this long.
 const TURN: Duration = Duration::from_secs(1);
 
@@ -53,20 +57,44 @@ const FAREWELL: Duration = Duration::from_millis(300);
 
 /// Keeps this node's map of the cluster up to date.
 pub(super) struct Maps {
-    /// The configuration of this node, with the settings of keyspaces.
-    config: Config,
+    /// The configuration as in the file. The cluster may have other keyspaces and members.
+    file: Config,
     coordinator: Arc<Coordinator>,
     identity: Arc<IdentityFile>,
-    engine: Arc<Lsm>,
+    requests: Arc<Requests>,
+    /// The number of the last start that the directory knew of; `None` if it was new.
+    last_boot: Option<u64>,
     /// The number of the last ballot of this node.
     round: AtomicU64,
-    /// Held while a map is taken into use.
-    adopting: tokio::sync::Mutex<()>,
-    /// When this node began to use its map, if that was while it worked.
-    adopted: Mutex<Option<Instant>>,
-    /// Why this node must end: it is no member any more, or cannot use the map.
-    end: Mutex<Option<End>>,
+    /// Held while a map is taken into use, and by work that must not outlast the current one.
+    adopting: Arc<tokio::sync::Mutex<()>>,
+    /// Held while a request to join is decided.
+    admitting: tokio::sync::Mutex<()>,
+    volatile: Mutex<Volatile>,
     has_ended: Notify,
+}
+
+/// The state that is in memory only. Its lock is taken after that of the identity.
+#[derive(Default)]
+struct Volatile {
+    /// When this node began to use its map, if that was while it worked.
+    adopted: Option<Instant>,
+    /// Until then another proposer is probably still at work.
+    ballot_ends: Option<Instant>,
+    /// Why this node must end: it is no member any more, or cannot use the map.
+    end: Option<End>,
+    /// Stored in the identity with the next tick.
+    roster: Roster,
+    /// The last report of each member.
+    reports: BTreeMap<NodeId, TellMap>,
+    /// A node that has a later map, and is no member by this one.
+    stranger: Option<(String, SocketAddr)>,
+    /// Whether a member remembers a start of this node that the directory does not.
+    is_rolled_back: bool,
+    /// How many records the replica had removed at the last checkpoint.
+    removals: u64,
+    /// The last epoch in which the replica has completed a purge.
+    purged_epoch: u64,
 }
 
 /// Why a node ends by itself.
@@ -90,27 +118,41 @@ impl End {
 
 impl Maps {
     pub(super) fn new(
-        config: Config,
+        file: Config,
         coordinator: Arc<Coordinator>,
         identity: Arc<IdentityFile>,
-        engine: Arc<Lsm>,
+        requests: Arc<Requests>,
+        last_boot: Option<u64>,
     ) -> Maps {
-        // Higher than every round that this node has used for the next map, because it votes for its
-        // own proposals first.
-        let round = AtomicU64::new(coordinator.nonces.boot().max(identity.round()));
-        let (adopted, end, has_ended) = (Mutex::default(), Mutex::default(), Notify::new());
-        let adopting = tokio::sync::Mutex::default();
-        Maps { config, coordinator, identity, engine, round, adopting, adopted, end, has_ended }
+        let roster = identity.read(|it| it.roster.clone());
+        Maps {
+            // Higher than every round that this node has used for the next map, because it votes for
+            // its own proposals first.
+            round: AtomicU64::new(coordinator.nonces.boot().max(identity.round())),
+            adopting: Arc::default(),
+            admitting: tokio::sync::Mutex::default(),
+            volatile: Mutex::new(Volatile { roster, ..Volatile::default() }),
+            has_ended: Notify::new(),
+            file,
+            coordinator,
+            identity,
+            requests,
+            last_boot,
+        }
+    }
+
+    fn volatile(&self) -> MutexGuard<'_, Volatile> {
+        self.volatile.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The name of the cluster.
     pub(super) fn cluster(&self) -> &str {
-        &self.config.cluster
+        &self.file.cluster
     }
 
     /// The map that this node uses.
     pub(super) fn current(&self) -> ClusterMap {
-        let first = || ClusterMap::first(self.config.members.clone());
+        let first = || ClusterMap::first(self.file.members.clone());
         self.identity.map().unwrap_or_else(first)
     }
 
@@ -127,19 +169,19 @@ impl Maps {
 
     /// How long ago this node began to use its map, if that was while it worked.
     pub(super) fn adopted_age(&self) -> Option<Duration> {
-        self.adopted.lock().unwrap_or_else(PoisonError::into_inner).map(|at| at.elapsed())
+        self.volatile().adopted.map(|at| at.elapsed())
     }
 
     /// Whether this node has left the cluster, and knows it.
     pub(super) fn has_left(&self) -> bool {
-        *self.end.lock().unwrap_or_else(PoisonError::into_inner) == Some(End::Left)
+        self.volatile().end == Some(End::Left)
     }
 
     /// Returns when this node must end, with the reason.
     pub(super) async fn ended(&self) -> End {
         loop {
             let ended = self.has_ended.notified();
-            let end = self.end.lock().unwrap_or_else(PoisonError::into_inner).clone();
+            let end = self.volatile().end.clone();
             if let Some(end) = end {
                 if end == End::Left {
                     sleep(FAREWELL).await;
@@ -151,7 +193,7 @@ impl Maps {
     }
 
     fn end(&self, why: End) {
-        self.end.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(why);
+        self.volatile().end.get_or_insert(why);
         self.has_ended.notify_waiters();
     }
 
@@ -159,37 +201,65 @@ impl Maps {
         self.coordinator.placement.me()
     }
 
-    /// Learns of later maps, and begins the steps of a change, until `shutdown`.
-    pub(super) async fn run(self: Arc<Self>, mut random: ChaCha8Rng, shutdown: CancellationToken) {
-        let rounds = async {
-            let mut tick = interval(TICK);
-            tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-            let mut settled = None;
-            for look in 0_u32.. {
-                tick.tick().await;
-                // Decided maps are sent to all members; this is for those that missed one.
-                if look.is_multiple_of(QUIET_LOOKS) || !self.current().is_complete() {
-                    self.look_for_later(random.next_u64()).await;
-                }
-                let is_settled = self.identity.state() == State::Settled;
-                let next = self.current().next().filter(|_| is_settled);
-                let Some(next) = next else {
-                    settled = None;
-                    continue;
-                };
-                let since = *settled.get_or_insert_with(Instant::now);
-                if self.is_my_turn(&next, since.elapsed()) {
-                    match self.propose(next).await {
-                        Ok(_) => settled = None,
-                        Err(error) => tracing::debug!("the next step of a change waits: {error}"),
-                    }
-                }
-            }
-        };
+    /// Whether all members are known to have settled in `map`, which this node still uses.
+    fn is_settled_in(&self, map: &ClusterMap) -> bool {
+        self.identity.read(|it| it.state == State::Settled && it.epoch() == map.epoch)
+    }
+
+    /// Keeps in touch with the members, and begins the steps of changes, until `shutdown`.
+    pub(super) async fn run(self: Arc<Self>, random: ChaCha8Rng, shutdown: CancellationToken) {
         tokio::select! {
             () = shutdown.cancelled() => {}
-            () = rounds => {}
+            () = self.take_steps() => {}
+            () = self.poll_members(random) => {}
+            () = self.maintain_identity() => {}
         }
+    }
+
+    async fn take_steps(self: &Arc<Self>) {
+        let mut settled_at = None;
+        loop {
+            sleep(TICK).await;
+            let map = self.current();
+            if let Err(error) = self.take_step(&map, &mut settled_at).await {
+                tracing::debug!("the next step of a change waits: {error}");
+            }
+        }
+    }
+
+    /// Proposes the map that follows `map` without a command, if one is due. `settled_at` is the epoch
+    /// in which one last became due, and when.
+    async fn take_step(
+        self: &Arc<Self>,
+        map: &ClusterMap,
+        settled_at: &mut Option<(u64, Instant)>,
+    ) -> Result<(), ChangeError> {
+        if self.volatile().ballot_ends.is_some_and(|end| Instant::now() < end) {
+            return Ok(());
+        }
+        if let Some(next) = self.with_own_addresses(map) {
+            return self.propose(next).await.map(drop);
+        }
+        if !self.is_settled_in(map) {
+            return self.purge().await;
+        }
+        let Some(next) = map.next() else { return self.apply_edited_files(map).await };
+        settled_at.take_if(|(epoch, _)| *epoch != map.epoch);
+        let (_, since) = *settled_at.get_or_insert_with(|| (map.epoch, Instant::now()));
+        if self.is_my_turn(&next, since.elapsed()) {
+            let next = self.cancel_unless_empty(map).await?.unwrap_or(next);
+            self.propose(next).await?;
+        }
+        Ok(())
+    }
+
+    /// The next map, if the agreed `map` has other addresses of this node than it listens at.
+    fn with_own_addresses(&self, map: &ClusterMap) -> Option<ClusterMap> {
+        let (mut next, own) =
+            (ClusterMap { epoch: map.epoch + 1, ..map.clone() }, own_entry(&self.file));
+        let entry = next.members.iter_mut().find(|it| it.node == own.node)?;
+        set_addresses(entry, Some(own.client), Some(own.peer));
+        (map.epoch > 0 && next.members != map.members).then_some(next)
     }
 
     /// Whether this node should propose `next`, which could have been decided since `waited`. Only
@@ -204,33 +274,6 @@ impl Maps {
         stays && (first.is_some_and(|first| first == self.me().as_str()) || waited > TURN)
     }
 
-    /// Asks a random member whether it has a later map.
-    async fn look_for_later(&self, random: u64) {
-        let mut others = self.coordinator.peers.nodes();
-        others.retain(|node| self.coordinator.peers.is_connected(node));
-        let Some(at) = random.checked_rem(others.len() as u64) else { return };
-        let ask = Ask::Map(TellMap { epoch: self.current().epoch, map: None });
-        let deadline = Instant::now() + PATIENCE;
-        if let Ok(Answer::Map(told)) =
-            self.coordinator.peers.call(&others[at as usize], ask, deadline).await
-        {
-            self.learn(&told).await;
-        }
-    }
-
-    /// Takes in a map that another member tells of. Returns this node's, if it is later than that.
-    pub(super) async fn learn(&self, told: &TellMap) -> Answer {
-        if let Some(map) = &told.map {
-            match crate::yaml::parse::<ClusterMap>(map) {
-                Ok(map) => self.adopt(map).await,
-                Err(error) => return Answer::refused(format!("ERR no map of a cluster: {error}")),
-            }
-        }
-        let current = self.current();
-        let map = (current.epoch > told.epoch).then(|| text(&current));
-        Answer::Map(TellMap { epoch: current.epoch, map })
-    }
-
     /// The map that this node uses, as YAML.
     pub(super) fn text(&self) -> String {
         text(&self.current())
@@ -242,78 +285,23 @@ impl Maps {
         let phase = map.change.map_or_else(|| "none".to_owned(), |change| change.phase.to_string());
         (map.epoch, phase)
     }
-
-    /// Uses a decided map from now on, if it is later than the current one.
-    async fn adopt(&self, map: ClusterMap) {
-        let _one_at_a_time = self.adopting.lock().await;
-        let epoch = map.epoch;
-        if epoch <= self.current().epoch {
-            return;
-        }
-        let is_member = |member: &Member| member.node == self.me().as_str();
-        if !map.members.iter().any(is_member) {
-            tracing::info!(epoch, "this node has left the cluster");
-            let identity = self.identity.clone();
-            // The next start with this directory is refused.
-            let left = tokio::task::spawn_blocking(move || identity.leave(map)).await;
-            if !matches!(left, Ok(Ok(()))) {
-                tracing::warn!("failed to store that this node has left: {left:?}");
-            }
-            return self.end(End::Left);
-        }
-        let (identity, coordinator) = (self.identity.clone(), self.coordinator.clone());
-        let topology = map.topology(&Topology::of(&self.config));
-        let config = self.config.clone();
-        let switch = move || -> Result<bool, ReplicaError> {
-            let members = known_by(&config, &map);
-            let before = coordinator.placement.now();
-            let next = before.after(&config, &topology).expect("names were validated");
-            let ahead = in_turns(|| coordinator.replica.read_ahead(&next))?;
-            identity.adopt(map, topology.clone(), |identity| {
-                let Coordinator { replica, hints, peers, view, limits, .. } = &*coordinator;
-                let alive: Vec<Member> = members
-                    .into_iter()
-                    .filter(|member| NodeId::new(&member.node).is_ok_and(|it| !next.is_dead(&it)))
-                    .collect();
-                let names = alive.iter().filter_map(|member| NodeId::new(&member.node).ok());
-                view.set_members(names.collect::<Vec<_>>());
-                peers.set_epoch(epoch);
-                peers.set_members(&alive).expect("names were validated");
-                let catch_up = directory::catch_up_since(identity, *limits, &next, replica.age());
-                replica.replace_placement(Arc::new(next), catch_up, ahead)?;
-                if !Bug::HintsNotReaddressed.is_planted() {
-                    hints.readdress();
-                }
-                Ok(())
-            })
-        };
-        match tokio::task::spawn_blocking(switch).await {
-            Ok(Ok(false)) => {}
-            Ok(Ok(true)) => {
-                let now = Some(Instant::now());
-                *self.adopted.lock().unwrap_or_else(PoisonError::into_inner) = now;
-                let phase = self.current().change.map(|change| change.phase.to_string());
-                Mark::MapChanged.hit();
-                tracing::info!(epoch, phase, "uses the next map of the cluster");
-            }
-            Ok(Err(error)) => self.end(End::Failed(error.to_string())),
-            Err(error) => self.end(End::Failed(error.to_string())),
-        }
-    }
 }
 
-/// The members of `map`. The configuration knows better how this node reaches those it lists.
-pub(super) fn known_by(config: &Config, map: &ClusterMap) -> Vec<Member> {
-    let address = |member: &Member| {
-        let known = config.members.iter().find(|known| known.node == member.node);
-        known.map_or_else(
-            || member.clone(),
-            |known| Member { client: known.client, peer: known.peer, ..member.clone() },
-        )
-    };
-    map.members.iter().map(address).collect()
+/// Gives `member` those of the addresses that others can dial.
+fn set_addresses(member: &mut Member, client: Option<SocketAddr>, peer: Option<SocketAddr>) {
+    member.client = client.filter(is_routable).unwrap_or(member.client);
+    member.peer = peer.filter(is_routable).unwrap_or(member.peer);
 }
 
-fn text(map: &ClusterMap) -> String {
-    serde_yaml::to_string(map).expect("a map can be serialized")
+/// Serializes cluster state as YAML.
+pub(super) fn text(state: &impl serde::Serialize) -> String {
+    serde_yaml::to_string(state).expect("cluster state can be serialized")
+}
+
+/// Runs `work` on another thread. It completes even if the future is dropped.
+pub(super) async fn blocking<T: Send + 'static, E: ToString>(
+    work: impl FnOnce() -> Result<T, E> + Send + 'static,
+) -> Result<T, String> {
+    let task = tokio::task::spawn_blocking(|| work().map_err(|error| error.to_string()));
+    task.await.map_err(|error| error.to_string())?
 }

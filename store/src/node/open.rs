@@ -7,47 +7,35 @@ use tokio::sync::mpsc::error::SendError;
 use tokio::sync::{Semaphore, mpsc};
 use tokio_util::task::TaskTracker;
 
-use super::machine::Machine;
-use super::{claim, directory, incarnation, leftovers, maps};
+use super::incarnation::Incarnation;
+use super::settings::Settings;
+use super::{claim, directory, incarnation, leftovers, maps, mismatched};
 use crate::bug::Bug;
+use crate::clock::Clock;
 use crate::cluster::current::CurrentPlacement;
 use crate::cluster::identity::{Identity, IdentityFile, State};
-use crate::cluster::map::ClusterMap;
 use crate::cluster::placement::Placement;
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::Topology;
-use crate::config::{Config, Member, Sync};
+use crate::config::{Config, Sync};
 use crate::metrics::stats::Stats;
+use crate::peer::frame::Hello;
 use crate::peer::gossip::View;
 use crate::peer::{Peers, Timing};
 use crate::replication::coordinator::{Coordinator, Nonces, PLACES};
 use crate::replication::handoff::Hints;
 use crate::replication::layout;
 use crate::replication::replica::{Replica, ReplicaError};
-use crate::replication::version::{Actor, RECORD_BYTES};
-use crate::storage::engine::{Engine, EngineError};
+use crate::replication::version::{Actor, Kind, RECORD_BYTES};
+use crate::storage::engine::EngineError;
+use crate::storage::lsm::vfs::Vfs;
 use crate::storage::lsm::{Completions, Lsm, Options};
 
-/// Opens the data directory, whose identity was `found`, and creates the coordinator of a node that
-/// starts with this `map` of the cluster.
-pub(super) async fn open(
-    config: &Config,
-    map: Option<ClusterMap>,
-    found: Option<Identity>,
-    Machine { clock, disk }: Machine,
-    random: &mut ChaCha8Rng,
-) -> Result<(Arc<Lsm>, Arc<Coordinator>, Arc<IdentityFile>), ReplicaError> {
-    let mut topology = Topology::of(config);
-    if let Some(map) = &map {
-        topology = map.topology(&topology);
-    }
-    let placement = Placement::with(config, &topology).expect("the names were validated");
-    let placement = CurrentPlacement::from(Arc::new(placement));
-    let me = placement.me().clone();
-    // This planted bug acknowledges writes before they are synced, once a second.
-    let sync = if Bug::AckBeforeSync.is_planted() { Sync::Every(1000) } else { config.sync };
+/// Opens the storage engine, which creates and locks the data directory.
+pub(super) async fn engine(config: &Config, disk: Arc<dyn Vfs>) -> Result<Arc<Lsm>, ReplicaError> {
     let (memtable_bytes, guests_sync) = (config.limits.memtable_bytes, config.members.len() == 1);
-    let options = Options { sync, guests_sync, ..Options::for_memtable(memtable_bytes) };
+    let options =
+        Options { sync: sync_mode(config), guests_sync, ..Options::for_memtable(memtable_bytes) };
     let path = config.data.clone();
     let opened = tokio::task::spawn_blocking(move || Lsm::open_on(disk, &path, options)).await;
     let engine = Arc::new(opened.map_err(|_| EngineError::Closed("opening it panicked".into()))??);
@@ -55,47 +43,48 @@ pub(super) async fn open(
         complete_on_this_runtime(&engine);
     }
     claim::claim(&*engine).await?;
-    let last_boot = found.as_ref().map_or(0, |identity| identity.boot);
-    let is_moved = found.as_ref().is_some_and(|it| it.topologies.last() != Some(&topology));
-    let life =
-        incarnation::begin(&*engine, &*clock, config.sync, random, last_boot, is_moved).await?;
-    let kept: Arc<dyn Engine> = engine.clone();
-    let actor = Actor::new(me.clone(), life.epoch);
-    // Must come before the directory records a topology that its records do not match.
-    let mut replica = Replica::open(kept.clone(), placement.clone(), actor, RECORD_BYTES)?;
-    if found.is_none() && claim::load(&*engine, layout::BORN)?.is_none() {
-        // Waits for writes that are completed on this thread.
-        let (engine, boot) = (engine.clone(), life.boot);
-        let set_aside = move || leftovers::set_aside(&replica, &engine, boot).map(|()| replica);
-        let set_aside = tokio::task::spawn_blocking(set_aside).await;
-        replica = set_aside.map_err(|_| EngineError::Closed("setting aside panicked".into()))??;
+    Ok(engine)
+}
+
+fn sync_mode(config: &Config) -> Sync {
+    // This planted bug acknowledges writes before they are synced, once a second.
+    if Bug::AckBeforeSync.is_planted() { Sync::Every(1000) } else { config.sync }
+}
+
+/// Reads the records of `engine`, and creates the coordinator of a node that starts with these `settings`.
+pub(super) async fn coordinator(
+    config: &Config,
+    mut settings: Settings,
+    engine: &Arc<Lsm>,
+    clock: Arc<dyn Clock>,
+    random: &mut ChaCha8Rng,
+) -> Result<(Arc<Coordinator>, Arc<IdentityFile>), ReplicaError> {
+    let mut topology = Topology::of(config);
+    if let Some(map) = &settings.map {
+        topology = map.topology(&topology);
     }
-    let (file, identity) =
-        directory::enter(config, &engine, topology, map.clone(), found, life.boot).await?;
+    let placement = Placement::with(config, &topology).expect("the names were validated");
+    let placement = CurrentPlacement::from(Arc::new(placement));
+    let me = placement.me().clone();
+    if let Some(identity) = &mut settings.found {
+        directory::check_files(identity, engine, sync_mode(config))?;
+    }
+    let last_boot = settings.found.as_ref().map_or(0, |identity| identity.boot);
+    let life = incarnation::begin(&**engine, &*clock, random, last_boot).await?;
+    // Must come before the directory records a topology that its records do not match.
+    let replica = open_replica(engine, &placement, &settings, life).await?;
+    let (file, identity) = directory::enter(config, engine, topology, settings, life).await?;
     let stats = Arc::new(Stats::default());
     let file = Arc::new(file);
-    // Links end some time after their node, so they must not keep its directory open.
-    let known = Arc::downgrade(&file);
-    let is_outdated = move |node: &str, born| match (NodeId::new(node), known.upgrade()) {
-        (Ok(node), Some(known)) => known.is_outdated(&node, born),
-        _ => false,
-    };
-    let mut config = config.clone();
-    if let Some(map) = &map {
-        config.members = maps::known_by(&config, map);
-        let is_alive =
-            |it: &Member| !placement.get().is_dead(&NodeId::new(&it.node).expect("valid"));
-        config.members.retain(is_alive);
-    }
-    let known = (identity.born, map.as_ref().map_or(0, |map| map.epoch));
-    let peers = Peers::dial_from(&config, Timing::default(), known, Arc::new(is_outdated));
-    let peers = peers.expect("the names were validated");
-    let peers = Arc::new(peers);
+    let peers = Arc::new(dial(config, &identity, &file));
     let others: Vec<NodeId> = peers.nodes();
     let catch_up = directory::catch_up(&identity, config.limits, &placement.get());
     let replica = replica.with_clock(clock.clone()).catching_up(catch_up);
     let is_settled = identity.state == State::Settled;
-    let hints = Hints::open(kept, stats.clone(), placement.clone(), &config.limits, is_settled)?;
+    let hints =
+        Hints::open(engine.clone(), stats.clone(), placement.clone(), &config.limits, is_settled)?;
+    // No replica would take these.
+    hints.discard(|hint| hint.record.kind() != Kind::of(&placement.home(&hint.key).settings));
     let coordinator = Coordinator {
         view: Arc::new(View::new(me, life.boot, others)),
         nonces: Nonces::new(life.boot),
@@ -110,7 +99,61 @@ pub(super) async fn open(
         stats,
         clock,
     };
-    Ok((engine, Arc::new(coordinator), file))
+    Ok((Arc::new(coordinator), file))
+}
+
+/// Reads all records, and sets aside those that cannot stay.
+async fn open_replica(
+    engine: &Arc<Lsm>,
+    placement: &CurrentPlacement,
+    settings: &Settings,
+    Incarnation { epoch, boot }: Incarnation,
+) -> Result<Replica, ReplicaError> {
+    let actor = Actor::new(placement.me().clone(), epoch);
+    let open = || Replica::open(engine.clone(), placement.clone(), actor.clone(), RECORD_BYTES);
+    let mut opened = open();
+    if matches!(opened, Err(ReplicaError::Moved { .. } | ReplicaError::Kind { .. }))
+        && mismatched::set_aside(engine, &placement.now(), settings.certainty, boot).await?
+    {
+        opened = open();
+    }
+    let replica = opened?;
+    if settings.found.is_some() || claim::load(&**engine, layout::BORN)?.is_some() {
+        return Ok(replica);
+    }
+    // Waits for writes that are completed on this thread.
+    let engine = engine.clone();
+    let set_aside = move || leftovers::set_aside(&replica, &engine, boot).map(|()| replica);
+    let set_aside = tokio::task::spawn_blocking(set_aside).await;
+    set_aside.map_err(|_| EngineError::Closed("setting aside panicked".into()))?
+}
+
+/// Begins to dial the other members.
+fn dial(config: &Config, identity: &Identity, file: &Arc<IdentityFile>) -> Peers {
+    // Links end some time after their node, so they must not keep its directory open.
+    let weak = Arc::downgrade(file);
+    let is_outdated = move |node: &str, born| match (NodeId::new(node), weak.upgrade()) {
+        (Ok(node), Some(file)) => file.is_outdated(&node, born),
+        _ => false,
+    };
+    let weak = Arc::downgrade(file);
+    let introduce = move |hello: &mut Hello| {
+        let Some(file) = weak.upgrade() else { return };
+        file.read(|identity| {
+            hello.epoch = identity.epoch();
+            hello.introduction = Some(maps::introduction(identity, &hello.to));
+        });
+    };
+    let config = Config { members: maps::dialled_members(config, identity), ..config.clone() };
+    let known = (identity.born, identity.epoch());
+    Peers::dial_introduced(
+        &config,
+        Timing::default(),
+        known,
+        Arc::new(is_outdated),
+        Arc::new(introduce),
+    )
+    .expect("the names were validated")
 }
 
 /// Delivers completions of synced writes on this runtime, which one message wakes for each group.

@@ -1,6 +1,8 @@
 //! Messages by which members agree on the next map of the cluster, and learn of it: see
 //! [`agreement`](crate::cluster::agreement).
 
+use super::status::Status;
+
 /// See [`Ask::Vote`](super::message::Ask::Vote).
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct AskVote {
@@ -44,4 +46,14 @@ pub struct TellMap {
     /// A decided map that the receiver may lack, as YAML.
     #[prost(string, optional, tag = "2")]
     pub map: Option<String>,
+    /// The state of the sender; absent if its release does not report it.
+    #[prost(message, optional, boxed, tag = "3")]
+    pub status: Option<Box<Status>>,
+    /// In a request: keyspaces in which to look for a value. Those that are being purged are emptied
+    /// before the answer.
+    #[prost(string, repeated, tag = "4")]
+    pub must_be_empty: Vec<String>,
+    /// In the answer to that: a key that has a value, printable.
+    #[prost(string, optional, tag = "5")]
+    pub found_key: Option<String>,
 }

@@ -18,6 +18,8 @@ use prost::Message;
 use tokio::net::TcpStream;
 use tokio_util::codec::{Decoder, Encoder, Framed, LengthDelimitedCodec};
 
+use super::status::Introduction;
+
 /// `schm`; detects connections of other protocols.
 pub const MAGIC: u32 = 0x7363_686d;
 /// The protocol version; raised if nodes of the previous version could not understand this one.
@@ -25,6 +27,8 @@ pub const PROTOCOL: u32 = 1;
 const HANDSHAKE_BYTES: usize = 1024;
 /// First word of a refusal after which the dialler must stop: its data directory is outdated.
 pub const OUTDATED: &str = "OUTDATED ";
+/// First word of a refusal because another process runs under the name of the dialler.
+pub(crate) const DUPLICATE: &str = "DUPLICATE ";
 /// The longest frame, in bytes: far longer than a pair, and still harmless in memory.
 const FRAME_BYTES: usize = 16 << 20;
 
@@ -102,6 +106,12 @@ pub struct Hello {
     /// A digest of the keyspaces and their quorums, from a dialler that wants to become a member.
     #[prost(uint64, tag = "11")]
     pub keyspaces: u64,
+    /// The process and the directory of the dialler; absent if its release does not send them.
+    #[prost(message, optional, tag = "12")]
+    pub introduction: Option<Introduction>,
+    /// Whether it replaces a member even if that may hold the only copies of acknowledged writes.
+    #[prost(bool, tag = "13")]
+    pub accepts_loss: bool,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]

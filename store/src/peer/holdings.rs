@@ -16,6 +16,9 @@ pub struct TellHoldings {
     /// with each other; absent if it does not.
     #[prost(uint64, optional, tag = "3")]
     pub exchanges_since_ms: Option<u64>,
+    /// Whether to fsync all records before the answer, because the asking node will delete its copies.
+    #[prost(bool, tag = "4")]
+    pub wants_sync: bool,
 }
 
 /// See [`Answer::Holdings`](super::message::Answer::Holdings).

@@ -23,7 +23,9 @@ use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::{sleep, timeout, timeout_at};
 use tokio_util::codec::{Decoder, FramedParts};
 
-use super::frame::{FrameCodec, Frames, HandshakeError, Hello, OUTDATED, greet, put_frame};
+use super::frame::{
+    DUPLICATE, FrameCodec, Frames, HandshakeError, Hello, OUTDATED, greet, put_frame,
+};
 use super::message::{Answer, Ask, Ping, Request, Response};
 use super::outbox::{Outbox, State, Urgency};
 use super::pending::{Pending, Waiter};
@@ -42,6 +44,9 @@ const FEW_NODES: usize = 10;
 const SLOWER_MAX: usize = 10;
 /// The longest timeout for a dial in a large cluster.
 const DIAL_MAX: Duration = Duration::from_secs(2);
+/// A node ends after this many refusals in a row as a duplicate. One that has only moved is refused a few
+/// times, until the link to its former process has timed out.
+const DUPLICATE_REFUSALS: u32 = 30;
 
 /// Timeouts and pauses of a link in a cluster of up to 20 nodes. In larger ones, all but `silence` are
 /// longer, because each has many links.
@@ -219,8 +224,11 @@ impl Line {
     async fn keep(self) {
         let mut pause = self.timing().pause.0;
         let mut told = String::new();
+        let mut duplicates = 0;
         while !self.is_closed() {
-            match self.open().await {
+            let opened = self.open().await;
+            self.end_if_duplicate(opened.as_ref().err(), &mut duplicates);
+            match opened {
                 Ok(frames) => {
                     tracing::debug!(peer = self.hello.to, "connected");
                     told.clear();
@@ -236,6 +244,17 @@ impl Line {
             }
             sleep(pause).await;
             pause = (pause * 2).min(self.timing().pause.1);
+        }
+    }
+
+    fn end_if_duplicate(&self, error: Option<&HandshakeError>, count: &mut u32) {
+        let why = match error {
+            Some(HandshakeError::Refused(refusal)) => refusal.strip_prefix(DUPLICATE),
+            _ => None,
+        };
+        *count = why.map_or(0, |_| *count + 1);
+        if let Some(why) = why.filter(|_| *count >= DUPLICATE_REFUSALS) {
+            self.vetting.end.send_replace(Some(format!("{} refused it: {why}", self.hello.to)));
         }
     }
 
@@ -272,7 +291,8 @@ impl Line {
     async fn open(&self) -> Result<Frames, HandshakeError> {
         let opened = timeout(self.timing().dial, async {
             let stream = TcpStream::connect(self.address).await?;
-            let hello = Hello { epoch: self.vetting.epoch(), ..self.hello.clone() };
+            let mut hello = Hello { epoch: self.vetting.epoch(), ..self.hello.clone() };
+            (self.vetting.introduce)(&mut hello);
             let (frames, born) = greet(stream, &hello).await?;
             let is_outdated = (self.vetting.is_outdated)(&self.hello.to, born);
             if is_outdated { Err(HandshakeError::Outdated) } else { Ok(frames) }

@@ -26,6 +26,7 @@ pub mod message;
 mod outbox;
 mod peers;
 mod pending;
+mod status;
 mod turn;
 mod update;
 mod vetting;

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 use super::frame::Hello;
 use super::message::{Answer, Ask};
-use super::vetting::{IsOutdated, Vetting};
+use super::vetting::{Introduce, IsOutdated, Vetting};
 use super::{CallError, Link, Timing, Urgency, Waiter};
 use crate::cluster::ring::{NameError, NodeId};
 use crate::config::{Config, Member};
@@ -50,7 +50,20 @@ impl Peers {
         (born, epoch): (u64, u64),
         is_outdated: IsOutdated,
     ) -> Result<Peers, NameError> {
+        Peers::dial_introduced(config, timing, (born, epoch), is_outdated, Arc::new(|_| {}))
+    }
+
+    /// [`Peers::dial_from`] for a node that adds its state to each handshake.
+    pub(crate) fn dial_introduced(
+        config: &Config,
+        timing: Timing,
+        (born, epoch): (u64, u64),
+        is_outdated: IsOutdated,
+        introduce: Introduce,
+    ) -> Result<Peers, NameError> {
         let end = watch::Sender::default();
+        let mut vetting = Vetting::new(end.clone(), is_outdated, 0);
+        vetting.introduce = introduce;
         let peers = Peers {
             links: ArcSwap::default(),
             cluster: config.cluster.clone(),
@@ -58,7 +71,7 @@ impl Peers {
             deadline_ms: config.limits.deadline_ms,
             born,
             timing,
-            vetting: Vetting::new(end.clone(), is_outdated, 0),
+            vetting,
             end,
         };
         peers.set_epoch(epoch);
@@ -119,6 +132,11 @@ impl Peers {
         let mut end = self.end.subscribe();
         let told = end.wait_for(Option::is_some).await.map(|why| why.clone());
         told.ok().flatten().expect("the sender lives as long as self, and the value has a reason")
+    }
+
+    /// Makes [`Peers::outdated`] return `why`.
+    pub(crate) fn declare_outdated(&self, why: String) {
+        self.end.send_replace(Some(why));
     }
 
     /// Whether there is a connection to `node`, as far as is known.

@@ -6,6 +6,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::watch;
 
+use super::frame::Hello;
+
+/// Adds the current state of this node to a handshake.
+pub(super) type Introduce = Arc<dyn Fn(&mut Hello) + Send + Sync>;
+
 /// Returns whether a member has been removed from the cluster since its data directory was created
 /// by the start with this number.
 pub(super) type IsOutdated = Arc<dyn Fn(&str, u64) -> bool + Send + Sync>;
@@ -17,6 +22,7 @@ pub(super) struct Vetting {
     pub(super) end: watch::Sender<Option<String>>,
     /// Whether the directory of the other node is outdated.
     pub(super) is_outdated: IsOutdated,
+    pub(super) introduce: Introduce,
     /// The members that have refused this node's directory.
     refused_by: Arc<Mutex<BTreeSet<String>>>,
     /// The number of other members.
@@ -32,7 +38,14 @@ impl Vetting {
         others: usize,
     ) -> Vetting {
         let others = Arc::new(AtomicUsize::new(others));
-        Vetting { end, is_outdated, refused_by: Arc::default(), others, epoch: Arc::default() }
+        Vetting {
+            end,
+            is_outdated,
+            introduce: Arc::new(|_| {}),
+            refused_by: Arc::default(),
+            others,
+            epoch: Arc::default(),
+        }
     }
 
     /// The epoch of the map that this node uses.

@@ -199,6 +199,15 @@ impl Hints {
         self.lock().queue.readdress(|hint| readdress(&placement, hint, false));
     }
 
+    /// Drops the hints that are `unwanted`.
+    pub(crate) fn discard(&self, unwanted: impl Fn(&Hint) -> bool) {
+        let mut kept = self.lock();
+        let Kept { queue, stored, .. } = &mut *kept;
+        for id in queue.discard(unwanted) {
+            self.remove(stored.remove(&id).expect("every queued hint has a storage key"));
+        }
+    }
+
     /// Drops hints that are too old.
     pub fn expire(&self) {
         let Some(then) = self.start.elapsed().checked_sub(self.age) else { return };

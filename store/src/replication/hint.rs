@@ -244,8 +244,17 @@ impl HintQueue {
 
     /// Drops and counts the hints taken before `then`. *Returns* their ids.
     pub fn expire(&mut self, then: Duration) -> Vec<HintId> {
+        self.drop_where(|kept| kept.taken < then)
+    }
+
+    /// Drops the hints that are `unwanted`, and returns them.
+    pub(crate) fn discard(&mut self, unwanted: impl Fn(&Hint) -> bool) -> Vec<HintId> {
+        self.drop_where(|kept| unwanted(&kept.hint))
+    }
+
+    fn drop_where(&mut self, unwanted: impl Fn(&Kept) -> bool) -> Vec<HintId> {
         let old = self.owners.iter().flat_map(|(owner, line)| {
-            let old = line.kept.iter().filter(|kept| kept.taken < then);
+            let old = line.kept.iter().filter(|kept| unwanted(kept));
             old.map(|kept| (owner.clone(), kept.id))
         });
         let old: Vec<(NodeId, HintId)> = old.collect();

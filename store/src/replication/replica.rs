@@ -30,6 +30,7 @@ mod loading;
 mod misplaced;
 mod overwriting;
 mod plant;
+mod purging;
 mod replacing;
 mod serving;
 mod shared;
@@ -104,6 +105,7 @@ impl Replica {
             tombstones: AtomicI64::new(0),
             misplaced: AtomicI64::new(0),
             tickets: AtomicU64::new(0),
+            removals: AtomicU64::new(0),
         });
         let clock = Arc::new(WallClock);
         let standing = CatchUpState::new(CatchUp::default());
@@ -181,6 +183,8 @@ impl Replica {
         done: impl FnOnce(Result<(), ReplicaError>) + Send + 'static,
     ) {
         let next = |own: Option<Encoded>| {
+            // A join would silently drop a record of a weaker kind.
+            own_kind(home, record.kind())?;
             let joined = match own {
                 Some(own) => own.join(record),
                 None => record,
@@ -250,6 +254,11 @@ impl Replica {
         self.shared.tombstones.load(Ordering::Relaxed).try_into().unwrap_or(0)
     }
 
+    /// The number of records that were reaped, handed over or purged since the start.
+    pub(crate) fn removals(&self) -> u64 {
+        self.shared.removals.load(Ordering::Relaxed)
+    }
+
     /// Commits a change and waits for its completion.
     async fn landed<T>(
         &self,
@@ -297,6 +306,9 @@ impl Replica {
             Ok(made) => made,
             Err(error) => return Err((done, Err(error))),
         };
+        if let Some(Err(error)) = held.as_ref().map(|held| self.admit(home, key, held)) {
+            return Err((done, Err(error)));
+        }
         let is_durable = flying.is_none() || Bug::DuplicateAckedEarly.is_planted();
         if is_durable && own == held {
             return Err((done, Ok(beside)));

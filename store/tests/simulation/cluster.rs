@@ -79,6 +79,7 @@ impl Settings {
             limits: Limits::default(),
             join: false,
             replaces: None,
+            accept_loss: false,
         }
     }
 }

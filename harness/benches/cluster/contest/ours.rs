@@ -68,6 +68,7 @@ fn configurations(
         metrics: None,
         join: false,
         replaces: None,
+        accept_loss: false,
     };
     members.iter().map(config).collect()
 }

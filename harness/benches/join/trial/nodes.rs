@@ -103,6 +103,7 @@ impl Nodes {
             metrics: None,
             join: joins.is_some(),
             replaces: None,
+            accept_loss: false,
         }
     }
 

@@ -161,6 +161,7 @@ fn configuration(
         limits: limits(spec),
         join: false,
         replaces: None,
+        accept_loss: false,
     }
 }
 

@@ -53,6 +53,7 @@ fn node_command(name: &'static str, arguments: &mut [Bytes]) -> Result<Command, 
         "kv.repair" => Command::KvRepair { node: arguments.first().map(text) },
         "kv.roots" => Command::KvRoots,
         "kv.members" => Command::KvMembers,
+        "kv.keyspaces" => Command::KvKeyspaces,
         "kv.map" => Command::KvMap,
         "kv.change" => Command::KvChange(change(arguments)?),
         "info" => info(arguments)?,
@@ -117,7 +118,21 @@ fn change(arguments: &[Bytes]) -> Result<ChangeOfMembers, Refused> {
             Ok(ChangeOfMembers::Weight(text(node), weight))
         }
         (b"CANCEL", []) => Ok(ChangeOfMembers::Cancel),
-        (b"LEAVE" | b"REMOVE" | b"WEIGHT" | b"CANCEL", _) => Err(Refused::Syntax),
+        (b"ADD-KEYSPACE", [name, yaml]) => Ok(ChangeOfMembers::AddKeyspace(text(name), text(yaml))),
+        (b"ALTER-KEYSPACE", [name, yaml]) => {
+            Ok(ChangeOfMembers::AlterKeyspace(text(name), text(yaml)))
+        }
+        (b"DROP-KEYSPACE", [name]) => {
+            Ok(ChangeOfMembers::DropKeyspace { name: text(name), accepts_loss: false })
+        }
+        (b"DROP-KEYSPACE", [name, option]) if option.eq_ignore_ascii_case(b"ACCEPT-LOSS") => {
+            Ok(ChangeOfMembers::DropKeyspace { name: text(name), accepts_loss: true })
+        }
+        (
+            b"LEAVE" | b"REMOVE" | b"WEIGHT" | b"CANCEL" | b"ADD-KEYSPACE" | b"ALTER-KEYSPACE"
+            | b"DROP-KEYSPACE",
+            _,
+        ) => Err(Refused::Syntax),
         _ => Err(Refused::UnknownSubcommand(shown(what, 128))),
     }
 }

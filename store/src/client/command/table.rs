@@ -19,7 +19,7 @@ const fn row(name: &'static str, least: usize, most: usize) -> Row {
 
 /// In alphabetical order. `EXEC` accepts any arguments, because an invalid `EXEC` ends a
 /// transaction too.
-static ROWS: [Row; 34] = [
+static ROWS: [Row; 35] = [
     row("auth", 1, 2),
     row("client", 1, MANY),
     row("command", 0, MANY),
@@ -36,6 +36,7 @@ static ROWS: [Row; 34] = [
     row("kv.change", 1, 3),
     row("kv.del", 1, MANY),
     row("kv.get", 1, MANY),
+    row("kv.keyspaces", 0, 0),
     row("kv.map", 0, 0),
     row("kv.members", 0, 0),
     row("kv.put", 2, MANY),

@@ -196,6 +196,9 @@ impl IdentityFile {
         if next.map.as_ref().map_or(0, |known| known.epoch) >= map.epoch {
             return Ok(false);
         }
+        if next.has_forgotten_steps_to(&map, &topology) {
+            next.distrust();
+        }
         next.adopt(topology);
         next.use_map(map);
         // Stored first: other members rely on it that this node never returns to an earlier map.
@@ -210,6 +213,33 @@ impl IdentityFile {
         let mut next = self.lock().clone();
         next.use_map(map);
         self.store(next).map(drop)
+    }
+
+    /// Reads fields of the identity.
+    pub(crate) fn read<T>(&self, read: impl FnOnce(&Identity) -> T) -> T {
+        read(&self.lock())
+    }
+
+    /// Changes the identity. Blocks until it is stored.
+    pub(crate) fn update(&self, change: impl FnOnce(&mut Identity)) -> Result<(), EngineError> {
+        let _writing = self.begin_write();
+        let mut next = self.lock().clone();
+        change(&mut next);
+        if next == *self.lock() { Ok(()) } else { self.store(next).map(drop) }
+    }
+
+    /// See [`Identity::distrust`]. Calls `catch_up` before the data can be recorded as complete again.
+    pub(crate) fn distrust(&self, catch_up: impl FnOnce(&Identity)) -> Result<(), EngineError> {
+        let _writing = self.begin_write();
+        let mut identity = self.lock();
+        identity.distrust();
+        catch_up(&identity);
+        publish(&self.engine, &identity)
+    }
+
+    /// Makes all writes to the directory durable, whatever the sync mode. Blocks until then.
+    pub(crate) fn sync_data(&self) -> Result<(), EngineError> {
+        self.engine.tree().sync_log()
     }
 
     fn begin_write(&self) -> MutexGuard<'_, ()> {
@@ -257,7 +287,7 @@ mod tests {
             other: None,
             dead: BTreeSet::new(),
             sites: Sites::default(),
-            seeds: BTreeMap::new(),
+            ..Topology::default()
         }
     }
 

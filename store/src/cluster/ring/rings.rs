@@ -47,8 +47,13 @@ impl Rings {
 
     /// The nodes of a key at `token` with `n` replicas.
     pub fn place(&self, token: Token, n: usize) -> KeyNodes {
+        self.place_resized(token, n, None)
+    }
+
+    /// The nodes of a key that has `n` replicas in the current ring, and perhaps `other_n` in the other.
+    pub fn place_resized(&self, token: Token, n: usize, other_n: Option<usize>) -> KeyNodes {
         let mut list = self.current.preference(token, n);
-        let other = self.other.as_ref().map(|ring| ring.preference(token, n));
+        let other = self.other.as_ref().map(|ring| ring.preference(token, other_n.unwrap_or(n)));
         let other = other.filter(|other| other.replica_set() != list.replica_set());
         let other = other.map(|other| other.primaries);
         if let Some(other) = &other {

@@ -1,21 +1,21 @@
 //! Has maps decided: runs the ballots of a [`Proposal`], and votes in those of others.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
-use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use tokio::time::sleep;
 
-use super::{ChangeError, Maps, PATIENCE, text};
+use super::{ChangeError, Maps, POLL_TIMEOUT, TICK, blocking, text};
 use crate::cluster::agreement::{Accepted, Ballot, Progress, Proposal, Question, Vote};
 use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
 use crate::mark::Mark;
 use crate::peer::message::{Answer, Ask, AskVote, TellMap, TellVote};
 
-/// Timeout for a decision.
+/// No ballot begins later than this after the first. It is also the timeout for a vote, which includes fsyncs.
 pub(super) const DECISION: Duration = Duration::from_secs(5);
 
 impl Maps {
@@ -32,12 +32,21 @@ impl Maps {
             let why = "this node runs with other members, weights, seeds, n, r or w";
             return Answer::refused(format!("ERR {why}"));
         }
+        if self.identity.read(|it| it.abstains) {
+            return Answer::refused(
+                "ERR this node may have lost votes, and has yet to reach all members",
+            );
+        }
         let question = match ask.map.as_deref().map(crate::yaml::parse).transpose() {
             Ok(map) => map.map_or(Question::Prepare, Question::Accept),
             Err(error) => return Answer::refused(format!("ERR no map of a cluster: {error}")),
         };
         let ballot = Ballot { round: ask.round, by: from.clone() };
-        match self.store_vote(ask.epoch, ballot, question).await {
+        let start = Instant::now();
+        let vote = self.store_vote(ask.epoch, ballot, question).await;
+        // A ballot has four such writes. On slow disks, proposers would otherwise overtake each other forever.
+        self.volatile().ballot_ends = Some(Instant::now() + start.elapsed() * 4 + TICK);
+        match vote {
             Ok(vote) => Answer::Vote(packed(vote)),
             Err(error) => Answer::refused(format!("ERR the vote cannot be stored: {error}")),
         }
@@ -51,13 +60,14 @@ impl Maps {
     ) -> Result<Vote, String> {
         let identity = self.identity.clone();
         let vote = move || identity.vote(epoch, |votes| votes.answer(&ballot, &question));
-        let voted = tokio::task::spawn_blocking(vote).await.map_err(|error| error.to_string())?;
-        let voted = voted.map_err(|error| error.to_string())?;
-        voted.ok_or_else(|| "another map has been decided".to_owned())
+        blocking(vote).await?.ok_or_else(|| "another map has been decided".to_owned())
     }
 
     /// Has `map` decided by the members of the current one, and uses it.
-    pub(super) async fn propose(&self, map: ClusterMap) -> Result<ClusterMap, ChangeError> {
+    pub(super) async fn propose(
+        self: &Arc<Self>,
+        map: ClusterMap,
+    ) -> Result<ClusterMap, ChangeError> {
         let begun = Instant::now();
         let members: Vec<NodeId> = self.current().voters().collect();
         while begun.elapsed() < DECISION {
@@ -98,9 +108,12 @@ impl Maps {
     ) -> Option<ClusterMap> {
         loop {
             let (ballot, question) = (proposal.ballot().clone(), proposal.question().clone());
+            let abstains = self.identity.read(|it| it.abstains);
             // Stored first: after a restart, this node must not use the ballot for another map.
             let own = self.store_vote(epoch, ballot.clone(), question.clone()).await.ok()?;
-            let mut progress = proposal.hear(self.me(), own);
+            let counts = matches!(own, Vote::Refused(_)) || !abstains;
+            let mut progress =
+                if counts { proposal.hear(self.me(), own) } else { Progress::Pending };
             let others = members.iter().filter(|node| *node != self.me());
             let votes = others.map(|to| self.ask_vote(to, epoch, &ballot, &question));
             let mut votes: FuturesUnordered<_> = votes.collect();
@@ -136,7 +149,7 @@ impl Maps {
         let is_prepare = map.is_none();
         let topology = self.identity.topology().digest();
         let ask = Ask::Vote(AskVote { epoch, round: ballot.round, map, topology });
-        let answer = self.coordinator.peers.call(to, ask, Instant::now() + PATIENCE).await;
+        let answer = self.coordinator.peers.call(to, ask, Instant::now() + DECISION).await;
         let vote = match answer {
             Ok(Answer::Vote(vote)) => unpacked(vote, is_prepare),
             other => {
@@ -158,12 +171,9 @@ impl Maps {
     }
 
     /// Tells `members` of a decided map. Those that miss it learn of it from others.
-    async fn tell(&self, members: Vec<NodeId>, map: &ClusterMap) {
-        let told = members.into_iter().map(async |node| {
-            let ask = Ask::Map(TellMap { epoch: map.epoch, map: Some(text(map)) });
-            let _ = self.coordinator.peers.call(&node, ask, Instant::now() + PATIENCE).await;
-        });
-        join_all(told).await;
+    async fn tell(self: &Arc<Self>, members: Vec<NodeId>, map: &ClusterMap) {
+        let request = TellMap { map: Some(text(map)), ..TellMap::default() };
+        self.exchange_with(members, request, POLL_TIMEOUT).await;
     }
 }
 

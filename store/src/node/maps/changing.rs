@@ -1,193 +1,200 @@
-//! Begins changes of members and weights, or says why they are impossible now.
+//! Executes the commands of operators: computes the next map, checks it against the reports of all
+//! members, and has it decided.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures_util::future::join_all;
 use tokio::time::sleep;
 
-use super::ballots::DECISION;
-use super::{Maps, PATIENCE, TICK};
+use super::status::Survey;
+use super::{ChangeError, Maps, TICK, set_addresses};
 use crate::client::command::ChangeOfMembers;
-use crate::cluster::identity::State;
 use crate::cluster::map::{ClusterMap, Refusal, Wish};
 use crate::cluster::ring::NodeId;
-use crate::cluster::topology::Topology;
-use crate::config::Member;
+use crate::cluster::topology::name;
 use crate::node::check::WEIGHT_MAX;
-use crate::node::directory;
 use crate::peer::CallError;
-use crate::peer::message::{Ask, TOO_OLD, TellMap};
+use crate::peer::message::{Status, TOO_OLD};
 
 /// How long a change waits for the end of the last one. Shorter than a handshake.
 const SETTLING: Duration = Duration::from_millis(1200);
-
-/// Why a change of members or weights did not begin.
-#[derive(Debug, thiserror::Error)]
-pub(in crate::node) enum ChangeError {
-    #[error(transparent)]
-    Refused(#[from] Refusal),
-    #[error("the last change has not settled yet: wait until INFO says `catching_up:0`")]
-    Unsettled,
-    #[error(
-        "`{0}` cannot be reached: every member takes part in a change, unless it is declared dead"
-    )]
-    Away(NodeId),
-    #[error("`{0}` works: let it leave instead of declaring it dead")]
-    Alive(NodeId),
-    #[error("`{0}` runs a release that cannot change its members while it works: upgrade it first")]
-    TooOld(NodeId),
-    #[error(
-        "members would be taken out that may hold the only copies of acknowledged writes in keyspace \
-         `{0}`; add ACCEPT-LOSS if they are lost"
-    )]
-    Loss(String),
-    #[error("another change was decided at the same time")]
-    Overtaken,
-    #[error(
-        "{} within {} s: more than half of the members must agree",
-        ChangeOfMembers::UNDECIDED,
-        DECISION.as_secs()
-    )]
-    Undecided,
-}
-
-impl ChangeError {
-    /// Whether the same change may be possible later.
-    pub(in crate::node) fn may_pass(&self) -> bool {
-        match self {
-            ChangeError::Refused(why) => matches!(why, Refusal::UnderWay(_)),
-            ChangeError::Unsettled
-            | ChangeError::Away(_)
-            | ChangeError::Alive(_)
-            | ChangeError::Overtaken
-            | ChangeError::Undecided => true,
-            ChangeError::TooOld(_) | ChangeError::Loss(_) => false,
-        }
-    }
-}
+/// How often a command is repeated if a step of a change is decided at the same time.
+const RETRIES: usize = 3;
 
 impl Maps {
-    /// Begins a change of members or weights. Returns when its first step is decided.
-    pub(in crate::node) async fn change(
-        &self,
+    /// Executes the command `KV.CHANGE`. Returns when its first step is decided.
+    pub(in crate::node) async fn carry_out(
+        self: &Arc<Self>,
+        command: ChangeOfMembers,
+    ) -> Result<ClusterMap, ChangeError> {
+        for _ in 0..RETRIES {
+            match self.attempt(&command).await {
+                Err(ChangeError::Overtaken) => {}
+                result => return result,
+            }
+        }
+        Err(ChangeError::Overtaken)
+    }
+
+    async fn attempt(
+        self: &Arc<Self>,
+        command: &ChangeOfMembers,
+    ) -> Result<ClusterMap, ChangeError> {
+        let name =
+            |node: &str| NodeId::new(node).map_err(|it| ChangeError::Invalid(it.to_string()));
+        let wish = match command {
+            ChangeOfMembers::Cancel => return self.cancel().await,
+            ChangeOfMembers::Leave(node) => Wish::Leave(name(node)?),
+            ChangeOfMembers::Remove { node, .. } => Wish::Remove(name(node)?),
+            ChangeOfMembers::Weight(_, weight) if *weight > WEIGHT_MAX => {
+                return Err(ChangeError::Invalid(format!("a weight is at most {WEIGHT_MAX}")));
+            }
+            ChangeOfMembers::Weight(node, weight) => Wish::Reweigh(name(node)?, *weight),
+            ChangeOfMembers::AddKeyspace(name, settings) => self.add_keyspace(name, settings)?,
+            ChangeOfMembers::AlterKeyspace(name, settings) => {
+                self.alter_keyspace(name, settings)?
+            }
+            ChangeOfMembers::DropKeyspace { name, accepts_loss } => {
+                self.drop_keyspace(name, *accepts_loss)?
+            }
+        };
+        self.change(wish, matches!(command, ChangeOfMembers::Remove { accepts_loss: true, .. }))
+            .await
+    }
+
+    /// Begins the change that fulfils `wish`.
+    pub(super) async fn change(
+        self: &Arc<Self>,
         wish: Wish,
         accepts_loss: bool,
     ) -> Result<ClusterMap, ChangeError> {
-        let current = self.current();
-        if let Wish::Join(member) | Wish::Replace(_, member) = &wish
-            && current
-                .members
-                .iter()
-                .any(|known| known.node == member.node && is_same(known, member))
-            && !current.dead.iter().any(|dead| dead.as_str() == member.node)
-        {
-            // The answer to an earlier request was lost, or the member has lost its disk since.
-            return Ok(current);
-        }
-        let keyspaces = Topology::of(&self.config);
-        current.begin(wish.clone(), &keyspaces)?;
-        let dead = match &wish {
-            Wish::Remove(node) | Wish::Replace(node, _) => Some(node),
-            _ => None,
-        };
-        if let Some(dead) = dead {
-            if self.coordinator.view.is_up(dead) {
-                return Err(ChangeError::Alive(dead.clone()));
+        let survey = self.survey_majority().await?;
+        let (current, topology) = (self.current(), self.identity.topology());
+        let mut next = current.begin(wish.clone(), &topology)?;
+        match wish {
+            // With a dead member, the others may never settle.
+            Wish::Remove(_) => {}
+            Wish::Replace(dead, member) => {
+                if !self.is_settled_in(&current) {
+                    next = current.replace_later(dead, member, &topology)?;
+                }
             }
-            self.check_copies(&current, dead, accepts_loss)?;
+            other => {
+                if let Some((node, _)) = survey.iter().find(|(_, answer)| answer.is_err()) {
+                    return Err(ChangeError::Away(node.clone()));
+                }
+                self.wait_until_settled(&current).await?;
+                if let Wish::Keyspaces(change) = other {
+                    self.check_keyspace_change(&change).await?;
+                }
+            }
         }
-        // With a dead member, the others could wait forever for the end of the last change. And of two
-        // dead members, one must be removed first.
-        let is_removal = matches!(wish, Wish::Remove(_));
-        match self.check_members(dead).await {
-            Err(ChangeError::Away(_)) if is_removal => {}
-            checked => checked?,
-        }
-        if !is_removal && current.change.is_none() {
-            self.wait_until_settled().await?;
-        }
-        self.propose(self.current().begin(wish, &keyspaces)?).await
+        self.decide(&current, next, &survey, accepts_loss).await
     }
 
-    /// Waits for a short time until all members have settled in the current map.
-    async fn wait_until_settled(&self) -> Result<(), ChangeError> {
-        let begun = Instant::now();
-        while self.identity.state() != State::Settled {
-            if begun.elapsed() > SETTLING {
+    /// Undoes the change that is under way. A member that it was to add is declared dead if it is down.
+    async fn cancel(self: &Arc<Self>) -> Result<ClusterMap, ChangeError> {
+        let survey = self.survey_majority().await?;
+        let current = self.current();
+        let is_joining = |node: &NodeId| current.change.as_ref().is_some_and(|it| it.adds(node));
+        let dead = survey.keys().filter(|node| is_joining(node) && !self.is_alive(node, &survey));
+        match current.cancel(dead.cloned().collect(), &self.identity.topology()) {
+            Err(Refusal::Cancelled) => Ok(current),
+            next => self.decide(&current, next?, &survey, false).await,
+        }
+    }
+
+    /// Surveys the members, and fails if too few of them can vote.
+    async fn survey_majority(self: &Arc<Self>) -> Result<Survey, ChangeError> {
+        let survey = self.survey().await;
+        let is_too_old = |answer: &Result<_, _>| matches!(answer, Err(CallError::Refused(why)) if why == TOO_OLD);
+        if let Some((node, _)) = survey.iter().find(|(_, answer)| is_too_old(answer)) {
+            return Err(ChangeError::TooOld(node.clone()));
+        }
+        // If all are up, those that abstain are about to recover their votes.
+        if survey.values().all(Result::is_ok) {
+            return Ok(survey);
+        }
+        let (statuses, current) = (self.statuses(&survey), self.current());
+        let can_vote = |node: &NodeId| {
+            survey.get(node).is_none_or(Result::is_ok)
+                && statuses.get(node).is_none_or(|it| !it.abstains)
+        };
+        let (able, all) = (current.voters().filter(can_vote).count(), current.voters().count());
+        if able * 2 > all { Ok(survey) } else { Err(ChangeError::NoMajority { able, all }) }
+    }
+
+    /// Has `next` decided, with the addresses that the members report. Every command ends here.
+    async fn decide(
+        self: &Arc<Self>,
+        current: &ClusterMap,
+        mut next: ClusterMap,
+        survey: &Survey,
+        accepts_loss: bool,
+    ) -> Result<ClusterMap, ChangeError> {
+        let statuses = self.statuses(survey);
+        if let Some(node) = next.dead.difference(&current.dead).find(|it| self.is_alive(it, survey))
+        {
+            return Err(ChangeError::Alive(node.clone()));
+        }
+        let mut old =
+            survey.iter().filter(|(node, answer)| answer.is_ok() && !statuses.contains_key(node));
+        if let Some((node, _)) = old.next().filter(|_| next.needs_format_6()) {
+            return Err(ChangeError::TooOld(node.clone()));
+        }
+        if !accepts_loss {
+            let lost_disks = statuses.iter().filter(|(_, it)| it.has_lost_disk);
+            self.refuse_loss(current, &next, &lost_disks.map(|(node, _)| node.clone()).collect())?;
+        }
+        for member in &mut next.members {
+            if let Some(status) = statuses.get(&name(member)) {
+                set_addresses(member, status.client.parse().ok(), status.introduction.peer());
+            }
+        }
+        self.propose(next).await
+    }
+
+    fn refuse_loss(
+        &self,
+        current: &ClusterMap,
+        next: &ClusterMap,
+        lost_disks: &BTreeSet<NodeId>,
+    ) -> Result<(), ChangeError> {
+        self.record_used_keyspaces();
+        let used = self.volatile().roster.used.clone();
+        let is_used = |keyspace: &str| used.contains(keyspace);
+        let mut topology = self.identity.topology();
+        let loss = current.loss(next, &topology, lost_disks, is_used).or_else(|| {
+            // After the files were edited, records may still be on their former replicas.
+            topology.members.retain(|node, _| !next.dead.contains(node));
+            let is_by_files = current.epoch == 0 && !next.dead.is_empty();
+            is_by_files.then(|| self.identity.read(|it| it.loss(&topology, is_used)))?
+        });
+        loss.map_or(Ok(()), |loss| Err(ChangeError::Loss(loss.keyspace)))
+    }
+
+    /// The statuses in `survey`, and that of this node.
+    fn statuses(&self, survey: &Survey) -> BTreeMap<NodeId, Box<Status>> {
+        let own = Ok(self.report(self.me()));
+        let all = survey.iter().chain([(self.me(), &own)]);
+        all.filter_map(|(node, answer)| Some((node.clone(), answer.as_ref().ok()?.status.clone()?)))
+            .collect()
+    }
+
+    fn is_alive(&self, node: &NodeId, survey: &Survey) -> bool {
+        self.coordinator.view.is_up(node) || survey.get(node).is_some_and(Result::is_ok)
+    }
+
+    /// Waits for a short time until all members have settled in `map`.
+    async fn wait_until_settled(&self, map: &ClusterMap) -> Result<(), ChangeError> {
+        let deadline = Instant::now() + SETTLING;
+        while !self.is_settled_in(map) {
+            if Instant::now() > deadline {
                 return Err(ChangeError::Unsettled);
             }
             sleep(TICK).await;
         }
         Ok(())
     }
-
-    /// Executes the command `KV.CHANGE`.
-    pub(in crate::node) async fn carry_out(
-        &self,
-        change: ChangeOfMembers,
-    ) -> Result<ClusterMap, String> {
-        let name = |node: &str| NodeId::new(node).map_err(|error| error.to_string());
-        let (wish, accepts_loss) = match &change {
-            ChangeOfMembers::Leave(node) => (Wish::Leave(name(node)?), false),
-            ChangeOfMembers::Remove { node, accepts_loss } => {
-                (Wish::Remove(name(node)?), *accepts_loss)
-            }
-            ChangeOfMembers::Weight(node, weight) => {
-                if *weight > WEIGHT_MAX {
-                    return Err(format!("a weight is at most {WEIGHT_MAX}"));
-                }
-                (Wish::Reweigh(name(node)?, *weight), false)
-            }
-            ChangeOfMembers::Cancel => {
-                return self.cancel().await.map_err(|error| error.to_string());
-            }
-        };
-        self.change(wish, accepts_loss).await.map_err(|error| error.to_string())
-    }
-
-    /// Undoes the change that is under way. Members that are down are declared dead.
-    pub(in crate::node) async fn cancel(&self) -> Result<ClusterMap, ChangeError> {
-        let current = self.current();
-        let joins = current.change.iter().flat_map(|change| {
-            change.to.keys().filter(|node| !change.from.contains_key(*node)).cloned()
-        });
-        let dead = joins.filter(|node| !self.coordinator.view.is_up(node)).collect();
-        self.propose(current.cancel(dead, &Topology::of(&self.config))?).await
-    }
-
-    /// Refuses to take a member out that may hold the only copies of acknowledged writes.
-    fn check_copies(
-        &self,
-        current: &ClusterMap,
-        dead: &NodeId,
-        accepts_loss: bool,
-    ) -> Result<(), ChangeError> {
-        let before = current.topology(&Topology::of(&self.config));
-        let mut after = before.clone();
-        after.members.retain(|node, _| node != dead && !current.dead.contains(node));
-        let is_used = |keyspace: &str| directory::holds_any(&*self.engine, keyspace);
-        match before.irreplaceable(&after, is_used).filter(|_| !accepts_loss) {
-            Some(loss) => Err(ChangeError::Loss(loss.keyspace)),
-            None => Ok(()),
-        }
-    }
-
-    /// Checks that all members can take part in a change.
-    async fn check_members(&self, dead: Option<&NodeId>) -> Result<(), ChangeError> {
-        let epoch = self.current().epoch;
-        let others = self.coordinator.peers.nodes();
-        let asked = others.into_iter().filter(|node| Some(node) != dead).map(async |node| {
-            let ask = Ask::Map(TellMap { epoch, map: None });
-            match self.coordinator.peers.call(&node, ask, Instant::now() + PATIENCE).await {
-                Err(CallError::Refused(why)) if why == TOO_OLD => Err(ChangeError::TooOld(node)),
-                Err(_) => Err(ChangeError::Away(node)),
-                Ok(_) => Ok(()),
-            }
-        });
-        join_all(asked).await.into_iter().collect()
-    }
-}
-
-fn is_same(one: &Member, other: &Member) -> bool {
-    (one.client, one.peer) == (other.client, other.peer)
 }

@@ -14,6 +14,8 @@ pub(in crate::node) struct KnownMember {
     pub(in crate::node) share: f64,
     pub(in crate::node) health: &'static str,
     pub(in crate::node) suspicions: Vec<Suspicion>,
+    /// Why the cluster waits for it before the next step or change; empty if it does not.
+    pub(in crate::node) awaited: String,
 }
 
 impl Maps {
@@ -22,6 +24,7 @@ impl Maps {
         let (view, placement) = (&self.coordinator.view, self.coordinator.placement.now());
         let shares = placement.shares();
         let map = self.current();
+        let is_waiting = !map.is_complete() || !self.is_settled_in(&map);
         let dead = map.dead;
         let health: BTreeMap<NodeId, Health> = view.members().into_iter().collect();
         let known = |member: Member| {
@@ -33,8 +36,29 @@ impl Maps {
                 Some(Health::Down) | None => "down",
             };
             let share = shares.get(&node).copied().unwrap_or(0.0);
-            KnownMember { suspicions: view.suspicions(&node), member, share, health }
+            let is_awaited = is_waiting && !dead.contains(&node);
+            let awaited = if is_awaited { self.obstacle(&node, map.epoch) } else { String::new() };
+            KnownMember { suspicions: view.suspicions(&node), member, share, health, awaited }
         };
         map.members.into_iter().map(known).collect()
+    }
+
+    /// What keeps a live member from settling in the map of `epoch`, as far as it has reported.
+    fn obstacle(&self, node: &NodeId, epoch: u64) -> String {
+        if node == self.me() {
+            return self.backlog();
+        }
+        if !self.coordinator.peers.is_connected(node) {
+            return format!(
+                "cannot be reached: start it, take it out with `schism store remove`, or start another \
+                 node with `replaces: {node}`"
+            );
+        }
+        match self.volatile().reports.get(node) {
+            Some(report) if report.epoch < epoch => format!("has not confirmed epoch {epoch}"),
+            report => {
+                report.and_then(|it| Some(it.status.as_ref()?.backlog.clone())).unwrap_or_default()
+            }
+        }
     }
 }

@@ -80,6 +80,7 @@ impl AntiEntropy {
                 topologies: topologies.clone(),
                 changes,
                 exchanges_since_ms,
+                wants_sync: false,
             });
             let asked = self.replica.age();
             match self.peers.call(&member, ask, Instant::now() + HOLDINGS).await {
@@ -177,7 +178,7 @@ impl AntiEntropy {
 /// How complete this node's data is.
 fn reached(replica: &Replica) -> State {
     match replica.members_left() {
-        0 if replica.misplaced() == 0 => State::Settled,
+        0 if replica.misplaced_to_hand_over() == 0 => State::Settled,
         _ if replica.is_complete() => State::Complete,
         _ => State::New,
     }

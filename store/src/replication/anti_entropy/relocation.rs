@@ -1,11 +1,11 @@
 //! Hands over misplaced records, whose keys this node no longer replicates.
 //!
 //! They were left behind when `n`, the members or their weights changed, and may be the only copies.
-//! So each of their trees is sent to *every* one of its replicas, and only then removed here. Until then this node reports these records (see
+//! So each of their trees is sent to *every* live replica, and removed here only after their fsync. If it
+//! has none, it stays. Until then this node reports these records (see
 //! [`Holdings`](crate::peer::message::Holdings)), so that no new replica answers reads before it
 //! has them, and no tombstone is reaped that supersedes one of them.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
@@ -14,6 +14,7 @@ use super::{AntiEntropy, Remote, SESSION, Session};
 use crate::cluster::placement::{Placement, TreeId};
 use crate::cluster::ring::NodeId;
 use crate::mark::Mark;
+use crate::peer::message::{Ask, TellHoldings};
 
 /// Pause between two attempts.
 const TICK: Duration = Duration::from_millis(100);
@@ -25,15 +26,10 @@ impl AntiEntropy {
     pub(super) async fn relocate(&self) {
         let mut tick = interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        // For each tree, the replicas that have all of its records. A restart loses this, which
-        // costs another comparison.
-        let mut given: BTreeMap<TreeId, BTreeSet<NodeId>> = BTreeMap::new();
         for look in 0_u32.. {
             tick.tick().await;
-            let left = self.replica.misplaced_trees();
-            given.retain(|tree, _| left.contains(tree));
-            for tree in left {
-                if let Err(why) = self.relocate_tree(tree, given.entry(tree).or_default()).await
+            for tree in self.replica.misplaced_trees() {
+                if let Err(why) = self.relocate_tree(tree).await
                     && look.is_multiple_of(QUIET_TICKS)
                 {
                     tracing::warn!("still holds records that it is no replica of: {why}");
@@ -43,27 +39,24 @@ impl AntiEntropy {
     }
 
     /// Sends a tree to those of its replicas that lack it, and removes it once all have it.
-    async fn relocate_tree(
-        &self,
-        tree: TreeId,
-        given: &mut BTreeSet<NodeId>,
-    ) -> Result<(), String> {
+    async fn relocate_tree(&self, tree: TreeId) -> Result<(), String> {
         let placement = self.placement.now();
         if !placement.has_tree(tree) {
             return Ok(());
         }
-        let replicas = placement.tree(tree).replicas.nodes().iter();
-        for replica in replicas.filter(|node| !placement.is_dead(node)) {
-            if given.contains(replica) {
-                continue;
-            }
-            if !self.peers.is_connected(replica) {
-                return Err(format!("{replica} cannot be reached"));
-            }
+        let replicas = placement.live_replicas(tree);
+        if replicas.is_empty() {
+            return Err(
+                "their replicas were declared dead, so they stay until there are others".into()
+            );
+        }
+        if let Some(replica) = replicas.iter().find(|node| !self.peers.is_connected(node)) {
+            return Err(format!("{replica} cannot be reached"));
+        }
+        for replica in &replicas {
             self.give(&placement, tree, replica)
                 .await
                 .map_err(|why| format!("{replica}: {why}"))?;
-            given.insert(replica.clone());
         }
         let (mut removed, mut after) = (0, None);
         loop {
@@ -91,9 +84,12 @@ impl AntiEntropy {
         let session = Session::new(placement, replica, stats, to, Remote { peers, node: to });
         let done = timeout(SESSION, session.hand_over(tree)).await;
         let tally = done.map_err(|_| format!("not done within {} s", SESSION.as_secs()))?;
-        match tally.map_err(|error| error.to_string())?.refused {
-            0 => Ok(()),
-            refused => Err(format!("refused {refused} keys or buckets")),
+        let refused = tally.map_err(|error| error.to_string())?.refused;
+        if refused > 0 {
+            return Err(format!("refused {refused} keys or buckets"));
         }
+        let sync = Ask::Holdings(TellHoldings { wants_sync: true, ..TellHoldings::default() });
+        let answer = peers.call(to, sync, Instant::now() + SESSION).await;
+        answer.map(drop).map_err(|error| error.to_string())
     }
 }

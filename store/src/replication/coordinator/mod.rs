@@ -46,7 +46,7 @@ use crate::peer::gossip::View;
 use crate::peer::grace::Grace;
 use crate::peer::message::ReplicaUpdate;
 use crate::replication::handoff::Hints;
-use crate::replication::replica::Replica;
+use crate::replication::replica::{Replica, ReplicaError};
 use crate::replication::request::{Failure, Goal, Outcome, Request, Target, Write};
 use crate::replication::version::{Context, ContextError, Encoded, Nonce, Record};
 
@@ -139,7 +139,10 @@ impl Coordinator {
 
     /// Begins to read `key` from a quorum of `r` replicas; the outcome is an [`Outcome::Read`].
     pub fn begin_read(self: &Arc<Self>, key: Bytes, r: Option<Level>) -> Begun {
-        let home = self.placement.home(&key);
+        let home = match self.open_home(&key) {
+            Ok(home) => home,
+            Err(failure) => return Begun::refused(failure),
+        };
         let r = match level(r, home.settings.r, &home) {
             Ok(r) => r,
             Err(failure) => return Begun::refused(failure),
@@ -154,7 +157,10 @@ impl Coordinator {
 
     /// Begins to write to `key`; the outcome is an [`Outcome::Written`].
     pub fn begin_write(self: &Arc<Self>, key: Bytes, change: Change) -> Begun {
-        let home = self.placement.home(&key);
+        let home = match self.open_home(&key) {
+            Ok(home) => home,
+            Err(failure) => return Begun::refused(failure),
+        };
         let (write, r, w) = match self.meant(&key, &home, change) {
             Ok(meant) => meant,
             Err(failure) => return Begun::refused(failure),
@@ -176,6 +182,17 @@ impl Coordinator {
         }
         let target = self.target(&home, r, w);
         self.begin(key, home, target, Goal::Write(write), deadline)
+    }
+
+    /// The replicas and settings of `key`, unless its keyspace is out of service.
+    fn open_home(&self, key: &[u8]) -> Result<Arc<Home>, Failure> {
+        let placement = self.placement.get();
+        match placement.fence(key) {
+            None => Ok(placement.home(key).clone()),
+            Some((name, _)) => {
+                Err(Failure::Relayed(ReplicaError::Fenced(name.clone()).to_string()))
+            }
+        }
     }
 
     /// Validates a change, and returns the write with its read and write quorums.

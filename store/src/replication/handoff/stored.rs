@@ -79,7 +79,9 @@ pub fn readdress(
     }
     let mut heirs = others(placement, &hint);
     if !is_replica {
-        hint.owner = heirs.pop().expect("a key has a replica");
+        // If all replicas were declared dead, the hint waits for the next placement.
+        let Some(owner) = heirs.pop() else { return (hint, None) };
+        hint.owner = owner;
     }
     (hint, Some(heirs))
 }

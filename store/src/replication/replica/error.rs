@@ -76,6 +76,11 @@ pub enum ReplicaError {
         /// The kind that its configuration asks for.
         asked: Kind,
     },
+    /// The keyspace is being added or dropped, or gets another policy; nothing was written.
+    #[error(
+        "UNAVAILABLE keyspace `{0}` is being changed; `schism store members` shows the progress"
+    )]
+    Fenced(String),
 }
 
 impl From<ReadError> for ReplicaError {

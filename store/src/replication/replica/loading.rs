@@ -113,6 +113,7 @@ impl Replica {
         let Arrived { place, home, token, record, .. } = arrived;
         let record = Encoded::read(record.clone())?;
         let mut stripe = self.shared.stripe(stripe_of(*token));
+        self.admit(home, &arrived.key, &record)?;
         let is_it = |flight: &Flight| flight.token == *token && flight.place == *place;
         if stripe.iter().any(is_it) || !load.is_new(place)? {
             return Ok(None);

@@ -37,6 +37,15 @@ impl Replica {
         counted.max(1)
     }
 
+    /// [`Replica::misplaced`], or 0 if all replicas of these records were declared dead. Such records
+    /// must not hold up the change that gives them live replicas.
+    pub(crate) fn misplaced_to_hand_over(&self) -> u64 {
+        let placement = self.placement.now();
+        let is_stranded =
+            |tree| placement.has_tree(tree) && placement.live_replicas(tree).is_empty();
+        if self.misplaced_trees().into_iter().all(is_stranded) { 0 } else { self.misplaced() }
+    }
+
     /// The trees that have misplaced records.
     pub fn misplaced_trees(&self) -> Vec<TreeId> {
         if self.misplaced() == 0 { Vec::new() } else { self.shared.trees.load().misplaced() }

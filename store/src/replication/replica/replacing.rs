@@ -35,14 +35,18 @@ impl Replica {
     /// If a record cannot be read.
     pub fn read_ahead(&self, next: &Placement) -> Result<ReadAhead, ReplicaError> {
         let placement = self.placement.now();
-        let mut ahead = BTreeMap::new();
-        for home in next.homes_at(Token(0)) {
+        let (current, mut ahead) = (self.trees(), BTreeMap::new());
+        for home in Trees::kept_keyspaces(&placement, next) {
             for bucket in Trees::cuts([&placement, next]) {
                 let tokens = placement.tokens().filter(|token| Bucket::at(*token) == bucket);
                 let tokens = tokens.chain([bucket.end()]);
                 let trees = tokens.map(|token| placement.home_at(home.keyspace_id, token).tree);
                 let trees = trees.collect();
-                let shares = self.shares(&[], next, home, bucket)?;
+                // A scan of an empty bucket would read the records after it, which may be large.
+                let shares = match current.hash_at(bucket, &trees) {
+                    0 => Shares::new(),
+                    _ => self.shares(&[], next, home, bucket)?,
+                };
                 ahead.insert((home.keyspace_id, bucket), Known { shares, trees });
             }
         }

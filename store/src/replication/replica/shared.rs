@@ -30,6 +30,8 @@ pub(super) struct Shared {
     pub(super) misplaced: AtomicI64,
     pub(super) floor: Floor,
     pub(super) tickets: AtomicU64,
+    /// The number of records that were removed since the start.
+    pub(super) removals: AtomicU64,
 }
 
 /// The newest record of a key that is queued in the engine and not yet durable.
@@ -102,6 +104,9 @@ impl Shared {
         let is_mine = self.trees.load().note(step);
         self.live.fetch_add(step.live, Ordering::Relaxed);
         self.tombstones.fetch_add(step.tombstones, Ordering::Relaxed);
+        if step.after.is_none() {
+            self.removals.fetch_add(1, Ordering::Relaxed);
+        }
         if !is_mine {
             let records = i64::from(step.after.is_some()) - i64::from(step.before.is_some());
             self.misplaced.fetch_add(records, Ordering::Release);

@@ -58,7 +58,7 @@ impl Trees {
     ) -> Result<Trees, ReplicaError> {
         let next = Trees::new(placement);
         let cuts = Trees::cuts([&self.placement, &next.placement]);
-        for home in next.placement.homes_at(Token(0)) {
+        for home in Trees::kept_keyspaces(&self.placement, &next.placement) {
             for bucket in &cuts {
                 for (tree, hash) in shares(home, *bucket)? {
                     next.slot(tree).change(|tree| tree.add(*bucket, hash));
@@ -72,6 +72,16 @@ impl Trees {
             }
         }
         Ok(next)
+    }
+
+    /// A home of each keyspace that both placements have. The others are empty.
+    pub(super) fn kept_keyspaces<'a>(
+        before: &'a Placement,
+        after: &'a Placement,
+    ) -> impl Iterator<Item = &'a Arc<Home>> {
+        after
+            .homes_at(Token(0))
+            .filter(|home| *before.keyspace_for(&home.keyspace) == *home.keyspace)
     }
 
     /// The buckets that contain a virtual node. All keys of any other have the same replicas.

@@ -1,0 +1,171 @@
+//! The keyspaces of a cluster, and how a starting node chooses between those of its file and its cluster.
+//!
+//! Keyspaces are cluster state: nodes with different ones do not connect. They change through the
+//! [map](crate::cluster::map), or by editing all files of a stopped cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::cluster::topology::{DEFAULT_KEYSPACE, Replication};
+use crate::config::{Config, Keyspace};
+
+/// The settings of all keyspaces by name, `default` included.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Keyspaces(BTreeMap<String, Keyspace>);
+
+impl Keyspaces {
+    /// Returns the keyspaces of a configuration.
+    pub fn of(config: &Config) -> Keyspaces {
+        Keyspaces(config.keyspaces.clone()).with(DEFAULT_KEYSPACE, Some(config.default.clone()))
+    }
+
+    /// Returns `config` with these keyspaces in place of its own.
+    pub fn applied_to(&self, config: &Config) -> Config {
+        let mut keyspaces = self.0.clone();
+        let default = keyspaces.remove(DEFAULT_KEYSPACE).unwrap_or_default();
+        Config { keyspaces, default, ..config.clone() }
+    }
+
+    /// Adds or replaces a keyspace; `None` removes it.
+    #[must_use]
+    pub fn with(mut self, name: &str, settings: Option<Keyspace>) -> Keyspaces {
+        match settings {
+            Some(settings) => self.0.insert(name.to_owned(), settings),
+            None => self.0.remove(name),
+        };
+        self
+    }
+
+    /// Returns the settings of a keyspace.
+    pub fn get(&self, name: &str) -> Option<&Keyspace> {
+        self.0.get(name)
+    }
+
+    /// Iterates in the order of the names.
+    pub fn iter(&self) -> impl Iterator<Item = (&String, &Keyspace)> {
+        self.0.iter()
+    }
+
+    /// Returns a hash of all names and settings.
+    pub fn digest(&self) -> u64 {
+        xxh3_64(serde_yaml::to_string(self).expect("keyspaces can be serialized").as_bytes())
+    }
+
+    pub(crate) fn replication(&self) -> BTreeMap<String, Replication> {
+        self.iter().map(|(name, settings)| (name.clone(), settings.into())).collect()
+    }
+
+    /// Returns the names whose settings differ in `other`, or that only one side has.
+    pub fn changed(&self, other: &Keyspaces) -> BTreeSet<String> {
+        let names = self.0.keys().chain(other.0.keys());
+        names.filter(|name| self.get(name) != other.get(name)).cloned().collect()
+    }
+
+    /// Returns the changed names whose records cannot be kept: the keyspace is added or dropped, or gets
+    /// another kind of version.
+    pub(crate) fn incompatible(&self, other: &Keyspaces) -> BTreeSet<String> {
+        let kind = |it: &Keyspace| (it.policy, it.causality);
+        let mut names = self.changed(other);
+        names.retain(|name| self.get(name).map(kind) != other.get(name).map(kind));
+        names
+    }
+
+    /// Describes how a `file` differs from these keyspaces of the cluster.
+    pub(crate) fn describe_difference(&self, file: &Keyspaces) -> String {
+        let lines = self.changed(file).into_iter().map(|name| {
+            let [cluster, file] = [self, file]
+                .map(|it| it.get(&name).map_or("absent".to_owned(), Keyspace::to_string));
+            format!("`{name}` is {cluster} in the cluster, and {file} in the file")
+        });
+        lines.collect::<Vec<_>>().join("; ")
+    }
+}
+
+/// What a data directory records of keyspaces.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct StoredKeyspaces {
+    /// The keyspaces of the cluster.
+    pub current: Keyspaces,
+    /// The digest of the file's keyspaces at the last start. Another one means that the file was edited.
+    pub file: u64,
+    /// Whether the file was edited while the cluster ran. The edit is applied once all files have it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_edit_pending: bool,
+    /// The digest of the keyspaces before an edit that not all members are known to have made.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before_edit: Option<u64>,
+}
+
+/// Chooses the keyspaces of a starting node. `running` are those of the members that answered it.
+///
+/// The file counts only if it is new or was edited, and the running members do not contradict it.
+pub fn choose(
+    file: &Keyspaces,
+    stored: Option<&StoredKeyspaces>,
+    running: &[Keyspaces],
+) -> StoredKeyspaces {
+    let contradiction = running.first().filter(|_| !running.contains(file));
+    let digest = file.digest();
+    let from_file = StoredKeyspaces {
+        current: file.clone(),
+        file: digest,
+        is_edit_pending: false,
+        before_edit: None,
+    };
+    let Some(stored) = stored.cloned() else {
+        return StoredKeyspaces { current: contradiction.unwrap_or(file).clone(), ..from_file };
+    };
+    if stored.current == *file {
+        StoredKeyspaces { before_edit: stored.before_edit, ..from_file }
+    } else if stored.file == digest && !stored.is_edit_pending_and_made(file, running) {
+        stored
+    } else if contradiction.is_some() {
+        StoredKeyspaces { file: digest, is_edit_pending: true, ..stored }
+    } else {
+        StoredKeyspaces { before_edit: Some(stored.current.digest()), ..from_file }
+    }
+}
+
+impl StoredKeyspaces {
+    /// Whether the other files got the pending edit while the cluster was stopped.
+    fn is_edit_pending_and_made(&self, file: &Keyspaces, running: &[Keyspaces]) -> bool {
+        self.is_edit_pending && running.contains(file)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::slice::from_ref;
+
+    use super::*;
+    use crate::cluster::topology::tests::{a, config};
+
+    fn old_and_new() -> [Keyspaces; 2] {
+        ["", &a(1, 1, 1)].map(|keyspaces| Keyspaces::of(&config(&[1], keyspaces)))
+    }
+
+    #[test]
+    fn an_edit_counts_in_a_stopped_cluster_and_waits_in_a_running_one() {
+        let [old, new] = old_and_new();
+        let stored = choose(&old, None, &[]);
+        assert_eq!(choose(&new, Some(&stored), &[]).current, new);
+        assert_eq!(choose(&new, Some(&stored), from_ref(&new)).current, new);
+        let waiting = choose(&new, Some(&stored), from_ref(&old));
+        assert!(waiting.current == old && waiting.is_edit_pending);
+        assert_eq!(choose(&new, Some(&waiting), &[]), waiting, "the other files may lack the edit");
+        assert_eq!(choose(&new, Some(&waiting), from_ref(&new)).current, new);
+        assert_eq!(choose(&old, Some(&waiting), from_ref(&old)), stored);
+    }
+
+    #[test]
+    fn an_outdated_file_does_not_undo_an_online_change() {
+        let [old, new] = old_and_new();
+        let stored = StoredKeyspaces { current: new.clone(), ..choose(&old, None, &[]) };
+        assert_eq!(choose(&old, Some(&stored), &[]).current, new);
+        assert_eq!(choose(&old, None, from_ref(&new)).current, new, "with a new disk");
+    }
+}

@@ -1,0 +1,143 @@
+//! Decides which nodes may connect, and which may join.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use super::{Maps, text};
+use crate::cluster::identity::Identity;
+use crate::cluster::map::{ClusterMap, Wish};
+use crate::cluster::ring::NodeId;
+use crate::cluster::topology::name;
+use crate::config::Member;
+use crate::node::join::{ClusterState, NOT_YET};
+use crate::peer::frame::{DUPLICATE, Hello, OUTDATED};
+use crate::peer::message::{Ask, Introduction, Ping};
+
+/// Timeout for the answer of a running process whose name another one claims. The other waits a little longer.
+const PING_TIMEOUT: Duration = Duration::from_millis(300);
+
+pub(in crate::node) const OTHER_KEYSPACES: &str = "its keyspaces have other names or settings; copy those of `schism store keyspace list` into its file";
+
+const OLD_COPY: &str = "its data directory is an old copy, and would bring back keys that were deleted since. \
+    Start it with an empty directory, which the other replicas fill. To keep its records all the same, run \
+    `schism store recover`";
+
+impl Maps {
+    /// Returns why a member must not connect, or else records its introduction.
+    pub(in crate::node) fn vet(&self, hello: &Hello) -> Option<String> {
+        let (from, introduction) = (NodeId::new(&hello.from).ok()?, hello.introduction.as_ref()?);
+        if self.is_old_copy(&from, introduction) {
+            return Some(format!("{OUTDATED}{OLD_COPY}"));
+        }
+        let own = self.identity.read(|it| it.checkpoint);
+        if own.is_some_and(|own| own.is_behind(&introduction.your_checkpoints)) {
+            self.coordinator.peers.declare_outdated(OLD_COPY.to_owned());
+            return Some(OLD_COPY.to_owned());
+        }
+        let address =
+            self.volatile().roster.members.get(&from).and_then(|it| it.addresses.last().copied());
+        let has_moved = address.zip(introduction.peer()).is_some_and(|(known, new)| known != new);
+        if has_moved && self.coordinator.peers.is_connected(&from) {
+            return Some(duplicate(&from));
+        }
+        if self.identity.read(|it| has_other_keyspaces(it, hello.epoch, introduction)) {
+            return Some(format!(
+                "`{from}` and `{}` run with different keyspaces: compare `schism store keyspace list` of both, \
+                 and restart the wrong one with a corrected file",
+                self.me()
+            ));
+        }
+        self.record_introduction(&from, introduction);
+        None
+    }
+
+    fn is_old_copy(&self, node: &NodeId, introduction: &Introduction) -> bool {
+        let volatile = self.volatile();
+        // The handshake of a known process may be overtaken by its later reports.
+        let history =
+            volatile.roster.members.get(node).filter(|it| !it.boots.contains(&introduction.boot));
+        history
+            .zip(introduction.checkpoint)
+            .is_some_and(|(history, it)| it.is_behind(&history.checkpoints))
+    }
+
+    /// Tells a node that is not connected the state of the cluster, or why it must not start.
+    pub(in crate::node) async fn answer_query(&self, hello: &Hello) -> Result<String, String> {
+        let map = self.identity.map();
+        let Some(introduction) = &hello.introduction else {
+            // An earlier release expects only the map.
+            return map.as_ref().map(text).ok_or_else(String::new);
+        };
+        let from = NodeId::new(&hello.from).map_err(|error| error.to_string())?;
+        // A node that has no boot number yet does not listen either, so any answer is from another process.
+        let ping =
+            self.coordinator.peers.call(&from, Ask::Ping(Ping {}), Instant::now() + PING_TIMEOUT);
+        if introduction.boot == 0 && ping.await.is_ok() {
+            return Err(duplicate(&from));
+        }
+        if self.is_old_copy(&from, introduction) {
+            return Err(format!("{OUTDATED}{OLD_COPY}"));
+        }
+        let (keyspaces, topology) = (Some(self.keyspaces()), self.identity.topology().digest());
+        Ok(text(&ClusterState { map, keyspaces, topology }))
+    }
+
+    /// Lets the sender of `hello` join. Returns the map with it, as YAML.
+    pub(in crate::node) async fn admit(self: &Arc<Self>, hello: &Hello) -> Result<String, String> {
+        let entry = hello.joins.as_deref().unwrap_or_default();
+        let member: Member = crate::yaml::parse(entry).map_err(|error| error.to_string())?;
+        NodeId::new(&member.node).map_err(|error| error.to_string())?;
+        let current = self.current();
+        let has_same_keyspaces = match &hello.introduction {
+            Some(introduction) => introduction.keyspaces == self.keyspaces().digest(),
+            None if current.needs_format_6() => {
+                return Err("its release is too old: upgrade it".to_owned());
+            }
+            None => hello.keyspaces == self.identity.topology().keyspaces_digest(),
+        };
+        if !has_same_keyspaces {
+            return Err(OTHER_KEYSPACES.to_owned());
+        }
+        if has_joined(&current, &member) {
+            // The answer to an earlier request was lost, or the member has lost its disk since.
+            return Ok(text(&current));
+        }
+        let _turn =
+            self.admitting.try_lock().map_err(|_| format!("{NOT_YET}a join is being decided"))?;
+        let wish = match &hello.replaces {
+            None => Wish::Join(member.clone()),
+            Some(dead) => {
+                Wish::Replace(NodeId::new(dead).map_err(|it| it.to_string())?, member.clone())
+            }
+        };
+        match self.change(wish, hello.accepts_loss).await {
+            Ok(map) => Ok(text(&map)),
+            // Its request to another member may have been decided meanwhile.
+            Err(error) if error.may_pass() || has_joined(&self.current(), &member) => {
+                Err(format!("{NOT_YET}{error}"))
+            }
+            Err(error) => Err(error.to_string()),
+        }
+    }
+}
+
+/// Whether `map` has a live member with the name and the addresses of `member`.
+pub(in crate::node) fn has_joined(map: &ClusterMap, member: &Member) -> bool {
+    let is_same =
+        |it: &Member| (&it.node, it.client, it.peer) == (&member.node, member.client, member.peer);
+    map.members.iter().any(is_same) && !map.dead.contains(&name(member))
+}
+
+/// Whether a member with the map of `epoch` has other keyspaces, and no later map can explain that.
+fn has_other_keyspaces(own: &Identity, epoch: u64, other: &Introduction) -> bool {
+    let has_changed_online = own.map.as_ref().is_some_and(|map| map.keyspaces.is_some());
+    let must_agree = epoch == own.epoch() || (epoch < own.epoch() && !has_changed_online);
+    must_agree && own.keyspaces.as_ref().is_some_and(|it| it.current.digest() != other.keyspaces)
+}
+
+fn duplicate(node: &NodeId) -> String {
+    format!(
+        "{DUPLICATE}`{node}` is a member already, and is running. Stop that process to move the member; or \
+         add this node under a new name, with an empty directory and `join: true`"
+    )
+}

@@ -1,0 +1,129 @@
+//! Takes a decided map into use.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use super::{End, Maps, blocking};
+use crate::background::in_turns;
+use crate::bug::Bug;
+use crate::cluster::identity::{Identity, State};
+use crate::cluster::keyspaces::Keyspaces;
+use crate::cluster::map::ClusterMap;
+use crate::cluster::roster::push_latest;
+use crate::cluster::topology::{Fence, Topology, name};
+use crate::config::{Config, Member};
+use crate::mark::Mark;
+use crate::node::directory;
+use crate::replication::coordinator::Coordinator;
+use crate::replication::replica::ReplicaError;
+
+impl Maps {
+    /// Uses a decided map from now on, if it is later than the current one.
+    pub(super) async fn adopt(self: &Arc<Self>, map: ClusterMap) {
+        let (maps, turn) = (self.clone(), self.adopting.clone().lock_owned().await);
+        // The thread holds the lock, so that a caller which times out cannot let a second one start.
+        let adopted = blocking(move || {
+            let _turn = turn;
+            maps.switch_to(map).inspect_err(|error| maps.end(End::Failed(error.to_string())))
+        });
+        if let Err(why) = adopted.await {
+            self.end(End::Failed(why));
+        }
+    }
+
+    fn switch_to(&self, map: ClusterMap) -> Result<(), ReplicaError> {
+        let (epoch, phase) = (map.epoch, map.change.as_ref().map(|it| it.phase.to_string()));
+        if epoch <= self.current().epoch {
+            return Ok(());
+        }
+        if !map.has_member(self.me().as_str()) {
+            tracing::info!(epoch, "this node has left the cluster");
+            // The next start with this directory is refused.
+            if let Err(error) = self.identity.leave(map) {
+                tracing::warn!("failed to store that this node has left: {error}");
+            }
+            self.end(End::Left);
+            return Ok(());
+        }
+        let Coordinator { placement, replica, hints, limits, .. } = &*self.coordinator;
+        let keyspaces = map.active_keyspaces().unwrap_or_else(|| self.keyspaces());
+        let config = keyspaces.applied_to(&self.file);
+        let topology = map.topology(&Topology::of(&config));
+        if let Some(keyspace) = self.unpurged(&keyspaces)? {
+            self.identity.adopt(map, topology, |_| Ok::<_, ReplicaError>(()))?;
+            self.end(End::Failed(format!(
+                "keyspace `{keyspace}` was changed without this directory: start the node again to set its old records aside"
+            )));
+            return Ok(());
+        }
+        self.record_moves(&map);
+        self.requests.add_keyspaces(config.keyspaces.keys());
+        let next = placement.now().after(&config, &topology).expect("names were validated");
+        let ahead = in_turns(|| replica.read_ahead(&next))?;
+        self.identity.adopt(map, topology, |identity| {
+            self.dial(identity);
+            let catch_up = directory::catch_up_since(identity, *limits, &next, replica.age());
+            replica.replace_placement(Arc::new(next), catch_up, ahead)?;
+            if identity.state == State::Settled {
+                // Only addresses have changed, or the direction of a change.
+                replica.has_settled();
+            }
+            if !Bug::HintsNotReaddressed.is_planted() {
+                hints.readdress();
+            }
+            let mut volatile = self.volatile();
+            (volatile.adopted, volatile.ballot_ends) = (Some(Instant::now()), None);
+            Ok::<_, ReplicaError>(())
+        })?;
+        Mark::MapChanged.hit();
+        tracing::info!(epoch, phase, "uses the next map of the cluster");
+        Ok(())
+    }
+
+    /// Returns a keyspace with records that `next` has no place for. A restored directory may have one.
+    fn unpurged(&self, next: &Keyspaces) -> Result<Option<String>, ReplicaError> {
+        let Coordinator { placement, replica, .. } = &*self.coordinator;
+        for keyspace in self.keyspaces().incompatible(next) {
+            let was_purged = placement.now().fences().get(&keyspace) == Some(&Fence::Purging);
+            if !was_purged && replica.find_key(&keyspace, |_| true)?.is_some() {
+                return Ok(Some(keyspace));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Remembers the addresses that are new in `next`.
+    fn record_moves(&self, next: &ClusterMap) {
+        // The first map may have the addresses of proxies, from the file of its proposer.
+        let Some(current) = self.identity.map() else { return };
+        for member in next.members.iter().filter(|it| it.node != self.file.node) {
+            if !current.members.iter().any(|it| it.node == member.node && it.peer == member.peer) {
+                let roster = &mut self.volatile().roster;
+                push_latest(
+                    &mut roster.members.entry(name(member)).or_default().addresses,
+                    member.peer,
+                );
+            }
+        }
+    }
+
+    /// Updates the links. *Requires* the lock of `identity`, which orders such updates.
+    pub(super) fn dial(&self, identity: &Identity) {
+        let Coordinator { peers, view, .. } = &*self.coordinator;
+        let members = dialled_members(&self.file, identity);
+        view.set_members(members.iter().map(name));
+        peers.set_members(&members).expect("names were validated");
+    }
+}
+
+/// The live members, each with the address at which this node dials it: the one in the `file` or else in
+/// the map, unless the member has moved away from there.
+pub(in crate::node) fn dialled_members(file: &Config, identity: &Identity) -> Vec<Member> {
+    let map = identity.map.clone().unwrap_or_else(|| ClusterMap::first(file.members.clone()));
+    let live = map.members.iter().filter(|member| !map.dead.contains(&name(member)));
+    let with_address = |member: &Member| {
+        let listed = file.members.iter().find(|it| it.node == member.node).unwrap_or(member);
+        Member { peer: identity.roster.address(&name(member), listed.peer), ..member.clone() }
+    };
+    live.map(with_address).collect()
+}

@@ -1,0 +1,185 @@
+//! Keeps the identity of the directory true while the node runs: stores checkpoints and what members
+//! report, and repairs what a new or restored directory has forgotten.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::time::{sleep, timeout};
+
+use super::status::Survey;
+use super::{Maps, TICK, blocking, introduction};
+use crate::cluster::agreement::Votes;
+use crate::cluster::identity::Identity;
+use crate::node::join::{self, ANSWER_TIMEOUT, ClusterState};
+use crate::node::{directory, settings};
+use crate::peer::CallError;
+use crate::peer::frame::Hello;
+use crate::peer::message::{Introduction, TOO_OLD, TellMap};
+use crate::replication::coordinator::Coordinator;
+
+/// The shortest time between two checkpoints, each of which costs every member an fsync.
+const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
+/// Members of a small cluster dial a node that was down several times within this.
+const REDIAL_WINDOW: Duration = Duration::from_millis(500);
+
+impl Maps {
+    /// Runs until it is dropped.
+    pub(super) async fn maintain_identity(self: &Arc<Self>) {
+        let (mut next_checkpoint, mut is_distrusted) = (Instant::now(), false);
+        loop {
+            sleep(TICK).await;
+            let result = async {
+                if self.volatile().is_rolled_back && !std::mem::replace(&mut is_distrusted, true) {
+                    self.distrust().await?;
+                }
+                if Instant::now() >= next_checkpoint && self.advance_checkpoint().await? {
+                    next_checkpoint = Instant::now() + CHECKPOINT_INTERVAL;
+                }
+                self.store_reports().await?;
+                self.follow_stranger().await;
+                let peers = &self.coordinator.peers;
+                if self.identity.read(|it| it.abstains)
+                    && peers.nodes().iter().all(|it| peers.is_connected(it))
+                {
+                    self.recover_votes(&self.survey().await).await?;
+                }
+                Ok::<_, String>(())
+            };
+            if let Err(why) = result.await {
+                tracing::warn!("failed to update identity.yaml: {why}");
+                sleep(CHECKPOINT_INTERVAL).await;
+            }
+        }
+    }
+
+    /// Before a shutdown: stores and reports what the next tick would have.
+    pub(in crate::node) async fn flush(self: &Arc<Self>) {
+        self.record_used_keyspaces();
+        if let Err(why) = self.advance_checkpoint().await.and(self.store_reports().await) {
+            tracing::warn!("failed to update identity.yaml: {why}");
+        }
+        self.exchange_with(self.coordinator.peers.nodes(), TellMap::default(), TICK).await;
+    }
+
+    pub(super) async fn update_identity(
+        &self,
+        change: impl FnOnce(&mut Identity) + Send + 'static,
+    ) -> Result<(), String> {
+        let identity = self.identity.clone();
+        blocking(move || identity.update(change)).await
+    }
+
+    /// Stores a new checkpoint if records were removed since the last. *Returns* whether it did.
+    async fn advance_checkpoint(&self) -> Result<bool, String> {
+        let removals = self.coordinator.replica.removals();
+        if self.volatile().removals == removals {
+            return Ok(false);
+        }
+        self.update_identity(|it| it.checkpoint.get_or_insert_default().removals += 1).await?;
+        self.volatile().removals = removals;
+        Ok(true)
+    }
+
+    /// Stores the roster, and that all members have the keyspaces of an edit.
+    async fn store_reports(&self) -> Result<(), String> {
+        let roster = self.volatile().roster.clone();
+        if self.identity.read(|it| it.roster != roster) {
+            self.update_identity(|it| it.roster = roster).await?;
+            self.identity.read(|it| {
+                if it.map.as_ref().is_none_or(|map| map.has_member(&self.file.node)) {
+                    self.dial(it)
+                }
+            });
+        }
+        if self.identity.read(|it| it.keyspaces.as_ref().is_some_and(|it| it.before_edit.is_some()))
+        {
+            let digest = self.keyspaces().digest();
+            if self.all_report(|status| status.introduction.keyspaces == digest) {
+                self.update_identity(|it| {
+                    it.keyspaces.iter_mut().for_each(|it| it.before_edit = None)
+                })
+                .await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Ends an abstention if all other members have reported their votes.
+    pub(super) async fn recover_votes(&self, survey: &Survey) -> Result<(), String> {
+        let epoch = self.identity.read(Identity::epoch);
+        let mut merged = Votes::default();
+        for answer in survey.values() {
+            match answer {
+                Ok(TellMap { epoch: its, status: Some(status), .. })
+                    if *its == epoch && !status.votes.is_empty() =>
+                {
+                    merged.merge(crate::yaml::parse(&status.votes).map_err(|it| it.to_string())?);
+                }
+                Ok(report) if report.epoch <= epoch => {}
+                Err(CallError::Refused(why)) if why == TOO_OLD => {}
+                _ => return Ok(()),
+            }
+        }
+        self.update_identity(move |identity| {
+            if identity.abstains && identity.epoch() == epoch {
+                identity.votes.merge(merged);
+                identity.abstains = false;
+            }
+        })
+        .await
+    }
+
+    async fn distrust(&self) -> Result<(), String> {
+        tracing::warn!(
+            "this node has run with other data since: it catches up with the other replicas"
+        );
+        let (identity, coordinator) = (self.identity.clone(), self.coordinator.clone());
+        let catch_up = move |identity: &Identity| {
+            let Coordinator { replica, placement, limits, .. } = &*coordinator;
+            replica.catch_up_anew(directory::catch_up_since(
+                identity,
+                *limits,
+                &placement.get(),
+                replica.age(),
+            ));
+        };
+        blocking(move || identity.distrust(catch_up)).await
+    }
+
+    /// Notes a dialler that is unknown here and has a later map: this node's members may all be gone.
+    pub(in crate::node) fn note_stranger(&self, hello: &Hello) {
+        if hello.refusal_to_join(self.cluster(), &self.file.node).is_none()
+            && !self.coordinator.peers.has(&hello.from)
+            && hello.epoch > self.identity.read(Identity::epoch)
+        {
+            let address = hello.introduction.as_ref().and_then(Introduction::peer);
+            self.volatile().stranger = address.map(|address| (hello.from.clone(), address));
+        }
+    }
+
+    async fn follow_stranger(self: &Arc<Self>) {
+        let Some((node, address)) = self.volatile().stranger.clone() else { return };
+        let introduction = self.identity.read(|it| introduction(it, &node));
+        match join::query(&self.file, (&node, address), introduction, ANSWER_TIMEOUT).await {
+            Ok(Some(ClusterState { map: Some(map), .. })) => self.adopt(map).await,
+            Ok(_) => {}
+            Err(refusal) => self.coordinator.peers.declare_outdated(refusal.to_string()),
+        }
+        self.volatile().stranger = None;
+    }
+
+    /// Lets a cluster find this node before it serves, if it is new and its file names no other member:
+    /// it may be the first node of a cluster that has grown, on a new disk.
+    pub(in crate::node) async fn await_former_cluster(&self) {
+        let is_reachable = settings::own_entry(&self.file).peer.port() != 0;
+        if self.last_boot.is_none() && self.current().members.len() == 1 && is_reachable {
+            sleep(REDIAL_WINDOW).await;
+            let followed = async {
+                while self.volatile().stranger.is_some() {
+                    sleep(TICK).await;
+                }
+            };
+            timeout(ANSWER_TIMEOUT * 5, followed).await.ok();
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! Decides with which map and keyspaces a node starts, from its file, its data directory and the running
+//! members. It writes nothing.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use futures_util::future::try_join_all;
+
+use super::join::{self, ANSWER_TIMEOUT, CONNECT_TIMEOUT, ClusterState};
+use super::mismatched::Certainty;
+use super::{StartError, directory, maps};
+use crate::cluster::identity::Identity;
+use crate::cluster::keyspaces::{self, Keyspaces, StoredKeyspaces};
+use crate::cluster::map::ClusterMap;
+use crate::cluster::topology::Topology;
+use crate::config::{Config, Member};
+use crate::peer::message::Introduction;
+
+/// What a node starts with.
+pub(super) struct Settings {
+    /// The identity of its directory, if that has one.
+    pub(super) found: Option<Identity>,
+    /// `None` if the file has the members, or if the node has yet to join.
+    pub(super) map: Option<ClusterMap>,
+    pub(super) keyspaces: StoredKeyspaces,
+    pub(super) certainty: Certainty,
+}
+
+/// The members that have answered, by name.
+type Running = BTreeMap<String, ClusterState>;
+
+impl Settings {
+    /// Resolves the settings of a node whose directory has the identity `found`.
+    pub(super) async fn resolve(
+        file: &Config,
+        found: Option<Identity>,
+    ) -> Result<Settings, StartError> {
+        let settings = match found {
+            Some(identity) => Settings::for_known_directory(file, identity).await?,
+            None => Settings::for_new_directory(file, &query_members(file, None).await?)?,
+        };
+        if settings.map.as_ref().is_some_and(|map| !map.has_member(&file.node)) {
+            let advice = "to add it, start it with an empty directory and `join: true`";
+            return Err(StartError::Join(format!("it has left the cluster; {advice}")));
+        }
+        Ok(settings)
+    }
+
+    /// Returns `file` with the keyspaces that the node uses.
+    pub(super) fn config(&self, file: &Config) -> Config {
+        let active = self.map.as_ref().and_then(ClusterMap::active_keyspaces);
+        active.as_ref().unwrap_or(&self.keyspaces.current).applied_to(file)
+    }
+
+    fn for_new_directory(file: &Config, running: &Running) -> Result<Settings, StartError> {
+        let (wanted, in_use) = (Keyspaces::of(file), keyspaces_of(running));
+        let mut keyspaces = keyspaces::choose(&wanted, None, &in_use);
+        let latest = running.values().filter_map(|it| it.map.clone()).max_by_key(|map| map.epoch);
+        if let Some(agreed) = latest.as_ref().and_then(|map| map.keyspaces.clone()) {
+            keyspaces.current = agreed;
+        }
+        let map = latest.filter(|map| !file.join || maps::has_joined(map, own_entry(file)));
+        if file.join && map.is_none() && keyspaces.current != wanted {
+            let difference = keyspaces.current.describe_difference(&wanted);
+            return Err(StartError::Join(format!("{}: {difference}", maps::OTHER_KEYSPACES)));
+        }
+        // A member that has just started may have the wrong file itself.
+        let is_confirmed =
+            in_use.contains(&wanted) || map.as_ref().is_some_and(|it| it.keyspaces.is_some());
+        let certainty = if is_confirmed { Certainty::Confirmed } else { Certainty::Unconfirmed };
+        Ok(Settings { found: None, map, keyspaces, certainty })
+    }
+
+    async fn for_known_directory(
+        file: &Config,
+        mut identity: Identity,
+    ) -> Result<Settings, StartError> {
+        let is_copy =
+            identity.lock_ctime.is_some_and(|it| Some(it) != directory::lock_ctime(&file.data));
+        if is_copy {
+            tracing::warn!(
+                "the data directory is a copy, and may lack writes: it catches up with the other replicas"
+            );
+            identity.distrust();
+        }
+        // An ordinary restart does not wait for members that may be unreachable.
+        let must_ask = is_copy || identity.accept_loss || is_edited(file, &identity);
+        let running =
+            if must_ask { query_members(file, Some(&identity)).await? } else { Running::new() };
+        let wanted = Keyspaces::of(file);
+        if let Some(map) = recovered_map(file, &identity, &running)? {
+            let keyspaces = keyspaces::choose(&wanted, None, &[]);
+            let certainty = certainty(&identity, &wanted);
+            return Ok(Settings { found: Some(identity), map: Some(map), keyspaces, certainty });
+        }
+        refuse_rolling_membership_change(file, &identity, &running)?;
+        let mut map = identity.map.clone();
+        let in_use = match &identity.keyspaces {
+            // Only the file says what the records of an earlier release mean.
+            None => Vec::new(),
+            Some(stored) if map.as_ref().is_some_and(|it| it.keyspace_change().is_some()) => {
+                vec![stored.current.clone()]
+            }
+            Some(_) => keyspaces_of(&running),
+        };
+        let keyspaces = keyspaces::choose(&wanted, identity.keyspaces.as_ref(), &in_use);
+        if let Some(agreed) = map.as_mut().and_then(|map| map.keyspaces.as_mut()) {
+            agreed.clone_from(&keyspaces.current);
+        }
+        // The votes stay, because the epoch does.
+        identity.map.clone_from(&map);
+        let certainty = certainty(&identity, &keyspaces.current);
+        Ok(Settings { found: Some(identity), map, keyspaces, certainty })
+    }
+}
+
+/// The entry of the node itself in a validated configuration.
+pub(super) fn own_entry(config: &Config) -> &Member {
+    let entry = config.members.iter().find(|member| member.node == config.node);
+    entry.expect("the configuration was validated")
+}
+
+fn keyspaces_of(running: &Running) -> Vec<Keyspaces> {
+    running.values().filter_map(|it| it.keyspaces.clone()).collect()
+}
+
+/// Whether the file has changed since the last start in a way that concerns other members.
+fn is_edited(file: &Config, identity: &Identity) -> bool {
+    let digest = Keyspaces::of(file).digest();
+    identity.keyspaces.as_ref().is_some_and(|it| it.file != digest || it.is_edit_pending)
+        || identity.addresses.last().is_some_and(|it| *it != own_entry(file).peer)
+        || ring_before_edit(file, identity).is_some()
+}
+
+/// Returns the last topology if the files have the members, and this file has other ones now.
+fn ring_before_edit<'a>(file: &Config, identity: &'a Identity) -> Option<&'a Topology> {
+    let last = identity.topologies.last().filter(|_| identity.map.is_none())?;
+    (Topology { keyspaces: last.keyspaces.clone(), ..Topology::of(file) } != *last).then_some(last)
+}
+
+/// Quorums of different rings need not overlap, so they must never serve at the same time.
+fn refuse_rolling_membership_change(
+    file: &Config,
+    identity: &Identity,
+    running: &Running,
+) -> Result<(), StartError> {
+    let Some(before) = ring_before_edit(file, identity) else { return Ok(()) };
+    let running_with =
+        |topology: &Topology| running.iter().find(|(_, it)| it.topology == topology.digest());
+    match (running_with(before), running_with(&Topology::of(file))) {
+        (Some((node, _)), None) => Err(StartError::Join(format!(
+            "its file has other members or weights, and `{node}` still runs with the old ones. Stop all nodes \
+             first; or undo the edit, and use `join: true`, `schism store leave` or `schism store weight`"
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// The map without the members that the file leaves out, if an operator has accepted their loss.
+fn recovered_map(
+    file: &Config,
+    identity: &Identity,
+    running: &Running,
+) -> Result<Option<ClusterMap>, StartError> {
+    let is_listed = |node: &str| file.members.iter().any(|it| it.node == node);
+    if !identity.accept_loss {
+        return Ok(None);
+    }
+    if let Some(node) = running.keys().find(|node| !is_listed(node)) {
+        return Err(StartError::Join(format!(
+            "`{node}` is running, and a recovery would drop it: list all surviving members in `members:`"
+        )));
+    }
+    let map = identity.map.as_ref().filter(|map| !map.members.iter().all(|it| is_listed(&it.node)));
+    Ok(map.map(|map| map.recovered(file.members.clone(), Keyspaces::of(file))))
+}
+
+fn certainty(identity: &Identity, chosen: &Keyspaces) -> Certainty {
+    let has_same_names =
+        |it: &Topology| it.keyspaces.keys().eq(chosen.iter().map(|(name, _)| name));
+    match &identity.keyspaces {
+        Some(stored)
+            if stored.current == *chosen || stored.before_edit == Some(chosen.digest()) =>
+        {
+            Certainty::Confirmed
+        }
+        None if identity.accept_loss => Certainty::Confirmed,
+        None if identity.topologies.last().is_some_and(has_same_names) => Certainty::Names,
+        _ => Certainty::Unconfirmed,
+    }
+}
+
+/// Asks the members of the file and of the stored map for the state of the cluster.
+async fn query_members(file: &Config, identity: Option<&Identity>) -> Result<Running, StartError> {
+    let known = identity.map(|identity| maps::dialled_members(file, identity)).unwrap_or_default();
+    let others = file.members.iter().chain(&known).filter(|it| it.node != file.node);
+    let others: BTreeMap<&str, SocketAddr> = others.map(|it| (it.node.as_str(), it.peer)).collect();
+    let checkpoint = identity.filter(|it| !it.accept_loss).and_then(|it| it.checkpoint);
+    // In a new cluster the others are starting too, and may be unable to answer yet.
+    let limit = if identity.is_some() || file.join { ANSWER_TIMEOUT } else { CONNECT_TIMEOUT };
+    let queries = others.into_iter().map(|member| async move {
+        let introduction = Introduction { checkpoint, ..Introduction::default() };
+        let state = join::query(file, member, introduction, limit).await?;
+        Ok::<_, StartError>(state.map(|state| (member.0.to_owned(), state)))
+    });
+    Ok(try_join_all(queries.collect::<Vec<_>>()).await?.into_iter().flatten().collect())
+}

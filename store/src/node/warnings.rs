@@ -1,0 +1,40 @@
+//! Warns at the start about settings that may have been chosen by mistake.
+
+use crate::cluster::identity::Identity;
+use crate::cluster::keyspaces::Keyspaces;
+use crate::cluster::topology::Replication;
+use crate::config::{Causality, Config};
+
+/// Logs the warnings for a node that has entered `identity`, and whose file says `file`.
+pub(super) fn log(file: &Config, identity: &Identity) {
+    let (Some(stored), Some(topology)) = (&identity.keyspaces, identity.topologies.last()) else {
+        return;
+    };
+    let difference = stored.current.describe_difference(&Keyspaces::of(file));
+    if !difference.is_empty() {
+        tracing::warn!(
+            "this node uses the keyspaces of the cluster, not those of its file: {difference}. \
+             They change with `schism store keyspace`, or once all members run with the same edit"
+        );
+    }
+    for (keyspace, settings) in stored.current.iter() {
+        let (replication, centres) = (Replication::from(settings), topology.replicas(settings.n));
+        let replicas = centres.iter().sum::<usize>();
+        if settings.causality == Causality::ServerVector {
+            tracing::warn!(keyspace, "server vectors lose writes of clients that share a server");
+        }
+        if replicas == 1 && topology.members.len() > 1 {
+            tracing::warn!(
+                keyspace,
+                "with n: 1, each key is on one disk only: raise it with `schism store keyspace alter`"
+            );
+        }
+        if replication.is_consistent(&[settings.n]) && !replication.is_consistent(&centres) {
+            tracing::warn!(
+                keyspace,
+                "with {replicas} replicas in {} data centres, reads may miss acknowledged writes: set r and w to QUORUM",
+                centres.len()
+            );
+        }
+    }
+}
