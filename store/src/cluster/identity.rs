@@ -445,10 +445,10 @@ mod tests {
         }
         identity.format = FORMAT + 1;
         let why = identity.check("demo", &node("n1")).unwrap_err().to_string();
-        assert!(why.contains("format 6, and this release knows formats up to 5"), "{why}");
+        assert!(why.contains("format 7, and this release knows formats up to 6"), "{why}");
     }
 
-    /// The files were written by nodes: of format 2 to 4 by earlier releases, of format 5 by this one.
+    /// The files were written by nodes: of format 2 to 5 by earlier releases, of format 6 by this one.
     #[test]
     fn an_identity_of_each_format_is_read_and_written_unchanged() {
         for (text, members) in [
@@ -456,6 +456,7 @@ mod tests {
             (include_str!("../../testdata/identity/format-3.yaml"), 3),
             (include_str!("../../testdata/identity/format-4.yaml"), 3),
             (include_str!("../../testdata/identity/format-5.yaml"), 5),
+            (include_str!("../../testdata/identity/format-6.yaml"), 2),
         ] {
             let identity: Identity = serde_yaml::from_str(text).unwrap();
             assert_eq!(identity.check(&identity.cluster, &identity.node), Ok(()));

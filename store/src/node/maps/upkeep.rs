@@ -168,11 +168,12 @@ impl Maps {
         self.volatile().stranger = None;
     }
 
-    /// Lets a cluster find this node before it serves, if it is new and its file names no other member:
-    /// it may be the first node of a cluster that has grown, on a new disk.
+    /// Lets a cluster find this node before it serves, if its directory is new or restored and knows no
+    /// other member: it may be the first node of a cluster that has grown since.
     pub(in crate::node) async fn await_former_cluster(&self) {
         let is_reachable = settings::own_entry(&self.file).peer.port() != 0;
-        if self.last_boot.is_none() && self.current().members.len() == 1 && is_reachable {
+        if self.identity.read(|it| it.abstains) && self.current().members.len() == 1 && is_reachable
+        {
             sleep(REDIAL_WINDOW).await;
             let followed = async {
                 while self.volatile().stranger.is_some() {

@@ -502,3 +502,14 @@ fn data_that_would_belong_to_another_keyspace_is_refused_and_not_forgotten() {
     let told = "key `cart:1` is kept in keyspace `default`, and would now belong to `cart`";
     assert!(refused.contains(told), "{refused}");
 }
+
+#[test]
+fn a_new_placement_reads_no_record_for_an_empty_bucket() {
+    let engine = Arc::new(Slow::default());
+    let record = lww(1, "n1", 1, Some("large")).encode();
+    engine.map.lock().unwrap().insert(layout::data("default", b"k"), record);
+    let replica = open_with(&engine, "policy: lww").unwrap();
+    engine.looked_at.store(0, Ordering::Relaxed);
+    replica.read_ahead(&placed("policy: lww")).unwrap();
+    assert_eq!(engine.looked_at.load(Ordering::Relaxed), 0);
+}

@@ -10,8 +10,13 @@ use super::fleet::{Fleet, bulk, eventually, text};
 const KEYSPACES: &str = "keyspaces: { r: { policy: register, n: 3, r: 2, w: 2 } }";
 
 /// The first `members` of `all` nodes, which work.
-async fn cluster(all: usize, members: usize) -> Fleet {
-    let mut fleet = Fleet::prepare(all, KEYSPACES).await;
+pub(super) async fn cluster(all: usize, members: usize) -> Fleet {
+    cluster_with(KEYSPACES, all, members).await
+}
+
+/// A [`cluster`] with other `lines` in its configuration.
+pub(super) async fn cluster_with(lines: &str, all: usize, members: usize) -> Fleet {
+    let mut fleet = Fleet::prepare(all, lines).await;
     fleet.reconfigure(|config| {
         let number: usize = config.node[1..].parse().unwrap();
         if number <= members {
@@ -29,7 +34,7 @@ async fn cluster(all: usize, members: usize) -> Fleet {
 
 /// Writes one new key after the other through `nodes`, and reads it, while `change` runs. Returns the
 /// keys whose writes were acknowledged.
-async fn write_during(
+pub(super) async fn write_during(
     fleet: &Fleet,
     nodes: &[usize],
     change: impl Future<Output = ()>,
@@ -58,7 +63,7 @@ async fn write_during(
     tokio::join!(writes, change).0
 }
 
-async fn all_are_there(fleet: &Fleet, nodes: &[usize], written: &[String]) {
+pub(super) async fn all_are_there(fleet: &Fleet, nodes: &[usize], written: &[String]) {
     for key in written {
         for &node in nodes {
             let read = eventually(key, async || match fleet.ask(node, &["GET", key]).await {

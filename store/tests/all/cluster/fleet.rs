@@ -92,6 +92,10 @@ members: [{}]
         Fleet { directory, configs, running: BTreeMap::new(), wires }
     }
 
+    pub(crate) fn config(&self, node: usize) -> &Config {
+        &self.configs[&node]
+    }
+
     /// Changes the configuration of all nodes. *Requires* that none is running.
     pub(crate) fn reconfigure(&mut self, change: impl Fn(&mut Config)) {
         assert!(self.running.is_empty());

@@ -10,6 +10,7 @@ mod datacentres;
 mod failed_engine;
 mod fleet;
 mod formats;
+mod mistakes;
 mod partition;
 mod quorums;
 mod repair;

@@ -132,15 +132,13 @@ async fn data_kept_under_another_causality_is_refused_and_not_misread() {
 
 /// Simulates a peer with another configuration, which sent a record of another kind.
 #[tokio::test]
-async fn a_copy_of_another_kind_is_not_written_over() {
+async fn a_record_of_another_kind_is_refused() {
     let engine = Arc::new(Slow::default());
     let replica = open_with(&engine, "policy: siblings, causality: server-vector").unwrap();
     let key = key();
     let home = replica.placement.home(b"k");
     let sent = Record::Siblings(Siblings::new(replica.actor.clone(), Some(value("sent"))));
-    let joined = landed(&engine, replica.join(&home, &key, sent.clone())).await;
-    joined.unwrap();
-    let refused = blind(&replica, &engine, "v").await;
+    let refused = landed(&engine, replica.join(&home, &key, sent)).await;
     assert!(matches!(refused, Err(ReplicaError::Kind { .. })), "{refused:?}");
-    assert_eq!(replica.get(&home, b"k").unwrap(), Some(sent));
+    assert_eq!(replica.get(&home, b"k").unwrap(), None);
 }

@@ -64,9 +64,7 @@ fn where_a_record_is_of_another_kind_or_the_engine_takes_none_nothing_is_begun()
     let engine = Arc::new(Slow::default());
     let replica = open_with(&engine, "policy: register").unwrap();
     let odd = Encoded::of(lww(1, "n1", 1, Some("odd")));
-    replica.begin_join(&replica.placement.home(b"b"), &Bytes::from("b"), odd, |_| ());
-    assert!(overwrite(&replica, &KEYS, "new", 1).is_none());
-    engine.sync();
+    engine.map.lock().unwrap().insert(layout::data("default", b"b"), odd.bytes().clone());
     assert!(overwrite(&replica, &KEYS, "new", 1).is_none());
     assert_eq!(engine.waiting.lock().unwrap().len(), 0);
     engine.is_broken.store(true, Ordering::Relaxed);

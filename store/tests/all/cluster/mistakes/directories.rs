@@ -1,0 +1,179 @@
+//! Data directories that are restored, cloned, half deleted or new.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use store::Node;
+use store::client::resp::Reply;
+use store::peer::message::{Answer, Ask, AskVote};
+
+use super::{
+    Fleet, assert_healthy, cluster, cluster_with, eventually, fill, identity, refused_start,
+    succeed, until_identity_has,
+};
+use crate::cluster::fleet::{MAJORITIES, assert_error, version_and_values};
+
+fn files(directory: &Path) -> impl Iterator<Item = PathBuf> {
+    fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path())
+}
+
+/// Stops n1, copies its directory, and starts it again.
+async fn copy_first(fleet: &mut Fleet) -> PathBuf {
+    fleet.stop(1).await;
+    let copy = fleet.config(1).data.with_extension("copy");
+    fs::create_dir(&copy).unwrap();
+    for file in files(&fleet.config(1).data) {
+        fs::copy(&file, copy.join(file.file_name().unwrap())).unwrap();
+    }
+    fleet.begin(1).await;
+    copy
+}
+
+async fn restore_first(fleet: &mut Fleet, copy: &Path) {
+    fleet.stop(1).await;
+    fleet.wipe(1);
+    fleet.fill(1, copy);
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_restored_node_gives_new_siblings_new_versions() {
+    let mut fleet = Fleet::start(3, MAJORITIES).await;
+    let copy = copy_first(&mut fleet).await;
+    succeed(&fleet, 1, &["KV.PUT", "s:x", "before", "W", "ALL"]).await;
+    restore_first(&mut fleet, &copy).await;
+    fleet.cut_off(1, true);
+    fleet.begin(1).await;
+    succeed(&fleet, 1, &["KV.PUT", "s:x", "after", "W", "1"]).await;
+    fleet.cut_off(1, false);
+    fleet.until_equal(&[1, 2, 3]).await;
+    let (_, values) = version_and_values(fleet.ask(2, &["KV.REPLICA", "s:x"]).await);
+    assert!(
+        ["before", "after"].iter().all(|value| values.iter().any(|it| it == value)),
+        "{values:?}"
+    );
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_directory_that_has_lost_writes_counts_in_no_read_quorum() {
+    let is_named = |file: &Path, names: &[&str]| names.iter().any(|name| file.ends_with(name));
+    // The files that stay, and whether the others are replaced by old ones. `LOCK` stays in a snapshot.
+    for (kept, is_restored) in [
+        (&[][..], true),
+        (&["LOCK"], true),
+        (&["LOCK", "identity.yaml"], true),
+        (&["LOCK", "identity.yaml"], false),
+    ] {
+        let mut fleet = cluster(3, 3).await;
+        let (copy, data) = (copy_first(&mut fleet).await, fleet.config(1).data.clone());
+        let boot =
+            identity(&fleet, 1).lines().find_map(|it| Some(it.strip_prefix("boot: ")?.to_owned()));
+        until_identity_has(&fleet, 3, &boot.unwrap()).await;
+        fleet.stop(3).await;
+        succeed(&fleet, 2, &["SET", "r:x", "r:x"]).await;
+        fleet.restart(&[3], |_| {}).await;
+        files(&data).filter(|it| !is_named(it, kept)).for_each(|it| fs::remove_file(it).unwrap());
+        for file in files(&copy).filter(|it| is_restored && !is_named(it, kept)) {
+            fs::copy(&file, data.join(file.file_name().unwrap())).unwrap();
+        }
+        fleet.begin(1).await;
+        fleet.until_info(1, "nodes_connected", "1").await;
+        until_identity_has(&fleet, 1, "state: new").await;
+        assert_error(&fleet.ask(1, &["GET", "r:x"]).await, "UNAVAILABLE");
+        fleet.begin(2).await;
+        assert_healthy(&fleet, &[1, 2, 3], &["r:x".to_owned()]).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_copy_from_before_a_reaped_delete_is_refused() {
+    let mut fleet =
+        Fleet::start(3, &format!("{MAJORITIES}\nlimits: {{ reap-every-ms: 200 }}")).await;
+    let keys = fill(&fleet, "r:").await;
+    let copy = copy_first(&mut fleet).await;
+    succeed(&fleet, 1, &["DEL", &keys[0]]).await;
+    for node in [2, 3] {
+        let has_checkpoint = async || {
+            let identity: serde_yaml::Value =
+                serde_yaml::from_str(&identity(&fleet, node)).unwrap();
+            let removals =
+                identity["roster"]["members"]["n1"]["checkpoints"][0]["removals"].as_u64();
+            removals.filter(|it| *it > 0).ok_or(identity)
+        };
+        eventually("a checkpoint of n1", has_checkpoint).await;
+    }
+    restore_first(&mut fleet, &copy).await;
+    refused_start(&fleet, 1, "Start it with an empty directory").await;
+    // If it reaches no member at its start, it ends later.
+    fleet.cut_off(1, true);
+    fleet.begin(1).await;
+    fleet.cut_off(1, false);
+    assert!(fleet.end(1).await.contains("an old copy"));
+    fleet.wipe(1);
+    fleet.begin(1).await;
+    assert_healthy(&fleet, &[1, 2, 3], &keys[1..]).await;
+    fleet.until(1, &["GET", &keys[0]], |reply| *reply == Reply::Nil).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_clone_of_a_running_member_is_refused() {
+    let mut fleet = cluster(3, 3).await;
+    let mut clone = fleet.config(1).clone();
+    clone.data = copy_first(&mut fleet).await;
+    clone.members[0].client.set_port(9001);
+    clone.members[0].peer.set_port(9002);
+    let keys = fill(&fleet, "r:").await;
+    fleet.until_info(2, "nodes_connected", "2").await;
+    let why = match Node::start(clone).await {
+        Err(refusal) => refusal.to_string(),
+        // On a busy machine, the original may be too slow to show that it runs.
+        Ok(node) => node
+            .run_until(tokio::time::sleep(std::time::Duration::from_mins(1)))
+            .await
+            .unwrap_err()
+            .to_string(),
+    };
+    assert!(why.contains("under a new name"), "{why}");
+    assert_healthy(&fleet, &[1, 2, 3], &keys).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn the_first_node_finds_its_grown_cluster_with_a_new_disk_and_its_first_file() {
+    let mut fleet = cluster_with("", 2, 1).await;
+    fleet.begin(2).await;
+    assert_healthy(&fleet, &[1, 2], &[]).await;
+    super::change(&fleet, 1, &["ALTER-KEYSPACE", "default", "{ n: 2, w: 2 }"]).await;
+    let keys = fill(&fleet, "k").await;
+    assert_healthy(&fleet, &[1, 2], &keys).await;
+    fleet.stop(1).await;
+    fleet.wipe(1);
+    fleet.begin(1).await;
+    assert_healthy(&fleet, &[1, 2], &keys).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_node_with_a_new_disk_keeps_the_promises_of_the_old_one() {
+    let mut fleet = cluster(3, 3).await;
+    let topology = store::cluster::topology::Topology::of(fleet.config(1)).digest();
+    let prepare = async |fleet: &Fleet, node, round| match fleet
+        .ask_as_peer(3, node, Ask::Vote(AskVote { epoch: 1, round, map: None, topology }))
+        .await
+    {
+        Ok(Answer::Vote(vote)) => Ok(vote.is_granted),
+        other => Err(format!("{other:?}")),
+    };
+    for node in [1, 2] {
+        assert!(eventually("a promise", async || prepare(&fleet, node, 10).await).await);
+    }
+    fleet.restart(&[], |_| {}).await;
+    fleet.wipe(1);
+    fleet.begin(1).await;
+    assert!(prepare(&fleet, 1, 5).await.is_err(), "it must abstain");
+    fleet.restart(&[1, 2, 3], |_| {}).await;
+    assert!(!eventually("a vote", async || prepare(&fleet, 1, 5).await).await);
+}

@@ -1,0 +1,155 @@
+//! Keyspaces that change online, and files that disagree about them.
+
+use store::client::resp::Reply;
+use store::replication::layout;
+use store::storage::engine::{Batch, Engine};
+use store::storage::lsm::{Lsm, Options};
+use store::{Config, Policy};
+
+use super::{
+    Fleet, assert_healthy, change, cluster, cluster_with, fill, identity, refused, refused_start,
+    succeed,
+};
+use crate::cluster::changes::write_during;
+use crate::cluster::fleet::text;
+
+const ALL: &[usize] = &[1, 2, 3];
+const SIBLINGS: &str = "{ policy: siblings, n: 3, r: 2, w: 2 }";
+
+fn with_policy(policy: Policy) -> impl Fn(&mut Config) {
+    move |config| config.keyspaces.get_mut("r").unwrap().policy = policy
+}
+
+fn add_carts(config: &mut Config) {
+    config.keyspaces.insert("carts".to_owned(), serde_yaml::from_str(SIBLINGS).unwrap());
+}
+
+async fn has_carts(fleet: &Fleet, node: usize) -> bool {
+    text(fleet.ask(node, &["KV.KEYSPACES"]).await).contains("carts")
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_joiner_with_another_policy_is_refused_and_a_member_follows_the_cluster() {
+    let mut fleet = cluster(4, 3).await;
+    fleet.stop(1).await;
+    for node in [1, 4] {
+        fleet.reconfigure_one(node, with_policy(Policy::Lww));
+    }
+    refused_start(&fleet, 4, "`r` is { policy: register").await;
+    assert!(!fleet.config(4).data.exists());
+    fleet.begin(1).await;
+    let keys = fill(&fleet, "r:").await;
+    fleet.restart(ALL, |_| {}).await;
+    fleet.reconfigure_one(4, with_policy(Policy::Register));
+    fleet.begin(4).await;
+    assert_healthy(&fleet, &[1, 2, 3, 4], &keys).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_keyspace_that_is_added_node_by_node_appears_after_the_last() {
+    let mut fleet = cluster(3, 3).await;
+    let keys = fill(&fleet, "k").await;
+    for &node in ALL {
+        assert!(!has_carts(&fleet, 1).await);
+        fleet.stop(node).await;
+        fleet.reconfigure_one(node, add_carts);
+        fleet.begin(node).await;
+    }
+    fleet.until(1, &["KV.KEYSPACES"], |reply| text(reply.clone()).contains("carts")).await;
+    let keys = [keys, fill(&fleet, "carts:").await].concat();
+    fleet.restart(ALL, |_| {}).await;
+    assert_healthy(&fleet, ALL, &keys).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_node_whose_file_alone_was_edited_stays_apart_until_that_is_undone() {
+    let mut fleet = cluster(3, 3).await;
+    let keys = fill(&fleet, "k").await;
+    fleet.restart(&[], |_| {}).await;
+    fleet.reconfigure_one(1, add_carts);
+    fleet.restart(ALL, |_| {}).await;
+    fleet.until_info(2, "nodes_down_list", "n1").await;
+    succeed(&fleet, 1, &["KV.PUT", "carts:x", "precious", "W", "1"]).await;
+    fleet.restart(ALL, |config| drop(config.keyspaces.remove("carts"))).await;
+    assert!(String::from_utf8_lossy(&fleet.files(1, "resp")[0]).contains("precious"));
+    assert_healthy(&fleet, ALL, &keys).await;
+}
+
+#[tokio::test]
+async fn records_that_an_earlier_release_should_have_refused_do_not_prevent_a_start() {
+    let mut fleet =
+        cluster_with("keyspaces: { r: { policy: register, n: 1, r: 1, w: 1 } }", 1, 1).await;
+    let keys = [fill(&fleet, "r:").await, fill(&fleet, "k").await].concat();
+    fleet.stop(1).await;
+    let data = fleet.config(1).data.clone();
+    let mut earlier: serde_yaml::Mapping = serde_yaml::from_str(&identity(&fleet, 1)).unwrap();
+    earlier.remove("keyspaces").unwrap();
+    std::fs::write(data.join("identity.yaml"), serde_yaml::to_string(&earlier).unwrap()).unwrap();
+    fleet.reconfigure(with_policy(Policy::Lww));
+    refused_start(&fleet, 1, "the keyspaces that it had before").await;
+
+    let engine = Lsm::open(&data, Options::default()).unwrap();
+    let lww = engine.get(&layout::data("default", b"k0")).unwrap();
+    let places = [layout::data("r", b"r:policy"), layout::data("default", b"r:place")];
+    engine.write(
+        Batch { entries: places.map(|it| (it, lww.clone())).into() },
+        Box::new(Result::unwrap),
+    );
+    engine.close().unwrap();
+    drop(engine);
+    fleet.restart(&[1], with_policy(Policy::Register)).await;
+    let commands = String::from_utf8(fleet.files(1, "resp").remove(0)).unwrap();
+    assert!(commands.contains("r:policy") && commands.contains("r:place"), "{commands}");
+    assert_healthy(&fleet, &[1], &keys).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn replicas_are_raised_and_lowered_while_clients_write() {
+    let fleet = cluster(3, 3).await;
+    let mut keys = fill(&fleet, "r:").await;
+    for (settings, copies, writers) in
+        [("{ n: 1, r: 1, w: 1 }", 1, [1, 2]), ("{ n: 3, r: 1, w: 3 }", 3, [3, 1])]
+    {
+        change(&fleet, 1, &["ALTER-KEYSPACE", "r", settings]).await;
+        keys.extend(
+            write_during(&fleet, &writers, fleet.until_complete(ALL)).await.into_iter().step_by(20),
+        );
+        assert_healthy(&fleet, ALL, &keys).await;
+        assert_eq!(fleet.primaries("r:0").await.0.len(), copies);
+        fleet.until_equal(ALL).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_keyspace_is_added_and_dropped_online_and_hides_no_value() {
+    let mut fleet = cluster(3, 3).await;
+    let keys = [fill(&fleet, "r:").await, fill(&fleet, "k").await].concat();
+    succeed(&fleet, 1, &["SET", "carts:early", "1"]).await;
+    for &node in ALL {
+        refused(&fleet, node, &["ADD-KEYSPACE", "carts", SIBLINGS], "`carts:early` has a value")
+            .await;
+    }
+    refused(&fleet, 1, &["ALTER-KEYSPACE", "r", "policy: lww"], "has a value").await;
+    refused(&fleet, 1, &["ALTER-KEYSPACE", "default", "n: 3"], "would not overlap").await;
+    refused(&fleet, 1, &["ALTER-KEYSPACE", "r", "{ n: 4, w: 3 }"], "3 members take keys").await;
+    succeed(&fleet, 1, &["DEL", "carts:early"]).await;
+    change(&fleet, 1, &["ADD-KEYSPACE", "carts", SIBLINGS]).await;
+    let carts = fill(&fleet, "carts:").await;
+    fleet.restart(ALL, |_| {}).await;
+    assert_healthy(&fleet, ALL, &carts).await;
+    assert!(has_carts(&fleet, 3).await, "the old files must not undo it");
+
+    refused(&fleet, 1, &["DROP-KEYSPACE", "carts"], "--accept-loss").await;
+    change(&fleet, 1, &["DROP-KEYSPACE", "carts", "ACCEPT-LOSS"]).await;
+    assert_healthy(&fleet, ALL, &keys).await;
+    fleet.until_equal(ALL).await;
+    fleet.restart(ALL, add_carts).await;
+    assert!(has_carts(&fleet, 3).await, "all files of a stopped cluster were edited");
+    fleet.until(2, &["GET", &carts[0]], |reply| *reply == Reply::Nil).await;
+    assert_healthy(&fleet, ALL, &keys).await;
+}
