@@ -23,9 +23,7 @@ pub(in crate::node) enum ChangeError {
          disk votes once it has reached all), or if they are lost, run `schism store recover`"
     )]
     NoMajority { able: usize, all: usize },
-    #[error(
-        "`{0}` works, or was not marked down yet: take a working member out with `schism store leave`"
-    )]
+    #[error("`{0}` works: let it leave with `schism store leave`, or wait until it is marked down")]
     Alive(NodeId),
     #[error("`{0}` runs a release that cannot make this change: upgrade it first")]
     TooOld(NodeId),
