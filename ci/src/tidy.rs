@@ -33,7 +33,10 @@ const TEST_EDGES: &[(&str, &str)] = &[("store", "checker"), ("harness", "ci")];
 
 /// The top modules of crates with layers. Each may import only those before it.
 const LAYERS: &[(&str, &[&str])] = &[
-    ("store", &["storage", "cluster", "metrics", "peer", "client", "replication", "node"]),
+    (
+        "store",
+        &["storage", "cluster", "metrics", "peer", "client", "replication", "backup", "node"],
+    ),
     ("harness", &["plan", "cluster", "run", "trials", "cli"]),
 ];
 

@@ -65,6 +65,7 @@
 //! | [`peer`] | messages between nodes, gossip |
 //! | [`replication`] | versions, quorums, requests, hints, anti-entropy |
 //! | [`client`] | RESP, commands, the server for clients |
+//! | [`backup`] | backup, restore, import and salvage |
 //! | [`node`] | one node: start, request handlers, shutdown |
 //!
 //! # Metrics
@@ -73,6 +74,7 @@
 //! numbers, which are declared once (see [`metrics`]).
 
 pub mod background;
+pub mod backup;
 pub mod bug;
 pub mod client;
 pub mod clock;

@@ -12,6 +12,7 @@
 
 mod alone;
 mod asks;
+mod backup;
 mod check;
 mod claim;
 mod directory;
@@ -113,7 +114,7 @@ fn way_on(source: &ReplicaError) -> &'static str {
         | ReplicaError::Damaged(_)
         | ReplicaError::Unreadable { .. } => {
             ". If other nodes have replicas of its keys, start it with an empty directory: it fetches them. \
-             `schism store verify` lists all damage"
+             Otherwise `schism store salvage` recovers what is readable. `schism store verify` lists all damage"
         }
         ReplicaError::Moved { .. } | ReplicaError::Kind { .. } => {
             ". Start it with the keyspaces that it had before, and change them with `schism store keyspace`"
@@ -240,6 +241,7 @@ impl Node {
         let coordinates = coordinator.clone();
         let front = front::ClientHandler {
             coordinator: coordinates,
+            backups: backup::Sessions::new(engine.clone()),
             anti_entropy,
             info,
             requests,

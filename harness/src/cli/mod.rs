@@ -6,6 +6,7 @@
 mod adapter;
 mod agent;
 mod allocator;
+mod backup;
 mod batch;
 mod bench;
 mod bisect;
@@ -140,7 +141,7 @@ enum Command {
     Doctor,
     /// Run one node of the bundled store
     Node(node::NodeArguments),
-    /// Inspect a node's data directory, and find damage in it
+    /// Operate the bundled store: members, backups, data directories
     Store(store::StoreArguments),
     /// Add and remove nodes of a cluster of the bundled store as its load rises and falls
     Scale(scale::ScaleArguments),

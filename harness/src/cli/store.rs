@@ -53,6 +53,8 @@ enum StoreCommand {
     /// Read every block of the tables and every record of the log, and report damage
     #[command(after_help = VERIFY)]
     Verify(DirectoryArguments),
+    #[command(flatten)]
+    Data(super::backup::BackupCommand),
     /// List the members of a cluster, with their weights, health and who misses them
     Members(MembersArguments),
     /// Take a member out that works: its keys move to the others, then its process ends
@@ -83,8 +85,8 @@ directory or no data in it, 255 the directory cannot be listed.";
 
 const VERIFY: &str = "\
 A damaged block is reported with the range of keys that it may have held. Only other replicas can
-restore them. A torn record at the end of the log is no damage: a crash leaves one, and its write
-was never acknowledged.
+restore them; `schism store salvage` recovers the rest. A torn record at the end of the log is no
+damage: a crash leaves one, and its write was never acknowledged.
 
 Exit codes: 0 no damage, 1 damage was found, 254 there is no such directory or no data in it,
 255 something cannot be read, and the rest is sound.";
@@ -101,6 +103,7 @@ pub(crate) fn store(arguments: &StoreArguments) -> Result<u8, Failure> {
     match &arguments.command {
         StoreCommand::Inspect(arguments) => look(arguments),
         StoreCommand::Verify(arguments) => read_all(arguments),
+        StoreCommand::Data(command) => super::backup::run(command),
         StoreCommand::Members(arguments) => members::members(arguments),
         StoreCommand::Leave(arguments) => members::leave(arguments),
         StoreCommand::Remove(arguments) => members::remove(arguments),
@@ -122,7 +125,8 @@ fn look(arguments: &DirectoryArguments) -> Result<u8, Failure> {
     if matches!(seen.start, Start::Succeeds) && seen.damage().next().is_some() {
         say(
             "A node reads every key when it starts, and exits if it finds this damage. If other nodes have\n\
-             replicas of its keys, start it with an empty directory: it fetches its data from them.\n",
+             replicas of its keys, start it with an empty directory: it fetches its data from them.\n\
+             Otherwise `schism store salvage` recovers what is readable.\n",
         )?;
     }
     let is_damaged = seen.damage().next().is_some() || matches!(seen.start, Start::Fails(_));

@@ -112,6 +112,8 @@ pub enum Command {
         /// Names or glob patterns, at least one.
         patterns: Vec<String>,
     },
+    /// `KV.BACKUP`: an encoded request of the backup tools.
+    KvBackup(Bytes),
 }
 
 /// A change of the members or keyspaces of a working cluster.
@@ -187,6 +189,7 @@ impl Command {
                 Touched::Written(smallvec![&key[..]])
             }
             Command::KvRoots
+            | Command::KvBackup(_)
             | Command::KvMembers
             | Command::KvMap
             | Command::KvKeyspaces

@@ -53,7 +53,7 @@ impl Level {
 
     /// The fewest replicas, wherever they are, that can fulfil this level for keys with these numbers of
     /// replicas in each data centre.
-    fn fewest(self, centres: &[usize]) -> Option<usize> {
+    pub(crate) fn fewest(self, centres: &[usize]) -> Option<usize> {
         let needed = centres.iter().filter_map(|&n| self.of(n));
         match self {
             Level::EachQuorum => Some(needed.sum()),

@@ -35,6 +35,7 @@ const WINDOW: usize = 64;
 pub(super) struct ClientHandler {
     pub(super) coordinator: Arc<Coordinator>,
     pub(super) anti_entropy: Arc<AntiEntropy>,
+    pub(super) backups: super::backup::Sessions,
     pub(super) info: Info,
     pub(super) requests: Arc<Requests>,
     pub(super) maps: Arc<Maps>,
@@ -193,6 +194,7 @@ impl ClientHandler {
                 let version = own.as_ref().map(Record::version).unwrap_or_default();
                 Reply::Array(vec![text(version), values(own.as_ref())])
             }
+            Command::KvBackup(request) => Box::pin(self.backup(request)).await?,
             Command::KvRoots => self.roots(),
             Command::KvMembers => self.members(),
             Command::KvMap => text(self.maps.text()),

@@ -33,6 +33,7 @@ use crate::replication::version::{RECORD_BYTES, Record, SiblingLimit};
 use crate::storage::engine::{Batch, Done, Engine, EngineError};
 
 use stored::encode;
+pub(crate) use stored::hint_parts;
 pub use stored::{address, readdress};
 
 /// Pause between two replays.

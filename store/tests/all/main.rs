@@ -8,5 +8,6 @@ mod engine;
 mod loopback;
 mod metrics;
 mod resp;
+mod salvage;
 mod server;
 mod start;

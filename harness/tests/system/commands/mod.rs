@@ -1,5 +1,6 @@
 //! Tests the messages, exit codes and effects of individual commands.
 
+mod backup;
 mod check_options;
 mod cli;
 mod compare;

@@ -51,6 +51,7 @@ fn node_command(name: &'static str, arguments: &mut [Bytes]) -> Result<Command, 
         }
         "kv.replica" => Command::KvReplica { key: arguments[0].clone() },
         "kv.repair" => Command::KvRepair { node: arguments.first().map(text) },
+        "kv.backup" => Command::KvBackup(arguments.concat().into()),
         "kv.roots" => Command::KvRoots,
         "kv.members" => Command::KvMembers,
         "kv.keyspaces" => Command::KvKeyspaces,

@@ -19,7 +19,7 @@ const fn row(name: &'static str, least: usize, most: usize) -> Row {
 
 /// In alphabetical order. `EXEC` accepts any arguments, because an invalid `EXEC` ends a
 /// transaction too.
-static ROWS: [Row; 35] = [
+static ROWS: &[Row] = &[
     row("auth", 1, 2),
     row("client", 1, MANY),
     row("command", 0, MANY),
@@ -33,6 +33,7 @@ static ROWS: [Row; 35] = [
     row("get", 1, 1),
     row("hello", 0, MANY),
     row("info", 0, MANY),
+    row("kv.backup", 1, MANY),
     row("kv.change", 1, 3),
     row("kv.del", 1, MANY),
     row("kv.get", 1, MANY),

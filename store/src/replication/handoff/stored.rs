@@ -116,13 +116,15 @@ pub(super) fn encode(hint: &Hint) -> Bytes {
     value.freeze()
 }
 
-fn decode(owner: &NodeId, mut value: Bytes) -> Option<Hint> {
+/// Splits a stored hint into its key and its encoded record.
+pub(crate) fn hint_parts(mut value: Bytes) -> Option<(Bytes, Bytes)> {
     let length = value.try_get_u32().ok()? as usize;
-    if length > value.len() {
-        return None;
-    }
-    let key = value.split_to(length);
-    Some(Hint { owner: owner.clone(), key, record: Record::decode(&value).ok()? })
+    (length <= value.len()).then(|| (value.split_to(length), value))
+}
+
+fn decode(owner: &NodeId, value: Bytes) -> Option<Hint> {
+    let (key, record) = hint_parts(value)?;
+    Some(Hint { owner: owner.clone(), key, record: Record::decode(&record).ok()? })
 }
 
 #[cfg(test)]

@@ -41,6 +41,7 @@ mod reach;
 mod recovery;
 mod replay;
 mod rewrite;
+mod salvage;
 mod segment;
 mod sync_tracker;
 #[cfg(test)]
@@ -51,6 +52,7 @@ pub(super) use end::{End, require_droppable};
 pub(super) use recovery::{Recovered, Recovery};
 use replay::Replay;
 pub(super) use replay::does_not_follow;
+pub(super) use salvage::SalvagedLog;
 pub(super) use segment::Segment;
 pub(super) use sync_tracker::SyncTracker;
 use window::Window;

@@ -51,6 +51,7 @@ mod quarantine;
 mod queue;
 mod restore;
 mod run;
+pub(crate) mod salvage;
 mod snapshot;
 mod state;
 mod statistics;

@@ -69,13 +69,18 @@ impl Place {
 }
 
 /// Returns the checksum of bytes at `offset` of table `number`.
+fn checksum(bytes: &[u8], number: u64, offset: u64) -> u64 {
+    placed(xxh3_64(bytes), number, offset)
+}
+
+/// Combines the hash of some bytes with their place into their checksum.
 ///
 /// Both factors are odd, so that two places which differ in one of the numbers always have different
 /// checksums.
-fn checksum(bytes: &[u8], number: u64, offset: u64) -> u64 {
+pub(super) fn placed(hash: u64, number: u64, offset: u64) -> u64 {
     let table = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     let place = offset.wrapping_mul(0xc2b2_ae3d_27d4_eb4f).rotate_left(32);
-    xxh3_64(bytes) ^ table ^ place
+    hash ^ table ^ place
 }
 
 /// Appends the trailer to the payload `out[begin..]` of a block at `offset` of table `number`.

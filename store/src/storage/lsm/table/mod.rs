@@ -28,6 +28,7 @@ use crate::storage::engine::EngineError;
 
 mod audit;
 mod block;
+mod carve;
 mod cursor;
 mod facts;
 mod format;
@@ -35,6 +36,7 @@ mod guide;
 mod index;
 mod open;
 mod pieces;
+mod salvage;
 #[cfg(test)]
 mod tests;
 mod warm;
@@ -43,6 +45,7 @@ mod writer;
 pub(crate) use cursor::{Access, TableCursor};
 pub(crate) use facts::TableFacts;
 pub(crate) use pieces::Pieces;
+pub(crate) use salvage::TableSalvage;
 pub use writer::TableShape;
 pub(crate) use writer::TableWriter;
 

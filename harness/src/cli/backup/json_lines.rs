@@ -1,0 +1,129 @@
+//! Keys and values as JSON lines.
+
+use std::io::{self, BufRead, BufReader, Read, Write};
+
+use anyhow::{Context, Result};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use bytes::Bytes;
+use encoding_rs::{UTF_16BE, UTF_16LE};
+use encoding_rs_io::DecodeReaderBytesBuilder;
+use serde::{Deserialize, Serialize};
+use store::backup::BackupError;
+
+use super::refused;
+
+pub(super) const HELP: &str = r#"Each line has a key and all its values. Bytes that are not UTF-8 are written in base64:
+
+  {"key":"carts:eve","values":["milk","tea"]}
+  {"key":"photo","values":[{"base64":"/9j/4A=="}]}
+
+`import` also accepts {"key":"k","value":"v"}. It checks all lines before it writes any, and
+replaces the values of keys that exist."#;
+
+const EXPECTED: &str = r#"each line must be one object, such as {"key":"k","value":"v"}"#;
+const LINE_BYTES_MAX: u64 = 128 << 20;
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Line {
+    key: Data,
+    #[serde(skip_serializing)]
+    value: Option<Data>,
+    values: Option<Vec<Data>>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(untagged, deny_unknown_fields)]
+#[serde(
+    expecting = "a key or value must be a string in quotes, or an object with the field `base64`"
+)]
+enum Data {
+    Text(String),
+    Binary { base64: String },
+}
+
+impl Data {
+    fn of(bytes: &Bytes) -> Data {
+        match str::from_utf8(bytes) {
+            Ok(text) => Data::Text(text.to_owned()),
+            Err(_) => Data::Binary { base64: BASE64_STANDARD.encode(bytes) },
+        }
+    }
+
+    fn into_bytes(self) -> Result<Bytes> {
+        let invalid = |error| refused(format!("invalid base64: {error}"));
+        Ok(match self {
+            Data::Text(text) => text.into(),
+            Data::Binary { base64 } => BASE64_STANDARD.decode(base64).map_err(invalid)?.into(),
+        })
+    }
+}
+
+pub(super) fn write(output: &mut impl Write, key: &Bytes, values: &[Bytes]) -> io::Result<()> {
+    let values = Some(values.iter().map(Data::of).collect());
+    serde_json::to_writer(&mut *output, &Line { key: Data::of(key), value: None, values })?;
+    output.write_all(b"\n")
+}
+
+/// Calls `each` with the key and values of every line that is not blank, and returns their number.
+pub(super) fn read(
+    input: impl Read,
+    mut each: impl FnMut(Bytes, Vec<Bytes>) -> Result<(), BackupError>,
+) -> Result<u64> {
+    let (mut input, mut line, mut keys) = (decode(input)?, Vec::new(), 0);
+    for number in 1_u64.. {
+        line.clear();
+        if input.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)? == 0 {
+            break;
+        }
+        let place = || format!("line {number}");
+        if let Some((key, values)) = parse(&line).with_context(place)? {
+            each(key, values).with_context(place)?;
+            keys += 1;
+        }
+    }
+    Ok(keys)
+}
+
+/// Converts UTF-16 to UTF-8, and leaves other bytes as they are.
+fn decode(input: impl Read) -> Result<impl BufRead> {
+    let mut input = BufReader::new(input);
+    let encoding = match input.fill_buf()? {
+        head if head.starts_with(b"schbak\0") => {
+            return Err(refused("the file is an archive: use `schism store restore`"));
+        }
+        [0x1f, 0x8b, ..] | [0x28, 0xb5, 0x2f, 0xfd, ..] => {
+            return Err(refused("the file is compressed: decompress it first"));
+        }
+        [0, _, ..] => Some(UTF_16BE),
+        [_, 0, ..] => Some(UTF_16LE),
+        _ => None,
+    };
+    let mut decoder = DecodeReaderBytesBuilder::new();
+    Ok(BufReader::new(decoder.encoding(encoding).utf8_passthru(true).build(input)))
+}
+
+fn parse(line: &[u8]) -> Result<Option<(Bytes, Vec<Bytes>)>> {
+    if line.len() as u64 >= LINE_BYTES_MAX {
+        return Err(refused(format!("it is too long; {EXPECTED}")));
+    }
+    let line =
+        str::from_utf8(line).map_err(|_| refused("it is not UTF-8: save it in that encoding"))?;
+    // Concatenated files have a byte order mark at the start of each.
+    let line = line.trim_start_matches('\u{feff}').trim();
+    if line.is_empty() {
+        return Ok(None);
+    }
+    if !line.starts_with('{') {
+        return Err(refused(EXPECTED));
+    }
+    let Line { key, value, values } = serde_json::from_str(line).map_err(|error| {
+        refused(format!("{}; {EXPECTED}", error.to_string().replace(" at line 1 ", " at ")))
+    })?;
+    let values = match (value, values) {
+        (Some(value), None) => vec![value],
+        (None, Some(values)) => values,
+        _ => return Err(refused("it needs either `value` or `values`")),
+    };
+    Ok(Some((key.into_bytes()?, values.into_iter().map(Data::into_bytes).collect::<Result<_>>()?)))
+}

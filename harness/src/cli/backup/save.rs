@@ -1,0 +1,138 @@
+//! `schism store backup` and `export`: copy all keys to a file.
+
+use std::io::{self, IsTerminal};
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result, anyhow};
+use clap::Args;
+use store::backup::{ArchiveReader, ArchiveWriter, BackupError, Cluster, ClusterSnapshot, Entry};
+
+use super::files::{Input, Output, is_standard};
+use super::{count_keys, json_lines, progress_bar, refused, warn_if_incomplete};
+use crate::cli::print_error;
+
+#[derive(Debug, Args)]
+#[command(after_help = "\
+The archive contains every write that was acknowledged before the backup began. Clients go on
+working. FILE appears only when it is complete.
+
+Example:
+  schism store backup 127.0.0.1:7001 monday.backup")]
+pub(in crate::cli) struct BackupArguments {
+    /// Client address of any member
+    #[arg(value_name = "ADDRESS")]
+    address: SocketAddr,
+    /// Archive to write; `-` for standard output
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    #[command(flatten)]
+    options: SaveOptions,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = json_lines::HELP)]
+pub(in crate::cli) struct ExportArguments {
+    /// Client address of any member, or an archive
+    #[arg(value_name = "SOURCE")]
+    source: PathBuf,
+    /// File to write; `-` for standard output
+    #[arg(value_name = "FILE", default_value = "-")]
+    file: PathBuf,
+    #[command(flatten)]
+    options: SaveOptions,
+}
+
+#[derive(Debug, Args)]
+struct SaveOptions {
+    /// Leave out members that are down, and with them the writes that only they hold
+    #[arg(long, value_name = "NODE", value_delimiter = ',')]
+    without: Vec<String>,
+    /// Replace FILE if it exists, once the new one is complete
+    #[arg(long)]
+    force: bool,
+}
+
+pub(super) fn backup(BackupArguments { address, file, options }: &BackupArguments) -> Result<()> {
+    if is_standard(file) && io::stdout().is_terminal() {
+        return Err(refused("an archive is binary: redirect standard output, or name a file"));
+    }
+    let mut output = Output::create(file, options.force)?;
+    let write = || {
+        let snapshot = take_snapshot(*address, &options.without)?;
+        let mut archive = ArchiveWriter::new(&mut output.writer, snapshot.header())?;
+        let keys = copy(snapshot, |entry| Ok(archive.add(entry)?))?;
+        archive.finish()?;
+        output.commit()?;
+        anyhow::Ok(keys)
+    };
+    let keys = write().with_context(|| format!("failed to back up to {}", file.display()))?;
+    print_error(&format!("backed up {}", count_keys(keys)));
+    Ok(())
+}
+
+pub(super) fn export(arguments: &ExportArguments) -> Result<()> {
+    let is_closed_pipe = |error: &io::Error| error.kind() == io::ErrorKind::BrokenPipe;
+    match write_lines(arguments) {
+        Ok(keys) => print_error(&format!("exported {}", count_keys(keys))),
+        // As with `| head`.
+        Err(error) if error.downcast_ref().is_some_and(is_closed_pipe) => {}
+        Err(error) => return Err(error.context("failed to export")),
+    }
+    Ok(())
+}
+
+fn write_lines(ExportArguments { source, file, options }: &ExportArguments) -> Result<u64> {
+    let mut output = Output::create(file, options.force)?;
+    let mut write =
+        |entry: Entry| Ok(json_lines::write(&mut output.writer, &entry.key, &entry.values)?);
+    let mut keys = 0;
+    if let Some(address) = source.to_str().and_then(|it| it.parse().ok()) {
+        keys = copy(take_snapshot(address, &options.without)?, write)?;
+    } else {
+        let input = Input::open(source).context("SOURCE must be IP:PORT or an archive")?;
+        if !options.without.is_empty() {
+            return Err(refused("--without applies only to a cluster"));
+        }
+        if source.canonicalize().is_ok_and(|it| file.canonicalize().is_ok_and(|file| it == file)) {
+            return Err(refused("FILE would replace the archive"));
+        }
+        let mut archive = ArchiveReader::new(input.read("reading")?)?;
+        warn_if_incomplete(archive.header());
+        while let Some(entry) = archive.next_entry()? {
+            write(entry)?;
+            keys += 1;
+        }
+    }
+    output.commit()?;
+    Ok(keys)
+}
+
+fn take_snapshot(address: SocketAddr, without: &[String]) -> Result<ClusterSnapshot> {
+    let snapshot = ClusterSnapshot::take(&Cluster::connect(address)?, without).map_err(advise)?;
+    warn_if_incomplete(snapshot.header());
+    Ok(snapshot)
+}
+
+/// Returns the number of keys.
+fn copy(mut snapshot: ClusterSnapshot, mut write: impl FnMut(Entry) -> Result<()>) -> Result<u64> {
+    let (bar, mut keys) = (progress_bar("reading", snapshot.progress().1), 0_u64);
+    while let Some(entry) = snapshot.next_entry().map_err(advise)? {
+        write(entry)?;
+        keys += 1;
+        if keys.is_multiple_of(256) {
+            bar.set_position(snapshot.progress().0);
+        }
+    }
+    Ok(keys)
+}
+
+fn advise(error: BackupError) -> anyhow::Error {
+    match error {
+        BackupError::Cluster(problem) => anyhow!(
+            "{problem}. It may hold the only copy of a write: try again when it works, or leave it \
+             out with --without NODE"
+        ),
+        other => other.into(),
+    }
+}

@@ -1,0 +1,75 @@
+//! A running cluster as one of its nodes describes it: members, keyspaces and limits.
+
+use std::net::SocketAddr;
+
+use bytes::Bytes;
+
+use super::connection::Connection;
+use super::protocol::{Description, KeyspaceDescription, Operation, kind_of};
+use super::{BackupError, Result, quoted};
+use crate::cluster::topology::DEFAULT_KEYSPACE;
+use crate::replication::version::Kind;
+
+/// A running cluster.
+#[derive(Clone, Debug)]
+pub struct Cluster {
+    pub(super) address: SocketAddr,
+    pub(super) description: Description,
+}
+
+impl Cluster {
+    /// Asks the node with this client address for its cluster.
+    pub fn connect(address: SocketAddr) -> Result<Cluster> {
+        let description = Connection::to(address).call(Operation::Describe(()))?;
+        Ok(Cluster { address, description })
+    }
+
+    /// Connects to a member, and makes sure that no other node has its address.
+    pub(super) fn member(&self, node: &str) -> Result<(Connection, Description)> {
+        let address = match self.description.members.get(node).map(|it| it.parse()) {
+            _ if node == self.description.node => self.address,
+            Some(Ok(address)) => address,
+            _ => return Err(BackupError::Cluster(format!("{node} has no valid address"))),
+        };
+        let mut connection = Connection::to(address);
+        let found: Description = connection.call(Operation::Describe(()))?;
+        if found.node != node || found.cluster != self.description.cluster {
+            let problem = format!("{address} is {} of cluster `{}`", found.node, found.cluster);
+            return Err(BackupError::Cluster(problem));
+        }
+        Ok((connection, found))
+    }
+
+    /// The keyspace to which `key` belongs in this cluster, and its kind.
+    pub(super) fn keyspace(&self, key: &[u8]) -> Result<(&KeyspaceDescription, Kind)> {
+        let keyspaces = &self.description.keyspaces;
+        let named = |name: &[u8]| keyspaces.iter().find(|it| it.name.as_bytes() == name);
+        let prefix = key.iter().position(|&byte| byte == b':').map(|colon| &key[..colon]);
+        let keyspace = prefix.and_then(named).or_else(|| named(DEFAULT_KEYSPACE.as_bytes()));
+        let unknown =
+            || refuse(key, "belongs to a keyspace whose policy this release does not know");
+        keyspace.and_then(|it| Some((it, kind_of(it.kind)?))).ok_or_else(unknown)
+    }
+
+    /// Fails if the cluster cannot hold these values.
+    pub(super) fn check_fits(&self, key: &[u8], values: &[Bytes]) -> Result<()> {
+        let (KeyspaceDescription { name, .. }, kind) = self.keyspace(key)?;
+        let count = values.len();
+        if count > 1 && matches!(kind, Kind::Register | Kind::Lww) {
+            let problem = format!("has {count} values, but keyspace `{name}` ({kind}) keeps one");
+            return Err(refuse(key, &problem));
+        }
+        let bytes = key.len() + values.iter().map(Bytes::len).max().unwrap_or(0);
+        let limit = self.description.pair_bytes;
+        if bytes as u64 > limit {
+            let problem = format!("has {bytes} bytes with its value: raise `pair-bytes` ({limit})");
+            return Err(refuse(key, &problem));
+        }
+        Ok(())
+    }
+}
+
+/// The error for a key that does not fit the cluster.
+pub(super) fn refuse(key: &[u8], problem: &str) -> BackupError {
+    BackupError::Refused(format!("key {} {problem}", quoted(&key[..key.len().min(200)])))
+}

@@ -1,0 +1,102 @@
+//! Imports keys by ordinary writes, which replace the values that the keys have.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use super::cluster::refuse;
+use super::connection::{Connection, retry};
+use super::protocol::{BATCH_KEYS, PAGE_BYTES};
+use super::{BackupError, Cluster, Result, size};
+use crate::client::resp::Reply;
+use crate::replication::version::{Kind, RECORD_BYTES};
+
+/// The number of keys whose siblings are read at once; each may have a megabyte of them.
+const READ_WINDOW: usize = 16;
+
+/// Writes keys to a cluster in batches. Call [`Import::flush`] after the last.
+pub struct Import {
+    cluster: Cluster,
+    connection: Connection,
+    batch: BTreeMap<Bytes, Vec<Bytes>>,
+    batch_bytes: usize,
+}
+
+impl Import {
+    /// Begins an import.
+    pub fn new(cluster: Cluster) -> Import {
+        let connection = Connection::to(cluster.address);
+        Import { cluster, connection, batch: BTreeMap::new(), batch_bytes: 0 }
+    }
+
+    /// Fails if the cluster would refuse these values, or keep only some of them.
+    pub fn check(&self, key: &[u8], values: &[Bytes]) -> Result<()> {
+        self.cluster.check_fits(key, values)?;
+        let (keyspace, kind) = self.cluster.keyspace(key)?;
+        let problem = match kind {
+            _ if values.is_empty() => "has no value",
+            Kind::Register | Kind::Lww => return Ok(()),
+            Kind::Branches if values.len() > 1 => "has siblings, which server vectors would lose",
+            _ if values.len() as u64 > keyspace.max_siblings => {
+                "has more values than `max-siblings`"
+            }
+            _ if size(&[], values) >= RECORD_BYTES => "has siblings of 1 MiB or more",
+            _ => return Ok(()),
+        };
+        Err(refuse(key, problem))
+    }
+
+    /// Gives `key` exactly these values, at the latest with the next flush.
+    pub fn add(&mut self, key: Bytes, values: Vec<Bytes>) -> Result<()> {
+        self.check(&key, &values)?;
+        self.batch_bytes += size(&key, &values);
+        self.batch.insert(key, values);
+        if self.batch.len() >= BATCH_KEYS || self.batch_bytes >= PAGE_BYTES {
+            self.flush()?;
+        }
+        Ok(())
+    }
+
+    /// Returns when all keys added so far are acknowledged.
+    pub fn flush(&mut self) -> Result<()> {
+        retry(|| self.write_batch())?;
+        self.batch.clear();
+        self.batch_bytes = 0;
+        Ok(())
+    }
+
+    fn write_batch(&mut self) -> Result<()> {
+        // Round `n` writes sibling `n` of each key, because a node runs only distinct keys concurrently.
+        let mut rounds = vec![Vec::new(); self.batch.values().map(Vec::len).max().unwrap_or(0)];
+        let mut siblings = Vec::new();
+        for (key, values) in &self.batch {
+            match self.cluster.keyspace(key)?.1 {
+                Kind::Siblings | Kind::Branches => siblings.push((key, values)),
+                _ => rounds[0].push(vec!["SET".into(), key.clone(), values[0].clone()]),
+            }
+        }
+        for window in siblings.chunks(READ_WINDOW) {
+            let reads = window.iter().map(|&(key, _)| vec!["KV.GET".into(), key.clone()]);
+            let replies = self.connection.pipeline(&reads.collect::<Vec<_>>())?;
+            for (&(key, values), reply) in window.iter().zip(&replies) {
+                // Writes with the same context replace what was read, but not each other.
+                let context = context(reply)?;
+                for (round, value) in rounds.iter_mut().zip(values.iter().cloned()) {
+                    let (key, context) = (key.clone(), context.clone());
+                    round.push(vec!["KV.PUT".into(), key, value, "CONTEXT".into(), context]);
+                }
+            }
+        }
+        rounds.iter().try_for_each(|writes| self.connection.pipeline(writes).map(drop))
+    }
+}
+
+/// Copies the context out of a reply to `KV.GET`, so that its values can be freed.
+fn context(reply: &Reply) -> Result<Bytes> {
+    if let Reply::Array(parts) = reply
+        && let Some(Reply::Bulk(context)) = parts.first()
+    {
+        return Ok(Bytes::copy_from_slice(context));
+    }
+    Err(BackupError::Cluster("KV.GET returned no context".to_owned()))
+}

@@ -1,0 +1,103 @@
+//! Writes a batch of restored keys to all their replicas.
+//!
+//! Waiting for all replicas, and not for W, keeps a restore from outrunning the slowest one, and
+//! lets every read see its result.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::future::{join, join_all};
+use tokio::sync::oneshot;
+use tokio::time::timeout_at;
+
+use super::refused;
+use crate::backup::protocol::{BATCH_KEYS, KeyValues, Load};
+use crate::backup::version::{is_restored, restored};
+use crate::config::Level;
+use crate::peer::message::{Answer, Ask, ReplicaWrite};
+use crate::replication::coordinator::Coordinator;
+use crate::replication::request::Failure;
+use crate::replication::version::{Encoded, Kind};
+
+/// The number of keys that are read at once.
+const READ_WINDOW: usize = 64;
+
+/// Returns the number of keys that kept another value.
+pub(super) async fn load(coordinator: &Arc<Coordinator>, load: Load) -> Result<u64, Failure> {
+    if load.keys.len() > BATCH_KEYS {
+        return Err(refused(format!("a batch has at most {BATCH_KEYS} keys")));
+    }
+    let _in_progress = coordinator.grace.enter();
+    let mut records = Vec::new();
+    for window in load.keys.chunks(READ_WINDOW) {
+        for record in join_all(window.iter().map(|it| record_for(coordinator, &load, it))).await {
+            records.extend(record?);
+        }
+    }
+    let uncertain = |problem| Failure::Relayed(format!("UNCERTAIN {problem}"));
+    store(coordinator, &records).await.map_err(uncertain)?;
+    Ok((load.keys.len() - records.len()) as u64)
+}
+
+/// The record to store; `None` if the key has another value.
+async fn record_for(
+    coordinator: &Arc<Coordinator>,
+    load: &Load,
+    KeyValues { key, values }: &KeyValues,
+) -> Result<Option<(Bytes, Encoded)>, Failure> {
+    values.iter().try_for_each(|value| coordinator.fits(key, Some(value)))?;
+    let held = if load.reads_first {
+        coordinator.read(key.clone(), Some(Level::All)).await?
+    } else {
+        None
+    };
+    let record = match held {
+        // An interrupted restore may have left its record on only some replicas.
+        Some(held) if held.has_value() => {
+            Some(held).filter(|it| is_restored(load.archive, it) && it.values() == *values)
+        }
+        tombstone => {
+            let kind = Kind::of(&coordinator.placement.home(key).settings);
+            let record = restored(load.archive, kind, values, tombstone.as_ref());
+            Some(record.ok_or_else(|| refused("the keyspace cannot hold this number of values"))?)
+        }
+    };
+    Ok(record.map(|record| (key.clone(), Encoded::of(record))))
+}
+
+/// Ends within one request deadline, on which membership changes rely.
+async fn store(coordinator: &Coordinator, records: &[(Bytes, Encoded)]) -> Result<(), String> {
+    let Coordinator { replica, peers, .. } = coordinator;
+    let (deadline, placement) = (coordinator.deadline(), coordinator.placement.now());
+    let (mut local, mut remote) = (Vec::new(), Vec::new());
+    for (key, record) in records {
+        let home = placement.home(key);
+        if home.owners.iter().all(|owner| placement.is_dead(owner)) {
+            return Err("all replicas of a key were declared dead".to_owned());
+        }
+        for owner in home.owners.iter().filter(|owner| !placement.is_dead(owner)) {
+            if owner == placement.me() {
+                let (sender, receiver) = oneshot::channel();
+                replica.begin_join(home, key, record.clone(), |result| drop(sender.send(result)));
+                local.push(receiver);
+                continue;
+            }
+            let (key, record) = (key.clone(), record.bytes().clone());
+            let write = Ask::Write(ReplicaWrite { key, record, held_for: None });
+            remote.push(async move {
+                match peers.call(owner, write, deadline).await {
+                    Ok(Answer::Done(_)) => Ok(()),
+                    Ok(_) => Err(format!("{owner}: unexpected reply")),
+                    Err(error) => Err(format!("{owner}: {error}")),
+                }
+            });
+        }
+    }
+    replica.lead();
+    let (local, remote) =
+        join(timeout_at(deadline.into(), join_all(local)), join_all(remote)).await;
+    for result in local.map_err(|_| "the disk was too slow")? {
+        result.map_err(|_| "the engine was closed")?.map_err(|error| error.to_string())?;
+    }
+    remote.into_iter().collect()
+}
