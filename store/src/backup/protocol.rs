@@ -9,7 +9,7 @@ use prost::{Message, Oneof};
 use crate::replication::version::Kind;
 
 /// A page of a scan, or a batch of writes, ends with the entry that brings it to this size.
-pub(crate) const PAGE_BYTES: usize = 512 << 10;
+pub(crate) const PAGE_BYTES: usize = 256 << 10;
 /// The most keys in a batch of writes, all of which share one request deadline.
 pub(crate) const BATCH_KEYS: usize = 512;
 

@@ -53,8 +53,8 @@ impl Restore {
     /// kept another value instead. After an error, check and run it again.
     pub fn run(&self, mut archive: ArchiveReader<impl Read>) -> Result<u64> {
         let (mut connection, mut kept) = (Connection::to(self.cluster.address), 0);
-        while let Some(load) = self.next_batch(&mut archive)? {
-            kept += retry(|| connection.call::<u64>(Operation::Load(load.clone())))?;
+        while let Some(batch) = self.next_batch(&mut archive)? {
+            kept += self.write(&mut connection, &batch)?;
         }
         if archive.id() != self.archive {
             return Err(BackupError::Archive("the archive changed during the restore".to_owned()));
@@ -62,7 +62,24 @@ impl Restore {
         Ok(kept)
     }
 
-    fn next_batch(&self, archive: &mut ArchiveReader<impl Read>) -> Result<Option<Load>> {
+    /// Halves the batch after each failure, because a slow replica may not store it within a deadline.
+    fn write(&self, connection: &mut Connection, mut batch: &[KeyValues]) -> Result<u64> {
+        let Restore { archive, reads_first, .. } = *self;
+        let (mut count, mut kept) = (batch.len(), 0);
+        while !batch.is_empty() {
+            count = count.min(batch.len());
+            kept += retry(|| {
+                let load = Load { archive, reads_first, keys: batch[..count].to_vec() };
+                connection
+                    .call::<u64>(Operation::Load(load))
+                    .inspect_err(|_| count = count.div_ceil(2))
+            })?;
+            batch = &batch[count..];
+        }
+        Ok(kept)
+    }
+
+    fn next_batch(&self, archive: &mut ArchiveReader<impl Read>) -> Result<Option<Vec<KeyValues>>> {
         let (mut keys, mut bytes) = (Vec::new(), 0);
         while keys.len() < BATCH_KEYS
             && bytes < PAGE_BYTES
@@ -71,8 +88,7 @@ impl Restore {
             bytes += size(&key, &values);
             keys.push(KeyValues { key, values });
         }
-        let Restore { archive, reads_first, .. } = *self;
-        Ok((!keys.is_empty()).then_some(Load { archive, reads_first, keys }))
+        Ok((!keys.is_empty()).then_some(keys))
     }
 
     fn next_selected(&self, archive: &mut ArchiveReader<impl Read>) -> Result<Option<Entry>> {

@@ -69,12 +69,17 @@ async fn record_for(
 async fn store(coordinator: &Coordinator, records: &[(Bytes, Encoded)]) -> Result<(), String> {
     let Coordinator { replica, peers, .. } = coordinator;
     let (deadline, placement) = (coordinator.deadline(), coordinator.placement.now());
+    for (key, _) in records {
+        if let Some((keyspace, _)) = placement.fence(key) {
+            return Err(format!("keyspace `{keyspace}` is being changed"));
+        }
+        if placement.home(key).owners.iter().all(|owner| placement.is_dead(owner)) {
+            return Err("all replicas of a key were declared dead".to_owned());
+        }
+    }
     let (mut local, mut remote) = (Vec::new(), Vec::new());
     for (key, record) in records {
         let home = placement.home(key);
-        if home.owners.iter().all(|owner| placement.is_dead(owner)) {
-            return Err("all replicas of a key were declared dead".to_owned());
-        }
         for owner in home.owners.iter().filter(|owner| !placement.is_dead(owner)) {
             if owner == placement.me() {
                 let (sender, receiver) = oneshot::channel();

@@ -11,9 +11,9 @@ use bytes::Bytes;
 use prost::Message;
 
 use super::refused;
-use crate::background::give_way;
 use crate::backup::protocol::{PAGE_BYTES, Page, Scan, StoredRecord};
 use crate::cluster::placement::Placement;
+use crate::cluster::topology::Fence;
 use crate::peer::grace::Entered;
 use crate::replication::coordinator::Coordinator;
 use crate::replication::handoff::hint_parts;
@@ -117,7 +117,7 @@ async fn expire(open: Weak<Mutex<ById>>) {
     }
 }
 
-/// Leaves out records that clients cannot read, because their key now belongs to another keyspace.
+/// Leaves out records of keyspaces that were dropped, or are being purged.
 fn read_page(snapshot: &Snapshot, placement: &Placement, from: &[u8]) -> Result<Page, Failure> {
     let is_hints = from.starts_with(&layout::hints_start());
     let end = if is_hints { layout::hints_end() } else { layout::data_end() };
@@ -138,12 +138,12 @@ fn read_page(snapshot: &Snapshot, placement: &Placement, from: &[u8]) -> Result<
         };
         let (key, record) = parts.ok_or_else(invalid)?;
         let home = placement.home(&key);
-        if keyspace.is_none_or(|name| *name == *home.keyspace) {
+        let is_purged = matches!(placement.fence(&key), Some((_, Fence::Purging)));
+        if !is_purged && keyspace.is_none_or(|name| *name == *home.keyspace) {
             let place = if is_hints { layout::data(&home.keyspace, &key) } else { stored };
             records.push(StoredRecord { place, record });
         }
         range.advance().map_err(refused)?;
-        give_way();
     }
     Ok(Page { records, next: None })
 }

@@ -259,6 +259,20 @@ async fn a_hint_that_is_handed_over_during_a_backup_is_in_it() {
 
 #[tokio::test]
 #[ignore = "slow tier"]
+async fn a_restore_retries_until_a_partitioned_replica_has_all_keys() {
+    let fleet = Fleet::start(2, &keyspaces(2)).await;
+    let checked = check(&fleet, |_| ()).await.unwrap();
+    fleet.cut_off(2, true);
+    let heal = async {
+        fleet.until_info(1, "nodes_down", "1").await;
+        fleet.cut_off(2, false);
+    };
+    assert_eq!(tokio::join!(run(checked), heal).0, 0);
+    assert_eq!(stored(&fleet).await, contents(VERSION_1).unwrap());
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
 async fn a_key_that_moves_during_a_backup_is_in_it() {
     let mut fleet = Fleet::start(2, "").await;
     let key = key_of(&fleet, 2, "k").await;

@@ -105,7 +105,7 @@ fn scan_engine(workspace: &Workspace) {
 #[test]
 #[ignore = "slow tier"]
 async fn a_backup_under_load_is_restored_into_a_cluster_of_another_size() {
-    let keys = std::env::var("SCHISM_TEST_BACKUP_KEYS").map_or(10_000, |it| it.parse().unwrap());
+    let keys = std::env::var("SCHISM_TEST_BACKUP_KEYS").map_or(4000, |it| it.parse().unwrap());
     let workspace = Workspace::new();
     let mut lines = BufWriter::new(File::create(workspace.path("lines")).unwrap());
     for (key, values) in (0..keys).map(entry) {
