@@ -117,7 +117,8 @@ fn way_on(source: &ReplicaError) -> &'static str {
              Otherwise `schism store salvage` recovers what is readable. `schism store verify` lists all damage"
         }
         ReplicaError::Moved { .. } | ReplicaError::Kind { .. } => {
-            ". Start it with the keyspaces that it had before, and change them with `schism store keyspace`"
+            ". Start it with the keyspaces that it had before, and change them with `schism store keyspace`. \
+             If the other members have taken writes with the new ones, `schism store recover` sets these records aside"
         }
         _ => "",
     }

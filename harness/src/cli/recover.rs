@@ -25,7 +25,8 @@ const STEPS: &str = "\
 2. Give their files the same `members:`, which list only them, and an `n` that they can hold.
 3. Run this command for each of them, and start them.
 
-It also lets a node start whose directory the others refuse as an old copy.";
+It also lets a node start whose directory the others refuse as an old copy, or that
+has records which do not match its keyspaces. Such records are moved to a file.";
 
 /// Runs the command.
 pub(super) fn recover(arguments: &RecoverArguments) -> Result<u8, Failure> {

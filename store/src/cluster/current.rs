@@ -3,6 +3,7 @@
 //! Work that must see one placement from its beginning to its end takes a [snapshot](CurrentPlacement::now).
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 
@@ -16,12 +17,18 @@ pub struct CurrentPlacement {
     now: Arc<ArcSwap<Placement>>,
     /// The placement before the last change, until that has settled.
     former: Arc<ArcSwapOption<Placement>>,
+    is_confirmed: Arc<AtomicBool>,
 }
 
 impl From<Arc<Placement>> for CurrentPlacement {
     fn from(placement: Arc<Placement>) -> CurrentPlacement {
         let me = placement.me().clone();
-        CurrentPlacement { me, now: Arc::new(ArcSwap::new(placement)), former: Arc::default() }
+        CurrentPlacement {
+            me,
+            now: Arc::new(ArcSwap::new(placement)),
+            former: Arc::default(),
+            is_confirmed: Arc::new(true.into()),
+        }
     }
 }
 
@@ -52,6 +59,16 @@ impl CurrentPlacement {
     pub fn takes(&self, home: &Home, key: &[u8]) -> bool {
         let was_mine = || self.former.load().as_ref().is_some_and(|it| it.home(key).is_mine);
         home.is_mine || was_mine()
+    }
+
+    /// Whether this is known to be the placement of the cluster. A node with a new directory has only
+    /// its file, which may be outdated, until it reaches a member.
+    pub(crate) fn is_confirmed(&self) -> bool {
+        self.is_confirmed.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_confirmed(&self, is_confirmed: bool) {
+        self.is_confirmed.store(is_confirmed, Ordering::Relaxed);
     }
 
     /// Replaces the placement.

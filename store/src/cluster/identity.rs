@@ -326,7 +326,7 @@ impl Identity {
             && stored.current != *agreed
         {
             stored.current = agreed.clone();
-            (stored.is_edit_pending, stored.before_edit) = (false, None);
+            stored.pending_edit = None;
         }
         (self.map, self.votes) = (Some(map), Votes::default());
     }

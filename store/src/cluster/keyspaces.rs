@@ -90,50 +90,37 @@ impl Keyspaces {
 pub struct StoredKeyspaces {
     /// The keyspaces of the cluster.
     pub current: Keyspaces,
-    /// The digest of the file's keyspaces at the last start. Another one means that the file was edited.
-    pub file: u64,
-    /// Whether the file was edited while the cluster ran. The edit is applied once all files have it.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_edit_pending: bool,
-    /// The digest of the keyspaces before an edit that not all members are known to have made.
+    /// Those of the file at the last start. They lack the changes that were made online.
+    pub file: Keyspaces,
+    /// The result of an edit that was made while the cluster ran. It is applied once all members have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub before_edit: Option<u64>,
+    pub pending_edit: Option<Keyspaces>,
 }
 
 /// Chooses the keyspaces of a starting node. `running` are those of the members that answered it.
 ///
-/// The file counts only if it is new or was edited, and the running members do not contradict it.
+/// An entry of the file counts only if it is new or was edited, and the running members do not contradict it.
 pub fn choose(
     file: &Keyspaces,
     stored: Option<&StoredKeyspaces>,
     running: &[Keyspaces],
 ) -> StoredKeyspaces {
-    let contradiction = running.first().filter(|_| !running.contains(file));
-    let digest = file.digest();
-    let from_file = StoredKeyspaces {
-        current: file.clone(),
-        file: digest,
-        is_edit_pending: false,
-        before_edit: None,
+    let using = |current: &Keyspaces, pending_edit| StoredKeyspaces {
+        current: current.clone(),
+        file: file.clone(),
+        pending_edit,
     };
-    let Some(stored) = stored.cloned() else {
-        return StoredKeyspaces { current: contradiction.unwrap_or(file).clone(), ..from_file };
+    let Some(stored) = stored else {
+        return using(running.first().filter(|_| !running.contains(file)).unwrap_or(file), None);
     };
-    if stored.current == *file {
-        StoredKeyspaces { before_edit: stored.before_edit, ..from_file }
-    } else if stored.file == digest && !stored.is_edit_pending_and_made(file, running) {
-        stored
-    } else if contradiction.is_some() {
-        StoredKeyspaces { file: digest, is_edit_pending: true, ..stored }
+    let edits = stored.file.changed(file);
+    let before = stored.pending_edit.as_ref().unwrap_or(&stored.current).clone();
+    let edited = edits.iter().fold(before, |it, name| it.with(name, file.get(name).cloned()));
+    let is_first_to_start = running.is_empty() && !edits.is_empty();
+    if edited == stored.current || running.contains(&edited) || is_first_to_start {
+        using(&edited, None)
     } else {
-        StoredKeyspaces { before_edit: Some(stored.current.digest()), ..from_file }
-    }
-}
-
-impl StoredKeyspaces {
-    /// Whether the other files got the pending edit while the cluster was stopped.
-    fn is_edit_pending_and_made(&self, file: &Keyspaces, running: &[Keyspaces]) -> bool {
-        self.is_edit_pending && running.contains(file)
+        using(&stored.current, Some(edited))
     }
 }
 
@@ -155,7 +142,7 @@ mod tests {
         assert_eq!(choose(&new, Some(&stored), &[]).current, new);
         assert_eq!(choose(&new, Some(&stored), from_ref(&new)).current, new);
         let waiting = choose(&new, Some(&stored), from_ref(&old));
-        assert!(waiting.current == old && waiting.is_edit_pending);
+        assert!(waiting.current == old && waiting.pending_edit.as_ref() == Some(&new));
         assert_eq!(choose(&new, Some(&waiting), &[]), waiting, "the other files may lack the edit");
         assert_eq!(choose(&new, Some(&waiting), from_ref(&new)).current, new);
         assert_eq!(choose(&old, Some(&waiting), from_ref(&old)), stored);
@@ -167,5 +154,11 @@ mod tests {
         let stored = StoredKeyspaces { current: new.clone(), ..choose(&old, None, &[]) };
         assert_eq!(choose(&old, Some(&stored), &[]).current, new);
         assert_eq!(choose(&old, None, from_ref(&new)).current, new, "with a new disk");
+        let with_b = |it: Keyspaces| it.with("b", Some(Keyspace::default()));
+        assert_eq!(
+            choose(&with_b(old), Some(&stored), &[]).current,
+            with_b(new),
+            "with an unrelated edit"
+        );
     }
 }

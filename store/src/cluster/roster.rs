@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::ring::NodeId;
 
 /// How many addresses, starts and directories of a member are remembered. They must fit into a handshake.
-const REMEMBERED: usize = 4;
+const REMEMBERED: usize = 6;
 
 /// How far a data directory has got with removing records.
 ///
@@ -54,12 +54,13 @@ impl Roster {
         *self == Roster::default()
     }
 
-    /// Returns the address at which to dial `node`, which has the one `listed` in the file or the map.
+    /// The addresses at which to dial `node` in turn, which has the one `listed` in the file or the map.
     ///
-    /// An address that the member has left gives way to its latest. Any other stays: it may be a proxy.
-    pub(crate) fn address(&self, node: &NodeId, listed: SocketAddr) -> SocketAddr {
-        let addresses = self.members.get(node).map_or(&[][..], |it| &it.addresses);
-        addresses.last().copied().filter(|_| addresses.contains(&listed)).unwrap_or(listed)
+    /// If it has ever listened there, it may have moved. Otherwise that may be a proxy, which is not bypassed.
+    pub(crate) fn addresses_of(&self, node: &str, listed: SocketAddr) -> Vec<SocketAddr> {
+        let history = self.members.iter().find(|(name, _)| name.as_str() == node);
+        let history = history.map(|(_, it)| &it.addresses).filter(|it| it.contains(&listed));
+        history.map_or_else(|| vec![listed], |it| it.iter().rev().copied().collect())
     }
 }
 
@@ -77,6 +78,24 @@ pub struct MemberHistory {
 }
 
 impl MemberHistory {
+    /// Adds what a third member remembers, which may be older than what is known here.
+    pub fn merge(&mut self, addresses: &[SocketAddr], checkpoints: &[Checkpoint]) {
+        for address in addresses.iter().rev() {
+            if self.addresses.len() < REMEMBERED && !self.addresses.contains(address) {
+                self.addresses.insert(0, *address);
+            }
+        }
+        for checkpoint in checkpoints.iter().rev() {
+            if let Some(known) =
+                self.checkpoints.iter_mut().find(|it| it.directory == checkpoint.directory)
+            {
+                known.removals = known.removals.max(checkpoint.removals);
+            } else if self.checkpoints.len() < REMEMBERED {
+                self.checkpoints.insert(0, *checkpoint);
+            }
+        }
+    }
+
     /// Records the report of a running member.
     pub fn record(&mut self, boot: u64, checkpoint: Checkpoint) {
         push_latest(&mut self.boots, boot);
@@ -94,11 +113,14 @@ impl MemberHistory {
     }
 }
 
-/// Makes `value` the last entry of `history`, and forgets the oldest of too many.
+/// Makes `value` the last entry of `history`, and forgets an old one of too many. The first stays,
+/// because files may still list the first address.
 pub(crate) fn push_latest<T: PartialEq>(history: &mut Vec<T>, value: T) {
     history.retain(|it| *it != value);
     history.push(value);
-    history.drain(..history.len().saturating_sub(REMEMBERED));
+    if history.len() > REMEMBERED {
+        history.remove(1);
+    }
 }
 
 /// Whether other nodes can dial `address` as it is.
@@ -122,13 +144,19 @@ mod tests {
         history.record(2, at(8, 1));
         assert!(at(7, 2).is_behind(&history.checkpoints));
         assert!(!at(9, 0).is_behind(&history.checkpoints), "an empty disk is always welcome");
+        let mut on_new_disk = MemberHistory::default();
+        on_new_disk.merge(&[], &history.checkpoints);
+        assert_eq!(on_new_disk.checkpoints, history.checkpoints);
     }
 
     #[test]
-    fn a_former_address_is_replaced_and_a_proxy_is_kept() {
+    fn a_member_is_dialled_at_all_its_addresses_unless_it_has_a_proxy() {
         let [old, new, proxy] = [1, 2, 3].map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
         let (mut roster, node) = (Roster::default(), NodeId::new("n2").unwrap());
-        roster.members.entry(node.clone()).or_default().addresses = vec![old, new];
-        assert_eq!([old, new, proxy].map(|it| roster.address(&node, it)), [new, new, proxy]);
+        roster.members.entry(node).or_default().addresses = vec![old, new];
+        assert_eq!(
+            [old, proxy].map(|it| roster.addresses_of("n2", it)),
+            [vec![new, old], vec![proxy]]
+        );
     }
 }

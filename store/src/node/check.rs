@@ -45,8 +45,14 @@ pub fn check(config: &Config) -> Result<(), ConfigError> {
     if complaints.is_empty() { Ok(()) } else { Err(ConfigError(complaints)) }
 }
 
-/// Validates the keyspaces of `config` against its members.
-pub(super) fn keyspaces(config: &Config, complaints: &mut Vec<String>) {
+/// Validates the keyspaces of `config` for a cluster with these `members`.
+pub(super) fn keyspaces_of(config: &Config, members: Vec<Member>) -> Result<(), ConfigError> {
+    let mut complaints = Vec::new();
+    keyspaces(&Config { members, join: false, ..config.clone() }, &mut complaints);
+    if complaints.is_empty() { Ok(()) } else { Err(ConfigError(complaints)) }
+}
+
+fn keyspaces(config: &Config, complaints: &mut Vec<String>) {
     let mut centres: BTreeMap<&str, usize> = BTreeMap::new();
     for member in config.members.iter().filter(|member| member.weight > 0) {
         *centres.entry(&member.datacentre).or_default() += 1;

@@ -8,6 +8,7 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio_util::task::TaskTracker;
 
 use super::incarnation::Incarnation;
+use super::mismatched::Certainty;
 use super::settings::Settings;
 use super::{claim, directory, incarnation, leftovers, maps, mismatched};
 use crate::bug::Bug;
@@ -73,11 +74,15 @@ pub(super) async fn coordinator(
     let life = incarnation::begin(&**engine, &*clock, random, last_boot).await?;
     // Must come before the directory records a topology that its records do not match.
     let replica = open_replica(engine, &placement, &settings, life).await?;
+    let is_confirmed = settings.map.is_some()
+        || (settings.found.is_none() && settings.certainty == Certainty::Confirmed);
     let (file, identity) = directory::enter(config, engine, topology, settings, life).await?;
     let stats = Arc::new(Stats::default());
     let file = Arc::new(file);
     let peers = Arc::new(dial(config, &identity, &file));
     let others: Vec<NodeId> = peers.nodes();
+    let has_met_members = identity.state != State::New || !identity.roster.members.is_empty();
+    placement.set_confirmed(is_confirmed || has_met_members || others.is_empty());
     let catch_up = directory::catch_up(&identity, config.limits, &placement.get());
     let replica = replica.with_clock(clock.clone()).catching_up(catch_up);
     let is_settled = identity.state == State::Settled;
@@ -137,12 +142,13 @@ fn dial(config: &Config, identity: &Identity, file: &Arc<IdentityFile>) -> Peers
         _ => false,
     };
     let weak = Arc::downgrade(file);
-    let introduce = move |hello: &mut Hello| {
-        let Some(file) = weak.upgrade() else { return };
+    let introduce = move |hello: &mut Hello, listed| {
+        let Some(file) = weak.upgrade() else { return vec![listed] };
         file.read(|identity| {
             hello.epoch = identity.epoch();
             hello.introduction = Some(maps::introduction(identity, &hello.to));
-        });
+            identity.roster.addresses_of(&hello.to, listed)
+        })
     };
     let config = Config { members: maps::dialled_members(config, identity), ..config.clone() };
     let known = (identity.born, identity.epoch());

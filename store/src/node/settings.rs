@@ -1,14 +1,14 @@
 //! Decides with which map and keyspaces a node starts, from its file, its data directory and the running
 //! members. It writes nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use futures_util::future::try_join_all;
 
 use super::join::{self, ANSWER_TIMEOUT, CONNECT_TIMEOUT, ClusterState};
 use super::mismatched::Certainty;
-use super::{StartError, directory, maps};
+use super::{StartError, check, directory, maps, recovery};
 use crate::cluster::identity::Identity;
 use crate::cluster::keyspaces::{self, Keyspaces, StoredKeyspaces};
 use crate::cluster::map::ClusterMap;
@@ -27,7 +27,7 @@ pub(super) struct Settings {
 }
 
 /// The members that have answered, by name.
-type Running = BTreeMap<String, ClusterState>;
+pub(super) type Running = BTreeMap<String, ClusterState>;
 
 impl Settings {
     /// Resolves the settings of a node whose directory has the identity `found`.
@@ -88,10 +88,10 @@ impl Settings {
         let running =
             if must_ask { query_members(file, Some(&identity)).await? } else { Running::new() };
         let wanted = Keyspaces::of(file);
-        if let Some(map) = recovered_map(file, &identity, &running)? {
-            let keyspaces = keyspaces::choose(&wanted, None, &[]);
-            let certainty = certainty(&identity, &wanted);
-            return Ok(Settings { found: Some(identity), map: Some(map), keyspaces, certainty });
+        if identity.accept_loss
+            && let Some(settings) = recovery::settings(file, &identity, &running)?
+        {
+            return Ok(settings);
         }
         refuse_rolling_membership_change(file, &identity, &running)?;
         let mut map = identity.map.clone();
@@ -106,6 +106,11 @@ impl Settings {
         let keyspaces = keyspaces::choose(&wanted, identity.keyspaces.as_ref(), &in_use);
         if let Some(agreed) = map.as_mut().and_then(|map| map.keyspaces.as_mut()) {
             agreed.clone_from(&keyspaces.current);
+        }
+        if let Some(map) = &map
+            && identity.keyspaces.as_ref().is_some_and(|it| it.current != keyspaces.current)
+        {
+            check::keyspaces_of(&keyspaces.current.applied_to(file), map.members.clone())?;
         }
         // The votes stay, because the epoch does.
         identity.map.clone_from(&map);
@@ -126,8 +131,8 @@ fn keyspaces_of(running: &Running) -> Vec<Keyspaces> {
 
 /// Whether the file has changed since the last start in a way that concerns other members.
 fn is_edited(file: &Config, identity: &Identity) -> bool {
-    let digest = Keyspaces::of(file).digest();
-    identity.keyspaces.as_ref().is_some_and(|it| it.file != digest || it.is_edit_pending)
+    let wanted = Keyspaces::of(file);
+    identity.keyspaces.as_ref().is_some_and(|it| it.file != wanted || it.pending_edit.is_some())
         || identity.addresses.last().is_some_and(|it| *it != own_entry(file).peer)
         || ring_before_edit(file, identity).is_some()
 }
@@ -156,35 +161,12 @@ fn refuse_rolling_membership_change(
     }
 }
 
-/// The map without the members that the file leaves out, if an operator has accepted their loss.
-fn recovered_map(
-    file: &Config,
-    identity: &Identity,
-    running: &Running,
-) -> Result<Option<ClusterMap>, StartError> {
-    let is_listed = |node: &str| file.members.iter().any(|it| it.node == node);
-    if !identity.accept_loss {
-        return Ok(None);
-    }
-    if let Some(node) = running.keys().find(|node| !is_listed(node)) {
-        return Err(StartError::Join(format!(
-            "`{node}` is running, and a recovery would drop it: list all surviving members in `members:`"
-        )));
-    }
-    let map = identity.map.as_ref().filter(|map| !map.members.iter().all(|it| is_listed(&it.node)));
-    Ok(map.map(|map| map.recovered(file.members.clone(), Keyspaces::of(file))))
-}
-
 fn certainty(identity: &Identity, chosen: &Keyspaces) -> Certainty {
     let has_same_names =
         |it: &Topology| it.keyspaces.keys().eq(chosen.iter().map(|(name, _)| name));
     match &identity.keyspaces {
-        Some(stored)
-            if stored.current == *chosen || stored.before_edit == Some(chosen.digest()) =>
-        {
-            Certainty::Confirmed
-        }
-        None if identity.accept_loss => Certainty::Confirmed,
+        _ if identity.accept_loss => Certainty::Confirmed,
+        Some(stored) if stored.current == *chosen => Certainty::Confirmed,
         None if identity.topologies.last().is_some_and(has_same_names) => Certainty::Names,
         _ => Certainty::Unconfirmed,
     }
@@ -194,11 +176,15 @@ fn certainty(identity: &Identity, chosen: &Keyspaces) -> Certainty {
 async fn query_members(file: &Config, identity: Option<&Identity>) -> Result<Running, StartError> {
     let known = identity.map(|identity| maps::dialled_members(file, identity)).unwrap_or_default();
     let others = file.members.iter().chain(&known).filter(|it| it.node != file.node);
-    let others: BTreeMap<&str, SocketAddr> = others.map(|it| (it.node.as_str(), it.peer)).collect();
+    let roster = identity.map(|it| it.roster.clone()).unwrap_or_default();
+    let mut targets: BTreeSet<(&str, SocketAddr)> = BTreeSet::new();
+    for Member { node, peer, .. } in others {
+        targets.extend(roster.addresses_of(node, *peer).into_iter().map(|at| (node.as_str(), at)));
+    }
     let checkpoint = identity.filter(|it| !it.accept_loss).and_then(|it| it.checkpoint);
     // In a new cluster the others are starting too, and may be unable to answer yet.
     let limit = if identity.is_some() || file.join { ANSWER_TIMEOUT } else { CONNECT_TIMEOUT };
-    let queries = others.into_iter().map(|member| async move {
+    let queries = targets.into_iter().map(|member| async move {
         let introduction = Introduction { checkpoint, ..Introduction::default() };
         let state = join::query(file, member, introduction, limit).await?;
         Ok::<_, StartError>(state.map(|state| (member.0.to_owned(), state)))

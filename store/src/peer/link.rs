@@ -224,9 +224,10 @@ impl Line {
     async fn keep(self) {
         let mut pause = self.timing().pause.0;
         let mut told = String::new();
-        let mut duplicates = 0;
+        let (mut duplicates, mut failures) = (0, 0);
         while !self.is_closed() {
-            let opened = self.open().await;
+            let opened = self.open(failures).await;
+            failures = if opened.is_ok() { 0 } else { failures + 1 };
             self.end_if_duplicate(opened.as_ref().err(), &mut duplicates);
             match opened {
                 Ok(frames) => {
@@ -252,7 +253,7 @@ impl Line {
             Some(HandshakeError::Refused(refusal)) => refusal.strip_prefix(DUPLICATE),
             _ => None,
         };
-        *count = why.map_or(0, |_| *count + 1);
+        *count = error.map_or(0, |_| *count + u32::from(why.is_some()));
         if let Some(why) = why.filter(|_| *count >= DUPLICATE_REFUSALS) {
             self.vetting.end.send_replace(Some(format!("{} refused it: {why}", self.hello.to)));
         }
@@ -288,11 +289,11 @@ impl Line {
         *told = said;
     }
 
-    async fn open(&self) -> Result<Frames, HandshakeError> {
+    async fn open(&self, failures: usize) -> Result<Frames, HandshakeError> {
         let opened = timeout(self.timing().dial, async {
-            let stream = TcpStream::connect(self.address).await?;
             let mut hello = Hello { epoch: self.vetting.epoch(), ..self.hello.clone() };
-            (self.vetting.introduce)(&mut hello);
+            let addresses = (self.vetting.introduce)(&mut hello, self.address);
+            let stream = TcpStream::connect(addresses[failures % addresses.len()]).await?;
             let (frames, born) = greet(stream, &hello).await?;
             let is_outdated = (self.vetting.is_outdated)(&self.hello.to, born);
             if is_outdated { Err(HandshakeError::Outdated) } else { Ok(frames) }

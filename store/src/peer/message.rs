@@ -10,7 +10,7 @@ use bytes::Bytes;
 pub use super::ballots::{AskVote, TellMap, TellVote};
 pub use super::copies::{AskCopies, Copies};
 pub use super::holdings::{Holdings, TellHoldings};
-pub use super::status::{Introduction, Status};
+pub use super::status::{Introduction, RosterEntry, Status};
 pub use super::update::ReplicaUpdate;
 
 /// The refusal of a request that this release does not know. Every release answers with this text.

@@ -50,7 +50,13 @@ impl Peers {
         (born, epoch): (u64, u64),
         is_outdated: IsOutdated,
     ) -> Result<Peers, NameError> {
-        Peers::dial_introduced(config, timing, (born, epoch), is_outdated, Arc::new(|_| {}))
+        Peers::dial_introduced(
+            config,
+            timing,
+            (born, epoch),
+            is_outdated,
+            Arc::new(|_, listed| vec![listed]),
+        )
     }
 
     /// [`Peers::dial_from`] for a node that adds its state to each handshake.

@@ -48,7 +48,7 @@ pub struct Status {
     /// The keyspaces of which it knows that any member has had a record.
     #[prost(string, repeated, tag = "3")]
     pub used: Vec<String>,
-    /// The digest of the keyspaces in its file, if that was edited while the cluster ran.
+    /// The digest of the keyspaces that an edit of its file asks for, while the cluster has others.
     #[prost(fixed64, optional, tag = "4")]
     pub pending_edit: Option<u64>,
     /// Its votes on the next map as YAML; empty if there are none.
@@ -63,4 +63,22 @@ pub struct Status {
     /// What it must do before the next step of a change, in words; empty if nothing.
     #[prost(string, tag = "8")]
     pub backlog: String,
+    /// What it remembers of the other members, for a receiver that has a new disk or cannot reach them.
+    #[prost(message, repeated, tag = "9")]
+    pub roster: Vec<RosterEntry>,
+}
+
+/// A [`MemberHistory`](crate::cluster::roster::MemberHistory) on the wire.
+#[derive(Clone, PartialEq, prost::Message)]
+#[non_exhaustive]
+pub struct RosterEntry {
+    /// The member.
+    #[prost(string, tag = "1")]
+    pub node: String,
+    /// The addresses at which it has listened for other nodes.
+    #[prost(string, repeated, tag = "2")]
+    pub addresses: Vec<String>,
+    /// The highest checkpoint of each of its directories.
+    #[prost(message, repeated, tag = "3")]
+    pub checkpoints: Vec<Checkpoint>,
 }

@@ -1,6 +1,7 @@
 //! Decides whether nodes with outdated data directories take part in the cluster.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -8,8 +9,9 @@ use tokio::sync::watch;
 
 use super::frame::Hello;
 
-/// Adds the current state of this node to a handshake.
-pub(super) type Introduce = Arc<dyn Fn(&mut Hello) + Send + Sync>;
+/// Adds the current state of this node to a handshake. Returns the addresses at which to look for the
+/// receiver in turn, given its listed one.
+pub(super) type Introduce = Arc<dyn Fn(&mut Hello, SocketAddr) -> Vec<SocketAddr> + Send + Sync>;
 
 /// Returns whether a member has been removed from the cluster since its data directory was created
 /// by the start with this number.
@@ -41,7 +43,7 @@ impl Vetting {
         Vetting {
             end,
             is_outdated,
-            introduce: Arc::new(|_| {}),
+            introduce: Arc::new(|_, listed| vec![listed]),
             refused_by: Arc::default(),
             others,
             epoch: Arc::default(),

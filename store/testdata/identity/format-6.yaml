@@ -2,8 +2,8 @@
 format: 6
 cluster: demo
 node: n1
-born: 1798591619926818
-boot: 1798591619926818
+born: 1798592514154970
+boot: 1798592514154970
 state: complete
 topologies:
 - members:
@@ -96,11 +96,16 @@ keyspaces:
       n: 1
       r: 1
       w: 1
-  file: 14821853391373580171
+  file:
+    default:
+      policy: lww
+      n: 1
+      r: 1
+      w: 1
 checkpoint:
-  directory: 3252161759010396563
+  directory: 1383317484502110268
   removals: 0
-lock-ctime: 1798591619896708792
+lock-ctime: 1798592514124714106
 addresses:
 - 127.0.0.1:26101
 roster:
@@ -111,7 +116,7 @@ roster:
       addresses:
       - 127.0.0.1:26102
       boots:
-      - 1798591620264418
+      - 1798592514258245
       checkpoints:
-      - directory: 10117177067835782345
+      - directory: 17528341690313165749
         removals: 0

@@ -25,9 +25,14 @@ const OLD_COPY: &str = "its data directory is an old copy, and would bring back 
 impl Maps {
     /// Returns why a member must not connect, or else records its introduction.
     pub(in crate::node) fn vet(&self, hello: &Hello) -> Option<String> {
-        let (from, introduction) = (NodeId::new(&hello.from).ok()?, hello.introduction.as_ref()?);
+        let Some(introduction) = &hello.introduction else {
+            self.confirm_settings(hello.epoch);
+            return None;
+        };
+        let from = NodeId::new(&hello.from).ok()?;
         if self.is_old_copy(&from, introduction) {
-            return Some(format!("{OUTDATED}{OLD_COPY}"));
+            // Not final, because later reports may overtake a handshake. The node ends once it is dialled.
+            return Some(OLD_COPY.to_owned());
         }
         let own = self.identity.read(|it| it.checkpoint);
         if own.is_some_and(|own| own.is_behind(&introduction.your_checkpoints)) {
@@ -48,14 +53,13 @@ impl Maps {
             ));
         }
         self.record_introduction(&from, introduction);
+        self.confirm_settings(hello.epoch);
         None
     }
 
     fn is_old_copy(&self, node: &NodeId, introduction: &Introduction) -> bool {
         let volatile = self.volatile();
-        // The handshake of a known process may be overtaken by its later reports.
-        let history =
-            volatile.roster.members.get(node).filter(|it| !it.boots.contains(&introduction.boot));
+        let history = volatile.roster.members.get(node);
         history
             .zip(introduction.checkpoint)
             .is_some_and(|(history, it)| it.is_behind(&history.checkpoints))

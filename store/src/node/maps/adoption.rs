@@ -9,7 +9,6 @@ use crate::bug::Bug;
 use crate::cluster::identity::{Identity, State};
 use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::map::ClusterMap;
-use crate::cluster::roster::push_latest;
 use crate::cluster::topology::{Fence, Topology, name};
 use crate::config::{Config, Member};
 use crate::mark::Mark;
@@ -56,7 +55,6 @@ impl Maps {
             )));
             return Ok(());
         }
-        self.record_moves(&map);
         self.requests.add_keyspaces(config.keyspaces.keys());
         let next = placement.now().after(&config, &topology).expect("names were validated");
         let ahead = in_turns(|| replica.read_ahead(&next))?;
@@ -92,23 +90,8 @@ impl Maps {
         Ok(None)
     }
 
-    /// Remembers the addresses that are new in `next`.
-    fn record_moves(&self, next: &ClusterMap) {
-        // The first map may have the addresses of proxies, from the file of its proposer.
-        let Some(current) = self.identity.map() else { return };
-        for member in next.members.iter().filter(|it| it.node != self.file.node) {
-            if !current.members.iter().any(|it| it.node == member.node && it.peer == member.peer) {
-                let roster = &mut self.volatile().roster;
-                push_latest(
-                    &mut roster.members.entry(name(member)).or_default().addresses,
-                    member.peer,
-                );
-            }
-        }
-    }
-
-    /// Updates the links. *Requires* the lock of `identity`, which orders such updates.
-    pub(super) fn dial(&self, identity: &Identity) {
+    /// Updates the links.
+    fn dial(&self, identity: &Identity) {
         let Coordinator { peers, view, .. } = &*self.coordinator;
         let members = dialled_members(&self.file, identity);
         view.set_members(members.iter().map(name));
@@ -116,14 +99,13 @@ impl Maps {
     }
 }
 
-/// The live members, each with the address at which this node dials it: the one in the `file` or else in
-/// the map, unless the member has moved away from there.
+/// The live members, each with its address in the `file`, or else in the map.
 pub(in crate::node) fn dialled_members(file: &Config, identity: &Identity) -> Vec<Member> {
     let map = identity.map.clone().unwrap_or_else(|| ClusterMap::first(file.members.clone()));
     let live = map.members.iter().filter(|member| !map.dead.contains(&name(member)));
     let with_address = |member: &Member| {
         let listed = file.members.iter().find(|it| it.node == member.node).unwrap_or(member);
-        Member { peer: identity.roster.address(&name(member), listed.peer), ..member.clone() }
+        Member { peer: listed.peer, ..member.clone() }
     };
     live.map(with_address).collect()
 }

@@ -10,7 +10,7 @@ use super::{ChangeError, Maps, blocking, text};
 use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::map::{ClusterMap, KeyspaceChange, Phase, Wish};
 use crate::cluster::topology::{DEFAULT_KEYSPACE, Fence, Replication};
-use crate::config::{Config, Keyspace};
+use crate::config::Keyspace;
 use crate::node::check;
 use crate::peer::message::TellMap;
 use crate::replication::coordinator::Coordinator;
@@ -75,14 +75,14 @@ impl Maps {
         self: &Arc<Self>,
         map: &ClusterMap,
     ) -> Result<(), ChangeError> {
-        let edit = self.identity.read(|it| it.keyspaces.clone().filter(|it| it.is_edit_pending));
+        let edit = self.identity.read(|it| it.keyspaces.as_ref()?.pending_edit.clone());
         let Some(edit) = edit.filter(|_| self.is_my_turn(map, Duration::ZERO)) else {
             return Ok(());
         };
-        if !self.all_report(|status| status.pending_edit == Some(edit.file)) {
+        if !self.all_report(|status| status.pending_edit == Some(edit.digest())) {
             return Ok(());
         }
-        let change = KeyspaceChange::new(edit.current, Keyspaces::of(&self.file));
+        let change = KeyspaceChange::new(self.keyspaces(), edit);
         match self.change(Wish::Keyspaces(change), false).await {
             Err(error) if error.may_pass() => return Err(error),
             Err(error) => {
@@ -93,9 +93,8 @@ impl Maps {
             ),
         }
         // One attempt only, or it would begin again after a cancellation.
-        let done = self.update_identity(|it| {
-            it.keyspaces.iter_mut().for_each(|it| it.is_edit_pending = false)
-        });
+        let done = self
+            .update_identity(|it| it.keyspaces.iter_mut().for_each(|it| it.pending_edit = None));
         done.await.map_err(ChangeError::Storage)
     }
 
@@ -107,14 +106,8 @@ impl Maps {
         if change.from != self.keyspaces() {
             return Err(ChangeError::Overtaken);
         }
-        let (members, mut complaints) = (self.current().members, Vec::new());
-        check::keyspaces(
-            &Config { members, join: false, ..change.to.applied_to(&self.file) },
-            &mut complaints,
-        );
-        if !complaints.is_empty() {
-            return invalid(complaints.join("; "));
-        }
+        check::keyspaces_of(&change.to.applied_to(&self.file), self.current().members)
+            .or_else(|error| invalid(error.0.join("; ")))?;
         if change.accept_loss { Ok(()) } else { self.require_empty(change.incompatible()).await }
     }
 

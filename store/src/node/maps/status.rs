@@ -12,10 +12,10 @@ use tokio::time::sleep;
 use super::{Maps, POLL_TIMEOUT, TICK, text};
 use crate::cluster::identity::{Identity, State};
 use crate::cluster::ring::NodeId;
-use crate::cluster::roster::{is_routable, push_latest};
+use crate::cluster::roster::{Roster, is_routable, push_latest};
 use crate::node::settings::own_entry;
 use crate::peer::CallError;
-use crate::peer::message::{Answer, Ask, Introduction, Status, TellMap};
+use crate::peer::message::{Answer, Ask, Introduction, RosterEntry, Status, TellMap};
 use crate::replication::coordinator::Coordinator;
 
 /// While no change is under way, a random member is polled only at every so many ticks.
@@ -38,6 +38,19 @@ pub(in crate::node) fn introduction(identity: &Identity, to: &str) -> Introducti
         your_checkpoints: history.checkpoints,
         your_boots: history.boots,
     }
+}
+
+/// The entries that the member `to` may lack: those of members that have moved or removed records.
+fn roster_entries(roster: &Roster, to: &NodeId) -> Vec<RosterEntry> {
+    let notable = roster.members.iter().filter(|(node, it)| {
+        *node != to && (it.addresses.len() > 1 || it.checkpoints.iter().any(|it| it.removals > 0))
+    });
+    let entries = notable.map(|(node, history)| RosterEntry {
+        node: node.to_string(),
+        addresses: history.addresses.iter().map(ToString::to_string).collect(),
+        checkpoints: history.checkpoints.clone(),
+    });
+    entries.collect()
 }
 
 impl Maps {
@@ -132,8 +145,8 @@ impl Maps {
                 pending_edit: identity
                     .keyspaces
                     .as_ref()
-                    .filter(|it| it.is_edit_pending)
-                    .map(|it| it.file),
+                    .and_then(|it| Some(it.pending_edit.as_ref()?.digest())),
+                roster: roster_entries(&identity.roster, to),
                 votes: if identity.votes.is_empty() {
                     String::new()
                 } else {
@@ -177,7 +190,14 @@ impl Maps {
     async fn receive(self: &Arc<Self>, from: &NodeId, report: &TellMap) -> Result<(), String> {
         if let Some(status) = &report.status {
             self.record_introduction(from, &status.introduction);
-            self.volatile().roster.used.extend(status.used.iter().cloned());
+            let roster = &mut self.volatile().roster;
+            roster.used.extend(status.used.iter().cloned());
+            for entry in &status.roster {
+                let node = NodeId::new(&entry.node).map_err(|error| error.to_string())?;
+                let addresses: Vec<_> =
+                    entry.addresses.iter().filter_map(|it| it.parse().ok()).collect();
+                roster.members.entry(node).or_default().merge(&addresses, &entry.checkpoints);
+            }
         }
         self.volatile().reports.insert(from.clone(), report.clone());
         if let Some(map) = &report.map {
@@ -185,7 +205,15 @@ impl Maps {
                 crate::yaml::parse(map).map_err(|error| format!("no map of a cluster: {error}"))?;
             self.adopt(map).await;
         }
+        self.confirm_settings(report.epoch);
         Ok(())
+    }
+
+    /// Notes that a member with the map of `epoch` is connected, which it is only with the same keyspaces.
+    pub(super) fn confirm_settings(&self, epoch: u64) {
+        if epoch <= self.identity.read(Identity::epoch) {
+            self.coordinator.placement.set_confirmed(true);
+        }
     }
 
     pub(super) fn record_introduction(&self, from: &NodeId, introduction: &Introduction) {

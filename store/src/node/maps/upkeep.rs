@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
 
 use super::status::Survey;
-use super::{Maps, TICK, blocking, introduction};
+use super::{Maps, TICK, blocking};
 use crate::cluster::agreement::Votes;
 use crate::cluster::identity::Identity;
 use crate::node::join::{self, ANSWER_TIMEOUT, ClusterState};
@@ -35,7 +35,7 @@ impl Maps {
                 if Instant::now() >= next_checkpoint && self.advance_checkpoint().await? {
                     next_checkpoint = Instant::now() + CHECKPOINT_INTERVAL;
                 }
-                self.store_reports().await?;
+                self.store_roster().await?;
                 self.follow_stranger().await;
                 let peers = &self.coordinator.peers;
                 if self.identity.read(|it| it.abstains)
@@ -55,7 +55,7 @@ impl Maps {
     /// Before a shutdown: stores and reports what the next tick would have.
     pub(in crate::node) async fn flush(self: &Arc<Self>) {
         self.record_used_keyspaces();
-        if let Err(why) = self.advance_checkpoint().await.and(self.store_reports().await) {
+        if let Err(why) = self.advance_checkpoint().await.and(self.store_roster().await) {
             tracing::warn!("failed to update identity.yaml: {why}");
         }
         self.exchange_with(self.coordinator.peers.nodes(), TellMap::default(), TICK).await;
@@ -80,26 +80,10 @@ impl Maps {
         Ok(true)
     }
 
-    /// Stores the roster, and that all members have the keyspaces of an edit.
-    async fn store_reports(&self) -> Result<(), String> {
+    async fn store_roster(&self) -> Result<(), String> {
         let roster = self.volatile().roster.clone();
         if self.identity.read(|it| it.roster != roster) {
             self.update_identity(|it| it.roster = roster).await?;
-            self.identity.read(|it| {
-                if it.map.as_ref().is_none_or(|map| map.has_member(&self.file.node)) {
-                    self.dial(it)
-                }
-            });
-        }
-        if self.identity.read(|it| it.keyspaces.as_ref().is_some_and(|it| it.before_edit.is_some()))
-        {
-            let digest = self.keyspaces().digest();
-            if self.all_report(|status| status.introduction.keyspaces == digest) {
-                self.update_identity(|it| {
-                    it.keyspaces.iter_mut().for_each(|it| it.before_edit = None)
-                })
-                .await?;
-            }
         }
         Ok(())
     }
@@ -159,11 +143,11 @@ impl Maps {
 
     async fn follow_stranger(self: &Arc<Self>) {
         let Some((node, address)) = self.volatile().stranger.clone() else { return };
-        let introduction = self.identity.read(|it| introduction(it, &node));
-        match join::query(&self.file, (&node, address), introduction, ANSWER_TIMEOUT).await {
-            Ok(Some(ClusterState { map: Some(map), .. })) => self.adopt(map).await,
-            Ok(_) => {}
-            Err(refusal) => self.coordinator.peers.declare_outdated(refusal.to_string()),
+        let introduction =
+            Introduction { boot: self.coordinator.nonces.boot(), ..Introduction::default() };
+        let answer = join::query(&self.file, (&node, address), introduction, ANSWER_TIMEOUT).await;
+        if let Ok(Some(ClusterState { map: Some(map), .. })) = answer {
+            self.adopt(map).await;
         }
         self.volatile().stranger = None;
     }

@@ -165,6 +165,10 @@ impl Coordinator {
             Ok(meant) => meant,
             Err(failure) => return Begun::refused(failure),
         };
+        if !self.placement.is_confirmed() {
+            let why = "UNAVAILABLE this node has a new directory, and takes writes once it has reached a member";
+            return Begun::refused(Failure::Relayed(why.to_owned()));
+        }
         self.stats.writes.add();
         let deadline = self.deadline();
         let begun = match home.settings.policy {

@@ -73,7 +73,10 @@ async fn a_node_whose_file_alone_was_edited_stays_apart_until_that_is_undone() {
     fleet.restart(ALL, |_| {}).await;
     fleet.until_info(2, "nodes_down_list", "n1").await;
     succeed(&fleet, 1, &["KV.PUT", "carts:x", "precious", "W", "1"]).await;
-    fleet.restart(ALL, |config| drop(config.keyspaces.remove("carts"))).await;
+    fleet.restart(&[2, 3], |config| config.keyspaces.retain(|name, _| name != "carts")).await;
+    refused_start(&fleet, 1, "`schism store recover`").await;
+    store::node::recover(fleet.config(1), true).await.unwrap();
+    fleet.begin(1).await;
     assert!(String::from_utf8_lossy(&fleet.files(1, "resp")[0]).contains("precious"));
     assert_healthy(&fleet, ALL, &keys).await;
 }
@@ -152,4 +155,15 @@ async fn a_keyspace_is_added_and_dropped_online_and_hides_no_value() {
     assert!(has_carts(&fleet, 3).await, "all files of a stopped cluster were edited");
     fleet.until(2, &["GET", &carts[0]], |reply| *reply == Reply::Nil).await;
     assert_healthy(&fleet, ALL, &keys).await;
+}
+
+#[tokio::test]
+async fn a_new_directory_takes_no_write_before_a_member_has_confirmed_its_file() {
+    let mut fleet = Fleet::prepare(2, "default: { policy: lww, n: 2, r: 1, w: 1 }").await;
+    for _ in 0..2 {
+        fleet.restart(&[1], |_| {}).await;
+        crate::cluster::fleet::assert_error(&fleet.ask(1, &["SET", "k", "v"]).await, "UNAVAILABLE");
+    }
+    fleet.begin(2).await;
+    succeed(&fleet, 1, &["SET", "k", "v"]).await;
 }

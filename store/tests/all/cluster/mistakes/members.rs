@@ -126,7 +126,7 @@ async fn a_cluster_of_one_survives_joiners_that_fail() {
 
 #[tokio::test]
 #[ignore = "slow tier"]
-async fn a_member_that_has_moved_is_found_by_members_and_joiners_with_old_files() {
+async fn members_that_have_moved_are_found_by_members_and_joiners_with_old_files() {
     let mut fleet = cluster(4, 3).await;
     // Without the relays of the fleet, which members would take for proxies.
     let direct: Vec<_> = (1..=4).map(|node| fleet.config(node).members[node - 1].clone()).collect();
@@ -140,6 +140,10 @@ async fn a_member_that_has_moved_is_found_by_members_and_joiners_with_old_files(
     change(&fleet, 1, &["WEIGHT", "n1", "2"]).await;
     fleet.stop(3).await;
     fleet.reconfigure_one(3, |config| config.members[2].peer.set_port(9003));
+    // Each can find the other only through n1.
+    fleet.stop(2).await;
+    fleet.reconfigure_one(2, |config| config.members[1].peer.set_port(9002));
+    fleet.begin(2).await;
     fleet.begin(3).await;
     assert_healthy(&fleet, &[1, 2, 3], &keys).await;
     fleet.until(1, &["KV.MAP"], |reply| format!("{reply:?}").contains(":9003")).await;
@@ -185,4 +189,19 @@ async fn the_survivor_of_a_lost_majority_is_recovered_offline() {
     fleet.begin(2).await;
     assert!(fleet.end(2).await.contains("is no member"));
     assert_eq!(fleet.ask(1, &["DBSIZE"]).await, Reply::Integer(40));
+
+    // The recovery is repeated with the member that has turned up.
+    let second = fleet.config(2).members[1].clone();
+    let keyspaces = fleet.config(1).keyspaces.clone();
+    fleet
+        .restart(&[], |it| {
+            (it.members, it.keyspaces) =
+                (vec![it.members[0].clone(), second.clone()], keyspaces.clone())
+        })
+        .await;
+    for node in [2, 1] {
+        store::node::recover(fleet.config(node), true).await.unwrap();
+        fleet.begin(node).await;
+    }
+    assert_healthy(&fleet, &[1, 2], &keys).await;
 }
