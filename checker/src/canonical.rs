@@ -131,6 +131,9 @@ impl Names {
                 Value::List(values.iter().map(|value| self.value(f, value)).collect())
             }
             Value::Text(text) => Value::Text(numbered(&mut self.texts, text, "t")),
+            Value::Literal(text) => {
+                Value::Literal(format!(":{}", numbered(&mut self.texts, text, "t")))
+            }
             Value::Note(note) => {
                 let mut note = note.clone();
                 note.retain(|field, _| field != "evidence" && field != "description");

@@ -156,14 +156,18 @@ pub enum Value {
     Text(String),
     /// Details of a nemesis event.
     Note(Note),
+    /// A keyword with its colon, or the canonical spelling of a number that is no `Int`. It differs from
+    /// the `Text` with the same characters, but is serialized like it, because JSON parsers round numbers.
+    #[serde(skip_deserializing)]
+    Literal(String),
 }
 
 impl Value {
     /// Parses a number of JSON or EDN as the readers of histories do: to an `Int` if it is whole and fits,
-    /// and otherwise to a `Text` that is the same for all its spellings.
+    /// and otherwise to a `Literal` that is the same for all its spellings.
     pub fn parse_number(text: &str) -> Option<Value> {
         let text = crate::number::canonical(text)?;
-        Some(text.parse().map_or(Value::Text(text), Value::Int))
+        Some(text.parse().map_or(Value::Literal(text), Value::Int))
     }
 
     /// Whether this is `Nil`.
@@ -204,6 +208,7 @@ impl std::fmt::Display for Value {
                 write!(f, "[{}]", words.join(" "))
             }
             Value::Text(text) => write!(f, "{text:?}"),
+            Value::Literal(text) => f.write_str(text),
             Value::Note(note) => write!(f, "{}", serde_json::Value::from_iter(note.clone())),
         }
     }

@@ -73,6 +73,7 @@ pub mod finding;
 pub mod format;
 pub mod history;
 pub mod judge;
+mod key_types;
 pub mod keyspace;
 pub mod ledger;
 pub mod level;

@@ -26,6 +26,11 @@ pub(crate) fn canonical(text: &str) -> Option<String> {
     })
 }
 
+/// Whether an `f64` may fail to tell this decimal number from another.
+pub(crate) fn may_round(number: &str) -> bool {
+    number.len() > f64::DIGITS as usize || number.contains(['e', 'E'])
+}
+
 fn are_digits(text: &str, radix: u32) -> bool {
     !text.is_empty() && text.chars().all(|digit| digit.is_digit(radix))
 }

@@ -21,6 +21,7 @@ use hashbrown::HashMap;
 
 use crate::event::{Event, FINAL, Function, Kind, Process, Value};
 use crate::fault;
+use crate::key_types::KeyTypes;
 use crate::ledger::{Aside, Datum, Ended, Entry, Ledger, Text, Translation, Words};
 
 /// Flag of a time that the event did not have. The other bits are then the line number, from one.
@@ -46,6 +47,8 @@ pub(crate) struct Line {
     /// Index of the function in the ledger's list of functions.
     pub(crate) f: u16,
     pub(crate) key: Option<Text>,
+    /// The exact spelling of the key, if it is no string. Only invocations need it.
+    pub(crate) key_literal: Option<Text>,
     pub(crate) node: Option<Text>,
     pub(crate) value: Datum,
     pub(crate) aside: Aside,
@@ -67,7 +70,7 @@ impl Line {
         let aside = Aside { version: text(&event.version), error: text(&event.error) };
         let value = words.datum(&event.value).ok_or_else(|| not_said(event))?;
         let Event { time, kind, waited, .. } = *event;
-        Ok(Line { time, process, kind, f, key, node, value, aside, waited })
+        Ok(Line { time, process, kind, f, key, key_literal: None, node, value, aside, waited })
     }
 
     /// Returns this line with its texts and function renumbered for another ledger.
@@ -76,6 +79,7 @@ impl Line {
         Line {
             f: functions[usize::from(self.f)],
             key: text(self.key),
+            key_literal: text(self.key_literal),
             node: text(self.node),
             value: words.datum(self.value),
             aside: Aside { version: text(self.aside.version), error: text(self.aside.error) },
@@ -94,13 +98,14 @@ pub(crate) struct Pairing {
     processes: HashMap<u32, Stage>,
     /// For each process that records the dequeues of its drain, the number of that drain.
     drains: HashMap<u32, u32>,
+    key_types: KeyTypes,
     lines: u32,
     /// Time of the last event, once any event had a time.
     time: Option<u64>,
     /// Whether error messages count events instead of lines, because events need not have a line
     /// each.
     counts_events: bool,
-    /// Whether the first client event was the completion of a transaction.
+    /// Whether the first client event was the completion of a transaction or of the setup.
     lacks_invocations: bool,
 }
 
@@ -154,7 +159,10 @@ impl Pairing {
                 "this is the first invocation, and before it process {process} completes what it never invoked"
             ));
         }
-        if line.kind == Kind::Invoke || !is_transaction(&self.ledger, line) {
+        // A lone `info` may be a note in a file that does have invocations.
+        let is_setup = matches!(function(&self.ledger, line).name(), "init" | "setup")
+            && (line.kind != Kind::Info || self.lacks_invocations);
+        if line.kind == Kind::Invoke || !(is_setup || is_transaction(&self.ledger, line)) {
             return Ok(());
         }
         self.lacks_invocations = true;
@@ -166,6 +174,9 @@ impl Pairing {
 
     fn pair(&mut self, mut line: Line) -> Result<(), String> {
         line.time = self.at(line.time)?;
+        if let (Kind::Invoke, Some(key)) = (line.kind, line.key) {
+            self.key_types.check(self.ledger.words(), key, line.key_literal)?;
+        }
         let Pairing { ledger, processes, drains, lines, .. } = self;
         let process = line.process;
         let stage = processes.entry(process).or_insert(Stage::Idle);
@@ -324,7 +335,7 @@ fn is_transaction(ledger: &Ledger, line: Line) -> bool {
     matches!(
         (function(ledger, line), first),
         (Function::Txn | Function::Transfer, _)
-            | (Function::Read | Function::Write, Some([Datum::Text(_), _, _]))
+            | (Function::Read | Function::Write, Some([Datum::Text(_) | Datum::Literal(_), _, _]))
             | (Function::Read, Some([_, _]))
     )
 }

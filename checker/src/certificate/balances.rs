@@ -86,7 +86,9 @@ fn rows(reply: &Value) -> Option<Vec<Row>> {
         };
         match balance {
             Value::Nil => Some((account, None)),
-            Value::Text(decimal) => Some((account, Some(decimal.parse().ok()?))),
+            Value::Text(decimal) | Value::Literal(decimal) => {
+                Some((account, Some(decimal.parse().ok()?)))
+            }
             whole => Some((account, Some(whole.number()?.into()))),
         }
     };

@@ -32,6 +32,7 @@ mod balances;
 mod closure;
 mod elements;
 mod exhaust;
+mod initial;
 mod object;
 mod pieces;
 mod progress;
@@ -132,7 +133,7 @@ pub struct OfKey {
     pub model: Option<Kind>,
     /// The value that the register held before the first line; for all keys together, the value of
     /// each.
-    #[serde(default, skip_serializing_if = "Value::is_nil")]
+    #[serde(default, skip_serializing_if = "Value::is_nil", with = "initial")]
     pub initial: Value,
     /// The verdict with its proof.
     #[serde(flatten)]

@@ -53,8 +53,20 @@ impl EventInterner {
         // A transaction and its steps are the two outer levels of its value.
         self.shared_below = if usual.f == b"txn" { DEEPEST - 2 } else { DEEPEST };
         let value = self.datum::<S>(usual.value, words, DEEPEST)?;
+        let key_literal = key.filter(|_| usual.is_key_literal);
         let FastEvent { time, process, waited, .. } = *usual;
-        Some(Line { time, process, kind: usual.kind?, f, key, node, value, aside, waited })
+        Some(Line {
+            time,
+            process,
+            kind: usual.kind?,
+            f,
+            key,
+            key_literal,
+            node,
+            value,
+            aside,
+            waited,
+        })
     }
 
     /// Converts `said` of `process`, with texts numbered in `words`. `None` if there are too many
@@ -73,8 +85,20 @@ impl EventInterner {
         };
         let (key, node) = (text(&said.key), text(&said.node));
         let aside = Aside { version: text(&said.version), error: text(&said.error) };
+        let key_literal = text(&said.key_literal.as_deref().map(Cow::Borrowed));
         let value = said.value.datum(words, recent);
-        Some(Line { time, process, kind: said.kind, f, key, node, value, aside, waited: 0 })
+        Some(Line {
+            time,
+            process,
+            kind: said.kind,
+            f,
+            key,
+            key_literal,
+            node,
+            value,
+            aside,
+            waited: 0,
+        })
     }
 
     fn datum<S: Syntax>(
@@ -88,6 +112,7 @@ impl EventInterner {
             Plain::Bool(truth) => Datum::Bool(truth),
             Plain::Int(number) => Datum::Int(number),
             Plain::Text(bytes) => Datum::Text(self.recent.text(words, bytes)?),
+            Plain::Keyword(bytes) => Datum::Literal(self.recent.text(words, bytes)?),
             Plain::List(mut scan) => self.list::<S>(&mut scan, words, b']', depth)?,
             Plain::Set(mut scan) => self.list::<S>(&mut scan, words, b'}', depth)?,
         })

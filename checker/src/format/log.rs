@@ -174,6 +174,7 @@ fn event(text: &str, line: usize) -> Result<Option<Said<'_>>, HistoryError> {
         kind: parts.kind,
         f: parts.f.into(),
         key: None,
+        key_literal: None,
         value,
         node: None,
         version: None,

@@ -112,8 +112,18 @@ impl Reader {
             let process = own.unwrap_or_else(|| *renumbered.entry(session).or_insert(next));
             let (time, value, aside) = (UNTIMED | line as u64, Datum::List(list), Aside::default());
             for kind in [Kind::Invoke, if id == ABORTED { Kind::Fail } else { Kind::Ok }] {
-                let event =
-                    Line { time, process, kind, f, key: None, node: None, value, aside, waited: 0 };
+                let event = Line {
+                    time,
+                    process,
+                    kind,
+                    f,
+                    key: None,
+                    key_literal: None,
+                    node: None,
+                    value,
+                    aside,
+                    waited: 0,
+                };
                 pairing.client(event).map_err(|message| HistoryError::Order { line, message })?;
             }
         }

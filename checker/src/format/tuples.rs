@@ -88,7 +88,10 @@ impl Tuples {
         }
         if said.kind == Kind::Invoke {
             match unpacked(&said.f, mem::take(&mut said.value)) {
-                Ok((key, value)) => (said.key, said.value) = (Some(key_of(key)), value),
+                Ok((key, value)) => {
+                    said.key_literal = key.literal();
+                    (said.key, said.value) = (Some(key_of(key)), value);
+                }
                 Err(value) => said.value = value,
             }
             self.ask(process, said.key.as_deref());
@@ -123,7 +126,10 @@ impl Tuples {
             return Some(());
         }
         let (key, value) = match usual.value {
-            Plain::List(members) => S::pair(members).map(|(key, value)| (Some(key), value))?,
+            Plain::List(members) => {
+                let (key, value) = S::pair(members, &mut usual.is_key_literal)?;
+                (Some(key), value)
+            }
             other => (None, other),
         };
         let named = key.map(std::str::from_utf8).transpose().ok()?;
@@ -210,6 +216,7 @@ mod tests {
             kind: Kind::Invoke,
             f: f.into(),
             key: None,
+            key_literal: None,
             value: super::super::edn::forms(value).expect("EDN").remove(0),
             node: None,
             version: None,

@@ -63,6 +63,8 @@ pub(super) struct FastEvent<'t> {
     pub(super) kind: Option<Kind>,
     pub(super) f: &'t [u8],
     pub(super) key: Option<&'t [u8]>,
+    /// Whether the key, if there is one, is no string.
+    pub(super) is_key_literal: bool,
     pub(super) node: Option<&'t [u8]>,
     pub(super) version: Option<&'t [u8]>,
     pub(super) error: Option<&'t [u8]>,
@@ -80,6 +82,7 @@ pub(super) enum Plain<'t> {
     Bool(bool),
     Int(i64),
     Text(&'t [u8]),
+    Keyword(&'t [u8]),
     /// A list, as the position after its opening bracket.
     List(Scan<'t>),
     /// A set, as the position after its opening bracket. Its order has no meaning.
@@ -103,6 +106,6 @@ pub(super) trait Syntax {
     fn further_integer(scan: &mut Scan<'_>) -> Option<i64>;
 
     /// Returns the two members after an opening bracket, the first as text; `None` if there are not
-    /// exactly two, or if the first has members itself.
-    fn pair(scan: Scan<'_>) -> Option<(&[u8], Plain<'_>)>;
+    /// exactly two, or if the first has members itself. Sets `is_literal` to whether the first is no string.
+    fn pair<'t>(scan: Scan<'t>, is_literal: &mut bool) -> Option<(&'t [u8], Plain<'t>)>;
 }

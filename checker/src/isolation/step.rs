@@ -8,7 +8,7 @@
 use hashbrown::HashMap;
 
 use crate::event::Function;
-use crate::ledger::{Datum, Entry, Ledger, Text, Words};
+use crate::ledger::{Datum, Ended, Entry, Ledger, Text, Words};
 
 /// What a step does to its key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,6 +94,10 @@ impl<'w> StepParser<'w> {
         for step in self.words.items(list) {
             steps.push(self.step(*step)?);
         }
+        // A client that records steps as it runs them may have none for a transaction that timed out.
+        if steps.is_empty() && entry.ended == Ended::Info {
+            return None;
+        }
         Some(entry.is_ok() && matches!(entry.reply, Datum::List(_)))
     }
 
@@ -132,15 +136,12 @@ impl<'w> StepParser<'w> {
     /// Parses one step; `None` if `datum` is none.
     pub(super) fn step(&self, datum: Datum) -> Option<Step> {
         let (name, key, value, version) = match *self.words.members(datum)? {
-            [Datum::Text(name), key] => (name, key, Datum::Nil, None),
-            [Datum::Text(name), key, value] | [Datum::Text(name), key, value, Datum::Nil] => {
-                (name, key, value, None)
-            }
-            [Datum::Text(name), key, value, Datum::Int(version)] => {
-                (name, key, value, Some(version))
-            }
+            [name, key] => (name, key, Datum::Nil, None),
+            [name, key, value] | [name, key, value, Datum::Nil] => (name, key, value, None),
+            [name, key, value, Datum::Int(version)] => (name, key, value, Some(version)),
             _ => return None,
         };
+        let name = name.spelling()?;
         let (_, action) = self.actions.iter().find(|(known, _)| *known == name)?;
         Some(Step { action: *action, key, value, version })
     }

@@ -26,10 +26,12 @@ pub enum Datum {
     Bool(bool),
     /// An integer.
     Int(i64),
-    /// A text, a keyword, or a number that is not an integer, in its canonical spelling.
+    /// A string or a symbol.
     Text(Text),
     /// Several values in order: the pair of a compare-and-set, or the elements of a set.
     List(List),
+    /// A keyword with its colon, or the canonical spelling of a number that is no `Int`.
+    Literal(Text),
 }
 
 /// The number of a text in the [`Words`](super::Words) of its history.
@@ -72,6 +74,7 @@ impl Datum {
             Datum::Bool(truth) => 2 << 60 | u64::from(truth),
             Datum::Text(text) => 3 << 60 | u64::from(text.0.get()),
             Datum::List(list) => 4 << 60 | u64::from(list.0),
+            Datum::Literal(text) => 5 << 60 | u64::from(text.0.get()),
         }
     }
 
@@ -84,7 +87,16 @@ impl Datum {
     pub fn number(self) -> Option<i64> {
         match self {
             Datum::Int(number) => Some(number),
-            Datum::Nil | Datum::Bool(_) | Datum::Text(_) | Datum::List(_) => None,
+            _ => None,
+        }
+    }
+
+    /// Returns the characters of a text or a literal. A name is a string in JSON and a keyword in EDN.
+    #[inline]
+    pub(crate) fn spelling(self) -> Option<Text> {
+        match self {
+            Datum::Text(text) | Datum::Literal(text) => Some(text),
+            _ => None,
         }
     }
 }

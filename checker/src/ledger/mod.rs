@@ -230,6 +230,7 @@ impl Ledger {
             Datum::Bool(truth) => Value::Bool(truth),
             Datum::Int(number) => Value::Int(number),
             Datum::Text(text) => Value::Text(self.words.str(text).to_owned()),
+            Datum::Literal(text) => Value::Literal(self.words.str(text).to_owned()),
             Datum::List(list) => {
                 let members = self.words.items(list);
                 let numbers: Option<Vec<i64>> =

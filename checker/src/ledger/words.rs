@@ -151,7 +151,7 @@ impl Words {
         match datum {
             Datum::Nil => Some(&[]),
             Datum::List(list) => Some(self.items(list)),
-            Datum::Bool(_) | Datum::Int(_) | Datum::Text(_) => None,
+            Datum::Bool(_) | Datum::Int(_) | Datum::Text(_) | Datum::Literal(_) => None,
         }
     }
 
@@ -162,6 +162,7 @@ impl Words {
             Value::Bool(truth) => Datum::Bool(*truth),
             Value::Int(number) => Datum::Int(*number),
             Value::Text(word) => Datum::Text(self.text(word)),
+            Value::Literal(word) => Datum::Literal(self.text(word)),
             Value::Set(numbers) => {
                 let members: Vec<Datum> = numbers.iter().copied().map(Datum::Int).collect();
                 Datum::List(self.list(&members))
@@ -213,6 +214,7 @@ impl Translation {
     pub fn datum(&self, datum: Datum) -> Datum {
         match datum {
             Datum::Text(text) => Datum::Text(self.text(text)),
+            Datum::Literal(text) => Datum::Literal(self.text(text)),
             Datum::List(list) => Datum::List(self.lists[list.0 as usize]),
             Datum::Nil | Datum::Bool(_) | Datum::Int(_) => datum,
         }

@@ -269,12 +269,14 @@ impl<'l> ModelHints<'l> {
     /// Whether this is a map whose first key is a name.
     fn is_named(&self, datum: Datum) -> bool {
         let first = self.first(datum).and_then(|first| self.first(first));
-        self.is_map(datum) && matches!(first, Some(Datum::Text(_)))
+        self.is_map(datum) && first.and_then(Datum::spelling).is_some()
     }
 
     /// Whether this is a list of transaction operations: `[[:r 1 nil] [:append 2 3]]`.
     fn is_group_of_calls(&self, datum: Datum) -> bool {
-        let Some([Datum::Text(f), _, _]) = self.first(datum).and_then(|it| self.members(it)) else {
+        let Some([Datum::Text(f) | Datum::Literal(f), _, _]) =
+            self.first(datum).and_then(|it| self.members(it))
+        else {
             return false;
         };
         let f = self.ledger.words().str(*f);

@@ -30,7 +30,7 @@ fn text(ledger: &Ledger, value: Datum) -> Option<Arc<str>> {
     match value {
         Datum::Nil => Some(Arc::from("")),
         Datum::Text(text) => Some(Arc::from(ledger.words().str(text))),
-        Datum::Bool(_) | Datum::Int(_) | Datum::List(_) => None,
+        Datum::Bool(_) | Datum::Int(_) | Datum::List(_) | Datum::Literal(_) => None,
     }
 }
 

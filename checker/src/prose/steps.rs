@@ -14,7 +14,6 @@ pub(crate) fn shown(value: &Value) -> String {
 /// Formats a value or a list. Of a long list it shows `element` with its neighbours, or else the end.
 pub(crate) fn shown_around(value: &Value, element: &Value) -> String {
     let words: Vec<String> = match value {
-        Value::Text(keyword) if keyword.starts_with(':') => return abbreviate(keyword),
         Value::Set(numbers) => numbers.iter().map(i64::to_string).collect(),
         Value::List(values) => values.iter().map(shown).collect(),
         other => return abbreviate(&other.to_string()),
@@ -29,7 +28,7 @@ pub(crate) fn shown_around(value: &Value, element: &Value) -> String {
 /// Formats a key: a text without quotes or colon.
 pub(crate) fn key(value: &Value) -> String {
     match value {
-        Value::Text(name) => name.trim_start_matches(':').to_owned(),
+        Value::Text(name) | Value::Literal(name) => name.trim_start_matches(':').to_owned(),
         other => shown(other),
     }
 }
@@ -38,7 +37,9 @@ pub(crate) fn key(value: &Value) -> String {
 pub(super) fn steps(value: &Value, has_results: bool) -> Option<String> {
     let step = |step: &Value| {
         let Value::List(parts) = step else { return None };
-        let [Value::Text(name), key, rest @ ..] = &parts[..] else { return None };
+        let [Value::Text(name) | Value::Literal(name), key, rest @ ..] = &parts[..] else {
+            return None;
+        };
         let (key, value) =
             (abbreviate(&self::key(key)), shown(rest.first().unwrap_or(&Value::Nil)));
         match name.trim_start_matches(':') {

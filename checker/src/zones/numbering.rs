@@ -13,7 +13,7 @@ use crate::ledger::Datum;
 /// The number of nil, which every register holds before it is written.
 pub(super) const NIL: u32 = 0;
 
-/// The smallest and the largest value written, if all are integers or all are texts.
+/// The smallest and the largest value written, if all are of one [`Sort`].
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Span {
     count: usize,
@@ -26,12 +26,14 @@ pub(super) struct Span {
 pub(super) enum Sort {
     Number,
     Text,
+    Literal,
 }
 
 fn place(datum: Datum) -> Option<(Sort, i64)> {
     match datum {
         Datum::Int(number) => Some((Sort::Number, number)),
         Datum::Text(text) => Some((Sort::Text, i64::try_from(text.index()).ok()?)),
+        Datum::Literal(text) => Some((Sort::Literal, i64::try_from(text.index()).ok()?)),
         Datum::Nil | Datum::Bool(_) | Datum::List(_) => None,
     }
 }

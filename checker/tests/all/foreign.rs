@@ -6,15 +6,15 @@ use checker::{History, Options, Promise, Terms, Value, check_all, for_history};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 
-fn read(text: &str) -> History {
+pub(crate) fn read(text: &str) -> History {
     History::read(text.as_bytes(), &Options::default()).unwrap()
 }
 
 /// Returns a sequential history of operations such as `ok write 1; fail read nil`.
-fn serial(operations: &str) -> History {
+pub(crate) fn serial(operations: &str) -> History {
     let events = operations.split("; ").map(|operation| {
         let [kind, f, value] = operation.splitn(3, ' ').collect::<Vec<_>>()[..] else { panic!("{operation}") };
-        let argument = if f == "read" { "nil" } else { value };
+        let argument = if matches!(f, "read" | "dequeue") { "nil" } else { value };
         format!("{{:process 0 :type :invoke :f :{f} :value {argument}}} {{:process 0 :type :{kind} :f :{f} :value {value}}}")
     });
     read(&events.collect::<Vec<_>>().join("\n"))
@@ -24,12 +24,12 @@ fn terms() -> Terms {
     Terms { is_initial_unknown: true, ..Terms::default() }
 }
 
-fn verdict(history: &History) -> Verdict {
+pub(crate) fn verdict(history: &History) -> Verdict {
     Verdict::worst(check_all(history, &for_history(history, &terms())).iter().map(|it| it.verdict))
 }
 
 /// Returns the verdict on `promise`, which its certificate must prove.
-fn certified(history: &History, promise: &str) -> Verdict {
+pub(crate) fn certified(history: &History, promise: &str) -> Verdict {
     let promise: Promise = promise.parse().unwrap();
     let finding = promise.checker(&terms()).check(history);
     let certificate = promise.certificate(history, &terms()).unwrap();
@@ -51,6 +51,11 @@ fn numbers_are_equal_exactly_if_their_values_are() {
         "100000000000000000000000 1e23",
         "100000000000000000000001",
         "1e300 10e299",
+        "1e400 10e399",
+        "1e-400",
+        r#""2.5""#,
+        r#""1e400""#,
+        r#""100000000000000000000001""#,
     ];
     let all = || classes.iter().flat_map(|class| class.split(' ').map(move |it| (class, it)));
     for ((class, a), (other, b)) in all().flat_map(|a| all().map(move |b| (a, b))) {
@@ -92,6 +97,36 @@ fn a_history_is_unknown_if_all_its_reads_or_all_its_updates_failed() {
         ("fail txn [[:append 1 1]]; ok txn [[:r 1 [1]]]", Invalid),
     ] {
         assert_eq!(verdict(&serial(operations)), expected, "{operations}");
+    }
+}
+
+#[test]
+fn an_indeterminate_transaction_without_steps_may_have_written_anything() {
+    for (kind, steps, expected) in
+        [("info", "nil", Unknown), ("info", "[]", Unknown), ("fail", "[]", Invalid)]
+    {
+        for (write, seen) in [("w", "2"), ("append", "[1 2]")] {
+            let history = read(&format!(
+                "0 :invoke :txn [[:{write} 1 1]]\n0 :ok :txn [[:{write} 1 1]]\n\
+                 0 :invoke :txn [[:r 2 nil]]\n0 :ok :txn [[:r 2 nil]]\n\
+                 1 :invoke :txn {steps}\n1 :{kind} :txn {steps}\n\
+                 0 :invoke :txn [[:r 1 nil]]\n0 :ok :txn [[:r 1 {seen}]]\n"
+            ));
+            assert_eq!(verdict(&history), expected, "{kind} {steps} {write}");
+        }
+    }
+}
+
+#[test]
+fn a_file_of_completions_may_begin_with_its_setup() {
+    // Without steps, the setup may have written the values that were read.
+    for (setup, expected) in [("nil", Unknown), ("[[:w 1 0] [:w 2 0]]", Invalid)] {
+        let history = read(&format!(
+            "{{:process 0 :type :ok :f :init :value {setup}}}
+             {{:process 1 :type :ok :f :txn :value [[:w 1 1] [:r 2 2]]}}
+             {{:process 2 :type :ok :f :txn :value [[:w 2 2] [:r 1 1]]}}"
+        ));
+        assert_eq!(verdict(&history), expected, "{setup}");
     }
 }
 

@@ -45,6 +45,8 @@ mod support;
 #[cfg(test)]
 mod transactions;
 #[cfg(test)]
+mod value_types;
+#[cfg(test)]
 mod witnesses;
 #[cfg(test)]
 mod zones;

@@ -106,7 +106,7 @@ fn cut(parts: Vec<Part>, most: usize) -> Vec<Part> {
 /// Returns a text without the colon that begins a keyword of EDN, or `None` if `value` is no text.
 fn keyword(value: &Value) -> Option<&str> {
     match value {
-        Value::Text(text) => Some(text.strip_prefix(':').unwrap_or(text)),
+        Value::Text(text) | Value::Literal(text) => Some(text.strip_prefix(':').unwrap_or(text)),
         _ => None,
     }
 }
@@ -200,5 +200,12 @@ mod tests {
         let is_read = |steps| is_read_only(&operation("txn", &steps, &json!("info")));
         assert!(is_read(json!([["r", 1, null], [":r", 2, null]])));
         assert!(!is_read(json!([["r", 1, null], ["append", 2, 1]])));
+    }
+
+    #[test]
+    fn keywords_name_steps_and_keys() {
+        let log = b"0 :invoke :txn [[:w :x 2.5]]\n0 :ok :txn [[:w :x 2.5]]\n";
+        let history = checker::History::read(&log[..], &checker::Options::default()).unwrap();
+        assert_eq!(words(&history.operations()[0], &[]).unwrap().join(" "), "w(x, 2.5) → ok");
     }
 }

@@ -25,6 +25,7 @@ pub(super) fn atom(text: &[u8], begin: usize) -> Result<Form<'_>, Fault> {
     Ok(match text.strip_prefix(':') {
         Some("") => return Err(Fault::wrong(begin, "a keyword without a name")),
         Some(_) => Form::Keyword(text.into()),
+        None if matches!(text, "##NaN" | "##Inf" | "##-Inf") => Form::Number(text.into()),
         None => Form::Text(text.into()),
     })
 }

@@ -26,6 +26,8 @@ pub(crate) struct Said<'t> {
     /// The name of the function.
     pub(crate) f: Cow<'t, str>,
     pub(crate) key: Option<Cow<'t, str>>,
+    /// The key's [exact spelling](Form::literal), if it is no string. Only invocations need it.
+    pub(crate) key_literal: Option<String>,
     pub(crate) value: Form<'t>,
     pub(crate) node: Option<Cow<'t, str>>,
     pub(crate) version: Option<Cow<'t, str>>,
@@ -132,6 +134,7 @@ impl<'t> Fields<'t> {
             } else {
                 name(self.f)
             },
+            key_literal: if self.key == Form::Nil { None } else { self.key.literal() },
             key: written(self.key),
             value: self.value,
             node: written(self.node),

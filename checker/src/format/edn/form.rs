@@ -2,8 +2,8 @@
 //!
 //! Vectors and lists are equal, as in Clojure. Sets and maps are sorted, because their printed
 //! order has no meaning. A value that is neither an integer nor a text is compared by its spelling,
-//! which for numbers is canonical. Thus `:a` is a value with the text `":a"`, which is what a store
-//! without keywords returns for it, and differs from `"a"`.
+//! which for numbers is canonical. It never equals a string: `:a` differs from `":a"`, and `2.5` from
+//! `"2.5"`. A symbol does, because some recorders print strings without quotes.
 
 use std::borrow::Cow;
 use std::fmt::{self, Display, Formatter};
@@ -120,6 +120,11 @@ impl<'t> Form<'t> {
         }
     }
 
+    /// Returns the form as text with its strings quoted, unless it is a string itself.
+    pub(crate) fn literal(&self) -> Option<String> {
+        (!matches!(self, Form::Text(_))).then(|| format!("{self:#}"))
+    }
+
     /// Returns a name: a text, or a keyword without its colon.
     pub(crate) fn name(&self) -> Option<&str> {
         match self {
@@ -140,7 +145,8 @@ impl<'t> Form<'t> {
             Form::Bool(truth) => Datum::Bool(*truth),
             Form::Int(number) => Datum::Int(*number),
             Form::Number(text) | Form::Text(text) | Form::Keyword(text) => {
-                Datum::Text(recent.text(words, text.as_bytes()).expect("a `str` is valid UTF-8"))
+                let text = recent.text(words, text.as_bytes()).expect("a `str` is valid UTF-8");
+                if matches!(self, Form::Text(_)) { Datum::Text(text) } else { Datum::Literal(text) }
             }
             Form::List(members) => Datum::List(list(&mut members.iter())),
             Form::Set(members) => {
@@ -301,8 +307,11 @@ fn tuple(form: Form<'_>) -> Form<'_> {
     }
 }
 
+/// The alternate format, `{:#}`, quotes strings.
 impl Display for Form<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let quotes = f.alternate();
+        let show = |form: &Form<'_>| if quotes { format!("{form:#}") } else { form.to_string() };
         let spaced = |f: &mut Formatter<'_>, members: &mut dyn Iterator<Item = String>| {
             f.write_str(&members.collect::<Vec<_>>().join(" "))
         };
@@ -310,16 +319,22 @@ impl Display for Form<'_> {
             Form::Nil => f.write_str("nil"),
             Form::Bool(truth) => write!(f, "{truth}"),
             Form::Int(number) => write!(f, "{number}"),
+            Form::Text(text) if quotes => write!(f, "{text:?}"),
             Form::Number(text) | Form::Text(text) | Form::Keyword(text) => f.write_str(text),
-            Form::Tuple(pair) => write!(f, "[{} {}]", pair.0, pair.1),
+            Form::Tuple(pair) => write!(f, "[{} {}]", show(&pair.0), show(&pair.1)),
             Form::List(members) | Form::Set(members) => {
                 f.write_str("[")?;
-                spaced(f, &mut members.iter().map(Form::to_string))?;
+                spaced(f, &mut members.iter().map(show))?;
                 f.write_str("]")
             }
             Form::Map(entries) => {
                 f.write_str("{")?;
-                spaced(f, &mut entries.iter().map(|(key, value)| format!("{key} {value}")))?;
+                spaced(
+                    f,
+                    &mut entries
+                        .iter()
+                        .map(|(key, value)| format!("{} {}", show(key), show(value))),
+                )?;
                 f.write_str("}")
             }
         }

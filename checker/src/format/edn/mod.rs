@@ -70,6 +70,7 @@ struct Source<R> {
 }
 
 /// The result of one step through the text.
+#[expect(clippy::large_enum_variant, reason = "nearly every step is an event, and none is stored")]
 enum Step<'t> {
     Event(Said<'t>),
     Enter(u8),

@@ -47,9 +47,10 @@ impl Syntax for Edn {
         Some(number)
     }
 
-    fn pair(mut scan: Scan<'_>) -> Option<(&[u8], Plain<'_>)> {
+    fn pair<'t>(mut scan: Scan<'t>, is_literal: &mut bool) -> Option<(&'t [u8], Plain<'t>)> {
         blanks(&mut scan);
         let begin = scan;
+        *is_literal = !scan.rest().starts_with(b"\"");
         // Nil is a valid key.
         let key = text(&mut scan)?.unwrap_or_else(|| begin.until(&scan));
         blanks(&mut scan);
@@ -91,7 +92,10 @@ fn round<'t>(usual: &mut FastEvent<'t>, scan: &mut Scan<'t>) -> Option<()> {
     field(scan, seen, Field::Kind, b":type ", &mut usual.kind, kind)?;
     field(scan, seen, Field::Process, b":process ", &mut usual.process, Scan::natural)?;
     field(scan, seen, Field::F, b":f ", &mut usual.f, name)?;
-    field(scan, seen, Field::Key, b":key ", &mut usual.key, text)?;
+    field(scan, seen, Field::Key, b":key ", &mut usual.key, |scan| {
+        usual.is_key_literal = !scan.rest().starts_with(b"\"");
+        text(scan)
+    })?;
     field(scan, seen, Field::Value, b":value ", &mut usual.value, value)?;
     field(scan, seen, Field::Node, b":node ", &mut usual.node, text)?;
     field(scan, seen, Field::Version, b":version ", &mut usual.version, text)?;
@@ -173,7 +177,7 @@ fn plain<'t>(scan: &mut Scan<'t>) -> Option<Plain<'t>> {
         b'"' => return scan.string().map(Plain::Text),
         b':' => {
             let keyword = word(scan)?;
-            return (keyword.len() > 1).then_some(Plain::Text(keyword));
+            return (keyword.len() > 1).then_some(Plain::Keyword(keyword));
         }
         b'[' => {
             scan.takes(b"[");
@@ -224,7 +228,7 @@ fn text<'t>(scan: &mut Scan<'t>) -> Option<Option<&'t [u8]>> {
     let begin = *scan;
     Some(match plain(scan)? {
         Plain::Nil => None,
-        Plain::Text(text) => Some(text),
+        Plain::Text(text) | Plain::Keyword(text) => Some(text),
         Plain::Bool(_) | Plain::Int(_) => Some(begin.until(scan)),
         Plain::List(_) | Plain::Set(_) => return None,
     })

@@ -12,6 +12,7 @@ use std::io::{self, Write};
 
 use crate::event::{Event, FINAL, Function, Kind, Process, Value};
 use crate::history::History;
+use crate::number::may_round;
 
 /// Where the key of an operation is written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -91,6 +92,13 @@ fn put_value(value: &Value, out: &mut String) {
         Value::Bool(truth) => out.push_str(if *truth { "true" } else { "false" }),
         Value::Int(number) => out.push_str(&number.to_string()),
         Value::Text(text) => out.push_str(&quoted(text)),
+        Value::Literal(text) => {
+            out.push_str(text);
+            // Without the suffix, Clojure reads a decimal as a double.
+            if text.contains(['.', 'e']) && text.parse::<f64>().is_ok() && may_round(text) {
+                out.push('M');
+            }
+        }
         Value::Set(numbers) => put_all(numbers, out, |number, out| *out += &number.to_string()),
         Value::List(values) => put_all(values, out, put_value),
         Value::Note(note) => put_entries(note, out),
@@ -102,7 +110,9 @@ fn put_step(step: &Value, out: &mut String) {
     let Value::List(parts) = step else { return put_value(step, out) };
     let parts: Vec<(usize, &Value)> = parts.iter().enumerate().collect();
     put_all(&parts, out, |part, out| match part {
-        (0, Value::Text(name)) => *out += &keyword_or_string(name.trim_start_matches(':')),
+        (0, Value::Text(name) | Value::Literal(name)) => {
+            *out += &keyword_or_string(name.trim_start_matches(':'));
+        }
         (_, other) => put_value(other, out),
     });
 }

@@ -62,6 +62,7 @@ impl KeyOperations {
                 kind,
                 f: deed.f.into(),
                 key: Some(deed.key.as_str().into()),
+                key_literal: None,
                 value: value.clone(),
                 node: None,
                 version: None,

@@ -2,9 +2,9 @@
 
 use serde::Deserialize;
 
-use super::form::with_exact_numbers;
+use super::form::{parse_exact, with_exact_numbers};
+use crate::format::edn;
 use crate::format::edn::{Fields, Form, Said};
-use crate::format::{NOT_UTF8, edn};
 
 /// The fields of an event; unknown ones are ignored.
 #[derive(Deserialize)]
@@ -36,13 +36,13 @@ struct Raw<'t> {
 
 /// Parses the object that begins on `line`. An error has its offset in the object, and a message.
 pub(in crate::format) fn said(text: &[u8], line: usize) -> Result<Said<'_>, (usize, String)> {
-    let mut raw: Raw<'_> = serde_json::from_slice(text).map_err(|error| mistake(text, &error))?;
-    if raw.process.name() != Some("nemesis")
-        && let Some(exact) = with_exact_numbers(text)
-        && let Ok(exact) = serde_json::from_slice::<Raw<'_>>(&exact)
-    {
-        (raw.key, raw.value) = (exact.key.into_owned(), exact.value.into_owned());
+    match with_exact_numbers(text) {
+        Some(exact) => convert(parse_exact(text, Some(&exact))?, line).map(Said::into_owned),
+        None => convert(parse_exact(text, None)?, line),
     }
+}
+
+fn convert(raw: Raw<'_>, line: usize) -> Result<Said<'_>, (usize, String)> {
     let fields = || -> Result<Said<'_>, edn::Fault> {
         let Raw { time, process, client, kind, f, key, value, node, version, error, is_final } =
             raw;
@@ -67,15 +67,4 @@ pub(in crate::format) fn said(text: &[u8], line: usize) -> Result<Said<'_>, (usi
         |fault: edn::Fault| fault.message.unwrap_or_default().replace("without :", "without ");
     let said = fields().map_err(|fault| (0, told(fault)))?;
     Ok(Said { line, ..said })
-}
-
-/// Returns the offset in `text` at which the parser stopped, and its message.
-pub(super) fn mistake(text: &[u8], error: &serde_json::Error) -> (usize, String) {
-    if let Err(wrong) = std::str::from_utf8(text) {
-        return (wrong.valid_up_to(), NOT_UTF8.to_owned());
-    }
-    let lines = text.split_inclusive(|byte| *byte == b'\n').take(error.line().saturating_sub(1));
-    let at = lines.map(<[u8]>::len).sum::<usize>() + error.column().saturating_sub(1);
-    let said = error.to_string();
-    (at, said.split(" at line ").next().unwrap_or_default().to_owned())
 }

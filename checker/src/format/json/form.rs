@@ -3,10 +3,12 @@
 
 use std::fmt;
 
-use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use serde::de::{Deserialize, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
 use super::objects::string_length;
+use crate::format::NOT_UTF8;
 use crate::format::edn::Form;
+use crate::number::may_round;
 
 impl<'de: 't, 't> Deserialize<'de> for Form<'t> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Form<'t>, D::Error> {
@@ -14,8 +16,25 @@ impl<'de: 't, 't> Deserialize<'de> for Form<'t> {
     }
 }
 
-/// Returns valid JSON with each number that an `f64` may round replaced by its canonical spelling: an
-/// integer, or else a string, which is the same value in a ledger. `None` if it has no such number.
+/// The only field of an object that carries a number past `serde_json`, which would round it.
+const EXACT_NUMBER: &str = "$schism::number";
+
+/// Parses `json` without rounding the numbers in its forms. `exact` is its [`with_exact_numbers`]. An
+/// error has its offset in `json`, and a message.
+pub(super) fn parse_exact<'t, T: Deserialize<'t>>(
+    json: &'t [u8],
+    exact: Option<&'t [u8]>,
+) -> Result<T, (usize, String)> {
+    serde_json::from_slice(exact.unwrap_or(json)).map_err(|error| {
+        match serde_json::from_slice::<T>(json) {
+            Err(original) => mistake(json, &original),
+            Ok(_) => (0, mistake(json, &error).1),
+        }
+    })
+}
+
+/// Returns `json` with each number that an `f64` may round wrapped in an [`EXACT_NUMBER`] object. `None`
+/// if it has no such number.
 pub(super) fn with_exact_numbers(json: &[u8]) -> Option<Vec<u8>> {
     let (mut exact, mut copied, mut at) = (Vec::new(), 0, 0);
     while let Some(byte) = json.get(at) {
@@ -26,15 +45,26 @@ pub(super) fn with_exact_numbers(json: &[u8]) -> Option<Vec<u8>> {
         } else if matches!(byte, b'-' | b'0'..=b'9') {
             at += json[at..].iter().take_while(|it| b"0123456789.eE+-".contains(it)).count();
             let number = std::str::from_utf8(&json[begin..at]).ok()?;
-            let may_round = number.len() > f64::DIGITS as usize || number.contains(['e', 'E']);
-            if may_round && number.parse::<i64>().is_err() {
+            if may_round(number) && number.parse::<i64>().is_err() {
+                serde_json::from_str::<IgnoredAny>(number).ok()?;
                 exact.extend(&json[copied..begin]);
-                serde_json::to_writer(&mut exact, &Form::number(number)?.value()).ok()?;
+                exact.extend(format!(r#"{{"{EXACT_NUMBER}":"{number}"}}"#).bytes());
                 copied = at;
             }
         }
     }
     (copied > 0).then(|| [&exact, &json[copied..]].concat())
+}
+
+/// Returns the offset in `text` at which the parser stopped, and its message.
+pub(super) fn mistake(text: &[u8], error: &serde_json::Error) -> (usize, String) {
+    if let Err(wrong) = std::str::from_utf8(text) {
+        return (wrong.valid_up_to(), NOT_UTF8.to_owned());
+    }
+    let lines = text.split_inclusive(|byte| *byte == b'\n').take(error.line().saturating_sub(1));
+    let at = lines.map(<[u8]>::len).sum::<usize>() + error.column().saturating_sub(1);
+    let said = error.to_string();
+    (at, said.split(" at line ").next().unwrap_or_default().to_owned())
 }
 
 struct Any;
@@ -85,9 +115,16 @@ impl<'de> Visitor<'de> for Any {
 
     fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Form<'de>, A::Error> {
         let mut entries = Vec::new();
-        while let Some((key, value)) = members.next_entry::<Form<'_>, _>()? {
+        while let Some((key, value)) = members.next_entry::<Form<'_>, Form<'_>>()? {
+            if key.name() == Some(EXACT_NUMBER)
+                && let Some(number) = value.name().and_then(Form::number)
+            {
+                return Ok(number);
+            }
             // JSON allows only texts as keys, so `{"7":1}` stands for EDN's `{7 1}`.
-            let number = key.name().and_then(|name| name.parse().ok());
+            let number = key
+                .name()
+                .and_then(|name| name.parse().ok().filter(|it: &i64| it.to_string() == name));
             entries.push((number.map_or(key, Form::Int), value));
         }
         entries.sort_unstable();

@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::deeds::{KeyOperations, When};
 use super::etcd::{Found, Operation, Put, Range, Results, Transaction};
-use super::event::mistake;
+use super::form::mistake;
 use crate::format::edn::Form;
 use crate::format::history_importer::HistoryImporter;
 use crate::history::HistoryError;

@@ -13,11 +13,12 @@ use std::collections::HashMap;
 use serde::Deserialize;
 
 use super::deeds::{KeyOperations, When};
-use super::event::mistake;
-use super::form::with_exact_numbers;
+use super::form::{parse_exact, with_exact_numbers};
 use crate::format::edn::Form;
 use crate::format::history_importer::HistoryImporter;
 use crate::history::HistoryError;
+use crate::key_types::KeyTypes;
+use crate::ledger::Words;
 
 /// The key of operations that name none.
 const ONLY_KEY: &str = "register";
@@ -76,26 +77,25 @@ struct Span {
 /// The operations of a file.
 #[derive(Default)]
 pub(super) struct Spans {
-    spans: Vec<Span>,
+    operations: Vec<Span>,
     /// Numbers of clients that have names.
     clients: HashMap<String, u32>,
+    keys: Words,
+    key_types: KeyTypes,
 }
 
 /// Returns whether an object, the first of a file, is an operation with its begin.
 pub(super) fn is_span(object: &[u8]) -> bool {
-    let Ok(raw) = serde_json::from_slice::<Raw<'_>>(object) else { return false };
+    let exact = with_exact_numbers(object);
+    let Ok(raw) = parse_exact::<Raw<'_>>(object, exact.as_deref()) else { return false };
     memchr::memmem::find(object, b"\"type\"").is_none() && raw.f.name().is_some()
 }
 
 impl Spans {
     /// Adds an operation. An error has its offset in `text`, and a message.
     pub(super) fn take(&mut self, text: &[u8]) -> Result<(), (usize, String)> {
-        let raw: Raw<'_> = serde_json::from_slice(text).map_err(|error| mistake(text, &error))?;
         let exact = with_exact_numbers(text);
-        let raw = match exact.as_deref().map(serde_json::from_slice) {
-            Some(Ok(exact)) => Raw { start: raw.start, end: raw.end, ..exact },
-            _ => raw,
-        };
+        let raw: Raw<'_> = parse_exact(text, exact.as_deref())?;
         let wrong = |what: String| (0, what);
         let outcome = raw.outcome.name().unwrap_or_default().to_lowercase();
         let is_open = match outcome.as_str() {
@@ -148,11 +148,19 @@ impl Spans {
         }
         let key = match given(&raw.key, "key") {
             Form::Nil => ONLY_KEY.to_owned(),
-            key => key.name().map_or_else(|| key.to_string(), str::to_owned),
+            key => self.key_name(&key).map_err(wrong)?,
         };
         let client = self.client(&raw.process);
-        self.spans.push(Span { client, begin, end, f, key, argument, reply });
+        self.operations.push(Span { client, begin, end, f, key, argument, reply });
         Ok(())
+    }
+
+    /// Returns the name of `key`. *Errors* if a key of another type has the same name.
+    fn key_name(&mut self, key: &Form<'_>) -> Result<String, String> {
+        let name = key.to_string();
+        let number = self.keys.text(&name);
+        let literal = key.literal().map(|literal| self.keys.text(&literal));
+        self.key_types.check(&self.keys, number, literal).map(|()| name)
     }
 
     /// Returns the number of a client. Its own numbers are kept, unless others have names.
@@ -163,7 +171,8 @@ impl Spans {
 
     /// Passes all operations to `importer`, sorted by time.
     pub(super) fn write(self, importer: &mut HistoryImporter) -> Result<(), HistoryError> {
-        let moments = self.spans.iter().flat_map(|span| [Some(span.begin), span.end]).flatten();
+        let moments =
+            self.operations.iter().flat_map(|span| [Some(span.begin), span.end]).flatten();
         let is_in_seconds = moments.clone().any(|it| matches!(it, Moment::Seconds(_)));
         let nanos = |moment| match moment {
             Moment::Seconds(seconds) => (seconds * NANOS) as i64,
@@ -174,7 +183,7 @@ impl Spans {
         let first = moments.map(nanos).min().unwrap_or_default();
         let since = |moment| nanos(moment).abs_diff(first);
         let mut deeds = KeyOperations::default();
-        for Span { client, begin, end, f, key, argument, reply } in self.spans {
+        for Span { client, begin, end, f, key, argument, reply } in self.operations {
             let when = When { client, call: since(begin), answered: end.map(since) };
             deeds.push(when, f, key, argument, reply);
         }
@@ -185,7 +194,9 @@ impl Spans {
 fn moment(form: &Form<'_>) -> Option<Moment> {
     match form {
         Form::Int(nanos) => Some(Moment::Whole(*nanos)),
-        Form::Number(text) => text.parse().ok().map(Moment::Seconds),
+        Form::Number(text) => {
+            text.parse().ok().filter(|it: &f64| it.is_finite()).map(Moment::Seconds)
+        }
         _ => None,
     }
 }

@@ -170,7 +170,8 @@ fn needs_any_layout(event: &serde_json::Result<Event>, text: &[u8]) -> bool {
             matches!(event.value, Value::Note(_))
                 || memchr::memmem::find(text, b"\"final?\"").is_some()
         }
-        Err(error) => error.is_data(),
+        // A number beyond the range of an `f64` counts as a syntax error.
+        Err(error) => !error.is_eof(),
     }
 }
 

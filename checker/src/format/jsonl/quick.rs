@@ -39,8 +39,8 @@ impl Syntax for Json {
         Some(number)
     }
 
-    fn pair(mut scan: Scan<'_>) -> Option<(&[u8], Plain<'_>)> {
-        scan.peek()?;
+    fn pair<'t>(mut scan: Scan<'t>, is_literal: &mut bool) -> Option<(&'t [u8], Plain<'t>)> {
+        *is_literal = scan.peek()? != b'"';
         let begin = scan;
         let key = match plain(&mut scan)? {
             Plain::Text(key) => key,

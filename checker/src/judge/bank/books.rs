@@ -77,7 +77,7 @@ pub(super) fn amount(ledger: &Ledger, balance: Datum) -> Option<Amount> {
     match balance {
         Datum::Nil => Some(Amount::ZERO),
         Datum::Int(whole) => Some(whole.into()),
-        Datum::Text(decimal) => ledger.words().str(decimal).parse().ok(),
+        Datum::Text(decimal) | Datum::Literal(decimal) => ledger.words().str(decimal).parse().ok(),
         _ => None,
     }
 }
@@ -87,7 +87,7 @@ fn transfer_accounts(ledger: &Ledger, transfer: &Entry) -> Option<[Datum; 2]> {
     let words = ledger.words();
     let field = |wanted: &str| {
         words.members(transfer.argument)?.iter().find_map(|field| match *words.members(*field)? {
-            [Datum::Text(name), value] if words.str(name).trim_start_matches(':') == wanted => {
+            [name, value] if words.str(name.spelling()?).trim_start_matches(':') == wanted => {
                 Some(value)
             }
             _ => None,

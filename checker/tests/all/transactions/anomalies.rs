@@ -304,7 +304,7 @@ fn an_export_names_steps_by_keywords() {
     let mut text = Vec::new();
     checker::write_subhistory(&history(&["ax1 rx1"]), None, &mut text).unwrap();
     let text = String::from_utf8(text).unwrap();
-    assert!(text.contains("[[:append \":x\" 1] [:r \":x\" [1]]]"), "{text}");
+    assert!(text.contains("[[:append :x 1] [:r :x [1]]]"), "{text}");
 }
 
 #[test]

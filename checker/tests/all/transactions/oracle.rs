@@ -56,7 +56,8 @@ fn parse(operation: &Operation) -> Transaction<'_> {
     let Value::List(steps) = operation.reply().unwrap_or(&operation.argument) else { panic!() };
     let step = |step: &Value| {
         let Value::List(parts) = step else { panic!("{step}") };
-        let is_read = matches!(&parts[0], Value::Text(name) if name.ends_with('r'));
+        let is_read =
+            matches!(&parts[0], Value::Text(name) | Value::Literal(name) if name.ends_with('r'));
         (operation.is_ok() || !is_read).then(|| Step {
             key: parts[1].to_string().bytes().fold(0, |key, byte| key << 8 | i64::from(byte)),
             written: (!is_read).then(|| parts[2].number().unwrap_or(NIL)),

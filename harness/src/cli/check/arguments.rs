@@ -128,7 +128,7 @@ fn has_plan(path: &Path) -> bool {
     path.join("plan.yaml").exists() || path.join("latest/plan.yaml").exists()
 }
 
-/// Parses the value of `--initial`: `nil`, JSON, a number of EDN, or else a text without quotes.
+/// Parses the value of `--initial`: `nil`, JSON, a number or keyword of EDN, or else a text without quotes.
 fn value(text: &str) -> Result<Value, String> {
     if text == "nil" {
         return Ok(Value::Nil);
@@ -136,6 +136,7 @@ fn value(text: &str) -> Result<Value, String> {
     match serde_json::from_str(text) {
         Ok(Value::Note(_)) => Err("a register holds a value, not a map".to_owned()),
         Ok(value) => Ok(value),
+        Err(_) if text.starts_with(':') => Ok(Value::Literal(text.to_owned())),
         // An integer that JSON refuses, such as 007, is a text.
         Err(_) if text.parse::<i64>().is_ok() => Ok(Value::Text(text.to_owned())),
         Err(_) => Ok(Value::parse_number(text).unwrap_or_else(|| Value::Text(text.to_owned()))),

@@ -41,4 +41,6 @@ fn an_initial_number_may_have_any_spelling() {
     let workspace = Workspace::new();
     workspace.write("h.log", "0 :invoke :read nil\n0 :ok :read 2.5\n");
     workspace.schism("check h.log --initial 2.50", 0);
+    workspace.write("keyword.log", "0 :invoke :read nil\n0 :ok :read :a\n");
+    workspace.schism("check keyword.log --initial :a", 0);
 }
