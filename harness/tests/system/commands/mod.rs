@@ -6,6 +6,8 @@ mod cli;
 mod compare;
 mod histories;
 mod limits;
+mod nodes;
+mod operations;
 mod printable;
 mod profile;
 mod redis;

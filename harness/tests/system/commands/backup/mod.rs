@@ -1,12 +1,11 @@
 //! Tests `schism store backup`, `restore`, `export`, `import` and `salvage` with real nodes.
 
-mod nodes;
 mod under_load;
 
 use std::fmt::Display;
 use std::fs;
 
-use nodes::Nodes;
+use super::nodes::Nodes;
 
 use crate::workspace::{Workspace, assert_has, expect};
 

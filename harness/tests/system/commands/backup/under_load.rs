@@ -12,7 +12,7 @@ use store::client::resp::Reply;
 use store::storage::lsm::{Lsm, Options};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::nodes::{Nodes, until_ok};
+use crate::commands::nodes::{Nodes, until_ok};
 use crate::workspace::Workspace;
 
 /// The number of keys that the load overwrites in each round.
