@@ -51,7 +51,7 @@ impl SalvagedLog {
         let mut salt = header.map(|header| header.salt);
         match header {
             Some(it) => {
-                self.skip_to(it.first_sequence, || damaged(0, "earlier records are missing"))
+                self.skip_to(it.first_sequence, || damaged(0, "earlier records are missing"));
             }
             None => self.damage.push(Self::describe_loss(&damaged(0, "the header is wrong"))),
         }
