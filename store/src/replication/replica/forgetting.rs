@@ -22,6 +22,9 @@ use crate::replication::layout;
 use crate::replication::version::Encoded;
 use crate::storage::engine::{Batch, Engine, EngineError};
 
+/// Forgetting yields after this many keys, because requests and heartbeats share its thread.
+const KEYS_PER_TURN: usize = 32;
+
 /// The highest counter forgotten.
 #[derive(Default)]
 pub(super) struct Floor {
@@ -87,7 +90,10 @@ impl Replica {
     /// If the engine fails; some of them may be forgotten then.
     pub async fn forget(&self, tree: TreeId, tombstones: &[Listed]) -> Result<u64, ReplicaError> {
         let mut flights = Vec::new();
-        for (key, digest) in tombstones {
+        for (count, (key, digest)) in (1_usize..).zip(tombstones) {
+            if count.is_multiple_of(KEYS_PER_TURN) {
+                tokio::task::yield_now().await;
+            }
             let home = self.placement.home(key);
             if home.tree != tree {
                 continue;
