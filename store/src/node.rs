@@ -183,7 +183,6 @@ impl Node {
         let me = settings::own_entry(&config);
         let unusable = |source| StartError::Data { path: config.data.clone(), source };
         let found = directory::look(machine.disk.clone(), &config).map_err(unusable)?;
-        let last_boot = found.as_ref().map(|identity| identity.boot);
         // Asks before it listens: otherwise, nodes that start together would wait for each other.
         let mut settings = settings::Settings::resolve(&config, found).await?;
         let clients = bind("clients", me.client).await?;
@@ -213,13 +212,7 @@ impl Node {
         let anti_entropy = Arc::new(anti_entropy);
         let requests = Arc::new(Requests::new(active.keyspaces.keys()));
         let identity = anti_entropy.identity.clone();
-        let maps = maps::Maps::new(
-            config.clone(),
-            coordinator.clone(),
-            identity,
-            requests.clone(),
-            last_boot,
-        );
+        let maps = maps::Maps::new(config.clone(), coordinator.clone(), identity, requests.clone());
         let maps = Arc::new(maps);
         let serving = stop.child_token();
         loops.spawn(fail_stop::watch(engine.clone(), serving.clone()));

@@ -31,12 +31,13 @@
 //!
 //! This module is pure: the node that owns a directory reads and writes the files.
 
+mod error;
 mod file;
 
+pub use error::IdentityError;
 pub use file::{IdentityFile, NAME as FILE_NAME, ReadError, read};
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
@@ -121,6 +122,12 @@ pub struct Identity {
     /// How far it has got with removing records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checkpoint: Option<Checkpoint>,
+    /// Rises with each checkpoint and clean shutdown, in the engine first. Older data files have a lower one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub generation: Option<u64>,
+    /// The start before this one, while the directory is trusted to have seen all of them.
+    #[serde(skip)]
+    pub previous_boot: Option<u64>,
     /// The `ctime` of the lock file in nanoseconds, which no copy of the files can preserve.
     #[serde(rename = "lock-ctime", default, skip_serializing_if = "Option::is_none")]
     pub lock_ctime: Option<i64>,
@@ -157,54 +164,6 @@ pub enum State {
     Settled,
 }
 
-/// Why a node cannot start with a directory.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum IdentityError {
-    /// The directory belongs to another node.
-    #[error(
-        "it belongs to node `{node}` of cluster `{cluster}`, and this is {asked}: give this node its own \
-         directory or an empty one, which the other replicas fill (if the cluster was renamed, write its new \
-         name into the directory's identity.yaml; a node keeps its name)"
-    )]
-    Other {
-        /// The node it belongs to.
-        node: NodeId,
-        /// The cluster of that node.
-        cluster: String,
-        /// The node that tried to use it.
-        asked: String,
-    },
-    /// `identity.yaml` is invalid.
-    #[error(
-        "its identity.yaml cannot be read: {0}. If this is the node's own directory, delete that file: the \
-         node then compares with the other replicas before it answers reads"
-    )]
-    Unreadable(String),
-    /// A later release wrote the directory.
-    #[error(
-        "it has format {0}, and this release knows formats up to {FORMAT}: start it with a newer one"
-    )]
-    Newer(u32),
-    /// Members were removed that may hold the only copies of acknowledged writes.
-    #[error(
-        "members were taken out of the cluster that may hold the only copies of acknowledged writes: {}. \
-         Start them once more with `weight: 0`, and take them out when INFO says `catching_up:0` and \
-         `misplaced_records:0` on every node. (If their disks are lost, or another node has already started \
-         without them, run `schism store recover`, or add the line `accept-loss: true` to identity.yaml in this directory)", Gone(.0)
-    )]
-    Irreplaceable(Loss),
-}
-
-struct Gone<'a>(&'a Loss);
-
-impl fmt::Display for Gone<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Loss { keyspace, gone, w } = self.0;
-        let gone: Vec<&str> = gone.iter().map(NodeId::as_str).collect();
-        write!(f, "{}, of keyspace `{keyspace}` with w={w}", gone.join(", "))
-    }
-}
-
 impl Identity {
     /// The identity of a directory that has none yet; `state` is known for the current topology.
     pub fn first(cluster: &str, node: NodeId, state: State, now: Topology) -> Identity {
@@ -217,6 +176,8 @@ impl Identity {
             abstains: true,
             keyspaces: None,
             checkpoint: None,
+            generation: None,
+            previous_boot: None,
             lock_ctime: None,
             addresses: Vec::new(),
             roster: Roster::default(),
@@ -287,7 +248,7 @@ impl Identity {
 
     /// Records that the directory may lack writes and votes that its node has acknowledged.
     pub fn distrust(&mut self) {
-        (self.state, self.abstains) = (State::New, true);
+        (self.state, self.abstains, self.previous_boot) = (State::New, true, None);
     }
 
     /// Whether reads have switched to another ring in `map` without this directory. That needs every

@@ -115,12 +115,41 @@ pub fn choose(
     };
     let edits = stored.file.changed(file);
     let before = stored.pending_edit.as_ref().unwrap_or(&stored.current).clone();
-    let edited = edits.iter().fold(before, |it, name| it.with(name, file.get(name).cloned()));
+    let edited = edits.iter().fold(before, |it, name| {
+        let settings = match (it.get(name), stored.file.get(name), file.get(name)) {
+            (Some(current), Some(old), Some(new)) => Some(apply_edit(current, old, new)),
+            (.., new) => new.cloned(),
+        };
+        it.with(name, settings)
+    });
     let is_first_to_start = running.is_empty() && !edits.is_empty();
     if edited == stored.current || running.contains(&edited) || is_first_to_start {
         using(&edited, None)
-    } else {
+    } else if edits.is_empty() || running.contains(&stored.current) {
         using(&stored.current, Some(edited))
+    } else {
+        // The files differed before the edit, and the member that started first has decided.
+        using(&running[0], None)
+    }
+}
+
+/// Returns `current` with those settings of `new` that differ from `old`.
+fn apply_edit(current: &Keyspace, old: &Keyspace, new: &Keyspace) -> Keyspace {
+    fn pick<T: PartialEq>([current, old, new]: [T; 3]) -> T {
+        if old == new { current } else { new }
+    }
+    let all = [current, old, new];
+    // Quorums make sense only together with their `n`.
+    let (n, r, w) = pick(all.map(|it| (it.n, it.r, it.w)));
+    Keyspace {
+        n,
+        r,
+        w,
+        policy: pick(all.map(|it| it.policy)),
+        quorum: pick(all.map(|it| it.quorum)),
+        causality: pick(all.map(|it| it.causality)),
+        vector_limit: pick(all.map(|it| it.vector_limit)),
+        max_siblings: pick(all.map(|it| it.max_siblings)),
     }
 }
 
@@ -146,6 +175,20 @@ mod tests {
         assert_eq!(choose(&new, Some(&waiting), &[]), waiting, "the other files may lack the edit");
         assert_eq!(choose(&new, Some(&waiting), from_ref(&new)).current, new);
         assert_eq!(choose(&old, Some(&waiting), from_ref(&old)), stored);
+    }
+
+    #[test]
+    fn an_edit_changes_only_its_own_settings_and_the_first_to_start_decides() {
+        let of = |n, max_siblings| {
+            old_and_new()[0]
+                .clone()
+                .with("a", Some(Keyspace { n, max_siblings, ..Keyspace::default() }))
+        };
+        let (file, merged) = (of(1, Some(5)), of(3, Some(5)));
+        let outdated = StoredKeyspaces { current: of(3, None), ..choose(&of(1, None), None, &[]) };
+        assert_eq!(choose(&file, Some(&outdated), &[]).current, merged);
+        let joined_later = choose(&of(3, None), None, &[]);
+        assert_eq!(choose(&file, Some(&joined_later), from_ref(&merged)).current, merged);
     }
 
     #[test]

@@ -58,7 +58,12 @@ pub(super) fn check_files(
 ) -> Result<(), EngineError> {
     // With another mode, a power loss may take the record of the last start.
     let is_older = sync == Sync::Always && claim::load(engine, layout::BOOT)? < Some(identity.boot);
-    if is_older || claim::load(engine, layout::BORN)? != Some(identity.born) {
+    let generation = claim::load(engine, layout::GENERATION)?;
+    let expected = std::mem::replace(&mut identity.generation, generation);
+    if is_older
+        || generation < expected
+        || claim::load(engine, layout::BORN)? != Some(identity.born)
+    {
         tracing::warn!(
             "the data files are not those that identity.yaml was written for: the node catches up with the other replicas"
         );

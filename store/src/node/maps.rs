@@ -39,6 +39,7 @@ use crate::cluster::identity::{IdentityFile, State};
 use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
 use crate::cluster::roster::{Roster, is_routable};
+use crate::cluster::topology::name;
 use crate::config::{Config, Member};
 use crate::metrics::Requests;
 use crate::peer::message::TellMap;
@@ -62,8 +63,6 @@ pub(super) struct Maps {
     coordinator: Arc<Coordinator>,
     identity: Arc<IdentityFile>,
     requests: Arc<Requests>,
-    /// The number of the last start that the directory knew of; `None` if it was new.
-    last_boot: Option<u64>,
     /// The number of the last ballot of this node.
     round: AtomicU64,
     /// Held while a map is taken into use, and by work that must not outlast the current one.
@@ -91,7 +90,9 @@ struct Volatile {
     stranger: Option<(String, SocketAddr)>,
     /// Whether a member remembers a start of this node that the directory does not.
     is_rolled_back: bool,
-    /// How many records the replica had removed at the last checkpoint.
+    /// How many hints had been removed when tombstones were last reaped.
+    hints_removed: u64,
+    /// How many records and such hints had been removed at the last checkpoint.
     removals: u64,
     /// The last epoch in which the replica has completed a purge.
     purged_epoch: u64,
@@ -122,7 +123,6 @@ impl Maps {
         coordinator: Arc<Coordinator>,
         identity: Arc<IdentityFile>,
         requests: Arc<Requests>,
-        last_boot: Option<u64>,
     ) -> Maps {
         let roster = identity.read(|it| it.roster.clone());
         Maps {
@@ -137,7 +137,6 @@ impl Maps {
             coordinator,
             identity,
             requests,
-            last_boot,
         }
     }
 
@@ -152,8 +151,26 @@ impl Maps {
 
     /// The map that this node uses.
     pub(super) fn current(&self) -> ClusterMap {
-        let first = || ClusterMap::first(self.file.members.clone());
-        self.identity.map().unwrap_or_else(first)
+        self.identity.map().unwrap_or_else(|| ClusterMap::first(self.listed_members()))
+    }
+
+    /// The members of the file, with the new addresses of those that have moved.
+    fn listed_members(&self) -> Vec<Member> {
+        let (mut members, volatile) = (self.file.members.clone(), self.volatile());
+        for member in &mut members {
+            let node = name(member);
+            let is_direct = volatile
+                .roster
+                .members
+                .get(&node)
+                .is_some_and(|it| it.addresses.contains(&member.peer));
+            if is_direct
+                && let Some(status) = volatile.reports.get(&node).and_then(|it| it.status.as_ref())
+            {
+                set_addresses(member, status.client.parse().ok(), status.introduction.peer());
+            }
+        }
+        members
     }
 
     /// Why `node`, which uses the map of `epoch`, must not connect, if the cluster has gone on without

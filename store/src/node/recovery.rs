@@ -55,6 +55,17 @@ pub(super) fn settings(
         return refuse(node, "and a recovery would drop it");
     }
     let Some(old) = &identity.map else { return Ok(None) };
+    if !old.is_recovered() {
+        if old.members.iter().all(|it| is_listed(&it.node)) {
+            return Ok(None);
+        }
+        if let Some(former) = file.members.iter().find(|it| !old.has_member(&it.node)) {
+            return Err(StartError::Join(format!(
+                "`{}` is no member: take it out of `members:`",
+                former.node
+            )));
+        }
+    }
     let mut keyspaces = keyspaces::choose(&Keyspaces::of(file), identity.keyspaces.as_ref(), &[]);
     // Keyspaces that were added online stay, although the file may lack them.
     keyspaces.current = keyspaces

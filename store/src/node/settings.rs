@@ -75,6 +75,7 @@ impl Settings {
         file: &Config,
         mut identity: Identity,
     ) -> Result<Settings, StartError> {
+        identity.previous_boot = Some(identity.boot);
         let is_copy =
             identity.lock_ctime.is_some_and(|it| Some(it) != directory::lock_ctime(&file.data));
         if is_copy {

@@ -26,9 +26,18 @@ pub struct Introduction {
     /// The starts that it remembers of the receiver.
     #[prost(uint64, repeated, tag = "6")]
     pub your_boots: Vec<u64>,
+    /// The start before this one that its directory knows; absent if it does not rely on that.
+    #[prost(uint64, optional, tag = "7")]
+    pub previous_boot: Option<u64>,
 }
 
 impl Introduction {
+    /// Whether the member trusts a directory that has missed one of these starts.
+    pub(crate) fn has_missed(&self, boots: &[u64]) -> bool {
+        self.previous_boot
+            .is_some_and(|previous| boots.iter().any(|it| previous < *it && *it < self.boot))
+    }
+
     /// The address at which the member listens for other nodes, if they can dial it.
     pub(crate) fn peer(&self) -> Option<SocketAddr> {
         self.addresses.last()?.parse().ok().filter(is_routable)

@@ -41,6 +41,8 @@ pub const EPOCH: &str = "epoch";
 pub const BOOT: &str = "boot";
 /// Name of the entry with the start that created the data directory.
 pub const BORN: &str = "born";
+/// Name of the entry with the [generation](crate::cluster::identity::Identity::generation).
+pub(crate) const GENERATION: &str = "generation";
 /// Name of the entry by which a directory of format 1 records that it is complete. Later formats
 /// use [`Identity`](crate::cluster::identity::Identity).
 pub const WHOLE: &str = "whole";

@@ -237,6 +237,11 @@ impl IdentityFile {
         publish(&self.engine, &identity)
     }
 
+    /// The engine of the directory.
+    pub(crate) fn engine(&self) -> &Lsm {
+        &self.engine
+    }
+
     /// Makes all writes to the directory durable, whatever the sync mode. Blocks until then.
     pub(crate) fn sync_data(&self) -> Result<(), EngineError> {
         self.engine.tree().sync_log()

@@ -106,6 +106,11 @@ impl ClusterMap {
         ClusterMap { epoch, keyspaces: Some(keyspaces), ..ClusterMap::first(survivors) }
     }
 
+    /// Whether a recovery made this map, so that it may be corrected by another.
+    pub(crate) fn is_recovered(&self) -> bool {
+        self.epoch > 0 && self.epoch.is_multiple_of(RECOVERY_EPOCHS)
+    }
+
     /// Declares a member dead. If it was joining, its keys return to their former replicas.
     fn remove(&self, node: NodeId, keyspaces: &Topology) -> Result<ClusterMap, Refusal> {
         self.require_live(&node)?;

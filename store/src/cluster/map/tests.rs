@@ -8,7 +8,10 @@ use crate::cluster::topology::tests::{a, config};
 use crate::cluster::topology::{Fence, Replication};
 use crate::config::{Level, Quorum};
 use crate::random::Random;
-use crate::replication::version::test_records::node;
+
+fn node(name: &str) -> NodeId {
+    NodeId::new(name).unwrap()
+}
 
 fn member(number: usize, weight: u32) -> Member {
     let at = |port| SocketAddr::from(([127, 0, 0, 1], port));

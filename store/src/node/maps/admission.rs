@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::{Maps, text};
+use super::{Maps, introduction, text};
 use crate::cluster::identity::Identity;
 use crate::cluster::map::{ClusterMap, Wish};
 use crate::cluster::ring::NodeId;
@@ -53,8 +53,23 @@ impl Maps {
             ));
         }
         self.record_introduction(&from, introduction);
+        if let Some(node) = self.rolled_back(&from, introduction) {
+            return Some(format!(
+                "`{node}` has run with another directory since, and connects once it has noticed that"
+            ));
+        }
         self.confirm_settings(hello.epoch);
         None
+    }
+
+    /// Returns the side of a handshake that must not count in quorums before it distrusts its directory.
+    fn rolled_back<'a>(&'a self, from: &'a NodeId, other: &Introduction) -> Option<&'a NodeId> {
+        let own = self.identity.read(|it| introduction(it, from.as_str()));
+        if own.has_missed(&other.your_boots) {
+            self.volatile().is_rolled_back = true;
+            return Some(self.me());
+        }
+        other.has_missed(&own.your_boots).then_some(from)
     }
 
     fn is_old_copy(&self, node: &NodeId, introduction: &Introduction) -> bool {

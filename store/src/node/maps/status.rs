@@ -37,6 +37,7 @@ pub(in crate::node) fn introduction(identity: &Identity, to: &str) -> Introducti
         keyspaces: identity.keyspaces.as_ref().map_or(0, |it| it.current.digest()),
         your_checkpoints: history.checkpoints,
         your_boots: history.boots,
+        previous_boot: identity.previous_boot,
     }
 }
 
@@ -217,11 +218,7 @@ impl Maps {
     }
 
     pub(super) fn record_introduction(&self, from: &NodeId, introduction: &Introduction) {
-        let own_boot = self.coordinator.nonces.boot();
-        let is_forgotten =
-            |boot: &u64| self.last_boot.is_some_and(|last| (last + 1..own_boot).contains(boot));
         let mut volatile = self.volatile();
-        volatile.is_rolled_back |= introduction.your_boots.iter().any(is_forgotten);
         let history = volatile.roster.members.entry(from.clone()).or_default();
         history.record(introduction.boot, introduction.checkpoint.unwrap_or_default());
         if introduction.peer().is_none() {

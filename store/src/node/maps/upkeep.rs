@@ -11,11 +11,12 @@ use super::{Maps, TICK, blocking};
 use crate::cluster::agreement::Votes;
 use crate::cluster::identity::Identity;
 use crate::node::join::{self, ANSWER_TIMEOUT, ClusterState};
-use crate::node::{directory, settings};
+use crate::node::{claim, directory, settings};
 use crate::peer::CallError;
 use crate::peer::frame::Hello;
 use crate::peer::message::{Introduction, TOO_OLD, TellMap};
 use crate::replication::coordinator::Coordinator;
+use crate::replication::layout;
 
 /// The shortest time between two checkpoints, each of which costs every member an fsync.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
@@ -25,14 +26,15 @@ const REDIAL_WINDOW: Duration = Duration::from_millis(500);
 impl Maps {
     /// Runs until it is dropped.
     pub(super) async fn maintain_identity(self: &Arc<Self>) {
-        let (mut next_checkpoint, mut is_distrusted) = (Instant::now(), false);
+        let mut next_checkpoint = Instant::now();
         loop {
             sleep(TICK).await;
             let result = async {
-                if self.volatile().is_rolled_back && !std::mem::replace(&mut is_distrusted, true) {
+                if std::mem::take(&mut self.volatile().is_rolled_back) {
                     self.distrust().await?;
                 }
-                if Instant::now() >= next_checkpoint && self.advance_checkpoint().await? {
+                if Instant::now() >= next_checkpoint && self.has_new_removals() {
+                    self.store_checkpoint().await?;
                     next_checkpoint = Instant::now() + CHECKPOINT_INTERVAL;
                 }
                 self.store_roster().await?;
@@ -55,7 +57,7 @@ impl Maps {
     /// Before a shutdown: stores and reports what the next tick would have.
     pub(in crate::node) async fn flush(self: &Arc<Self>) {
         self.record_used_keyspaces();
-        if let Err(why) = self.advance_checkpoint().await.and(self.store_roster().await) {
+        if let Err(why) = self.store_checkpoint().await.and(self.store_roster().await) {
             tracing::warn!("failed to update identity.yaml: {why}");
         }
         self.exchange_with(self.coordinator.peers.nodes(), TellMap::default(), TICK).await;
@@ -69,15 +71,40 @@ impl Maps {
         blocking(move || identity.update(change)).await
     }
 
-    /// Stores a new checkpoint if records were removed since the last. *Returns* whether it did.
-    async fn advance_checkpoint(&self) -> Result<bool, String> {
-        let removals = self.coordinator.replica.removals();
-        if self.volatile().removals == removals {
-            return Ok(false);
-        }
-        self.update_identity(|it| it.checkpoint.get_or_insert_default().removals += 1).await?;
+    /// Notes that a member is about to reap tombstones. A copy that still has the hints which this node
+    /// has removed would bring their values back.
+    pub(in crate::node) fn note_reaping(&self) {
+        let stats = &self.coordinator.stats;
+        self.volatile().hints_removed = stats.hints_replayed.get() + stats.hints_dropped.get();
+    }
+
+    fn removals(&self) -> u64 {
+        self.coordinator.replica.removals() + self.volatile().hints_removed
+    }
+
+    fn has_new_removals(&self) -> bool {
+        let removals = self.removals();
+        self.volatile().removals != removals
+    }
+
+    /// Begins a new generation, with a higher checkpoint if there are new removals.
+    async fn store_checkpoint(&self) -> Result<(), String> {
+        let (removals, step) = (self.removals(), u64::from(self.has_new_removals()));
+        let (file, generation) =
+            (self.identity.clone(), self.identity.read(|it| it.generation.unwrap_or(0)) + 1);
+        claim::remember(file.engine(), &[(layout::GENERATION, generation)])
+            .await
+            .map_err(|it| it.to_string())?;
+        blocking(move || {
+            file.sync_data()?;
+            file.update(|identity| {
+                identity.generation = Some(generation);
+                identity.checkpoint.get_or_insert_default().removals += step;
+            })
+        })
+        .await?;
         self.volatile().removals = removals;
-        Ok(true)
+        Ok(())
     }
 
     async fn store_roster(&self) -> Result<(), String> {

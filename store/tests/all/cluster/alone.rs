@@ -89,8 +89,9 @@ async fn a_register_counts_on_above_what_was_deleted() {
 
 #[tokio::test]
 async fn a_register_is_not_written_before_its_only_replica_has_caught_up() {
-    let mut fleet = Fleet::prepare(2, ONE_REPLICA).await;
+    let mut fleet = Fleet::prepare(3, ONE_REPLICA).await;
     // n2 may hold later writes than n1, from an earlier configuration.
+    fleet.begin(3).await;
     fleet.begin(1).await;
     let key_of_n1 = async |keyspace| {
         for key in (0..64).map(|number| format!("{keyspace}:{number}")) {
@@ -101,8 +102,8 @@ async fn a_register_is_not_written_before_its_only_replica_has_caught_up() {
         panic!("n1 is a replica of none of 64 keys");
     };
     let (register, lww) = (key_of_n1("r").await, key_of_n1("l").await);
+    fleet.until(1, &["SET", &lww, "v"], |reply| *reply == Reply::OK).await;
     assert_error(&fleet.ask(1, &["SET", &register, "v"]).await, "UNAVAILABLE");
-    assert_eq!(fleet.ask(1, &["SET", &lww, "v"]).await, Reply::OK);
     fleet.begin(2).await;
     fleet.until(1, &["SET", &register, "v"], |reply| *reply == Reply::OK).await;
 }

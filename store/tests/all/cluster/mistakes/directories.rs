@@ -29,6 +29,18 @@ async fn copy_first(fleet: &mut Fleet) -> PathBuf {
     copy
 }
 
+async fn until_checkpoint_of_first(fleet: &Fleet) {
+    for node in [2, 3] {
+        let has_checkpoint = async || {
+            let identity: serde_yaml::Value = serde_yaml::from_str(&identity(fleet, node)).unwrap();
+            let removals =
+                identity["roster"]["members"]["n1"]["checkpoints"][0]["removals"].as_u64();
+            removals.filter(|it| *it > 0).ok_or(identity)
+        };
+        eventually("a checkpoint of n1", has_checkpoint).await;
+    }
+}
+
 async fn restore_first(fleet: &mut Fleet, copy: &Path) {
     fleet.stop(1).await;
     fleet.wipe(1);
@@ -79,7 +91,6 @@ async fn a_directory_that_has_lost_writes_counts_in_no_read_quorum() {
         }
         fleet.begin(1).await;
         fleet.until_info(1, "nodes_connected", "1").await;
-        until_identity_has(&fleet, 1, "state: new").await;
         assert_error(&fleet.ask(1, &["GET", "r:x"]).await, "UNAVAILABLE");
         fleet.begin(2).await;
         assert_healthy(&fleet, &[1, 2, 3], &["r:x".to_owned()]).await;
@@ -94,16 +105,7 @@ async fn a_copy_from_before_a_reaped_delete_is_refused() {
     let keys = fill(&fleet, "r:").await;
     let copy = copy_first(&mut fleet).await;
     succeed(&fleet, 1, &["DEL", &keys[0]]).await;
-    for node in [2, 3] {
-        let has_checkpoint = async || {
-            let identity: serde_yaml::Value =
-                serde_yaml::from_str(&identity(&fleet, node)).unwrap();
-            let removals =
-                identity["roster"]["members"]["n1"]["checkpoints"][0]["removals"].as_u64();
-            removals.filter(|it| *it > 0).ok_or(identity)
-        };
-        eventually("a checkpoint of n1", has_checkpoint).await;
-    }
+    until_checkpoint_of_first(&fleet).await;
     restore_first(&mut fleet, &copy).await;
     refused_start(&fleet, 1, "Start it with an empty directory").await;
     // If it reaches no member at its start, it ends later.
@@ -176,4 +178,21 @@ async fn a_node_with_a_new_disk_keeps_the_promises_of_the_old_one() {
     assert!(prepare(&fleet, 1, 5).await.is_err(), "it must abstain");
     fleet.restart(&[1, 2, 3], |_| {}).await;
     assert!(!eventually("a vote", async || prepare(&fleet, 1, 5).await).await);
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_copy_with_a_hint_of_a_reaped_key_is_refused() {
+    let lines = "default: { policy: lww, n: 2, r: 2, w: 1 }\nlimits: { reap-every-ms: 200 }";
+    let mut fleet = Fleet::prepare(3, lines).await;
+    fleet.restart(&[1, 2, 3], |config| config.members[0].weight = 0).await;
+    fleet.until_settled(&[1, 2, 3]).await;
+    fleet.stop(3).await;
+    succeed(&fleet, 1, &["SET", "k", "v"]).await;
+    let copy = copy_first(&mut fleet).await;
+    fleet.begin(3).await;
+    succeed(&fleet, 2, &["DEL", "k"]).await;
+    until_checkpoint_of_first(&fleet).await;
+    restore_first(&mut fleet, &copy).await;
+    refused_start(&fleet, 1, "an old copy").await;
 }
