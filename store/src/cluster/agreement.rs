@@ -24,6 +24,8 @@
 //! Source: Lamport, "Paxos Made Simple", 2001; that the members of one map decide the next is from
 //! Lamport, Malkhi and Zhou, "Vertical Paxos and Primary-Backup Replication", PODC 2009.
 
+#![expect(clippy::large_enum_variant, reason = "a ballot has only a few of these messages")]
+
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};

@@ -99,7 +99,7 @@ impl ClusterMap {
     }
 
     /// A level that waits for at least the replicas that `w` does, on each side.
-    fn joint_write_level(&self, sides: [&Keyspace; 2]) -> Level {
+    fn joint_write_level(&self, both: [&Keyspace; 2]) -> Level {
         let (sites, weights) = (sites(&self.members), self.weights());
         let is_met_by_quorum = |side: &Keyspace| {
             let centres = replicas(&weights, &sites, side.n);
@@ -107,9 +107,9 @@ impl ClusterMap {
             (centres.len() == 1 || !side.w.knows_centres())
                 && side.w.of(all) <= Level::Quorum.of(all)
         };
-        match sides {
+        match both {
             [one, other] if one.w == other.w => one.w,
-            _ if sides.into_iter().all(is_met_by_quorum) => Level::Quorum,
+            _ if both.into_iter().all(is_met_by_quorum) => Level::Quorum,
             _ => Level::All,
         }
     }

@@ -86,7 +86,7 @@ impl Maps {
         match self.change(Wish::Keyspaces(change), false).await {
             Err(error) if error.may_pass() => return Err(error),
             Err(error) => {
-                tracing::warn!("failed to apply the keyspaces of the edited files: {error}")
+                tracing::warn!("failed to apply the keyspaces of the edited files: {error}");
             }
             Ok(_) => tracing::info!(
                 "all members run with the same edit of the keyspaces, which is applied now"

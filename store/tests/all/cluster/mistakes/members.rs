@@ -133,7 +133,7 @@ async fn members_that_have_moved_are_found_by_members_and_joiners_with_old_files
     let listed = |config: &Config| if config.join { vec![0, 3] } else { vec![0, 1, 2] };
     fleet
         .restart(&[1, 2, 3], |it| {
-            it.members = listed(it).iter().map(|at| direct[*at].clone()).collect()
+            it.members = listed(it).iter().map(|at| direct[*at].clone()).collect();
         })
         .await;
     let keys = fill(&fleet, "r:").await;
@@ -196,7 +196,7 @@ async fn the_survivor_of_a_lost_majority_is_recovered_offline() {
     fleet
         .restart(&[], |it| {
             (it.members, it.keyspaces) =
-                (vec![it.members[0].clone(), second.clone()], keyspaces.clone())
+                (vec![it.members[0].clone(), second.clone()], keyspaces.clone());
         })
         .await;
     for node in [2, 1] {
