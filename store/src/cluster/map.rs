@@ -108,7 +108,7 @@ impl Change {
     }
 
     /// Whether the change was begun to add `node`.
-    pub(crate) fn adds(&self, node: &NodeId) -> bool {
+    pub fn adds(&self, node: &NodeId) -> bool {
         let (is_before, is_after) = (self.from.contains_key(node), self.to.contains_key(node));
         is_before == self.cancelled && is_after != self.cancelled
     }

@@ -58,6 +58,8 @@ pub(crate) enum Event {
     Restart,
     /// Members or weights are changed while the cluster works.
     Reshape,
+    /// The careless operator acts.
+    Mistake,
 }
 
 /// The event queue.

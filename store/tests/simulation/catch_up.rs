@@ -111,6 +111,13 @@ fn deadline(plan: &Plan) -> Micros {
 }
 
 impl World {
+    /// Begins to catch up from now on, with what the identity of `me` says it may lack.
+    pub(crate) fn restart_catch_up(&mut self, me: usize) {
+        let node = &mut self.nodes[me];
+        let times = (node.started, self.agenda.now());
+        node.catch_up = Fetches::begin(&self.plan, &node.cluster, node.identity(), me, times);
+    }
+
     /// Requests the keys and reports that are still missing.
     pub(crate) fn catch_up(&mut self, me: usize) {
         let catch_up = &self.nodes[me].catch_up;
@@ -143,7 +150,7 @@ impl World {
     /// The report of a node's holdings.
     pub(crate) fn holdings(&self, me: usize) -> Answer {
         let node = &self.nodes[me];
-        let misplaced = self.misplaced(me).len() as u64;
+        let misplaced = self.to_hand_over(me).len() as u64;
         let age = node.hints.oldest_copy(node.age(self.agenda.now()));
         let age = age.filter(|_| !self.has(Flaw::CaughtUpDespiteHints));
         let age_ms = |age: Duration| (age.as_millis() + 1).try_into().unwrap_or(u64::MAX);
@@ -179,7 +186,7 @@ impl World {
 
     /// Records in the node's identity how complete its data is.
     pub(crate) fn remember_state(&mut self, me: usize) {
-        let is_settled = self.nodes[me].catch_up.is_done() && self.misplaced(me).is_empty();
+        let is_settled = self.nodes[me].catch_up.is_done() && self.to_hand_over(me).is_empty();
         let node = &mut self.nodes[me];
         let state = match node.catch_up.is_complete() {
             _ if is_settled => State::Settled,
@@ -187,7 +194,7 @@ impl World {
             false => return,
         };
         if state > node.state() {
-            node.identity.as_mut().expect("a started node has an identity").advance(state, 0);
+            node.identity_mut().advance(state, 0);
             self.note(|| format!("n{} is {state:?}", me + 1));
         }
         if state == State::Settled {

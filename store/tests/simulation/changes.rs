@@ -12,6 +12,7 @@
 use std::sync::Arc;
 
 use store::cluster::identity::{Identity, State};
+use store::cluster::roster::Checkpoint;
 
 use crate::agenda::{Event, MS};
 use crate::cluster::Cluster;
@@ -74,7 +75,8 @@ impl World {
         })
     }
 
-    fn keeps_any(&self, node: usize, keyspace: &str) -> bool {
+    /// Whether `node` has a record of `keyspace`.
+    pub(crate) fn keeps_any(&self, node: usize, keyspace: &str) -> bool {
         let is_of = |key: &Key| KEYS[*key].name == keyspace;
         self.nodes[node].disk.copies.keys().any(is_of)
     }
@@ -98,15 +100,17 @@ impl World {
     /// The identity of a member's directory when it starts.
     pub(crate) fn enter(&mut self, node: usize) -> Identity {
         let cluster = self.nodes[node].cluster.clone();
-        let is_moved = !self.nodes[node].has_entered(&cluster.topology);
         let found = self.nodes[node].identity.take();
-        if found.is_some() && is_moved && !self.has(Flaw::ActorKept) {
+        if !self.plan.flaw.is_some_and(Flaw::keeps_actor) {
             self.nodes[node].become_another_actor();
         }
         let mut identity = found.unwrap_or_else(|| cluster.identity(node, State::New));
-        let boot = self.nodes[node].life;
+        let boot = self.nodes[node].life + 1;
+        self.nodes[node].last_boot =
+            if identity.state == State::New { boot } else { identity.boot };
         let entered = identity.enter(cluster.topology.clone(), boot, |it| self.keeps_any(node, it));
         entered.expect("all members were asked before the change");
+        identity.checkpoint.get_or_insert(Checkpoint::new(boot));
         self.nodes[node].identity = Some(identity.clone());
         identity
     }

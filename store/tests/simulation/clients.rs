@@ -168,7 +168,7 @@ impl World {
 
     fn client_thinks(&mut self, client: usize) {
         let most = if self.clients.random.random::<bool>() { 30 } else { 250 };
-        let later = self.clients.random.random_range(1..most) * MS;
+        let later = self.clients.random.random_range(1..most) * MS * self.plan.slowdown();
         self.agenda.enter(later, Event::Client(client));
     }
 }

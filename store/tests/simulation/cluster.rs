@@ -7,9 +7,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use store::cluster::identity::{Identity, State};
+use store::cluster::keyspaces::Keyspaces;
 use store::cluster::map::ClusterMap;
 use store::cluster::placement::{Home, Placement};
-use store::cluster::topology::Topology;
+use store::cluster::topology::{Replication, Topology};
 use store::config::{Config, Keyspace, Level, Limits, Member, Quorum, Sync};
 use store::replication::catch_up::Gap;
 
@@ -49,38 +50,37 @@ pub(crate) fn member(node: usize, weight: u32, centres: usize) -> Member {
     Member { weight, datacentre, ..Member::new(Node::name(node).to_string(), nowhere, nowhere) }
 }
 
-impl Settings {
-    /// The members, in ascending order.
-    pub(crate) fn members(&self) -> Vec<usize> {
-        (0..NODES).filter(|node| self.weights[*node].is_some()).collect()
+/// The simulated keyspaces with these levels.
+pub(crate) fn keyspaces(levels: &[Levels; KEYSPACES.len()]) -> Keyspaces {
+    let mut all = Keyspaces::of(&config(&[member(0, 1, 1)]));
+    for (keyspace, &Levels { n, r, w }) in KEYSPACES.iter().zip(levels) {
+        let quorum = if keyspace.is_sloppy { Quorum::Sloppy } else { Quorum::Strict };
+        let settings = Keyspace { policy: keyspace.policy, n, r, w, quorum, ..Keyspace::default() };
+        all = all.with(keyspace.name, Some(settings));
     }
+    all
+}
 
-    /// The configuration of the node `me`.
-    fn config(&self, me: usize) -> Config {
-        let member = |(node, weight): (usize, &Option<u32>)| {
-            weight.map(|weight| member(node, weight, self.centres))
-        };
-        let keyspace = |(keyspace, levels): (&crate::plan::Keyspace, &Levels)| {
-            let Levels { n, r, w } = *levels;
-            let quorum = if keyspace.is_sloppy { Quorum::Sloppy } else { Quorum::Strict };
-            let settings =
-                Keyspace { policy: keyspace.policy, n, r, w, quorum, ..Keyspace::default() };
-            (keyspace.name.to_owned(), settings)
-        };
-        Config {
-            cluster: "simulated".to_owned(),
-            node: Node::name(me).to_string(),
-            data: "/nowhere".into(),
-            sync: Sync::Always,
-            members: self.weights.iter().enumerate().filter_map(member).collect(),
-            keyspaces: KEYSPACES.iter().zip(&self.levels).map(keyspace).collect(),
-            default: Keyspace::default(),
-            metrics: None,
-            limits: Limits::default(),
-            join: false,
-            replaces: None,
-            accept_loss: false,
-        }
+/// Whether a node accepts a file with these members and keyspaces.
+pub(crate) fn is_valid(members: &[Member], keyspaces: &Keyspaces) -> bool {
+    store::node::check(&keyspaces.applied_to(&config(members))).is_ok()
+}
+
+/// The configuration of the first of these members, without keyspaces.
+fn config(members: &[Member]) -> Config {
+    Config {
+        cluster: "simulated".to_owned(),
+        node: members[0].node.clone(),
+        data: "/nowhere".into(),
+        sync: Sync::Always,
+        members: members.to_vec(),
+        keyspaces: [].into(),
+        default: Keyspace::default(),
+        metrics: None,
+        limits: Limits::default(),
+        join: false,
+        replaces: None,
+        accept_loss: false,
     }
 }
 
@@ -94,7 +94,8 @@ struct Seats {
 /// The members of the cluster, and the placement of its keys.
 pub(crate) struct Cluster {
     pub(crate) map: ClusterMap,
-    levels: [Levels; KEYSPACES.len()],
+    /// The keyspaces as of the last complete change.
+    pub(crate) keyspaces: Keyspaces,
     pub(crate) centres: usize,
     /// The members, except those declared dead.
     pub(crate) members: Vec<usize>,
@@ -108,21 +109,24 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// The cluster that is started with these settings.
     pub(crate) fn of(settings: &Settings) -> Arc<Cluster> {
-        let first = settings.members()[0];
-        let config = settings.config(first);
-        store::node::check(&config).expect("plans contain only valid settings");
-        Cluster::new(ClusterMap::first(config.members.clone()), settings, config)
+        let weights = settings.weights.iter().enumerate();
+        let members = weights.filter_map(|(node, it)| Some(member(node, (*it)?, settings.centres)));
+        let (members, keyspaces) = (members.collect::<Vec<_>>(), keyspaces(&settings.levels));
+        assert!(is_valid(&members, &keyspaces), "a plan has invalid settings: {settings:?}");
+        Cluster::new(ClusterMap::first(members), keyspaces, settings.centres)
     }
 
     /// This cluster with another map.
     pub(crate) fn with(&self, map: ClusterMap) -> Arc<Cluster> {
-        let Cluster { levels, centres, .. } = *self;
-        let settings = Settings { weights: [None; NODES], levels, centres };
-        Cluster::new(map, &settings, settings.config(0))
+        let keyspaces = map.keyspaces.as_ref().unwrap_or(&self.keyspaces).clone();
+        Cluster::new(map, keyspaces, self.centres)
     }
 
-    fn new(map: ClusterMap, settings: &Settings, config: Config) -> Arc<Cluster> {
-        let Settings { levels, centres, .. } = *settings;
+    /// The cluster with this map and these keyspaces, which replace those of the map.
+    pub(crate) fn new(mut map: ClusterMap, keyspaces: Keyspaces, centres: usize) -> Arc<Cluster> {
+        map.keyspaces = map.keyspaces.map(|_| keyspaces.clone());
+        let active = map.active_keyspaces();
+        let config = active.as_ref().unwrap_or(&keyspaces).applied_to(&config(&map.members));
         let topology = map.topology(&Topology::of(&config));
         let alive = topology.members.keys().filter(|node| !topology.dead.contains(*node));
         let members: Vec<usize> = alive.map(Node::place).collect();
@@ -139,7 +143,7 @@ impl Cluster {
         let digest = topology.digest();
         Arc::new(Cluster {
             map,
-            levels,
+            keyspaces,
             centres,
             members,
             topology,
@@ -182,8 +186,8 @@ impl Cluster {
 
     /// The number of replicas of `key`, and the sizes of its quorums.
     pub(crate) fn levels(&self, key: Key) -> Levels {
-        let place = KEYSPACES.iter().position(|keyspace| *keyspace == KEYS[key]);
-        self.levels[place.expect("a key has a keyspace")]
+        let Replication { n, r, w, .. } = self.topology.keyspaces[KEYS[key].name];
+        Levels { n, r, w }
     }
 
     /// The replicas and settings of `key`.
@@ -204,6 +208,7 @@ impl Cluster {
 
     /// The identity of a new directory.
     pub(crate) fn identity(&self, node: usize, state: State) -> Identity {
-        Identity::first("simulated", Node::name(node), state, self.topology.clone())
+        let first = Identity::first("simulated", Node::name(node), state, self.topology.clone());
+        Identity { abstains: state == State::New, ..first }
     }
 }

@@ -44,7 +44,7 @@ impl World {
             }
         };
         let deadline = self.agenda.now() + DEADLINE;
-        let w = self.cluster.levels(asked.key).w;
+        let w = self.nodes[node].cluster.levels(asked.key).w;
         self.begin(node, Asker::Client(operation), asked.key, goal, w, deadline);
     }
 

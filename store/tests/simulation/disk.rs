@@ -56,7 +56,7 @@ pub(crate) enum Then {
 }
 
 /// The disk of a node.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Disk {
     /// The records of this node.
     pub(crate) copies: BTreeMap<Key, Record>,
@@ -69,6 +69,11 @@ pub(crate) struct Disk {
 }
 
 impl Disk {
+    /// A copy without the writes in progress.
+    pub(crate) fn durable(&self) -> Disk {
+        Disk { flying: VecDeque::new(), ..self.clone() }
+    }
+
     /// The newest record of a key, durable or not, which the next write must build on.
     pub(crate) fn newest(&self, key: Key) -> Option<&Record> {
         let flying = self.flying.iter().rev().find_map(|(change, _)| match change {

@@ -54,9 +54,34 @@ pub(crate) enum Flaw {
     QuorumOfAnyCentre,
     /// The only replica of a key writes it alone before it has caught up.
     WritesAloneAtOnce,
+    /// Misplaced records are deleted although all their replicas were declared dead.
+    StrandedRecordsDeleted,
+    /// A node uses the keyspaces of its edited file, whatever the running members have.
+    FileOverridesCluster,
+    /// A node with a restored directory goes on as the actor of that directory.
+    ActorRestored,
+    /// Members admit a directory from before tombstones were reaped.
+    OldCopyAdmitted,
+    /// A node believes its `identity.yaml` although the engine's files are gone.
+    IdentityVouchesForNoData,
+    /// The replacement of a dead member cannot accept a loss.
+    ReplacementCannotAcceptLoss,
+    /// A dead member cannot be replaced while a change is under way.
+    NoReplacementDuringChange,
+    /// The guard against loss ignores keyspaces of which the asked node has no record.
+    GuardAsksOneNode,
+    /// A second `cancel` resumes the change.
+    CancelUndoesCancel,
+    /// There is no command for a cluster that has lost its majority.
+    NoOfflineRecovery,
 }
 
 impl Flaw {
+    /// Whether a start goes on with the actor of the last one.
+    pub(crate) fn keeps_actor(self) -> bool {
+        matches!(self, Flaw::EpochReused | Flaw::ActorKept | Flaw::ActorRestored)
+    }
+
     /// Whether the flaw has effects only after a change of settings.
     pub(crate) fn needs_changes(self) -> bool {
         matches!(self, Flaw::ActorKept | Flaw::CompleteForAll | Flaw::MisplacedForgotten)

@@ -78,6 +78,9 @@ impl World {
 
     /// Violations found in the siblings that a replica holds, or that the last read returned.
     fn judge_siblings(&self, key: Key, held: Option<&Record>) -> Vec<String> {
+        if self.careless.forfeited.contains(&key) {
+            return Vec::new();
+        }
         let values = held.map(Record::values).unwrap_or_default();
         let live: BTreeSet<u64> = values.iter().map(|value| number(value)).collect();
         let overwritten: BTreeSet<u64> =
@@ -89,7 +92,7 @@ impl World {
             .map(|value| format!("{}: {value} was acknowledged, and is lost", name(key)));
         let back = written()
             .flat_map(|operation| operation.saw().iter().map(move |value| (operation, value)))
-            .filter(|(_, value)| live.contains(value))
+            .filter(|(_, value)| live.contains(value) && !self.careless.may_be_stale.contains(&key))
             .map(|(by, value)| {
                 format!("{}: {value} was overwritten by {} and is back", name(key), by.number)
             });
@@ -104,7 +107,15 @@ impl World {
         })
     }
 
+    /// Whether `key` is a register that no accident has exempted from the check.
+    fn is_linearizable(&self, key: Key) -> bool {
+        KEYS[key].policy == Policy::Register && !self.careless.may_be_stale.contains(&key)
+    }
+
     fn judge_registers(&self) -> Vec<String> {
+        if !(0..KEYS.len()).any(|key| self.is_linearizable(key)) {
+            return Vec::new();
+        }
         let (history, mut violations) = self.history();
         let finding = Linearizability::register("register").check(&history);
         if finding.verdict != Verdict::Valid {
@@ -130,7 +141,7 @@ impl World {
         let mut fresh = 0;
         for (time, operation, begins) in &self.clients.story {
             let operation = &self.clients.operations[*operation];
-            if KEYS[operation.key].policy != Policy::Register {
+            if !self.is_linearizable(operation.key) {
                 continue;
             }
             let process = *processes.entry(operation.client).or_insert_with(|| {
@@ -208,9 +219,7 @@ impl World {
             kept.any(|record| knows(record) != Some(false))
         };
         let seats = (0..NODES).filter(|node| holds(*node)).count();
-        let levels = self.cluster.levels(key);
-        let needed = levels.w.of(levels.n).unwrap_or(1);
-        if seats + lost < needed {
+        if seats + lost < self.fewest_copies(key) {
             let text = format!("the write of {number} was acknowledged, and is on {seats} disks");
             self.witness.accuse(key, text);
         }

@@ -11,7 +11,7 @@
 //! ```text
 //! plan      what a seed decides before the run        flaw            rules that a variant breaks
 //! operator  changes of members, weights, n, r and w   cluster         members and replicas of keys
-//!                                                     placements      cache of the store's placements
+//! careless  an operator who makes mistakes            placements      cache of the store's placements
 //! agenda    event queue                               journal         log of all events
 //! network   cuts and delays of messages               nemesis         fault injection
 //! node      state of a node                           disk, catch_up  its durable data; when it may answer
@@ -30,12 +30,14 @@
 //!
 //! *Not simulated*: gossip and Merkle trees (beliefs about which nodes are down are random, and
 //! trees are compared as if they were always correct); disks that corrupt data, fail or fill up;
-//! nodes that are started with different settings; changes of policy; clocks (`lww`); sync
+//! two processes of one member; addresses; adding and dropping keyspaces, and changes of policy;
+//! clocks (`lww`); sync
 //! modes other than `always`; limits on hints (in bytes and age) and on siblings. The store's code
 //! for sockets, files and timers is replaced, so its bugs are not found here.
 //! Source: the idea of FoundationDB's simulation; Zhou et al., SIGMOD 2021, §4.
 
 mod agenda;
+mod careless;
 mod catch_up;
 mod changes;
 mod clients;
@@ -144,8 +146,9 @@ fn all_is_well(seeds: Range<u64>) {
 }
 
 /// Runs one seed, and prints all its events if it violates a guarantee.
-fn is_well_alone(seed: u64) {
-    let Run { world, violations } = Run::of(Plan::new(seed, None), Journal::kept());
+fn is_well_alone(plan: Plan) {
+    let seed = plan.seed;
+    let Run { world, violations } = Run::of(plan, Journal::kept());
     assert!(
         violations.is_empty(),
         "{:?}\n{}\nseed {seed}: {}",
@@ -160,11 +163,22 @@ fn is_well_alone(seed: u64) {
 ///
 /// The search begins at `hint`, a seed that is known to catch it. A change to the simulation can
 /// outdate a hint, which only costs time; `--nocapture` shows the new one.
-#[expect(clippy::print_stderr, reason = "the test runner captures it")]
 fn is_caught(flaw: Flaw, by: &str, hint: u64, within: u64) {
+    find_violation(Plan::new, flaw, by, hint, within);
+}
+
+/// The search of [`is_caught`], for plans of any kind.
+#[expect(clippy::print_stderr, reason = "the test runner captures it")]
+fn find_violation(
+    plan: fn(u64, Option<Flaw>) -> Plan,
+    flaw: Flaw,
+    by: &str,
+    hint: u64,
+    within: u64,
+) {
     let mut others = Vec::new();
     for seed in (hint..within).chain(0..hint) {
-        let run = Run::of(Plan::new(seed, Some(flaw)), Journal::default());
+        let run = Run::of(plan(seed, Some(flaw)), Journal::default());
         if run.violations.iter().any(|violation| violation.contains(by)) {
             eprintln!("{flaw:?}, {by:?}: caught by seed {seed}");
             return;
@@ -178,7 +192,7 @@ fn is_caught(flaw: Flaw, by: &str, hint: u64, within: u64) {
 #[test]
 fn the_first_seeds_violate_no_property() {
     match number_from_environment(SEED) {
-        Some(seed) => is_well_alone(seed),
+        Some(seed) => is_well_alone(Plan::new(seed, None)),
         None => all_is_well(0..QUICK_SEEDS),
     }
 }
@@ -205,7 +219,7 @@ fn a_read_that_does_not_write_back_is_caught() {
 #[test]
 fn an_acknowledgement_before_the_disk_has_it_is_caught() {
     is_caught(Flaw::AckBeforeDurable, "was acknowledged, and is on", 0, 50);
-    is_caught(Flaw::AckBeforeDurable, "was acknowledged, and is lost", 10, 1000);
+    is_caught(Flaw::AckBeforeDurable, "was acknowledged, and is lost", 12, 1000);
 }
 
 #[test]
@@ -249,7 +263,7 @@ fn a_node_that_catches_up_while_its_former_life_still_counts_is_caught() {
 
 #[test]
 fn tombstones_forgotten_at_once_are_caught() {
-    is_caught(Flaw::ReapsAtOnce, "is back", 11, 500);
+    is_caught(Flaw::ReapsAtOnce, "is back", 251, 500);
     is_caught(Flaw::ReapsAtOnce, "register: invalid", 6, 500);
 }
 
@@ -272,7 +286,7 @@ fn a_counter_given_again_after_a_tombstone_was_forgotten_is_caught() {
 
 #[test]
 fn a_directory_taken_to_be_complete_for_keys_it_never_held_is_caught() {
-    is_caught(Flaw::CompleteForAll, "register: invalid", 58, 1000);
+    is_caught(Flaw::CompleteForAll, "register: invalid", 300, 1000);
 }
 
 #[test]
@@ -292,12 +306,12 @@ fn a_node_that_counts_as_caught_up_while_hints_are_kept_from_before_is_caught() 
 
 #[test]
 fn writes_that_do_not_wait_for_the_replicas_that_keys_move_to_are_caught() {
-    is_caught(Flaw::PendingOwnersIgnored, "register: invalid", 104, 5000);
+    is_caught(Flaw::PendingOwnersIgnored, "register: invalid", 84, 5000);
 }
 
 #[test]
 fn a_node_that_answers_for_keys_that_move_to_it_before_it_has_them_is_caught() {
-    is_caught(Flaw::MovedServedEarly, "register: invalid", 103, 5000);
+    is_caught(Flaw::MovedServedEarly, "register: invalid", 122, 5000);
 }
 
 #[test]

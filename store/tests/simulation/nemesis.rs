@@ -4,7 +4,6 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
 use crate::agenda::{Event, MS, Micros};
-use crate::catch_up::Fetches;
 use crate::cluster::NODES;
 use crate::flaw::Flaw;
 use crate::node::Asker;
@@ -42,8 +41,13 @@ impl Nemesis {
 impl World {
     /// Schedules the first fault and the first change of settings.
     pub(crate) fn start_nemesis(&mut self) {
-        let later = self.nemesis.ms(50, 1_000);
+        let later = self.nemesis.ms(50, 1_000) * self.plan.slowdown();
         self.agenda.enter(later, Event::Strike);
+        if self.plan.is_careless() {
+            self.careless.script = self.plan.mistakes.clone().into();
+            let later = self.nemesis.ms(500, 2_000);
+            return self.agenda.enter(later, Event::Mistake);
+        }
         let later = self.nemesis.ms(500, 3_000);
         self.agenda.enter(later, Event::Restart);
         if self.plan.is_reshaped {
@@ -82,7 +86,7 @@ impl World {
             }
             _ => self.mend(),
         }
-        let later = self.nemesis.ms(50, 1_200);
+        let later = self.nemesis.ms(50, 1_200) * self.plan.slowdown();
         self.agenda.enter(later, Event::Strike);
     }
 
@@ -203,11 +207,12 @@ impl World {
         if self.nodes[node].is_up || !self.cluster.members.contains(&node) {
             return;
         }
+        if self.plan.is_careless() && !self.prepare_start(node) {
+            return;
+        }
         let (identity, now) = (self.enter(node), self.agenda.now());
         self.nodes[node].start(now);
-        let cluster = self.nodes[node].cluster.clone();
-        self.nodes[node].catch_up =
-            Fetches::begin(&self.plan, &cluster, &identity, node, (now, now));
+        self.restart_catch_up(node);
         self.note(|| format!("n{} starts, {:?}", node + 1, identity.state));
     }
 }

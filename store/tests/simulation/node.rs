@@ -1,7 +1,7 @@
 //! A simulated node: its durable and its volatile state.
 //!
 //! ```text
-//! durable    records and hints (on its disk), the epoch of its actor, the number of its starts
+//! durable    records and hints (on its disk), its identity, the number of its starts
 //! volatile   requests, open calls, connections, the queue of hints (loaded again from disk)
 //! ```
 
@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use store::cluster::identity::{Identity, State};
+use store::cluster::keyspaces::Keyspaces;
 use store::cluster::ring::NodeId;
 use store::cluster::topology::Topology;
 use store::replication::handoff::readdress;
@@ -105,6 +106,10 @@ pub(crate) struct Node {
     pub(crate) is_up: bool,
     /// The number of its starts.
     pub(crate) life: u64,
+    /// The number of the start before the last, according to its directory.
+    pub(crate) last_boot: u64,
+    /// The keyspaces in its configuration file, if the operator is careless.
+    pub(crate) file: Keyspaces,
     /// The time of its last start.
     pub(crate) started: Micros,
     /// The members and the placement of keys that it knows of.
@@ -146,6 +151,8 @@ impl Node {
             id,
             is_up: false,
             life: 0,
+            last_boot: 0,
+            file: cluster.keyspaces.clone(),
             started: 0,
             cluster,
             former: None,
@@ -183,6 +190,16 @@ impl Node {
         Nonce { epoch: self.life, sequence: self.sequence }
     }
 
+    /// The identity of its directory. *Requires* that it has one.
+    pub(crate) fn identity(&self) -> &Identity {
+        self.identity.as_ref().expect("a started node has an identity")
+    }
+
+    /// The identity of its directory, to change it. *Requires* that it has one.
+    pub(crate) fn identity_mut(&mut self) -> &mut Identity {
+        self.identity.as_mut().expect("a started node has an identity")
+    }
+
     /// How complete its data is known to be.
     pub(crate) fn state(&self) -> State {
         self.identity.as_ref().map_or(State::New, |identity| identity.state)
@@ -201,7 +218,7 @@ impl Node {
 
     /// Draws a new actor for further writes.
     pub(crate) fn become_another_actor(&mut self) {
-        self.actor = Actor::new(self.id.clone(), self.actor.epoch + 1);
+        self.actor = Actor::new(self.id.clone(), self.life + 1);
     }
 
     /// The time since its last start.

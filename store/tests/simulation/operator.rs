@@ -18,7 +18,7 @@ const HISTORIES: u64 = 48;
 const CHANGES: usize = 3;
 
 /// N replicas, with quorums of these sizes.
-const fn counts(n: usize, r: usize, w: usize) -> Levels {
+pub(crate) const fn counts(n: usize, r: usize, w: usize) -> Levels {
     Levels { n, r: Level::Count(r), w: Level::Count(w) }
 }
 

@@ -28,6 +28,9 @@ pub(crate) struct Placements {
     gaps: Mutex<BTreeMap<Past, Gap>>,
 }
 
+/// The number of topologies at which those that no run uses are evicted.
+const CACHED: usize = 2_000;
+
 /// Cache of the placements used so far, by the digest of their topology.
 static KNOWN: Mutex<BTreeMap<u64, Arc<Placements>>> = Mutex::new(BTreeMap::new());
 
@@ -36,6 +39,9 @@ impl Placements {
     pub(crate) fn of(config: Config, topology: &Topology) -> Arc<Placements> {
         let digest = topology.digest();
         let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+        if known.len() >= CACHED {
+            known.retain(|_, placements| Arc::strong_count(placements) > 1);
+        }
         let placements = known.entry(digest).or_insert_with(|| {
             let (topology, of_nodes, gaps) = (topology.clone(), <_>::default(), Mutex::default());
             Arc::new(Placements { config, topology, of_nodes, gaps })

@@ -11,6 +11,7 @@ use rand::{RngExt, SeedableRng};
 use store::Policy;
 
 use crate::agenda::{MS, Micros};
+use crate::careless::Mistake;
 use crate::cluster::Settings;
 use crate::flaw::Flaw;
 use crate::letter::Key;
@@ -65,6 +66,8 @@ pub(crate) struct Plan {
     pub(crate) settings: Settings,
     /// Later settings, each applied while all nodes are stopped.
     pub(crate) changes: VecDeque<Settings>,
+    /// The script of a careless operator; empty if the operator is careful.
+    pub(crate) mistakes: Vec<Mistake>,
     /// The data centre in which all clients are; `None`: anywhere.
     pub(crate) clients_in: Option<usize>,
     /// Whether members and weights change while the cluster works.
@@ -101,6 +104,7 @@ impl Plan {
             flaw,
             settings: operator::usual(random.random_range(3..=5)),
             changes: VecDeque::new(),
+            mistakes: Vec::new(),
             clients_in: None,
             is_reshaped: false,
             is_safe: true,
@@ -156,6 +160,10 @@ impl Plan {
                 let (settings, until) = (operator::usual(4), 2 * plan.until);
                 Plan { settings, until, lost: 0, late: 0, slow: 0, has_crashes: true, ..plan }
             }
+            // Has an effect soonest if the old and the new replicas of a key are disjoint.
+            Some(Flaw::PendingOwnersIgnored) => {
+                Plan { settings: operator::single(4), is_safe: false, ..plan }
+            }
             // Have an effect if replicas miss writes while keys move.
             Some(flaw) if flaw.needs_reshaping() => {
                 let (settings, until) = (operator::usual(4), 2 * plan.until);
@@ -167,6 +175,17 @@ impl Plan {
             None if plan.has_crashes && seed.is_multiple_of(4) => plan.with_slow_mending(),
             _ => plan,
         }
+    }
+
+    /// Whether the operator is careless.
+    pub(crate) fn is_careless(&self) -> bool {
+        !self.mistakes.is_empty()
+    }
+
+    /// The factor by which requests and faults are rarer than usual. Runs with a careless operator
+    /// must be cheap, and their changes must get past the first phase.
+    pub(crate) fn slowdown(&self) -> u64 {
+        if self.is_careless() { 3 } else { 1 }
     }
 
     /// Whether coordinators take the fast paths where they can. If not, requests serve every

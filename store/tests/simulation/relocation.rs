@@ -10,7 +10,7 @@ use store::replication::version::Encoded;
 use crate::disk::{Change, Then};
 use crate::flaw::Flaw;
 use crate::letter::{Ask, Key};
-use crate::node::Errand;
+use crate::node::{Errand, Node};
 use crate::plan::DEADLINE;
 use crate::world::World;
 
@@ -25,18 +25,32 @@ impl World {
         held.filter(|key| !cluster.is_owner(me, **key)).copied().collect()
     }
 
+    /// The misplaced keys that have a live replica. The others stay until they get one.
+    pub(crate) fn to_hand_over(&self, me: usize) -> Vec<Key> {
+        let mut keys = self.misplaced(me);
+        if !self.has(Flaw::StrandedRecordsDeleted) {
+            keys.retain(|key| !self.live_replicas(me, *key).is_empty());
+        }
+        keys
+    }
+
+    fn live_replicas(&self, me: usize, key: Key) -> Vec<usize> {
+        let cluster = &self.nodes[me].cluster;
+        cluster
+            .placement(me)
+            .live_replicas(cluster.home(key).tree)
+            .iter()
+            .map(Node::place)
+            .collect()
+    }
+
     /// Sends each misplaced record to the next replica that lacks it.
     pub(crate) fn relocate(&mut self, me: usize) {
-        for key in self.misplaced(me) {
+        for key in self.to_hand_over(me) {
             let node = &self.nodes[me];
             let given = node.given.get(&key);
-            let is_lacking = |node: &&usize| {
-                // Members that were declared dead get nothing.
-                let is_alive = self.nodes[me].cluster.members.contains(node);
-                is_alive && given.is_none_or(|given| !given.contains(node))
-            };
-            let mut lacking = node.cluster.owners(key).iter().filter(is_lacking);
-            let Some(to) = lacking.next().copied() else {
+            let is_lacking = |node: &usize| given.is_none_or(|given| !given.contains(node));
+            let Some(to) = self.live_replicas(me, key).into_iter().find(is_lacking) else {
                 if !node.disk.is_flying(key) {
                     self.remove(me, key);
                 }
@@ -59,6 +73,7 @@ impl World {
         let counter =
             node.disk.copies[&key].counter().expect("the simulation has no server vectors");
         node.floor = node.floor.max(counter);
+        node.given.remove(&key);
         let floor = node.floor;
         self.write(me, Change::Removed(key, floor), Then::Nothing);
     }

@@ -1,10 +1,12 @@
 //! Changes of members and weights while the simulated cluster works.
 //!
 //! The store decides which steps a change takes ([`ClusterMap`]) and when a node has settled in one
-//! ([`CatchUp`](store::replication::catch_up::CatchUp)). How members agree on the next map is not
-//! simulated here: there is one of each epoch, and nodes learn of it from each other.
+//! ([`CatchUp`](store::replication::catch_up::CatchUp)). How members agree on the next map is
+//! simulated only with the `careless` operator. Otherwise there is one of each epoch, and nodes learn
+//! of it from each other.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use rand::RngExt;
 
@@ -15,7 +17,6 @@ use store::cluster::topology::Topology;
 use store::replication::handoff::readdress;
 
 use crate::agenda::Event;
-use crate::catch_up::Fetches;
 use crate::cluster::{Cluster, NODES, member};
 use crate::flaw::Flaw;
 use crate::node::Node;
@@ -126,17 +127,21 @@ impl World {
         }
         self.cluster = self.cluster.with(map);
         self.changes.topologies.push(placed(&self.cluster));
-        self.adopt(by);
+        self.adopt(by, &self.cluster.clone());
     }
 
     /// Begins the next step of a change, now that `me` has settled in the last one.
     pub(crate) fn take_next_step(&mut self, me: usize) {
         let map = &self.nodes[me].cluster.map;
-        if map.epoch == self.cluster.map.epoch
+        if (map.epoch == self.cluster.map.epoch || self.plan.is_careless())
             && let Some(next) = map.next()
             // Otherwise no member might learn of it.
             && next.members.iter().any(|member| member.node == self.nodes[me].id.as_str())
         {
+            if self.plan.is_careless() {
+                // After a failure, the next tick tries again.
+                return drop(self.propose(me, &next, false));
+            }
             self.note(|| format!("n{} begins the next step: {next:?}", me + 1));
             self.decide(me, next);
         }
@@ -146,46 +151,50 @@ impl World {
     pub(crate) fn learn_map(&mut self, me: usize) {
         let epoch = self.nodes[me].cluster.map.epoch;
         let links = self.nodes[me].links.iter().enumerate();
-        let mut linked = links.filter(|(_, link)| link.is_some()).map(|(other, _)| other);
-        let is_ahead = |other: usize| self.nodes[other].cluster.map.epoch > epoch;
+        let linked = links.filter(|(_, link)| link.is_some()).map(|(other, _)| other);
+        let is_careless = self.plan.is_careless();
+        let linked = linked.filter(|other| !is_careless || self.reach(me, *other));
+        let later = linked.map(|it| &self.nodes[it].cluster).find(|it| it.map.epoch > epoch);
+        let later = later.map(|later| if is_careless { later } else { &self.cluster }).cloned();
         let is_out = self.has(Flaw::DeadKeepAcknowledging) && !self.cluster.members.contains(&me);
-        if linked.any(is_ahead) && !is_out && self.random.random_range(0..3) > 0 {
-            self.adopt(me);
+        if let Some(later) = later
+            && !is_out
+            && self.random.random_range(0..3) > 0
+        {
+            self.adopt(me, &later);
         }
         if self.has(Flaw::MovedServedEarly) && self.random.random_range(0..5) == 0 {
             self.take_next_step(me);
         }
     }
 
-    /// Lets a node that works use the latest map.
-    fn adopt(&mut self, me: usize) {
-        let (cluster, now) = (self.cluster.clone(), self.agenda.now());
+    /// Lets a node that works use a later map.
+    pub(crate) fn adopt(&mut self, me: usize, cluster: &Arc<Cluster>) {
+        let now = self.agenda.now();
         if !cluster.members.contains(&me) {
             self.note(|| format!("n{} is no member any more, and ends", me + 1));
             return self.stop(me, true);
         }
         let node = &mut self.nodes[me];
         let before = std::mem::replace(&mut node.cluster, cluster.clone());
+        let identity = node.identity.as_mut().expect("a started node has an identity");
+        identity.use_map(cluster.map.clone());
         if before.digest == cluster.digest {
             // The change was cancelled: its steps are taken in the other order.
             return;
         }
-        let (from, to) = (before.map.epoch as usize, cluster.map.epoch as usize);
-        let mut passed = self.changes.topologies[from..=to].to_vec();
-        passed.dedup();
-        assert!(
-            passed.len() <= 2 || self.plan.flaw.is_some(),
-            "n{} misses a step between the epochs {from} and {to}",
-            me + 1
-        );
+        if self.plan.flaw.is_none() && !self.plan.is_careless() {
+            let (from, to) = (before.map.epoch as usize, cluster.map.epoch as usize);
+            let mut passed = self.changes.topologies[from..=to].to_vec();
+            passed.dedup();
+            assert!(passed.len() <= 2, "n{} misses a step between epochs {from} and {to}", me + 1);
+        }
         (node.former, node.adopted) = (Some(before), Some(now));
-        let identity = node.identity.as_mut().expect("a started node has an identity");
         identity.adopt(cluster.topology.clone());
-        let (identity, start) = (identity.clone(), node.started);
         let placement = cluster.placement(me);
         node.hints.readdress(|hint| readdress(placement, hint, false));
         node.given.clear();
-        node.catch_up = Fetches::begin(&self.plan, &cluster, &identity, me, (start, now));
+        self.restart_catch_up(me);
         self.note(|| format!("n{} uses the map of epoch {}", me + 1, cluster.map.epoch));
     }
 }

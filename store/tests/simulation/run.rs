@@ -62,6 +62,9 @@ impl World {
     /// requests, because a write to each key would repair replicas that should have become equal by
     /// themselves.
     fn conclude(&mut self) -> Result<Vec<String>, String> {
+        if self.plan.is_careless() {
+            self.repair()?;
+        }
         self.run_until_idle()?;
         let mut violations = self.judge_replicas();
         let last = self.ask_last()?;

@@ -12,6 +12,7 @@ use crate::agenda::{Event, MS, Micros};
 use crate::disk::{Change, Then};
 use crate::flaw::Flaw;
 use crate::letter::{Answer, Ask, Key, Letter, Return};
+use crate::node::Node;
 use crate::world::World;
 
 impl World {
@@ -53,6 +54,11 @@ impl World {
                 }
                 self.join(me, key, record.into_record(), then);
             }
+            Ask::Call(Call::Hold { owner, .. })
+                if !self.nodes[me].cluster.members.contains(&Node::place(&owner)) =>
+            {
+                self.answer(me, back, Err(CallError::Refused("ERR no other member".into())));
+            }
             Ask::Call(Call::Hold { owner, record }) => {
                 if self.has(Flaw::StandInForgets) {
                     return self.answer(me, back, Ok(Answer::Reply(Reply::Done)));
@@ -89,6 +95,10 @@ impl World {
 
     /// Joins `record` with the node's own copy.
     pub(crate) fn join(&mut self, me: usize, key: Key, record: Record, then: Then) {
+        if self.plan.is_careless() && !self.nodes[me].takes(key) {
+            // Maps may follow each other faster than a fetch is answered.
+            return;
+        }
         assert!(self.nodes[me].takes(key), "n{} is no replica of key {key}", me + 1);
         let disk = &self.nodes[me].disk;
         let own = disk.newest(key).cloned();
@@ -161,6 +171,9 @@ impl World {
         let (change, then) = node.disk.land().expect("each write has one completion event");
         self.witness.see(&change);
         self.note(|| format!("n{} has durable {change:?}", me + 1));
+        if let Change::Forgotten(..) | Change::Removed(..) = change {
+            self.advance_checkpoint(me);
+        }
         if let Change::Hint(number, hint) = &change {
             self.nodes[me].confirm(*number, &hint.owner);
         }

@@ -14,6 +14,7 @@ use store::cluster::identity::State;
 use store::peer::CallError;
 
 use crate::agenda::{Event, EventQueue, MS, Micros};
+use crate::careless::Careless;
 use crate::changes::Changes;
 use crate::clients::Clients;
 use crate::cluster::{Cluster, NODES};
@@ -39,6 +40,7 @@ pub(crate) struct World {
     /// The latest members and placement of keys, of which some nodes may not know yet.
     pub(crate) cluster: Arc<Cluster>,
     pub(crate) changes: Changes,
+    pub(crate) careless: Careless,
     pub(crate) network: Network,
     pub(crate) clients: Clients,
     pub(crate) nemesis: Nemesis,
@@ -68,6 +70,7 @@ impl World {
             nodes: (0..NODES).map(|node| Node::new(node, cluster.clone())).collect(),
             cluster,
             changes: Changes::default(),
+            careless: Careless::default(),
             network: Network::new(&plan),
             clients: Clients::new(&plan),
             nemesis: Nemesis::new(&plan),
@@ -116,6 +119,7 @@ impl World {
             Event::Start(node) => self.start(node),
             Event::Restart => self.restart_all(),
             Event::Reshape => self.reshape(),
+            Event::Mistake => self.make_mistake(),
         }
     }
 
@@ -146,15 +150,26 @@ impl World {
         let knows = |one: usize, other: usize| self.nodes[one].cluster.members.contains(&other);
         let are_members =
             self.has(Flaw::DeadKeepAcknowledging) || (knows(one, other) && knows(other, one));
-        is_up && are_members && self.network.passes(one, other) && self.network.passes(other, one)
+        is_up
+            && are_members
+            && self.network.passes(one, other)
+            && self.network.passes(other, one)
+            && !(self.plan.is_careless() && self.is_handshake_refused(one, other))
     }
 
     /// Runs a node's periodic tasks: links, hints, anti-entropy.
     fn tick(&mut self, node: usize) {
         self.agenda.enter(TICK, Event::Tick(node));
+        if self.nodes[node].is_up && self.plan.is_careless() {
+            self.sometimes_back_up(node);
+            self.exchange_reports(node);
+        }
         if self.nodes[node].is_up {
             self.look_at_links(node);
             self.learn_map(node);
+        }
+        // The node ends if the map that it has learned does not list it.
+        if self.nodes[node].is_up {
             let ticks = self.plan.handover_ticks;
             if ticks == 1 || self.random.random_range(0..ticks) == 0 {
                 self.replay_hints(node);
