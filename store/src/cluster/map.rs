@@ -253,6 +253,14 @@ impl ClusterMap {
                 change.to = target;
                 next.pending.clear();
             }
+            // Members that leave may hold the only copies of a dead member's keys, so they stay until
+            // these have live replicas.
+            Some(change @ Change { phase: Phase::Leave, .. })
+                if self.dead.iter().any(|node| change.to.contains_key(node)) =>
+            {
+                *change = Change::new(self.weights(), target);
+                next.pending.clear();
+            }
             Some(_) => next.finish_change(),
         }
         Some(next)

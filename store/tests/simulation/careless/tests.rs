@@ -1,11 +1,17 @@
 //! Runs with the careless operator violate no property, and expose stores that break one rule.
 
 use std::collections::BTreeSet;
+use std::iter::successors;
 use std::ops::Range;
 use std::panic::catch_unwind;
 
+use store::cluster::map::{ClusterMap, Wish};
+
+use crate::cluster::Cluster;
 use crate::flaw::Flaw;
 use crate::journal::Journal;
+use crate::node::Node;
+use crate::operator::single;
 use crate::plan::Plan;
 use crate::run::Run;
 use crate::{SEED, find_violation, is_well_alone, number_from_environment};
@@ -40,6 +46,20 @@ fn check_seeds(seeds: Range<u64>) -> BTreeSet<&'static str> {
 /// Checks that a run with `flaw` has a violation that contains `text`; the search begins at `hint`.
 fn is_caught(flaw: Flaw, text: &str, hint: u64) {
     find_violation(Plan::careless, flaw, text, hint, 10_000);
+    let control = Plan { flaw: None, ..Plan::careless(hint, Some(flaw)) };
+    let violations = Run::of(control, Journal::default()).violations;
+    assert!(violations.is_empty(), "the control run fails: {violations:?}");
+}
+
+#[test]
+fn a_leaving_member_stays_until_its_records_have_live_replicas() {
+    let cluster = Cluster::of(&single(3));
+    let begin = |map: &ClusterMap, wish| map.begin(wish, &cluster.topology).unwrap();
+    let switch = begin(&cluster.map, Wish::Leave(Node::name(2))).next().unwrap();
+    let removal = begin(&switch, Wish::Remove(Node::name(1)));
+    let maps: Vec<_> = successors(Some(removal), ClusterMap::next).take(10).collect();
+    assert!(maps.iter().all(|map| map.has_member("n3") || !map.has_member("n2")), "{maps:#?}");
+    assert_eq!(maps.last().unwrap().members.len(), 1);
 }
 
 #[test]
