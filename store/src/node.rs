@@ -42,6 +42,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use rand::SeedableRng;
 use rand::rngs::{ChaCha8Rng, SysRng};
@@ -375,5 +376,8 @@ fn begin(
     loops.spawn(handoff);
     loops.spawn(anti_entropy.clone().run(ChaCha8Rng::from_rng(random), stop.clone()));
     let reaper = Reaper { anti_entropy: anti_entropy.clone(), settling };
-    loops.spawn(reaper.run(Duration::from_millis(limits.reap_every_ms), stop.clone()));
+    let (maps, stop, every) =
+        (maps.clone(), stop.clone(), Duration::from_millis(limits.reap_every_ms));
+    let checkpoint = move || maps.clone().checkpoint_all().boxed();
+    loops.spawn(async move { reaper.run_with(&checkpoint, every, stop).await });
 }

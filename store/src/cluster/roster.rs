@@ -21,7 +21,7 @@ pub struct Checkpoint {
     /// A random number that the directory shares with its copies.
     #[prost(fixed64, tag = "1")]
     pub directory: u64,
-    /// Rises after records were reaped, handed over or dropped. It is durable before members learn of it.
+    /// Rises before tombstones are reaped, and after records were removed. It is durable before members learn of it.
     #[prost(uint64, tag = "2")]
     pub removals: u64,
 }

@@ -144,10 +144,7 @@ impl Handler for Asks {
             },
             Ask::Gossip(gossip) => Answer::Gossip(self.coordinator.view.answer(&gossip)),
             Ask::Settle(_) => match self.settling.settle().await {
-                Ok(calm) => {
-                    self.maps.note_reaping();
-                    Answer::Calm(calm)
-                }
+                Ok(calm) => Answer::Calm(calm),
                 Err(why) => Answer::refused(format!("ERR {} {why}", self.me())),
             },
             Ask::Holdings(ask) => match self.learn(&ask).await {

@@ -13,6 +13,7 @@ mod admission;
 mod adoption;
 mod ballots;
 mod changing;
+mod checkpoints;
 mod error;
 mod keyspaces;
 mod known;
@@ -69,6 +70,8 @@ pub(super) struct Maps {
     adopting: Arc<tokio::sync::Mutex<()>>,
     /// Held while a request to join is decided.
     admitting: tokio::sync::Mutex<()>,
+    /// Held while a checkpoint is stored, so that generations only rise.
+    checkpointing: tokio::sync::Mutex<()>,
     volatile: Mutex<Volatile>,
     has_ended: Notify,
 }
@@ -90,9 +93,7 @@ struct Volatile {
     stranger: Option<(String, SocketAddr)>,
     /// Whether a member remembers a start of this node that the directory does not.
     is_rolled_back: bool,
-    /// How many hints had been removed when tombstones were last reaped.
-    hints_removed: u64,
-    /// How many records and such hints had been removed at the last checkpoint.
+    /// How many records had been removed at the last checkpoint.
     removals: u64,
     /// The last epoch in which the replica has completed a purge.
     purged_epoch: u64,
@@ -131,6 +132,7 @@ impl Maps {
             round: AtomicU64::new(coordinator.nonces.boot().max(identity.round())),
             adopting: Arc::default(),
             admitting: tokio::sync::Mutex::default(),
+            checkpointing: tokio::sync::Mutex::default(),
             volatile: Mutex::new(Volatile { roster, ..Volatile::default() }),
             has_ended: Notify::new(),
             file,

@@ -56,4 +56,7 @@ pub struct TellMap {
     /// In the answer to that: a key that has a value, printable.
     #[prost(string, optional, tag = "5")]
     pub found_key: Option<String>,
+    /// In a request: whether to store a checkpoint and report it to all members before the answer.
+    #[prost(bool, tag = "6")]
+    pub wants_checkpoint: bool,
 }

@@ -136,6 +136,9 @@ impl World {
             if !self.has_settled(place, asked) {
                 continue;
             }
+            if round.reaping.needs_checkpoint() {
+                self.announce_checkpoint(place);
+            }
             let calm = self.calm(place);
             if round.reaping.settled(member, calm).is_err() {
                 return false;

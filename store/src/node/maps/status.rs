@@ -124,6 +124,9 @@ impl Maps {
     ) -> Answer {
         let answer = async {
             self.receive(from, &request).await?;
+            if request.wants_checkpoint {
+                self.announce_checkpoint().await?;
+            }
             let found_key =
                 self.find_value(request.must_be_empty).await.map_err(|it| it.to_string())?;
             self.record_used_keyspaces();

@@ -11,12 +11,11 @@ use super::{Maps, TICK, blocking};
 use crate::cluster::agreement::Votes;
 use crate::cluster::identity::Identity;
 use crate::node::join::{self, ANSWER_TIMEOUT, ClusterState};
-use crate::node::{claim, directory, settings};
+use crate::node::{directory, settings};
 use crate::peer::CallError;
 use crate::peer::frame::Hello;
 use crate::peer::message::{Introduction, TOO_OLD, TellMap};
 use crate::replication::coordinator::Coordinator;
-use crate::replication::layout;
 
 /// The shortest time between two checkpoints, each of which costs every member an fsync.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
@@ -34,7 +33,7 @@ impl Maps {
                     self.distrust().await?;
                 }
                 if Instant::now() >= next_checkpoint && self.has_new_removals() {
-                    self.store_checkpoint().await?;
+                    self.store_checkpoint(true).await?;
                     next_checkpoint = Instant::now() + CHECKPOINT_INTERVAL;
                 }
                 self.store_roster().await?;
@@ -54,15 +53,6 @@ impl Maps {
         }
     }
 
-    /// Before a shutdown: stores and reports what the next tick would have.
-    pub(in crate::node) async fn flush(self: &Arc<Self>) {
-        self.record_used_keyspaces();
-        if let Err(why) = self.store_checkpoint().await.and(self.store_roster().await) {
-            tracing::warn!("failed to update identity.yaml: {why}");
-        }
-        self.exchange_with(self.coordinator.peers.nodes(), TellMap::default(), TICK).await;
-    }
-
     pub(super) async fn update_identity(
         &self,
         change: impl FnOnce(&mut Identity) + Send + 'static,
@@ -71,43 +61,7 @@ impl Maps {
         blocking(move || identity.update(change)).await
     }
 
-    /// Notes that a member is about to reap tombstones. A copy that still has the hints which this node
-    /// has removed would bring their values back.
-    pub(in crate::node) fn note_reaping(&self) {
-        let stats = &self.coordinator.stats;
-        self.volatile().hints_removed = stats.hints_replayed.get() + stats.hints_dropped.get();
-    }
-
-    fn removals(&self) -> u64 {
-        self.coordinator.replica.removals() + self.volatile().hints_removed
-    }
-
-    fn has_new_removals(&self) -> bool {
-        let removals = self.removals();
-        self.volatile().removals != removals
-    }
-
-    /// Begins a new generation, with a higher checkpoint if there are new removals.
-    async fn store_checkpoint(&self) -> Result<(), String> {
-        let (removals, step) = (self.removals(), u64::from(self.has_new_removals()));
-        let (file, generation) =
-            (self.identity.clone(), self.identity.read(|it| it.generation.unwrap_or(0)) + 1);
-        claim::remember(file.engine(), &[(layout::GENERATION, generation)])
-            .await
-            .map_err(|it| it.to_string())?;
-        blocking(move || {
-            file.sync_data()?;
-            file.update(|identity| {
-                identity.generation = Some(generation);
-                identity.checkpoint.get_or_insert_default().removals += step;
-            })
-        })
-        .await?;
-        self.volatile().removals = removals;
-        Ok(())
-    }
-
-    async fn store_roster(&self) -> Result<(), String> {
+    pub(super) async fn store_roster(&self) -> Result<(), String> {
         let roster = self.volatile().roster.clone();
         if self.identity.read(|it| it.roster != roster) {
             self.update_identity(|it| it.roster = roster).await?;

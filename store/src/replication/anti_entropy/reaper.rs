@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
@@ -42,9 +42,14 @@ pub struct Reaper {
     pub settling: Arc<Settling>,
 }
 
+/// Has every member store a checkpoint and report it to all others.
+type Checkpointer = dyn Fn() -> BoxFuture<'static, Result<(), String>> + Sync;
+
 /// Why a round failed.
 #[derive(Debug, thiserror::Error)]
 enum RoundError {
+    #[error("failed to store checkpoints: {0}")]
+    Checkpoint(String),
     #[error("{0}: {1}")]
     Compare(NodeId, RepairError),
     #[error("{0} left out some keys of a comparison")]
@@ -62,6 +67,16 @@ enum RoundError {
 impl Reaper {
     /// Goes through the trees at this interval until `shutdown`.
     pub async fn run(self, every: Duration, shutdown: CancellationToken) {
+        self.run_with(&|| Box::pin(async { Ok(()) }), every, shutdown).await;
+    }
+
+    /// [`Reaper::run`] in a cluster whose members keep checkpoints.
+    pub(crate) async fn run_with(
+        self,
+        checkpoint: &Checkpointer,
+        every: Duration,
+        shutdown: CancellationToken,
+    ) {
         let mut tick = interval(every);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let rounds = async {
@@ -72,7 +87,7 @@ impl Reaper {
                     continue;
                 }
                 for trees in self.led() {
-                    if let Err(error) = self.reap(&trees).await {
+                    if let Err(error) = self.reap(&trees, checkpoint).await {
                         self.postpone(&error);
                     }
                 }
@@ -103,13 +118,17 @@ impl Reaper {
     }
 
     /// Runs rounds for trees of one keyspace until its end, or until a round fails.
-    async fn reap(&self, trees: &BTreeSet<TreeId>) -> Result<(), RoundError> {
+    async fn reap(
+        &self,
+        trees: &BTreeSet<TreeId>,
+        checkpoint: &Checkpointer,
+    ) -> Result<(), RoundError> {
         let replica = &self.anti_entropy.replica;
         let mut after = None;
         while replica.tombstones() > 0 {
             self.can_succeed()?;
             let found = replica.find_tombstones(trees, after.as_ref(), ROUND_PAGES).await?;
-            self.round(found.pages).await?;
+            self.round(found.pages, checkpoint).await?;
             after = found.resume_after;
             if after.is_none() {
                 break;
@@ -154,7 +173,11 @@ impl Reaper {
         }
     }
 
-    async fn round(&self, mut pages: Vec<(TreeId, Vec<Listed>)>) -> Result<(), RoundError> {
+    async fn round(
+        &self,
+        mut pages: Vec<(TreeId, Vec<Listed>)>,
+        checkpoint: &Checkpointer,
+    ) -> Result<(), RoundError> {
         let AntiEntropy { placement, peers, .. } = &*self.anti_entropy;
         let placement = placement.now();
         if pages.is_empty() || !pages.iter().all(|(tree, _)| placement.has_tree(*tree)) {
@@ -182,6 +205,9 @@ impl Reaper {
                     }
                 }
                 Step::Settle(members) => {
+                    if reaping.needs_checkpoint() {
+                        checkpoint().await.map_err(RoundError::Checkpoint)?;
+                    }
                     let asked = members.into_iter().map(|member| self.settle(member));
                     let mut asked: FuturesUnordered<_> = asked.collect();
                     while let Some(settled) = asked.next().await {

@@ -25,6 +25,9 @@
 //! without forgetting anything, and the next one tries again. So tombstones stay as long as a
 //! member is down.
 //!
+//! Before the second time, every member stores a checkpoint and tells all others, which from then on
+//! refuse a restored copy of its directory that may still have V.
+//!
 //! After the third time V is gone for good. So it does not matter if a replica forgets T late, or
 //! receives T again from one that forgets later. A replica must only remember the highest counter
 //! it has forgotten, its *floor*, see [`Replica`](crate::replication::replica::Replica).
@@ -103,6 +106,12 @@ impl Reaping {
         } else {
             Step::Forget
         }
+    }
+
+    /// Whether members must store and report a [checkpoint](crate::cluster::roster::Checkpoint) before
+    /// they settle this time. It is the second after the comparison, so V is in none of their hints either.
+    pub fn needs_checkpoint(&self) -> bool {
+        self.times == TIMES[0] + 1
     }
 
     /// Notes a comparison with `fellow` that began after the round and left no key out.

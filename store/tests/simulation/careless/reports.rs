@@ -97,6 +97,14 @@ impl World {
         }
     }
 
+    /// Advances the checkpoint of a node that reaches all members, and tells them.
+    pub(crate) fn announce_checkpoint(&mut self, me: usize) {
+        self.advance_checkpoint(me);
+        for other in self.connected(me).into_iter().filter(|other| *other != me) {
+            self.report(me, other);
+        }
+    }
+
     /// Advances the checkpoint of a node that has reaped or handed over a record.
     pub(crate) fn advance_checkpoint(&mut self, node: usize) {
         self.nodes[node].identity_mut().checkpoint.get_or_insert_default().removals += 1;
