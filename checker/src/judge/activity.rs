@@ -109,19 +109,18 @@ struct Seen {
 impl Seen {
     fn of(ledger: &Ledger, keyspace: &Keyspace) -> Seen {
         let (mut seen, mut others) = (Seen::default(), Sort::default());
-        for of in ledger.by_key(keyspace) {
-            for entry in of.entries.iter().map(|number| ledger.entry(*number)) {
-                match ledger.function(entry) {
-                    Function::ReadReplica => continue,
-                    Function::Txn => seen.add_transaction(ledger, entry),
-                    Function::Read | Function::Dequeue | Function::Drain => {
-                        seen.reads.add(ledger, entry);
-                    }
-                    Function::Other(_) => others.add(ledger, entry),
-                    _ => seen.updates.add(ledger, entry),
+        // In the order of the file: key by key, nearly every entry would be a cache miss.
+        for entry in ledger.entries().iter().filter(|entry| keyspace.covers(ledger.key(entry))) {
+            match ledger.function(entry) {
+                Function::ReadReplica => continue,
+                Function::Txn => seen.add_transaction(ledger, entry),
+                Function::Read | Function::Dequeue | Function::Drain => {
+                    seen.reads.add(ledger, entry);
                 }
-                seen.all.add(ledger, entry);
+                Function::Other(_) => others.add(ledger, entry),
+                _ => seen.updates.add(ledger, entry),
             }
+            seen.all.add(ledger, entry);
         }
         // An acknowledged `init` must not hide that every write failed.
         if seen.updates.asked == 0 { Seen { updates: others, ..seen } } else { seen }
