@@ -17,6 +17,17 @@ async fn until_no_tombstones(fleet: &Fleet) {
     }
 }
 
+/// Waits until `node` has no record of a deleted key. A replica that forgets later may send it the
+/// tombstone again, but never a value.
+async fn until_forgotten(fleet: &Fleet, node: usize, key: &str) {
+    let is_forgotten = |reply: &Reply| {
+        let (version, values) = version_and_values(reply.clone());
+        assert!(values.is_empty(), "{key} is back at n{node}: {values:?}");
+        version.is_empty()
+    };
+    fleet.until(node, &["KV.REPLICA", key], is_forgotten).await;
+}
+
 async fn version(fleet: &Fleet, node: usize, key: &str) -> String {
     version_and_values(fleet.ask(node, &["KV.REPLICA", key]).await).0
 }
@@ -43,7 +54,7 @@ async fn a_tombstone_that_all_replicas_have_is_forgotten_and_counters_go_on_abov
     until_no_tombstones(&fleet).await;
     assert!(fleet.count(1, "tombstones_reaped").await >= 3);
     for key in KEYS {
-        assert_eq!(version(&fleet, 1, key).await, "", "{key} must have no record");
+        until_forgotten(&fleet, 1, key).await;
         assert_eq!(fleet.ask(3, &["GET", key]).await, Reply::Nil, "{key}");
     }
     // After a restart, counters must continue above the floor, also for keys without a record.
@@ -92,7 +103,7 @@ async fn while_a_replica_is_away_tombstones_stay_and_what_it_held_never_comes_ba
     fleet.until_equal(&[1, 2, 3]).await;
     for key in KEYS {
         for node in 1..=3 {
-            assert_eq!(version(&fleet, node, key).await, "", "{key} at n{node}");
+            until_forgotten(&fleet, node, key).await;
             assert_eq!(fleet.ask(node, &["GET", key]).await, Reply::Nil, "{key} at n{node}");
         }
     }
