@@ -63,8 +63,8 @@ pub(super) fn mistake(text: &[u8], error: &serde_json::Error) -> (usize, String)
     }
     let lines = text.split_inclusive(|byte| *byte == b'\n').take(error.line().saturating_sub(1));
     let at = lines.map(<[u8]>::len).sum::<usize>() + error.column().saturating_sub(1);
-    let said = error.to_string();
-    (at, said.split(" at line ").next().unwrap_or_default().to_owned())
+    let message = error.to_string();
+    (at, message.split(" at line ").next().unwrap_or_default().to_owned())
 }
 
 struct Any;
