@@ -41,7 +41,7 @@ use crate::plan::configuration::Weights;
 use crate::plan::fault::FaultSpec;
 use crate::plan::impairment::Impairment;
 use crate::plan::scale::Policy;
-use crate::plan::targets::{Definition, Target};
+use crate::plan::targets::{Capability, Definition, Target};
 
 pub use datacentres::Places;
 pub(crate) use datacentres::known_datacentre;
@@ -178,6 +178,20 @@ impl ClusterSpec {
     /// *Requires* a valid suite.
     pub(crate) fn definition(&self) -> Option<Definition> {
         self.target.as_ref()?.resolve().expect("a valid suite has a valid target")
+    }
+
+    /// Whether the target has `capability`.
+    pub(crate) fn supports(&self, capability: Capability) -> bool {
+        match capability {
+            Capability::Leader => self.definition().is_some_and(|it| it.has_leader()),
+            Capability::Failover => self.is_appointed(),
+            _ => self.definition().is_none(),
+        }
+    }
+
+    /// Returns the target's name in messages.
+    pub(crate) fn target_name(&self) -> String {
+        self.definition().map_or_else(|| "schism".to_owned(), |it| it.name)
     }
 
     /// Whether the harness appoints the primary, and fences the one before.

@@ -12,6 +12,7 @@
 //! Texts are templates of `minijinja`: `{{ip}}` stands for the address of the node, and a loop over
 //! `members` lists all nodes.
 
+mod capability;
 mod joining;
 mod marks;
 mod render;
@@ -25,6 +26,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::Speaks;
 
+pub use capability::Capability;
 pub use marks::Sign;
 pub(crate) use render::{Addresses, Launch, Member, Seat};
 
