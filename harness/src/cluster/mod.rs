@@ -203,8 +203,8 @@ impl Cluster {
 
     /// Ends the cut of `fault`. Links that other faults cut stay cut.
     pub fn mend(&mut self, fault: u64) -> Result<()> {
-        self.network_faults.cuts.remove(&fault);
-        self.apply_cuts()
+        // Hosts have no firewall in a run without cuts.
+        self.network_faults.cuts.remove(&fault).map_or(Ok(()), |_| self.apply_cuts())
     }
 
     fn apply_cuts(&mut self) -> Result<()> {

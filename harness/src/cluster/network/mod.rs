@@ -20,7 +20,6 @@ use crate::cluster::network::fabric::{Carried, Fabric};
 use crate::cluster::network::relays::Relays;
 use crate::cluster::sandbox;
 use crate::plan::Plan;
-use crate::plan::fault::Act;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::seed::Seed;
@@ -89,8 +88,8 @@ impl Network {
             visible.context("cluster.wan cannot be had with relays")?;
         }
         for fault in &plan.faults {
-            if let Act::Impair(impaired) = &fault.act {
-                let visible = relays::require_visible(&impaired.how);
+            if let Some(how) = fault.act.impairment() {
+                let visible = relays::require_visible(how);
                 visible.with_context(|| format!("fault {} would have no effect", fault.fault))?;
             }
         }

@@ -17,7 +17,7 @@ use crate::cluster::marks;
 use crate::cluster::probe::{Other, Probe};
 use crate::cluster::process::Start;
 use crate::plan::Plan;
-use crate::plan::fault::Act;
+use crate::plan::fault::{Act, Tag};
 use crate::plan::suite::ClusterSpec;
 use crate::plan::targets::{Definition, Launch, Member, Seat};
 
@@ -136,7 +136,7 @@ fn instance(plan: &Plan, name: &str, home: PathBuf, start: Start) -> Setup {
         start,
         files: BTreeMap::new(),
         controls: Controls::Options,
-        has_clock_faults: acts().any(|act| matches!(act, Act::Clock(_))),
+        has_clock_faults: acts().any(|act| act.has(Tag::SkewsClock)),
         has_disk_faults: acts().any(Act::orders_disk),
     }
 }

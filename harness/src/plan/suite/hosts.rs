@@ -18,6 +18,7 @@ use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Mistake, Step, Suite, known_nodes, steps};
+use crate::faults::registry::{self, Tag};
 
 /// The forms of a host's name, for messages.
 const FORMS: &str = "ssh://[USER@]HOST[:PORT], docker:CONTAINER or kubectl:POD";
@@ -202,7 +203,8 @@ fn validate_host(host: &Host, at: &[Step]) -> Result<(), Mistake> {
 
 /// Refuses a fault of this `kind` if the nodes run on hosts and it needs them on one machine.
 pub(crate) fn possible_fault(suite: &Suite, kind: &str, at: &[Step]) -> Result<(), Mistake> {
-    if suite.cluster.hosts.is_empty() || !["impair", "swap-disks"].contains(&kind) {
+    let is_local = registry::named(kind).is_some_and(|it| it.tags.contains(&Tag::NeedsOneMachine));
+    if suite.cluster.hosts.is_empty() || !is_local {
         return Ok(());
     }
     let mistake = Mistake::at(at, format!("`{kind}` needs all nodes on this machine"));

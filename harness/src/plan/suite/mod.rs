@@ -38,7 +38,7 @@ use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::WorkloadSpec;
 
 use crate::plan::configuration::Weights;
-use crate::plan::fault::FaultSpec;
+use crate::plan::fault::{FaultSpec, Tag};
 use crate::plan::impairment::Impairment;
 use crate::plan::scale::Policy;
 use crate::plan::targets::{Capability, Definition, Target};
@@ -343,7 +343,7 @@ impl Suite {
 
     /// Returns whether links are cut with any seed.
     pub(crate) fn may_cut_links(&self) -> bool {
-        let cuts = |fault| matches!(fault, &FaultSpec::Partition(_) | &FaultSpec::Remove(_));
+        let cuts = |fault: &FaultSpec| fault.has(Tag::CutsLinks);
         self.cluster.is_appointed() || self.faults.iter().any(cuts)
     }
 

@@ -120,14 +120,6 @@ fn target(suite: &Suite) -> Result<(), Mistake> {
                 .help("register and set work with every target"));
         }
     }
-    for (index, fault) in suite.faults.iter().enumerate() {
-        if fault.needs_bundled_store() {
-            let message = format!("`{}` needs the bundled store, not {name}", fault.kind());
-            return Err(Mistake::at(steps!["faults", index], message).help(
-                "these work with every server: partition, impair, kill, pause, storm, slow-start, out-of-files, power-loss, disk, damage, wipe, rollback, clock",
-            ));
-        }
-    }
     Ok(())
 }
 
@@ -304,9 +296,11 @@ fn faults(suite: &Suite) -> Result<(), Mistake> {
     if suite.swarm && suite.faults.is_empty() {
         return Err(Mistake::at(steps!["swarm"], "a swarm needs faults to draw from"));
     }
-    suite.faults.iter().enumerate().try_for_each(|(index, fault)| {
-        fault.family().validate(suite, steps!["faults", index, fault.kind()])
-    })
+    suite
+        .faults
+        .iter()
+        .enumerate()
+        .try_for_each(|(index, fault)| fault.validate(suite, steps!["faults", index]))
 }
 
 /// Checks that the expected checker is one that judges this suite.
