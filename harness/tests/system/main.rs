@@ -41,5 +41,8 @@ fn main() -> ExitCode {
     if let Some(directory) = env::var_os(faults::disk::engine::WRITER) {
         faults::disk::engine::write_forever(directory.as_ref());
     }
+    if env::var_os(faults::custom::AS_SCHISM).is_some() {
+        return faults::custom::main();
+    }
     runner::main()
 }
