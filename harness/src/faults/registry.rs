@@ -4,6 +4,7 @@ use std::sync::{Mutex, PoisonError};
 
 use serde::de::VariantAccess;
 
+#[allow(clippy::wildcard_imports, reason = "the list of faults names nearly all of them")]
 use self::data::*;
 use super::custom::{self, Custom};
 use super::definition::{Fault, Offer};

@@ -72,7 +72,7 @@ fn draw_nodes(slot: usize, suite: &Suite, victim: &str, choices: &mut Choices) -
 
 /// Returns the times at which the next fault may begin. At the last of them all nodes are free.
 fn begins(suite: &Suite) -> Vec<(&'static str, Duration)> {
-    let Some(last) = suite.faults.last().map(|it| it.pace()) else {
+    let Some(last) = suite.faults.last().map(FaultSpec::pace) else {
         return vec![("first", BEGIN)];
     };
     let (begun, healed) = (last.at.unwrap_or_default(), suite.phases.faults);

@@ -88,11 +88,11 @@ fn workspace_with(outcome: &str) -> Workspace {
 fn a_custom_fault_is_listed_injected_healed_and_replayed() {
     let workspace = workspace_with("{ effect: 7 }");
     assert_has(&schism(&workspace, "faults touch", 0).out, Touch::DESCRIPTION);
-    for line in ["run good.yaml", "replay runs/latest"] {
+    for line in ["run good.yaml", "replay runs/good/latest"] {
         schism(&workspace, line, 0);
         assert_eq!(workspace.read("healed"), "n1");
         fs::remove_file(workspace.path("healed")).unwrap();
-        let history = workspace.read("runs/latest/history.jsonl");
+        let history = workspace.read("runs/good/latest/history.jsonl");
         assert_has(&history, r#""healed":true"#);
         assert_has(&history, r#""size":7"#);
     }
