@@ -19,6 +19,7 @@ pub mod cluster;
 mod compat;
 pub mod plan;
 pub mod run;
+pub mod targets;
 mod trials;
 
 pub use compat::*;

@@ -14,7 +14,7 @@ use workloads::bench::Protocol;
 
 use super::run::{seed, until_signal};
 use super::{
-    Failure, command_line, exit_code, ground, print_error, say, settings, style, text_file,
+    Failure, command_line, exit_code, ground, print_error, say, style, text_file,
 };
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
@@ -115,11 +115,9 @@ fn info(arguments: &BenchArguments, benchmark: &Benchmark, plan: &Plan) -> RunIn
     let mut nodes = arguments.address.iter().map(ToString::to_string).collect::<Vec<_>>();
     if nodes.is_empty() {
         nodes = plan.suite.member_names();
-        let store = || {
-            let keyspace = &settings::configuration(plan)[&benchmark.keyspace];
-            format!("{keyspace}, sync {}", plan.suite.cluster.sync)
-        };
-        let target = plan.suite.cluster.definition().map_or_else(store, |it| it.name);
+        let cluster = &plan.suite.cluster;
+        let keyspace = cluster.database().settings(plan).remove(&benchmark.keyspace);
+        let target = keyspace.map_or_else(|| cluster.target_name(), |it| format!("{it}, sync {}", cluster.sync));
         configuration.insert("target".to_owned(), target);
     }
     let seed = arguments.seed.is_none().then(|| format!(" --seed {}", plan.seed));

@@ -33,7 +33,6 @@ mod scale;
 mod schema;
 mod selftest;
 mod serve;
-mod settings;
 mod shrink;
 mod store;
 mod sweep;

@@ -15,7 +15,6 @@ use results::{RunDirectory, RunInfo, shell_word};
 use super::batch::{self, BatchArguments};
 use super::check::JudgeArguments;
 use super::replays::{Replays, replays};
-use super::settings::configuration;
 use super::{
     Failure, default_runs, exit_code, faults, github, ground, print_error, say, text_file,
 };
@@ -298,7 +297,7 @@ pub(super) fn carry_out(
         repeat: repeat.to_owned(),
         nodes: plan.suite.node_names(),
         interrupted: false,
-        configuration: configuration(plan),
+        configuration: plan.suite.cluster.database().settings(plan),
     };
     record_and_judge(plan, directory, info, judge).map(exit_code)
 }

@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep};
 use workloads::{Completion, Connector, Invocation};
 
 use super::{Conductor, GLANCE};
+use crate::plan::targets::Capability;
 
 /// Keys of each workload that are read through each node, so that several sets of replicas take part.
 const KEYS: usize = 8;
@@ -20,7 +21,7 @@ const KEYS: usize = 8;
 impl Conductor<'_> {
     /// Reads some keys through each node, and records the first node that keeps refusing.
     pub(super) async fn probe_service(&self) -> Result<()> {
-        if self.plan.suite.cluster.definition().is_some_and(|it| it.client.needs_primary()) {
+        if !self.plan.suite.cluster.supports(Capability::ReplicaReads) {
             return self
                 .nemesis
                 .not_checked("whether every node serves clients again: only the primary does");

@@ -49,15 +49,15 @@ pub(super) fn validate(suite: &Suite) -> Result<()> {
 
 /// Varies all workloads of `suite`, within what it promises.
 pub(super) fn vary(suite: &mut Suite, choices: &mut Choices) {
-    let target = suite.cluster.definition();
-    let equivalents = target.as_ref().map_or(&[][..], |it| it.client.equivalents());
+    let target = suite.cluster.database();
+    let equivalents = target.protocol().map_or(&[][..], |it| it.equivalents());
     if let Some(target) = suite.cluster.target.as_mut().filter(|_| !equivalents.is_empty()) {
         let named =
             equivalents.iter().map(|it| (json!(it).as_str().unwrap_or_default().to_owned(), it));
         *target = target.with_client(choices.labelled("client", named).clone());
     }
     for load in &mut suite.workloads {
-        vary_load(load, target.is_none(), choices);
+        vary_load(load, target.supports(crate::plan::targets::Capability::Keyspaces), choices);
     }
 }
 

@@ -19,14 +19,11 @@ pub(super) fn is_leader(nodes: &[String]) -> bool {
 
 /// Checks that the servers of `suite` have a leader.
 pub(super) fn has_leader(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-    match suite.cluster.definition() {
-        None => Err(Mistake::at(at, "no node of the bundled store leads the others")),
-        Some(target) if !target.has_leader() => {
-            Err(Mistake::at(at, format!("nothing tells which node of {} leads", target.name))
-                .help("add to the target: leader: { command: [PROGRAM, …] }, or http, or tcp"))
-        }
-        Some(_) => Ok(()),
+    if suite.cluster.supports(crate::plan::targets::Capability::Leader) {
+        return Ok(());
     }
+    Err(Mistake::at(at, format!("nothing tells which node of {} leads", suite.cluster.target_name()))
+        .help("add to the target: leader: { command: [PROGRAM, …] }, or http, or tcp"))
 }
 
 /// Reads a list of nodes, or `leader`.

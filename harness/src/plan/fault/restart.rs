@@ -57,7 +57,7 @@ impl Family for Restarts<'_> {
     }
 
     fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        if self.0.program.is_some() && suite.cluster.definition().is_some() {
+        if self.0.program.is_some() && !suite.cluster.supports(crate::plan::targets::Capability::Upgrade) {
             let at = [at, &["program".into()]].concat();
             return Err(Mistake::at(&at, "is only for nodes of the bundled store"));
         }

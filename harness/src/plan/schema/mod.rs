@@ -14,7 +14,6 @@ use serde_yaml::with::singleton_map;
 use workloads::WorkloadSpec;
 
 use crate::plan::fault::{Entry, Parameter, catalogue};
-use crate::plan::targets::READY_MADE;
 
 /// The parameters of faults that have no default.
 const REQUIRED: [&str; 3] = ["skews", "points", "trouble"];
@@ -31,7 +30,7 @@ pub(crate) fn schema() -> Value {
         ["pace", "parameters"].map(|name| members(definitions).remove(name).unwrap_or_default());
     definitions["fault"] = faults(&pace, &parameters);
     definitions["bug"] = bugs();
-    definitions["ready-made"] = json!({ "enum": READY_MADE.map(|target| target.name) });
+    definitions["ready-made"] = json!({ "enum": crate::targets::registry::names() });
     definitions["isolation-level"] = isolation_levels();
     for (kind, workload) in members(&mut definitions["workload"]["properties"]) {
         add_defaults(kind, workload);

@@ -8,8 +8,10 @@
 //! suite: example
 //! cluster:
 //!   nodes: 3
-//!   keyspaces:
-//!     register: { policy: register, n: 3, r: 2, w: 2 }
+//!   target:
+//!     schism:
+//!       keyspaces:
+//!         register: { policy: register, n: 3, r: 2, w: 2 }
 //! workloads:
 //!   - workload: { register: { keyspace: register } }
 //!     clients: 6
@@ -27,13 +29,15 @@ mod embedded;
 mod hosts;
 mod locate;
 mod rate;
+pub(crate) mod store_options;
 mod timeouts;
-mod validate;
+pub(crate) mod validate;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::WorkloadSpec;
 
@@ -41,7 +45,8 @@ use crate::plan::configuration::Weights;
 use crate::plan::fault::FaultSpec;
 use crate::plan::impairment::Impairment;
 use crate::plan::scale::Policy;
-use crate::plan::targets::{Capability, Definition, Target};
+use crate::plan::targets::{Capability, TargetSpec};
+use crate::plan::targets::interface::Target;
 
 pub use datacentres::Places;
 pub(crate) use datacentres::known_datacentre;
@@ -56,6 +61,8 @@ pub(crate) use locate::Step;
 pub(crate) use locate::display;
 pub(crate) use rate::HIGHEST_OPEN;
 pub use rate::{Moment, Rate};
+pub use store_options::StoreOptions;
+use store_options::{Bug, Keyspace, Sync};
 pub use timeouts::Timeouts;
 pub(crate) use validate::{
     DURATION_MAX, Mistake, different_nodes, known_keyspace, known_nodes, steps, validate,
@@ -84,7 +91,7 @@ pub struct Suite {
     pub found_by: Option<String>,
     /// A bug planted in every node, to test that it is found.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub bug: Option<store::Bug>,
+    pub bug: Option<Bug>,
     /// Nodes and keyspaces.
     pub cluster: ClusterSpec,
     /// Groups of clients and their operations.
@@ -109,7 +116,7 @@ pub struct Suite {
 
 /// Nodes and keyspaces. Nodes are called `n1`, `n2`, ….
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[serde(deny_unknown_fields, rename_all = "kebab-case", remote = "Self")]
 pub struct ClusterSpec {
     /// Number of nodes.
     pub nodes: usize,
@@ -121,13 +128,13 @@ pub struct ClusterSpec {
     pub scale: Option<Policy>,
     /// The servers to test. `None`: the bundled store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub target: Option<Target>,
+    pub target: Option<TargetSpec>,
     /// The machine of each node. Empty: all run on this one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub hosts: BTreeMap<String, Host>,
     /// When a write is durable: `always`, or with an fsync at an interval such as `100ms`.
     #[serde(default)]
-    pub sync: store::Sync,
+    pub sync: Sync,
     /// How long a node tries to reach a quorum before it reports an error.
     #[serde(default = "half_a_second", with = "duration")]
     pub timeout: Duration,
@@ -169,39 +176,53 @@ pub struct ClusterSpec {
     /// Keyspaces by name, which is the prefix of a key before its first `:`. Only the bundled store
     /// has them.
     #[serde(default)]
-    pub keyspaces: BTreeMap<String, store::Keyspace>,
+    pub keyspaces: BTreeMap<String, Keyspace>,
 }
 
 impl ClusterSpec {
-    /// Returns the definition of the servers, or `None` for the bundled store.
-    ///
-    /// *Requires* a valid suite.
-    pub(crate) fn definition(&self) -> Option<Definition> {
-        self.target.as_ref()?.resolve().expect("a valid suite has a valid target")
+    /// Returns the target that `target` selects. *Requires* a valid suite.
+    pub(crate) fn database(&self) -> Arc<dyn Target> {
+        crate::targets::registry::resolve(self.target.as_ref()).expect("a valid suite has a valid target")
     }
 
     /// Whether the target has `capability`.
     pub(crate) fn supports(&self, capability: Capability) -> bool {
-        match capability {
-            Capability::Leader => self.definition().is_some_and(|it| it.has_leader()),
-            Capability::Failover => self.is_appointed(),
-            _ => self.definition().is_none(),
-        }
+        self.database().supports(capability)
     }
 
     /// Returns the target's name in messages.
     pub(crate) fn target_name(&self) -> String {
-        self.definition().map_or_else(|| "schism".to_owned(), |it| it.name)
+        self.database().name().to_owned()
+    }
+
+    /// Returns the build of the server that the suite selects with `program`, if any.
+    pub fn program(&self) -> Option<&str> {
+        let Some(TargetSpec::Described(description)) = &self.target else { return None };
+        description.program.as_deref()
     }
 
     /// Whether the harness appoints the primary, and fences the one before.
     pub(crate) fn is_appointed(&self) -> bool {
-        self.definition().is_some_and(|target| target.is_appointed())
+        self.supports(Capability::Failover)
     }
 
     /// Whether a run must show that tombstones were removed.
     pub(crate) fn must_reap(&self) -> bool {
-        self.reap_every.is_some() && self.definition().is_none()
+        self.reap_every.is_some() && self.supports(Capability::Keyspaces)
+    }
+}
+
+impl Serialize for ClusterSpec {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        ClusterSpec::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for ClusterSpec {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ClusterSpec, D::Error> {
+        let mut cluster = ClusterSpec::deserialize(deserializer)?;
+        store_options::apply(&mut cluster).map_err(serde::de::Error::custom)?;
+        Ok(cluster)
     }
 }
 

@@ -1,24 +1,25 @@
 //! Nodes of the bundled store that are started to join a cluster which works already.
 
-use super::{BUNDLED, Definition, Description};
 use workloads::Speaks;
 
-const JOINING: &str = include_str!("ready-made/schism.yaml");
+use super::{Addresses, Definition};
+use crate::plan::suite::store_options::TARGET as BUNDLED;
+use crate::plan::suite::{Mistake, steps};
+use crate::plan::targets::{DEFAULT_PORT, Description};
+
+const JOINING: &str = include_str!("built-in/schism.yaml");
 
 impl Description {
     /// Returns the definition of nodes that join a cluster of the bundled store. `program` is the one that they
     /// run if the description names none.
-    ///
-    /// # Errors
-    ///
-    /// The field with a mistake, and the message.
-    pub(crate) fn joining(&self, program: &str) -> Result<Definition, (&'static str, String)> {
+    pub(crate) fn joining(&self, program: &str) -> Result<Definition, Mistake> {
         if self.like.as_deref().is_some_and(|like| like != BUNDLED) {
             let why = format!("only nodes of the bundled store can join and leave: {BUNDLED}");
-            return Err(("like", why));
+            return Err(Mistake::at(steps!["target", "like"], why));
         }
-        let Description { port, ready, leader, setup, promote, client, .. } = self;
+        let Description { port, ready, leader, setup, promote, client, schism, .. } = self;
         let without_effect = [
+            ("schism", schism.is_some()),
             ("port", port.is_some()),
             ("ready", ready.is_some()),
             ("leader", leader.is_some()),
@@ -27,14 +28,15 @@ impl Description {
             ("client", client.is_some()),
         ];
         if let Some((field, _)) = without_effect.into_iter().find(|(_, is_set)| *is_set) {
-            return Err((field, "has no effect on a node that joins a cluster".to_owned()));
+            return Err(Mistake::at(steps!["target", field], "has no effect on a node that joins a cluster"));
         }
         let base: Description =
-            serde_yaml::from_str(JOINING).expect("a test parses every ready-made target");
+            serde_yaml::from_str(JOINING).expect("a test parses every built-in target");
         let base = Description { program: Some(program.to_owned()), ..base };
-        let (name, client, port) = (BUNDLED.to_owned(), Speaks::Schism, super::PORT);
-        let definition = Definition { name, client, port, description: self.over(base) };
-        definition.try_out()?;
+        let (name, client) = (BUNDLED.to_owned(), Speaks::Schism);
+        let definition = Definition { name, client, install: None, description: self.over(base) };
+        let address = ([10, 0, 0, 1], DEFAULT_PORT).into();
+        definition.validate_templates(Some(Addresses { client: address, peer: address }))?;
         Ok(definition)
     }
 }
@@ -51,7 +53,7 @@ mod tests {
     fn a_node_joins_by_the_bundled_program_unless_another_is_named() {
         let program = |yaml: &str| {
             let definition = description(yaml).joining("/bin/schism").expect("no mistake");
-            definition.program().map(str::to_owned)
+            definition.description.program
         };
         assert_eq!(program("{ like: schism }").as_deref(), Some("/bin/schism"));
         assert_eq!(program("{ program: ./old }").as_deref(), Some("./old"));
@@ -66,7 +68,7 @@ mod tests {
             ("{ start: ['{{ipp}}'] }", "start"),
         ] {
             let refused = description(yaml).joining("schism").expect_err("a mistake");
-            assert_eq!(refused.0, field, "{}", refused.1);
+            assert_eq!(refused.path, steps!["target", field], "{refused}");
         }
     }
 }

@@ -9,10 +9,7 @@ use crate::plan::{Plan, configuration};
 
 /// Returns the replication settings of each keyspace for the head of the report. If faults of the
 /// plan reconfigure a keyspace, its settings are listed in order.
-pub(super) fn configuration(plan: &Plan) -> BTreeMap<String, String> {
-    if let Some(target) = plan.suite.cluster.definition() {
-        return BTreeMap::from([("target".to_owned(), target.name)]);
-    }
+pub(super) fn of_keyspaces(plan: &Plan) -> BTreeMap<String, String> {
     let sequence = configuration::sequence(&plan.suite, &plan.faults).unwrap_or_default();
     let of = |name: &String| {
         let in_force = sequence.iter().filter_map(|(_, configuration)| {
