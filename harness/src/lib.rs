@@ -21,6 +21,7 @@ mod compat;
 pub mod faults;
 pub mod plan;
 pub mod run;
+pub mod targets;
 mod trials;
 
 pub use compat::*;
