@@ -35,5 +35,5 @@ pub trait Generator: Send {
         self.next(worker)
     }
     /// Receives every event of this generator's own workload, in the order recorded.
-    fn observe(&mut self, event: &Event);
+    fn observe(&mut self, _event: &Event) {}
 }

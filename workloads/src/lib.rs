@@ -1,12 +1,13 @@
 //! Workloads: generators of operations, clients that carry them out, and the checkers that apply.
 //!
 //! A [`Generator`] is a seeded source of [`Invocation`]s. A [`Client`] carries one out against one
-//! node and returns how it ended. A [`Workload`] combines both with the checkers that apply to it.
-//! A suite selects a workload with a [`WorkloadSpec`].
+//! node and returns how it ended. A [`Workload`] is a generator with its checkers, and names the
+//! operations that it needs; a [`Driver`] declares those that its clients support. A suite selects a
+//! workload of the [`registry`] with a [`WorkloadSpec`].
 //!
 //! ```text
 //! WorkloadSpec --build--> Workload --generator(rng)--> Generator --next--> Invocation
-//!                                  --connector-------> Client --invoke--> Completion
+//!                                  --operations------> Driver --> Client --invoke--> Completion
 //!                                  --checkers--------> Finding
 //! ```
 //!
@@ -25,9 +26,11 @@
 
 pub mod antithesis;
 pub mod bench;
+mod bundled;
 pub mod client;
 mod compat;
 pub mod connection;
+mod driver;
 pub mod elements;
 pub mod etcd;
 mod filler;
@@ -40,23 +43,28 @@ mod overwriting;
 pub mod pipeline;
 pub mod promise;
 pub mod register;
+pub mod registry;
 mod resp_client;
 pub mod set;
 pub mod spec;
 pub mod test_template;
 pub mod transactions;
 pub mod trouble;
+mod variation;
 pub mod workload;
 
 pub use client::{BoxFuture, Client, Completion, Connector};
+pub use driver::{ClientOptions, Driver, Operations, Unsupported, connector, final_connector};
 pub use foreign::command::BrokenClient;
 pub use foreign::{Speaks, Standing};
 pub use generator::{Generator, Invocation};
 pub use mv_register::MvRegisterOptions;
 pub use options::OptionsError;
 pub use pipeline::PipelineOptions;
-pub use promise::Promise;
+pub use promise::{Datatype, Promise};
+pub use rand::rngs::ChaCha8Rng;
 pub use register::RegisterOptions;
+pub use registry::WorkloadOptions;
 pub use set::{Adds, SetOptions};
 pub use spec::WorkloadSpec;
 pub use test_template::TestTemplateOptions;
@@ -65,4 +73,5 @@ pub use transactions::{
     TransactionPromise, WriteSkewOptions,
 };
 pub use trouble::{Trouble, classify};
+pub use variation::Variation;
 pub use workload::Workload;

@@ -17,7 +17,9 @@ pub(crate) const PROGRESS_WITHIN: Duration = Duration::from_secs(1);
 pub(crate) const OUTAGE_MAX: Duration = Duration::from_secs(2);
 
 /// A promise of the store to its clients. In YAML it has the name of its checker.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 pub enum Promise {
     /// Every operation takes effect at one moment between its invocation and its completion.
@@ -55,6 +57,8 @@ pub enum Datatype {
     Set,
     /// A database, whose own keys are read and written by transactions.
     Transactional,
+    /// Data that only the workload and the client know.
+    Custom,
 }
 
 /// Returns the checkers of `promises` for `keyspace`, whose keys have `replicas` copies each.
@@ -81,8 +85,14 @@ impl Promise {
         Promise::Uninterrupted,
     ];
 
+    /// Whether it promises answers within a time. That holds only under the faults and the load of
+    /// its suite, so explorations drop it.
+    pub(crate) fn is_deadline(self) -> bool {
+        Promise::OF_ANY.contains(&self)
+    }
+
     /// Returns the promise's name in YAML.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Promise::Linearizability => "linearizability",
             Promise::StaleReads => "stale-reads",
@@ -110,7 +120,10 @@ impl Promise {
             // lists of values are unsupported.
             (
                 Promise::Linearizability,
-                Datatype::Register | Datatype::Siblings | Datatype::Transactional,
+                Datatype::Register
+                | Datatype::Siblings
+                | Datatype::Transactional
+                | Datatype::Custom,
             ) => searched(Linearizability::register(keyspace)),
             (Promise::Linearizability, Datatype::Set) => searched(Linearizability::set(keyspace)),
             (Promise::StaleReads, _) => Box::new(StaleReads::new(keyspace)),

@@ -75,6 +75,18 @@ impl TransactionPromise {
     }
 }
 
+impl schemars::JsonSchema for TransactionPromise {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "TransactionProperty".into()
+    }
+
+    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        let aliases = Level::all().flat_map(Level::aliases).copied();
+        let names: Vec<_> = Self::all().map(Self::name).chain(aliases).collect();
+        schemars::json_schema!({ "enum": names })
+    }
+}
+
 impl From<TransactionPromise> for &'static str {
     fn from(promise: TransactionPromise) -> &'static str {
         promise.name()

@@ -36,7 +36,7 @@ impl CommandSession {
         timeout: Duration,
     ) -> io::Result<CommandSession> {
         let program = CommandConnector { words: words.to_vec() }.open(address, timeout).await?;
-        let (has_lists, isolation) = (connector.pattern.has_lists(), connector.isolation);
+        let (has_lists, isolation) = (connector.options.has_lists, connector.options.isolation);
         Ok(CommandSession { program, has_lists, isolation, broken: None })
     }
 
