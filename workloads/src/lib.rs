@@ -38,6 +38,7 @@ pub mod foreign;
 pub mod generator;
 mod keys;
 pub mod mv_register;
+mod name_parser;
 pub mod options;
 mod overwriting;
 pub mod pipeline;

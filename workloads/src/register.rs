@@ -83,11 +83,15 @@ impl Default for RegisterOptions {
 }
 
 /// The promises that apply to registers; the last one only if they are deleted.
-const PROMISES: [Promise; 5] = [
+const PROMISES: [Promise; 9] = [
     Promise::Linearizability,
     Promise::StaleReads,
     Promise::LostWrites,
     Promise::Convergence,
+    Promise::Sequential,
+    Promise::Causal,
+    Promise::Sessions,
+    Promise::Staleness,
     Promise::Resurrection,
 ];
 
@@ -103,7 +107,7 @@ impl RegisterOptions {
         options::count("lives", self.lives, 1_000_000)?;
         options::checkers(
             &self.checkers,
-            if self.has_deletes() { &PROMISES } else { &PROMISES[..4] },
+            if self.has_deletes() { &PROMISES } else { &PROMISES[..8] },
         )
     }
 

@@ -80,8 +80,13 @@ impl Default for SetOptions {
 }
 
 /// The promises that apply to sets, from which nothing is deleted.
-const PROMISES: [Promise; 4] =
-    [Promise::Linearizability, Promise::StaleReads, Promise::LostWrites, Promise::Convergence];
+const PROMISES: [Promise; 5] = [
+    Promise::Linearizability,
+    Promise::StaleReads,
+    Promise::LostWrites,
+    Promise::Convergence,
+    Promise::Set,
+];
 
 impl SetOptions {
     /// Rejects invalid options.

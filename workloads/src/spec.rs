@@ -13,9 +13,10 @@ use std::fmt;
 use std::sync::Arc;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::de::{self, DeserializeSeed, EnumAccess, VariantAccess, Visitor};
+use serde::de::{EnumAccess, VariantAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::name_parser::{NameParser, unknown_name};
 use crate::registry::{self, Entry, Registered, WorkloadOptions};
 use crate::{OptionsError, Variation, Workload};
 
@@ -130,34 +131,6 @@ impl<'de> Visitor<'de> for SpecParser {
     }
 }
 
-/// Looks a name up while the deserializer is at it, so that an error has the name's position.
-pub(crate) struct NameParser<T>(pub(crate) fn(&str) -> Result<T, String>);
-
-impl<'de, T> DeserializeSeed<'de> for NameParser<T> {
-    type Value = T;
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<T, D::Error> {
-        deserializer.deserialize_identifier(self)
-    }
-}
-
-impl<T> Visitor<'_> for NameParser<T> {
-    type Value = T;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a name")
-    }
-
-    fn visit_str<E: de::Error>(self, name: &str) -> Result<T, E> {
-        self.0(name).map_err(E::custom)
-    }
-}
-
-/// Returns the error for an unknown name in serde's words, from which the harness suggests another.
-pub(crate) fn unknown_name<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
-    format!("unknown variant `{name}`, expected one of `{}`", Vec::from_iter(known).join("`, `"))
-}
-
 impl JsonSchema for WorkloadSpec {
     fn schema_name() -> Cow<'static, str> {
         "Workload".into()
@@ -264,6 +237,8 @@ mod tests {
             "set: { keyspace: '' }",
             "register: { checkers: [] }",
             "set: { checkers: [] }",
+            "set: { checkers: [sequential] }",
+            "register: { checkers: [staleness, service] }",
             "register: { delete-ratio: 1.5 }",
             "register: { lives: 0 }",
             "register: { checkers: [resurrection] }",

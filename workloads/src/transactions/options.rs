@@ -211,15 +211,16 @@ impl TransactionWorkload {
         options::keyspace(&self.keyspace)?;
         self.pattern.validate()?;
         let Some(promises) = &self.promises else { return Ok(()) };
-        options::refuse_unless(!promises.is_empty(), "checkers", "one promise at least", "none")?;
         let is_bank = self.pattern.accounts().is_some();
-        let applies = |it: &TransactionPromise| {
-            it.is_deadline() || (*it == TransactionPromise::Bank) == is_bank
+        let applies = |it: &TransactionPromise| match it {
+            TransactionPromise::Bank | TransactionPromise::ConstantSum => is_bank,
+            TransactionPromise::Level(_) | TransactionPromise::LostWrites => !is_bank,
+            _ => true,
         };
-        let known: Vec<&str> = TransactionPromise::all().filter(applies).map(Into::into).collect();
-        let other = promises.iter().find(|it| !applies(it)).map_or("", |it| it.name());
-        let expected = format!("any of {}", known.join(", "));
-        options::refuse_unless(other.is_empty(), "checkers", &expected, other)
+        options::properties(
+            promises,
+            &TransactionPromise::all().filter(applies).collect::<Vec<_>>(),
+        )
     }
 }
 

@@ -86,12 +86,17 @@ Promises:
   sessions         read your writes, monotonic reads, monotonic writes, writes follow reads
   set              acknowledged elements stay in the set (Jepsen's set-full)
   eventual         final reads return every acknowledged add to a counter or a set
+  stale-reads      a read returns what was acknowledged before it began, or something newer
+  false-siblings   values that are returned together were written concurrently
   lost-writes      acknowledged writes are still there at the end (needs replica reads)
   resurrection     deleted values do not come back
   convergence      all replicas are equal at the end (needs replica reads)
   staleness        measures how many versions and milliseconds reads were behind
   service          measures operations per second under each fault, and the longest outage
   liveness         operations are answered again within 5 s after the last fault has healed
+  uninterrupted    clients are never without an answer for longer than 2 s
+  majority-availability, total-availability
+                   in a partition only the majority answers (needs replica reads), or every side
   bank             transfers keep the total and overdraw no account; constant-sum may overdraw
 
 Promises about transactions, and the anomalies that each forbids besides those above it:

@@ -1,8 +1,9 @@
 //! Draws how the clients of a run behave: how many, how fast, on which keys.
 
 use anyhow::{Result, ensure};
+use checker::{Budget, Promise};
 use serde_json::json;
-use workloads::{Promise, Variation};
+use workloads::Variation;
 
 use super::Choices;
 use crate::plan::suite::{ArrivalProcess, HIGHEST_OPEN, Load, Placement, Rate, Suite};
@@ -13,10 +14,11 @@ const RATE: f64 = 400.0;
 /// Refuses a suite with a workload of whose promises none would be checked.
 pub(super) fn validate(suite: &Suite) -> Result<()> {
     for load in &suite.workloads {
-        let checkers = load.workload.build().checkers(1, &checker::Budget::default());
-        let is_deadline = |name| Promise::OF_ANY.iter().any(|it| it.name() == name);
+        let checkers = load.workload.build().checkers(1, &Budget::default());
+        let is_deadline = |name: &str| name.parse().is_ok_and(Promise::is_deadline);
+        let is_measurement = |name| ["activity", "service", "staleness"].contains(&name);
         let has_only_deadlines =
-            checkers.iter().all(|it| it.name() == "activity" || is_deadline(it.name()));
+            checkers.iter().all(|it| is_measurement(it.name()) || is_deadline(it.name()));
         ensure!(
             !has_only_deadlines,
             "`{}` of {} promises only answers in time, which explorations do not check",
