@@ -68,7 +68,9 @@ impl Line {
         let mut text = |word: &Option<String>| word.as_deref().map(|word| words.text(word));
         let (key, node) = (text(&event.key), text(&event.node));
         let aside = Aside { version: text(&event.version), error: text(&event.error) };
-        let value = words.datum(&event.value).ok_or_else(|| not_said(event))?;
+        let value =
+            words.datum(&event.value).or_else(|| words.datum(&maps_as_pairs(&event.value)?));
+        let value = value.ok_or_else(|| not_said(event))?;
         let Event { time, kind, waited, .. } = *event;
         Ok(Line { time, process, kind, f, key, key_literal: None, node, value, aside, waited })
     }
@@ -386,8 +388,22 @@ fn mismatch(ledger: &Ledger, number: u32, line: Line) -> String {
     format!("process {process} invoked on {asked} but completes on {answered}")
 }
 
+/// Replaces each map by a list of `[name, value]` pairs, as the readers of other formats do. Returns
+/// `None` if a map holds a number that is no `i64`.
+fn maps_as_pairs(value: &Value) -> Option<Value> {
+    match value {
+        Value::Note(map) => {
+            maps_as_pairs(&serde_json::from_value(serde_json::json!(Vec::from_iter(map))).ok()?)
+        }
+        Value::List(items) => {
+            items.iter().map(maps_as_pairs).collect::<Option<_>>().map(Value::List)
+        }
+        other => Some(other.clone()),
+    }
+}
+
 fn not_said(event: &Event) -> String {
     let Value::Note(_) = &event.value else { return "this value cannot be read".to_owned() };
     let role = if event.kind == Kind::Invoke { "asks with" } else { "replies with" };
-    format!("{} {role} a value, not with a map: {}", event.f, event.value)
+    format!("{} {role} a map whose numbers are not all integers: {}", event.f, event.value)
 }
