@@ -18,24 +18,29 @@
 //! | [`set`] | a set for each key, which grows by read, merge and write-back |
 //! | [`pipeline`] | many commands in one packet, which must take effect in their order |
 //! | [`transactions`] | transactions on lists, registers and accounts, for servers that have them |
+//! | [`custom`] | operations that a suite declares, for a subprocess client |
 //! | [`test_template`] | programs of the user that judge the store themselves |
 //! | [`mod@bench`] | operations and pipelined connections of benchmarks, which record no history |
 //! | [`trouble`] | the table of definite errors, which decides between `fail` and `info` |
 //! | [`foreign`] | clients for other servers: Redis, etcd, and programs of the user |
 //! | [`connection`] | a connection with one request at a time, unusable after a missing reply |
 
+mod activity;
 pub mod antithesis;
 pub mod bench;
 mod bundled;
+mod checker_command;
 pub mod client;
 mod compat;
 pub mod connection;
+pub mod custom;
 mod driver;
 pub mod elements;
 pub mod etcd;
 mod filler;
 pub mod foreign;
 pub mod generator;
+mod json;
 mod keys;
 pub mod mv_register;
 mod name_parser;
@@ -55,6 +60,7 @@ pub mod trouble;
 mod variation;
 pub mod workload;
 
+pub use checker_command::CheckerCommand;
 pub use client::{BoxFuture, Client, Completion, Connector};
 pub use driver::{ClientOptions, Driver, Operations, Unsupported, connector, final_connector};
 pub use foreign::command::BrokenClient;

@@ -58,10 +58,7 @@ pub(crate) fn properties<T: Copy + PartialEq + Into<Property>>(
     known: &[T],
 ) -> Result<(), OptionsError> {
     refuse_unless(!found.is_empty(), "checkers", "one promise at least", "none")?;
-    let name = |it: &T| (*it).into().name();
-    let other = found.iter().find(|it| !known.contains(it)).map_or("", name);
-    let names: Vec<&str> = known.iter().map(name).collect();
-    refuse_unless(other.is_empty(), "checkers", &format!("any of {}", names.join(", ")), other)?;
+    known_properties(found, known)?;
     let can_fail = |it: &T| !matches!((*it).into(), Property::Service | Property::Staleness);
     refuse_unless(
         found.iter().any(can_fail),
@@ -69,6 +66,17 @@ pub(crate) fn properties<T: Copy + PartialEq + Into<Property>>(
         "a property that can be violated",
         "only measurements",
     )
+}
+
+/// Checks that `found` are among `known`.
+pub(crate) fn known_properties<T: Copy + PartialEq + Into<Property>>(
+    found: &[T],
+    known: &[T],
+) -> Result<(), OptionsError> {
+    let name = |it: &T| (*it).into().name();
+    let other = found.iter().find(|it| !known.contains(it)).map_or("", name);
+    let names: Vec<&str> = known.iter().map(name).collect();
+    refuse_unless(other.is_empty(), "checkers", &format!("any of {}", names.join(", ")), other)
 }
 
 /// Whether an option can be left out of a plan.

@@ -100,6 +100,7 @@ built_in! {
     LongFork(crate::transactions::LongForkOptions),
     WriteSkew(crate::transactions::WriteSkewOptions),
     Bank(crate::transactions::BankOptions),
+    Custom(crate::custom::CustomOptions),
 }
 
 const TYPE: &str = "WorkloadSpec";

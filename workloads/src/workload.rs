@@ -7,6 +7,7 @@ use checker::{Budget, Checker, Function, History, Value};
 use rand::rngs::ChaCha8Rng;
 
 use crate::antithesis::Assertions;
+use crate::checker_command::CheckerCommand;
 use crate::client::Connector;
 use crate::compat;
 use crate::driver::{self, ClientOptions};
@@ -80,6 +81,15 @@ pub trait Workload: Send + Sync {
     /// Returns its checkers, limited to its keyspace. Each key has `replicas` copies (0: not
     /// known), and `budget` limits the search of each key.
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>>;
+    /// Returns a program that checks the history, besides [`Workload::checkers`].
+    fn checker_command(&self) -> Option<CheckerCommand> {
+        None
+    }
+    /// Returns an operation from a parsed history as its generator made it, to be sent again. Parsing
+    /// resolves aliases such as `get`, and turns maps into lists of pairs.
+    fn restore(&self, parsed: Invocation) -> Invocation {
+        parsed
+    }
 
     /// Superseded by [`crate::connector`] with [`Speaks::Schism`].
     fn connector(&self) -> Arc<dyn Connector> {

@@ -17,7 +17,9 @@ pub(crate) fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> 
             keyspace.map_or(1, |it| configuration.replicas(it.n).iter().sum())
         };
         let replicas = of_target.unwrap_or_else(of_keyspace);
-        checkers.extend(load.workload.build().checkers(replicas, budget));
+        let workload = load.workload.build();
+        checkers.extend(workload.checkers(replicas, budget));
+        checkers.extend(workload.checker_command().map(|it| Box::new(it) as Box<dyn Checker>));
     }
     checkers.push(Box::new(checker::Crashes));
     if of_target.is_some() {

@@ -14,6 +14,7 @@ extern crate test_macro;
 mod built_in_targets;
 mod commands;
 mod compat;
+mod custom_workloads;
 mod docker;
 mod faults;
 mod hosts;

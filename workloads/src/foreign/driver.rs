@@ -18,6 +18,7 @@ impl Driver for Speaks {
     fn supports(&self, datatype: Datatype, f: &Function) -> bool {
         match (self, datatype) {
             (Speaks::Schism, _) => bundled::supports(datatype, f),
+            (Speaks::Command(_), Datatype::Custom) => true,
             (_, Datatype::Set) => matches!(f, Read | Add | ReadReplica),
             // A transaction of Redis Cluster is limited to one hash slot.
             (Speaks::RedisCluster, Datatype::Transactional)
@@ -31,7 +32,16 @@ impl Driver for Speaks {
     fn connector(&self, operations: &Operations) -> Arc<dyn Connector> {
         let Operations { datatype, options, replica_reads, .. } = *operations;
         if datatype == Datatype::Transactional {
-            return Arc::new(TransactionConnector { server: self.clone(), options, replica_reads });
+            let command = match self {
+                Speaks::Command(words) => Some(CommandConnector::new(words, false)),
+                _ => None,
+            };
+            return Arc::new(TransactionConnector {
+                server: self.clone(),
+                command,
+                options,
+                replica_reads,
+            });
         }
         let has_sets = datatype == Datatype::Set;
         let etcd = |reads, conditions| Arc::new(EtcdConnector { has_sets, reads, conditions });
@@ -47,7 +57,9 @@ impl Driver for Speaks {
             Speaks::EtcdTransactions => etcd(Reads::Linearizable, CONDITIONS),
             Speaks::Postgres => postgres(false),
             Speaks::PostgresImpatient => postgres(true),
-            Speaks::Command(words) => Arc::new(CommandConnector { words: words.clone() }),
+            Speaks::Command(words) => {
+                Arc::new(CommandConnector::new(words, datatype == Datatype::Custom))
+            }
         }
     }
 }

@@ -31,6 +31,7 @@ use rand::rngs::ChaCha8Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::runner::last_line;
 use self::runner::{Runners, Shared};
 use crate::antithesis::Assertions;
 use crate::client::Connector;

@@ -3,7 +3,10 @@
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod clients;
+mod custom;
 mod external;
 mod fake;
 mod generators;
+mod multiplexing;
+mod registry;
 mod transactions;

@@ -33,6 +33,9 @@ pub(crate) struct CheckArguments {
     /// A failed compare-and-set proves that the register held another value; by default it proves nothing
     #[arg(long)]
     pub(super) failed_cas_observes: bool,
+    /// Execute the checker commands that the run's plan names; only for a run directory that you trust
+    #[arg(long, conflicts_with_all = ["promises", "verify"])]
+    pub(super) run_checkers: bool,
     /// Sum of all balances of a bank; if omitted, the one that most reads have
     #[arg(long, value_name = "AMOUNT", conflicts_with = "verify", allow_negative_numbers = true)]
     total: Option<Amount>,

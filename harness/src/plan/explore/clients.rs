@@ -14,13 +14,14 @@ const RATE: f64 = 400.0;
 /// Refuses a suite with a workload of whose promises none would be checked.
 pub(super) fn validate(suite: &Suite) -> Result<()> {
     for load in &suite.workloads {
-        let checkers = load.workload.build().checkers(1, &Budget::default());
+        let workload = load.workload.build();
+        let checkers = workload.checkers(1, &Budget::default());
         let is_deadline = |name: &str| name.parse().is_ok_and(Promise::is_deadline);
         let is_measurement = |name| ["activity", "service", "staleness"].contains(&name);
         let has_only_deadlines =
             checkers.iter().all(|it| is_measurement(it.name()) || is_deadline(it.name()));
         ensure!(
-            !has_only_deadlines,
+            !has_only_deadlines || workload.checker_command().is_some(),
             "`{}` of {} promises only answers in time, which explorations do not check",
             load.workload.keyspace(),
             suite.suite

@@ -22,7 +22,7 @@ use std::time::Duration;
 use checker::{Function, Value};
 
 use super::Speaks;
-use super::command::BrokenClient;
+use super::command::{BrokenClient, CommandConnector};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::driver::ClientOptions;
 use crate::etcd::Reads;
@@ -36,6 +36,8 @@ const OVERDRAWN: &str = "insufficient funds";
 /// Opens clients that run transactions.
 pub(crate) struct TransactionConnector {
     pub(crate) server: Speaks,
+    /// Set for a subprocess client.
+    pub(super) command: Option<CommandConnector>,
     pub(crate) options: ClientOptions,
     /// Whether replicas answer read-only transactions.
     pub(crate) replica_reads: bool,
@@ -104,8 +106,9 @@ impl Connector for TransactionConnector {
         timeout: Duration,
     ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
         Box::pin(async move {
-            if let Speaks::Command(words) = &self.server {
-                let session = command::CommandSession::open(self, words, address, timeout).await?;
+            if let Some(command) = &self.command {
+                let session =
+                    command::CommandSession::open(self, command, address, timeout).await?;
                 return Ok(self.client(session, None));
             }
             tokio::time::timeout(timeout, self.open(address, timeout)).await?
