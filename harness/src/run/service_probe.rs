@@ -33,6 +33,7 @@ impl Conductor<'_> {
                 reads.filter(|it| it.key.starts_with(&prefix)).unique_by(|it| it.key.clone());
             let connector = self.clients.connector(&**workload);
             for (asked, (node, address)) in reads.take(KEYS).cartesian_product(self.members()) {
+                let asked = workload.restore(asked);
                 let deadline = Instant::now() + self.plan.suite.phases.quiesce;
                 while let Err(error) =
                     read(&*connector, address, &asked, self.clients.timeout).await
