@@ -14,6 +14,7 @@
 //! | module | content |
 //! |---|---|
 //! | [`register`] | one integer for each key, which is read, overwritten and deleted |
+//! | [`cas_register`] | registers with compare-and-set |
 //! | [`mv_register`] | siblings that are overwritten and deleted with the context of an earlier read |
 //! | [`set`] | a set for each key, which grows by read, merge and write-back |
 //! | [`pipeline`] | many commands in one packet, which must take effect in their order |
@@ -29,6 +30,7 @@ mod activity;
 pub mod antithesis;
 pub mod bench;
 mod bundled;
+pub mod cas_register;
 mod checker_command;
 pub mod client;
 mod compat;

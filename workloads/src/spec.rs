@@ -101,6 +101,7 @@ built_in! {
     WriteSkew(crate::transactions::WriteSkewOptions),
     Bank(crate::transactions::BankOptions),
     Custom(crate::custom::CustomOptions),
+    CasRegister(crate::cas_register::CasRegisterOptions),
 }
 
 const TYPE: &str = "WorkloadSpec";

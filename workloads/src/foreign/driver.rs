@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use checker::Function::{self, Add, Delete, Read, ReadReplica, Transfer, Txn, Write};
+use checker::Function::{self, Add, Cas, Delete, Read, ReadReplica, Transfer, Txn, Write};
 
 use super::command::CommandConnector;
 use super::etcd::{CONDITIONS, EtcdConnector};
@@ -24,7 +24,7 @@ impl Driver for Speaks {
             (Speaks::RedisCluster, Datatype::Transactional)
             | (Speaks::Nats, _)
             | (_, Datatype::Siblings | Datatype::Custom) => false,
-            (_, Datatype::Register) => matches!(f, Read | Write | Delete | ReadReplica),
+            (_, Datatype::Register) => matches!(f, Read | Write | Cas | Delete | ReadReplica),
             (_, Datatype::Transactional) => matches!(f, Txn | Read | Transfer),
         }
     }

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
+mod cas_register;
 mod clients;
 mod custom;
 mod external;

@@ -41,6 +41,8 @@ use crate::trouble::{is_read, unanswered};
 
 /// In reply to a read, this error is an observation: the key has no value.
 const KEY_DOES_NOT_EXIST: u32 = 20;
+/// In reply to a compare-and-set: the key has another value.
+const PRECONDITION_FAILED: u32 = 22;
 
 /// A program of the user that does not keep to the protocol.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -212,10 +214,20 @@ impl CommandClient {
         let is_custom = self.is_custom && *f != Function::ReadReplica;
         let name = if is_custom { f.name().to_owned() } else { f.name().replace('-', "_") };
         let mut message = json!({"key": key});
-        if *value != Value::Nil {
+        let cas = invocation.cas().filter(|_| !is_custom);
+        if let Some([from, to]) = cas {
+            (message["from"], message["to"]) = (from.into(), to.into());
+        } else if *value != Value::Nil {
             message["value"] = json!(value);
         }
         let mut reply = self.request(&name, message).await?;
+        let is_mismatch = match reply.error() {
+            Some(_) => matches!(reply.code, KEY_DOES_NOT_EXIST | PRECONDITION_FAILED),
+            None => reply.value == Some(false.into()),
+        };
+        if cas.is_some() && is_mismatch {
+            return Ok(Completion::Ok(invocation.cas_result(false), None));
+        }
         let is_missing = reply.error().is_some() && reply.code == KEY_DOES_NOT_EXIST;
         if is_missing && is_read(&Function::named(f.name())) {
             (reply.r#type, reply.value) = (format!("{name}_ok"), Some(Json::Null));
