@@ -29,5 +29,8 @@ impl<T> Visitor<'_> for NameParser<T> {
 
 /// Returns the error for an unknown name in serde's words, from which the harness suggests another.
 pub(crate) fn unknown_name<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
-    format!("unknown variant `{name}`, expected one of `{}`", Vec::from_iter(known).join("`, `"))
+    format!(
+        "unknown variant `{name}`, expected one of `{}`",
+        known.collect::<Vec<_>>().join("`, `")
+    )
 }

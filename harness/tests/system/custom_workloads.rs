@@ -20,11 +20,11 @@ fn a_checker_command_decides_a_run_and_is_repeated_only_on_request() {
         fs::write(scratch.path().join(file), text).expect("a copy");
     }
     for (arguments, code, text) in [
-        ("run custom.yaml --seed 1 --results runs", 1, "missing document"),
-        ("check runs/latest", 2, "`python3 check.py` was not run"),
-        ("report runs/latest", 254, "add --run-checkers"),
-        ("check runs/latest --run-checkers", 1, "missing document"),
-        ("report runs/latest --run-checkers", 1, "missing document"),
+        ("run custom.yaml --seed 1", 1, "missing document"),
+        ("check runs/own-operations/latest", 2, "`python3 check.py` was not run"),
+        ("report runs/own-operations/latest", 254, "add --run-checkers"),
+        ("check runs/own-operations/latest --run-checkers", 1, "missing document"),
+        ("report runs/own-operations/latest --run-checkers", 1, "missing document"),
     ] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_schism"));
         let output = command

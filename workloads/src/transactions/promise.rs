@@ -94,7 +94,7 @@ impl schemars::JsonSchema for TransactionPromise {
     }
 
     fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        promise::schema(&Vec::from_iter(Self::all()))
+        promise::schema(&Self::all().collect::<Vec<_>>())
     }
 }
 
@@ -112,7 +112,7 @@ impl TryFrom<String> for TransactionPromise {
             return Err(nearest);
         }
         let level = name.parse().ok().map(Self::Level);
-        level.or_else(|| promise::parse(&name, &Vec::from_iter(Self::all())).ok()).ok_or_else(
+        level.or_else(|| promise::parse(&name, &Self::all().collect::<Vec<_>>()).ok()).ok_or_else(
             || {
                 let known: Vec<&str> = Self::all().map(Self::name).collect();
                 format!(

@@ -97,7 +97,7 @@ fn suites_take_the_properties_of_the_command_line() {
         let with = |it: &registry::Entry| {
             parse(&format!("{}: {{ checkers: [{property}, liveness] }}", it.name())).ok()
         };
-        let spec = registry::all().iter().find_map(with).expect(property.name());
+        let spec = registry::all().iter().find_map(with).unwrap_or_else(|| panic!("{property}"));
         assert_eq!(spec.build().checkers(1, &Budget::default())[1].name(), property.name());
     }
 }

@@ -14,6 +14,7 @@ use super::names::{FormatName, Tuples, models, promises};
 /// Arguments of `schism check`
 #[derive(Debug, Args)]
 #[command(after_help = CHECK_EXAMPLES)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags of the command line")]
 pub(crate) struct CheckArguments {
     /// Histories: JSON, EDN or logs of Jepsen, compressed or not; `-` for standard input; or the directory of a run of
     /// schism, Jepsen or etcd's robustness tests
