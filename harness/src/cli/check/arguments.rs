@@ -14,6 +14,7 @@ use super::names::{FormatName, Tuples, models, promises};
 /// Arguments of `schism check`
 #[derive(Debug, Args)]
 #[command(after_help = CHECK_EXAMPLES)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags of the command line")]
 pub(crate) struct CheckArguments {
     /// Histories: JSON, EDN or logs of Jepsen, compressed or not; `-` for standard input; or the directory of a run of
     /// schism, Jepsen or etcd's robustness tests
@@ -33,6 +34,9 @@ pub(crate) struct CheckArguments {
     /// A failed compare-and-set proves that the register held another value; by default it proves nothing
     #[arg(long)]
     pub(super) failed_cas_observes: bool,
+    /// Execute the checker commands that the run's plan names; only for a run directory that you trust
+    #[arg(long, conflicts_with_all = ["promises", "verify"])]
+    pub(super) run_checkers: bool,
     /// Sum of all balances of a bank; if omitted, the one that most reads have
     #[arg(long, value_name = "AMOUNT", conflicts_with = "verify", allow_negative_numbers = true)]
     total: Option<Amount>,
@@ -86,12 +90,17 @@ Promises:
   sessions         read your writes, monotonic reads, monotonic writes, writes follow reads
   set              acknowledged elements stay in the set (Jepsen's set-full)
   eventual         final reads return every acknowledged add to a counter or a set
+  stale-reads      a read returns what was acknowledged before it began, or something newer
+  false-siblings   values that are returned together were written concurrently
   lost-writes      acknowledged writes are still there at the end (needs replica reads)
   resurrection     deleted values do not come back
   convergence      all replicas are equal at the end (needs replica reads)
   staleness        measures how many versions and milliseconds reads were behind
   service          measures operations per second under each fault, and the longest outage
   liveness         operations are answered again within 5 s after the last fault has healed
+  uninterrupted    clients are never without an answer for longer than 2 s
+  majority-availability, total-availability
+                   in a partition only the majority answers (needs replica reads), or every side
   bank             transfers keep the total and overdraw no account; constant-sum may overdraw
 
 Promises about transactions, and the anomalies that each forbids besides those above it:
