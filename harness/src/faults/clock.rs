@@ -22,6 +22,7 @@ timed! {
     pub struct ClockSpec {
         /// Affected nodes. Empty: any.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeName>")]
         pub nodes: Vec<String>,
         /// The possible errors of the clock. One is drawn each time.
         pub skews: Vec<Skew>,

@@ -24,6 +24,7 @@ timed! {
     pub struct CrashSpec {
         /// Affected nodes. Empty: any.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeName>")]
         pub nodes: Vec<String>,
         /// The possible points. One is drawn each time.
         pub points: Vec<Point>,

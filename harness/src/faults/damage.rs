@@ -12,7 +12,7 @@
 use super::prelude::*;
 
 /// How a file is damaged.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Decay {
     /// One bit is flipped.
@@ -27,6 +27,7 @@ timed! {
     pub struct DamageSpec {
         /// Affected nodes. Empty: any.
         #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "nodes")]
+        #[schemars(with = "NodesOrLeader")]
         pub nodes: Vec<String>,
         /// Damages only files whose names begin with this. Empty: any.
         #[serde(default, skip_serializing_if = "String::is_empty")]

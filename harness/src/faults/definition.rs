@@ -1,6 +1,7 @@
 //! The trait that every built-in fault implements.
 
 use rand::rngs::ChaCha8Rng;
+use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -16,7 +17,7 @@ use crate::run::fault::FaultAction;
 /// A kind of fault. In validation, `at` is the path of its keys in the file.
 pub(super) trait Fault {
     /// The keys in a suite, declared with `timed!`.
-    type Options: Serialize;
+    type Options: Serialize + JsonSchema;
     /// One injection as data in the plan, with every random choice made.
     type Act: Affected + Clone;
 

@@ -18,6 +18,7 @@ timed! {
     pub struct DiskSpec {
         /// Affected nodes, or `leader`. Empty: any.
         #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "NodesOrLeader")]
         pub nodes: Vec<String>,
         /// What is wrong with the disk.
         pub trouble: Trouble,
@@ -28,17 +29,21 @@ timed! {
 }
 
 /// A fault of a disk that otherwise keeps working.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Trouble {
     /// This share of writes fails with `EIO`, from 0 to 1.
-    FailingWrites(f64),
+    FailingWrites(#[schemars(range(min = 0, max = 1))] f64),
     /// This share of fsyncs fails with `EIO`, from 0 to 1.
-    FailingSyncs(f64),
+    FailingSyncs(#[schemars(range(min = 0, max = 1))] f64),
     /// Writes fail with `ENOSPC`.
     Full,
     /// Each fsync takes this much longer.
-    SlowSyncs(#[serde(with = "duration")] Duration),
+    SlowSyncs(
+        #[serde(with = "duration")]
+        #[schemars(with = "DurationText")]
+        Duration,
+    ),
 }
 
 impl Trouble {

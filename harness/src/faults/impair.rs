@@ -30,12 +30,12 @@ timed! {
 }
 
 /// Predefined impairments.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Preset {
-    /// [`Impairment::slow`].
+    /// A delay of 50 ± 10 ms.
     Slow,
-    /// [`Impairment::flaky`].
+    /// One packet in five is lost.
     Flaky,
 }
 

@@ -9,6 +9,7 @@ mod dispatch;
 mod membership;
 mod prelude;
 pub(crate) mod registry;
+mod schema;
 
 mod clock;
 mod crash_at;

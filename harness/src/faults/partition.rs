@@ -28,12 +28,14 @@ timed! {
         pub shapes: Vec<Shape>,
         /// Or a fixed split: groups of nodes that cannot reach each other.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<Vec<NodeName>>")]
         pub groups: Vec<Vec<String>>,
         /// Or the replicas of this key: each of them is cut off from all other nodes.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub primaries_of: Option<String>,
         /// With `shapes`: `leader` for a cut around whoever leads. Empty: the seed decides.
         #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "NodesOrLeader")]
         pub nodes: Vec<String>,
     }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::{Mutex, PoisonError};
 
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::de::VariantAccess;
 
 #[allow(clippy::wildcard_imports, reason = "the list of faults names nearly all of them")]
@@ -140,6 +141,7 @@ pub(crate) struct Registered {
     pub(crate) entry: Entry,
     pub(crate) tags: &'static [Tag],
     pub(crate) offers: &'static [Offer],
+    pub(super) schema: fn(&mut SchemaGenerator) -> Schema,
     pub(super) custom: Option<Custom>,
 }
 
@@ -151,6 +153,7 @@ impl Registered {
             entry: F::ENTRY,
             tags: F::TAGS,
             offers: F::OFFERS,
+            schema: F::Options::json_schema,
             custom: None,
         }
     }

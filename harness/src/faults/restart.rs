@@ -17,6 +17,7 @@ timed! {
     pub struct RestartSpec {
         /// Affected nodes. Empty: all.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeName>")]
         pub nodes: Vec<String>,
         /// The `schism` of another release, which the nodes run from then on. `None`: that of the run.
         #[serde(default, skip_serializing_if = "Option::is_none")]

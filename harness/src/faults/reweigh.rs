@@ -16,9 +16,11 @@ timed! {
     pub struct ReweighSpec {
         /// The nodes that may get it. Empty: any.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeName>")]
         pub nodes: Vec<String>,
         /// The new weight. `None`: 1 to 3, drawn from the seed.
         #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schemars(range(max = WEIGHT_MAX))]
         pub weight: Option<u32>,
     }
 }

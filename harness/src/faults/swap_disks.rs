@@ -16,6 +16,7 @@ timed! {
     pub struct SwapSpec {
         /// The two nodes. Empty: any two, drawn from the seed.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeName>")]
         pub nodes: Vec<String>,
     }
 }

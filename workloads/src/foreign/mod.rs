@@ -20,6 +20,7 @@ mod transactions;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
 
@@ -27,7 +28,7 @@ use tokio::net::TcpStream;
 const NOT_REPLICA: &str = "NOTREPLICA";
 
 /// The clients of a server: the protocol they speak, and what they wait for.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(
     rename_all = "kebab-case",
     expecting = "the name of a client, such as redis, or { command: [python3, client.py] }"

@@ -144,6 +144,7 @@ timed! {
         #[serde(flatten)]
         options: Options,
         #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "NodesOrLeader")]
         nodes: Vec<String>,
         #[serde(default, skip_serializing_if = "AtOnce::is_one")]
         at_once: AtOnce,

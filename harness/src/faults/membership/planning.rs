@@ -18,6 +18,7 @@ timed! {
     pub struct MemberSpec {
         /// The nodes that may do so. Empty: any.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeName>")]
         pub nodes: Vec<String>,
     }
 }

@@ -31,6 +31,7 @@ timed! {
         pub keyspaces: BTreeMap<String, QuorumChange>,
         /// New shares of the ring by node. A node of weight 0 holds no keys.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        #[schemars(with = "crate::plan::schema::values::NodeWeights")]
         pub weights: Weights,
     }
 }

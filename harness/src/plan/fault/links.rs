@@ -2,6 +2,7 @@
 
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Scene;
@@ -40,7 +41,7 @@ pub(crate) fn validate_impairment(how: &Impairment, at: &[Step]) -> Result<(), M
 }
 
 /// Shapes of a partition. The seed decides which nodes are on which side.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Shape {
     /// A majority and a minority that cannot reach each other.

@@ -25,7 +25,7 @@ macro_rules! timed {
         timed! { @open $(#[$about])* #[serde(deny_unknown_fields)] pub struct $name { $($own)* } }
     };
     (@open $(#[$about:meta])* pub struct $name:ident { $($own:tt)* }) => {
-        #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
+        #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
         #[serde(rename_all = "kebab-case")]
         $(#[$about])*
         pub struct $name {
@@ -36,6 +36,7 @@ macro_rules! timed {
                 with = "jiff::fmt::serde::unsigned_duration::friendly::compact::optional",
                 skip_serializing_if = "Option::is_none"
             )]
+            #[schemars(with = "crate::plan::schema::values::DurationText")]
             pub every: Option<std::time::Duration>,
             /// Or a fixed begin, since the beginning of the faults phase.
             #[serde(
@@ -43,12 +44,14 @@ macro_rules! timed {
                 with = "jiff::fmt::serde::unsigned_duration::friendly::compact::optional",
                 skip_serializing_if = "Option::is_none"
             )]
+            #[schemars(with = "crate::plan::schema::values::DurationText")]
             pub at: Option<std::time::Duration>,
             /// Or the number of operations of the run after which the fault begins.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub after_operations: Option<u64>,
             /// Mean duration.
             #[serde(with = "jiff::fmt::serde::unsigned_duration::friendly::compact::required")]
+            #[schemars(with = "crate::plan::schema::values::DurationText")]
             pub lasting: std::time::Duration,
         }
 

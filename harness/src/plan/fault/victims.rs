@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use rand::rngs::ChaCha8Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::leader::{has_leader, is_leader, nodes};
@@ -13,6 +14,7 @@ use super::pace::Window;
 use super::pace::timed;
 use super::{Act, Pace, Scene, TimedAct};
 use crate::plan::schedule::PlannedFault;
+use crate::plan::schema::values::NodesOrLeader;
 use crate::plan::shuffled;
 use crate::plan::suite::{Mistake, Step, Suite, different_nodes};
 
@@ -21,6 +23,7 @@ timed! {
     pub struct ProcessSpec {
         /// Affected nodes, or `leader`. Empty: any.
         #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "NodesOrLeader")]
         pub nodes: Vec<String>,
         /// How many nodes are affected at once.
         #[serde(default, skip_serializing_if = "AtOnce::is_one")]
@@ -29,7 +32,7 @@ timed! {
 }
 
 /// How many nodes a fault affects at once.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum AtOnce {
     /// One node.

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 pub(crate) use store::{Bug, Keyspace, Sync};
 
@@ -13,6 +14,7 @@ use super::locate::locate;
 use super::{ClusterSpec, Places, Step, half_a_second, maybe_duration, steps};
 use crate::plan::configuration::Weights;
 use crate::plan::scale::Policy;
+use crate::plan::schema::values::{DurationText, NodeGroups, NodeWeights};
 use crate::plan::targets::{Capability, Description, TargetSpec};
 
 /// The bundled store's name as a target.
@@ -21,7 +23,7 @@ pub(crate) const TARGET: &str = "schism";
 macro_rules! store_options {
     ($($(#[$attribute:meta])* $field:ident: $type:ty = $default:expr,)*) => {
         /// The options of the bundled store.
-        #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+        #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
         #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
         #[non_exhaustive]
         pub struct StoreOptions {
@@ -51,9 +53,11 @@ store_options! {
     sync: Sync = Sync::default(),
     /// How long a node tries to reach a quorum before it reports an error.
     #[serde(with = "maybe_duration")]
+    #[schemars(with = "DurationText")]
     timeout: Duration = half_a_second(),
     /// How often nodes remove tombstones. If it is set, a run must show that some were removed.
     #[serde(with = "maybe_duration")]
+    #[schemars(with = "DurationText")]
     reap_every: Duration = None,
     /// The size at which a node flushes its memtable.
     memtable_bytes: usize = None,
@@ -61,13 +65,17 @@ store_options! {
     hint_bytes: usize = None,
     /// The age at which a node drops an undelivered hint.
     #[serde(with = "maybe_duration")]
+    #[schemars(with = "DurationText")]
     hint_age: Duration = None,
     /// The interval between gossip rounds.
     #[serde(with = "maybe_duration")]
+    #[schemars(with = "DurationText")]
     gossip_every: Duration = None,
     /// Shares of the ring by node. The default is 1.
+    #[schemars(with = "NodeWeights")]
     weights: Weights = Weights::new(),
     /// The nodes of each rack. Replicas are on different racks as far as possible.
+    #[schemars(with = "NodeGroups")]
     racks: Places = Places::new(),
     /// How many nodes, the last ones, are not members at first. They can `join` later.
     spares: usize = 0,
@@ -88,7 +96,9 @@ pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
     }
     options.move_into(cluster).map_err(|field| {
         let key = field.replace('_', "-");
-        format!("both cluster.{key} and cluster.target.{TARGET}.{key} are set; keep only the second")
+        format!(
+            "both cluster.{key} and cluster.target.{TARGET}.{key} are set; keep only the second"
+        )
     })
 }
 
@@ -143,7 +153,10 @@ mod tests {
             "{KEYSPACES}, sync: 50ms, timeout: 2s, reap-every: 3s, memtable-bytes: 4, hint-bytes: 5, \
              hint-age: 6s, gossip-every: 70ms, weights: {{ n1: 8 }}, racks: {{ a: [n1], b: [n2, n3] }}, spares: 1"
         );
-        assert_eq!(parse(&format!("target: {{ schism: {{ {options} }} }}")).unwrap(), parse(&options).unwrap());
+        assert_eq!(
+            parse(&format!("target: {{ schism: {{ {options} }} }}")).unwrap(),
+            parse(&options).unwrap()
+        );
     }
 
     #[test]
@@ -163,9 +176,14 @@ mod tests {
     #[test]
     fn an_option_without_effect_gives_a_warning() {
         let warnings = |cluster: &str| warnings(&text(cluster), &parse(cluster).unwrap().cluster);
-        let expected = "2: cluster.sync is ignored: it is an option of the bundled store, not of etcd";
+        let expected =
+            "2: cluster.sync is ignored: it is an option of the bundled store, not of etcd";
         assert_eq!(warnings("target: etcd, sync: always"), [expected]);
-        assert_eq!(warnings(&format!("{KEYSPACES}, sync: always, target: {{ schism: {{ sync: 5ms }} }}")).len(), 1);
+        assert_eq!(
+            warnings(&format!("{KEYSPACES}, sync: always, target: {{ schism: {{ sync: 5ms }} }}"))
+                .len(),
+            1
+        );
         assert_eq!(warnings(&format!("{KEYSPACES}, target: schism")), [""; 0]);
     }
 }

@@ -15,7 +15,7 @@ use crate::plan::targets::Capability;
 
 /// The largest number of clients. Each has a connection, and a machine limits the open files of a
 /// process.
-const CLIENTS_MAX: u32 = 10_000;
+pub(super) const CLIENTS_MAX: u32 = 10_000;
 /// The longest duration of any part of a run. A longer one is most likely a typing error.
 pub(crate) const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
 
@@ -106,13 +106,20 @@ fn target(suite: &Suite) -> Result<(), Mistake> {
         (steps!["cluster", "scale"], suite.cluster.scale.is_some(), Capability::Membership),
         (steps!["bug"], suite.bug.is_some(), Capability::Instrumented),
     ];
-    if let Some((path, _, needed)) = keys.iter().find(|(_, is_set, it)| *is_set && !target.supports(*it)) {
-        return Err(Mistake::at(path, format!("needs a target with {}, not {name}", needed.description())));
+    if let Some((path, _, needed)) =
+        keys.iter().find(|(_, is_set, it)| *is_set && !target.supports(*it))
+    {
+        return Err(Mistake::at(
+            path,
+            format!("needs a target with {}, not {name}", needed.description()),
+        ));
     }
     for (index, load) in suite.workloads.iter().enumerate() {
         if let Err(error) = workloads::connector(&*load.workload.build(), &*target.driver(), &[]) {
-            let mistake = Mistake::at(steps!["workloads", index, "workload"], format!("{name}: {error}"));
-            return Err(mistake.help("`schism targets --support` shows which workloads run on which target"));
+            let mistake =
+                Mistake::at(steps!["workloads", index, "workload"], format!("{name}: {error}"));
+            return Err(mistake
+                .help("`schism targets --support` shows which workloads run on which target"));
         }
     }
     Ok(())

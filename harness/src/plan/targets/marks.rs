@@ -3,12 +3,13 @@
 use std::fmt;
 
 use regex_lite::Regex;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Description;
 
 /// How a server shows that it has reached a mark.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", expecting = "{ log: PATTERN } or { metric: NAME }")]
 pub enum Sign {
     /// A line of its output matches this regular expression.
@@ -29,8 +30,7 @@ impl fmt::Display for Sign {
 impl Description {
     /// Refuses marks that could never be reached.
     pub(crate) fn validate_marks(&self) -> Result<(), String> {
-        let has_metrics =
-            self.metrics.as_ref().is_some_and(|it| it.starts_with("http://"));
+        let has_metrics = self.metrics.as_ref().is_some_and(|it| it.starts_with("http://"));
         self.marks.iter().try_for_each(|(name, sign)| match sign {
             Sign::Log(pattern) => Regex::new(pattern).map(drop).map_err(|error| {
                 format!("the pattern of `{name}` is no regular expression: {error}")

@@ -18,6 +18,7 @@ mod node;
 use std::collections::BTreeMap;
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -29,6 +30,7 @@ pub use marks::Sign;
 pub(crate) use node::Shell;
 pub use node::{Launch, NodeContext, Peer};
 
+use crate::plan::schema::values::TargetName;
 use crate::plan::suite::StoreOptions;
 
 #[doc(hidden)]
@@ -38,21 +40,22 @@ pub use TargetSpec as Target;
 pub(crate) const DEFAULT_PORT: u16 = 7000;
 
 /// The servers that a suite tests: a name, or a description.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum TargetSpec {
     /// A built-in target, or `schism` for the bundled store.
-    Named(String),
+    Named(#[schemars(with = "TargetName")] String),
     /// A target described in the suite.
     Described(Box<Description>),
 }
 
 /// What a suite says of its servers. Absent fields are those of the target that it is like.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Description {
     /// The built-in target that this one is a variant of.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "TargetName")]
     pub like: Option<String>,
     /// Selects the bundled store, with these options. Parsing moves them into the cluster's fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -77,9 +80,11 @@ pub struct Description {
     pub other_ports: Vec<u16>,
     /// How a node shows that it serves clients. `None`: by accepting them.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Check>")]
     pub ready: Option<Check>,
     /// How a node shows that it leads the others. `None`: as its protocol tells.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Check>")]
     pub leader: Option<Check>,
     /// The command that makes one cluster of the nodes, once all of them are ready.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -89,17 +94,19 @@ pub struct Description {
     pub promote: Vec<String>,
     /// The clients that speak to it.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Speaks>")]
     pub client: Option<Speaks>,
     /// The URL of a node's metrics, in the text format of Prometheus.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metrics: Option<String>,
     /// Coverage marks by name, each with the sign that a node has reached it.
     #[serde(default, with = "singleton_map_recursive", skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(with = "BTreeMap<String, Sign>")]
     pub marks: BTreeMap<String, Sign>,
 }
 
 /// How a node shows something.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Check {
     /// It accepts connections at this address.

@@ -88,6 +88,7 @@ fn workspace_with(outcome: &str) -> Workspace {
 fn a_custom_fault_is_listed_injected_healed_and_replayed() {
     let workspace = workspace_with("{ effect: 7 }");
     assert_has(&schism(&workspace, "faults touch", 0).out, Touch::DESCRIPTION);
+    assert_has(&schism(&workspace, "schema", 0).out, Touch::DESCRIPTION);
     for line in ["run good.yaml", "replay runs/good/latest"] {
         schism(&workspace, line, 0);
         assert_eq!(workspace.read("healed"), "n1");
