@@ -67,7 +67,9 @@ pub mod quiesce {
         timeout: Duration,
         settle: Duration,
     ) -> Result<Duration, String> {
-        let probes = nodes.iter().map(|(name, address)| (name.clone(), Probe::at(Arc::new(Bundled), *address)));
+        let probes = nodes
+            .iter()
+            .map(|(name, address)| (name.clone(), Probe::at(Arc::new(Bundled), *address)));
         crate::run::quiesce::quiesce(&probes.collect(), timeout, settle).await
     }
 }

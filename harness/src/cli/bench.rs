@@ -13,9 +13,7 @@ use results::{RunDirectory, RunInfo};
 use workloads::bench::Protocol;
 
 use super::run::{seed, until_signal};
-use super::{
-    Failure, command_line, exit_code, ground, print_error, say, style, text_file,
-};
+use super::{Failure, command_line, exit_code, ground, print_error, say, style, text_file};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::plan::bench::{Benchmark, Intervals, Options};
@@ -117,7 +115,8 @@ fn info(arguments: &BenchArguments, benchmark: &Benchmark, plan: &Plan) -> RunIn
         nodes = plan.suite.member_names();
         let cluster = &plan.suite.cluster;
         let keyspace = cluster.database().settings(plan).remove(&benchmark.keyspace);
-        let target = keyspace.map_or_else(|| cluster.target_name(), |it| format!("{it}, sync {}", cluster.sync));
+        let target = keyspace
+            .map_or_else(|| cluster.target_name(), |it| format!("{it}, sync {}", cluster.sync));
         configuration.insert("target".to_owned(), target);
     }
     let seed = arguments.seed.is_none().then(|| format!(" --seed {}", plan.seed));

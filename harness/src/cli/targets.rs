@@ -24,7 +24,8 @@ fn is_for(suite: &Embedded, target: &str) -> bool {
 /// Prints each built-in target with its program, or with the command that installs it, and its suites.
 /// With a name, prints the definition of that target instead.
 pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
-    if let Some(target) = BUILT_IN.iter().find(|target| arguments.name.as_deref() == Some(target.name))
+    if let Some(target) =
+        BUILT_IN.iter().find(|target| arguments.name.as_deref() == Some(target.name))
     {
         say(target.text.trim_end())?;
         return Ok(0);

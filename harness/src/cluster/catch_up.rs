@@ -213,8 +213,7 @@ async fn until_abreast(name: &str, server: &Probe, nodes: &BTreeMap<String, Prob
         if let Some(own) = standings.get(name) {
             goal = goal.or_else(|| most_received(name, &own.group, &standings));
             if let Some(goal) = goal.filter(|goal| own.received >= *goal)
-                && let Ok(replica) =
-                    server.replica_state(server.request_timeout()).await
+                && let Ok(replica) = server.replica_state(server.request_timeout()).await
                 && replica.position.is_none_or(|position| position >= goal)
             {
                 return;
@@ -281,8 +280,10 @@ mod tests {
     #[tokio::test]
     async fn a_silent_node_gets_one_question_at_a_time() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let nodes =
-            BTreeMap::from([("n1".to_owned(), Probe::at(Arc::new(Bundled), listener.local_addr().unwrap()))]);
+        let nodes = BTreeMap::from([(
+            "n1".to_owned(),
+            Probe::at(Arc::new(Bundled), listener.local_addr().unwrap()),
+        )]);
         let mut watch = Watch::default();
         for fault in 0..50 {
             watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), Recovery::Answers);

@@ -31,9 +31,9 @@ pub(crate) async fn ask(nodes: BTreeMap<String, Probe>) -> Standings {
 }
 
 async fn ask_within(nodes: BTreeMap<String, Probe>, timeout: fn(&Probe) -> Duration) -> Standings {
-    let asked = nodes.into_iter().map(|(name, probe)| async move {
-        Some((name, probe.role(timeout(&probe)).await.ok()?))
-    });
+    let asked = nodes
+        .into_iter()
+        .map(|(name, probe)| async move { Some((name, probe.role(timeout(&probe)).await.ok()?)) });
     join_all(asked).await.into_iter().flatten().collect()
 }
 

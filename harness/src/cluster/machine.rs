@@ -25,7 +25,9 @@ impl Shell for Machine {
     fn run<'a>(&'a self, words: &'a [String], timeout: Duration) -> BoxFuture<'a, Result<()>> {
         match self {
             Machine::Local => Box::pin(command::run(words, timeout)),
-            Machine::Host(agent) => Box::pin(agent.ask(NodeCall::Run { words: words.to_vec(), patience: timeout })),
+            Machine::Host(agent) => {
+                Box::pin(agent.ask(NodeCall::Run { words: words.to_vec(), patience: timeout }))
+            }
         }
     }
 }

@@ -186,8 +186,8 @@ impl Cluster {
     pub(crate) fn times_wrong(&mut self, name: &str) -> Result<Option<u64>> {
         let node = self.node(name)?;
         if node.probe.target.supports(Capability::Instrumented) {
- return Ok(None);
-}
+            return Ok(None);
+        }
         node.runner.ask(Request::TimesWrong)
     }
 

@@ -53,7 +53,8 @@ impl Cluster {
                 bail!("node {name} did not start: {why} (see {})", log.display());
             }
         }
-        let nodes: Vec<_> = members.iter().map(|it| (*cluster.nodes[it].probe.node).clone()).collect();
+        let nodes: Vec<_> =
+            members.iter().map(|it| (*cluster.nodes[it].probe.node).clone()).collect();
         let setup = plan.suite.cluster.database().setup(&plan.suite, &nodes).await;
         setup.context("`setup` did not make a cluster of the nodes")?;
         Ok(cluster)
@@ -84,11 +85,15 @@ impl Cluster {
         }
         let setup = instance_setup(plan, &probe, launch.clone()).with_context(failed)?;
         let runner = if let Network::Hosts(hosts) = &self.network {
-            setup.files.iter().try_for_each(|(file, text)| write_file(&directory.join(file), text))?;
+            setup
+                .files
+                .iter()
+                .try_for_each(|(file, text)| write_file(&directory.join(file), text))?;
             hosts.agent(name).ask::<()>(NodeCall::Create(Box::new(setup))).await?;
             Runner::Remote(hosts.agent(name).clone())
         } else {
-            let network = self.network.namespace(name).map(|it| it.try_clone_to_owned()).transpose()?;
+            let network =
+                self.network.namespace(name).map(|it| it.try_clone_to_owned()).transpose()?;
             Runner::Local(Box::new(Instance::create(setup, network)?))
         };
         Ok(Node::new(probe, launch, runner, directory))
@@ -99,7 +104,8 @@ impl Cluster {
             let (home, schism) = hosts.paths(name);
             (Machine::Host(hosts.agent(name).clone()), home.to_owned(), schism.to_owned())
         } else {
-            let home = std::path::absolute(directory).context("failed to find the working directory")?;
+            let home =
+                std::path::absolute(directory).context("failed to find the working directory")?;
             (Machine::Local, home, own_program()?)
         };
         let target = plan.suite.cluster.database();
@@ -107,7 +113,11 @@ impl Cluster {
             Network::Relays(_) => self.network.client(node),
             _ => (self.network.ip(node), target.ports()[0]).into(),
         };
-        let peer = |it: String| Peer { address: address(&it), link: self.network.peer(&it, name), name: it };
+        let peer = |it: String| Peer {
+            address: address(&it),
+            link: self.network.peer(&it, name),
+            name: it,
+        };
         let node = NodeContext {
             name: name.to_owned(),
             address: address(name),

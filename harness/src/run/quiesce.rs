@@ -74,10 +74,13 @@ mod tests {
     use super::*;
     use crate::cluster::control::BackgroundWork;
 
-    fn answer([hints_pending, late_tasks, nodes_down, catching_up]: [u64; 4], root: &str) -> ReplicaState {
+    fn answer(
+        [hints_pending, late_tasks, nodes_down, catching_up]: [u64; 4],
+        root: &str,
+    ) -> ReplicaState {
         let quiet = BackgroundWork { hints_pending, late_tasks, nodes_down, catching_up };
         let digests = vec![("set/n1,n2".to_owned(), root.to_owned())];
- ReplicaState { busy: quiet.pending(), digests, position: None }
+        ReplicaState { busy: quiet.pending(), digests, position: None }
     }
 
     fn of(answers: [Answer; 2]) -> BTreeMap<String, Answer> {

@@ -84,14 +84,18 @@ pub(crate) fn resolve(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Mist
         return Ok(Arc::new(Definition::new(&own, Some(base))?));
     }
     let Some(target) = registered().into_iter().find(|it| it.name() == name) else {
-        let message = format!("there is no target `{name}`; there are {}", names().iter().join(", "));
+        let message =
+            format!("there is no target `{name}`; there are {}", names().iter().join(", "));
         return Err(match spec {
-            Some(TargetSpec::Described(_)) => Mistake::at(steps!["cluster", "target", "like"], message),
+            Some(TargetSpec::Described(_)) => {
+                Mistake::at(steps!["cluster", "target", "like"], message)
+            }
             _ => Mistake::at(steps!["cluster", "target"], message),
         });
     };
     if own != (Description { program: own.program.clone(), ..Description::like(name) }) {
-        let message = format!("{name} is not defined in YAML, so only its `program` can be changed");
+        let message =
+            format!("{name} is not defined in YAML, so only its `program` can be changed");
         return Err(Mistake::at(steps!["cluster", "target"], message));
     }
     Ok(target)

@@ -120,7 +120,15 @@ pub(super) fn variables(
 ) -> Variables {
     let home = directory.join(node);
     let data = home.join("data");
-    Variables { node: node.to_owned(), number, ip: client.ip(), port: client.port(), home, data, members }
+    Variables {
+        node: node.to_owned(),
+        number,
+        ip: client.ip(),
+        port: client.port(),
+        home,
+        data,
+        members,
+    }
 }
 
 #[cfg(test)]

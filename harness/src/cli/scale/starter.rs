@@ -48,7 +48,8 @@ pub(super) fn start(
     let directory =
         std::path::absolute(directory).context("failed to find the working directory")?;
     let variables = variables(node, number, client, &directory, members(map));
-    let Launch { command, environment, files, .. } = definition.templates(variables.clone()).launch()?;
+    let Launch { command, environment, files, .. } =
+        definition.templates(variables.clone()).launch()?;
     set_aside(&variables.home)?;
     for (name, text) in files {
         let path = variables.home.join(name);

@@ -29,8 +29,8 @@ use serde::de::DeserializeOwned;
 use tokio::task::spawn_blocking;
 
 use crate::plan::Plan;
-use crate::plan::targets::Capability;
 use crate::plan::grudge::Grudge;
+use crate::plan::targets::Capability;
 pub(crate) use connection::Agent;
 use connection::{Connection, Pending};
 pub(super) use protocol::NodeCall;

@@ -60,8 +60,8 @@ impl Node {
             directory,
             runner,
             client: probe.node.address,
- probe,
- launch,
+            probe,
+            launch,
             has_damaged_disk: false,
             is_rolled_back: false,
             exit_on_old_copy: None,
@@ -150,8 +150,8 @@ impl Node {
             return Ok(Some(Excuse::ReachedPoint));
         }
         // Some servers, such as etcd, refuse an old copy by a panic.
-        let is_refusal =
-            !self.probe.target.supports(Capability::DiskIdentity) || matches!(exit.code, Some(254 | 255));
+        let is_refusal = !self.probe.target.supports(Capability::DiskIdentity)
+            || matches!(exit.code, Some(254 | 255));
         if self.is_rolled_back && is_refusal {
             self.exit_on_old_copy = Some(exit);
             return Ok(Some(Excuse::BadDisk));

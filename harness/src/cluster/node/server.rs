@@ -12,21 +12,31 @@ use crate::plan::fault::{Act, Tag};
 use crate::plan::targets::{Capability, Launch};
 
 /// Returns the setup of a node, with the clock and disk controls that `plan` needs.
-pub(in crate::cluster) fn instance_setup(plan: &Plan, probe: &Probe, launch: Launch) -> Result<Setup> {
+pub(in crate::cluster) fn instance_setup(
+    plan: &Plan,
+    probe: &Probe,
+    launch: Launch,
+) -> Result<Setup> {
     let (node, mut command) = (&probe.node, launch.command.into_iter());
     let program: PathBuf = command.next().context("its command has no program")?.into();
     let (controls, container) = if probe.target.supports(Capability::Instrumented) {
         (Controls::Options, None)
     } else {
         let program = launch.program.map_or_else(|| program.clone(), PathBuf::from);
-        let remedy = launch.install.unwrap_or("Install it, or name its path in `target`".to_owned());
+        let remedy =
+            launch.install.unwrap_or("Install it, or name its path in `target`".to_owned());
         (Controls::Outside { program, port: node.address.port(), remedy }, Some(node.home.clone()))
     };
     let acts = || plan.faults.iter().map(|fault| &fault.act);
     Ok(Setup {
         name: node.name.clone(),
         home: node.home.clone(),
-        start: Start { program, arguments: command.collect(), environment: launch.environment, container },
+        start: Start {
+            program,
+            arguments: command.collect(),
+            environment: launch.environment,
+            container,
+        },
         files: launch.files,
         controls,
         has_clock_faults: acts().any(|act| act.has(Tag::SkewsClock)),

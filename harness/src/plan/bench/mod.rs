@@ -139,7 +139,12 @@ impl Document {
     fn resolve(&self, asked: &Options) -> Result<Benchmark, Mistake> {
         let suite = self.suite();
         validate_cluster(&suite)?;
-        let speaks = suite.cluster.database().protocol().ok_or_else(|| Mistake::at(steps!["cluster", "target"], "a benchmark needs a built-in or subprocess client"))?;
+        let speaks = suite.cluster.database().protocol().ok_or_else(|| {
+            Mistake::at(
+                steps!["cluster", "target"],
+                "a benchmark needs a built-in or subprocess client",
+            )
+        })?;
         let no_keys =
             || Mistake::at(steps!["cluster", "target"], "has no keys with values to measure");
         let usable = self.cluster.keyspaces.iter().min_by_key(|(_, it)| has_siblings(it));

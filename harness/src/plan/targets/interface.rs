@@ -62,7 +62,11 @@ pub trait Target: Send + Sync {
     }
 
     /// Forms one cluster of `nodes`. Called once, when all of them are ready.
-    fn setup<'a>(&'a self, _suite: &'a Suite, _nodes: &'a [NodeContext]) -> BoxFuture<'a, Result<()>> {
+    fn setup<'a>(
+        &'a self,
+        _suite: &'a Suite,
+        _nodes: &'a [NodeContext],
+    ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async { Ok(()) })
     }
 
@@ -75,7 +79,11 @@ pub trait Target: Send + Sync {
     }
 
     /// Returns the node's health. The harness polls it after a restart, so it should be cheap.
-    fn status<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<Status>> {
+    fn status<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<Status>> {
         Box::pin(async move { self.ready(node, timeout).await.map(|()| Status::default()) })
     }
 
@@ -89,12 +97,20 @@ pub trait Target: Send + Sync {
     }
 
     /// Returns whether the node leads, and its position in the replicated log. For [`Capability::Leader`].
-    fn role<'a>(&'a self, _node: &'a NodeContext, _timeout: Duration) -> BoxFuture<'a, Result<Standing>> {
+    fn role<'a>(
+        &'a self,
+        _node: &'a NodeContext,
+        _timeout: Duration,
+    ) -> BoxFuture<'a, Result<Standing>> {
         Box::pin(async { bail!("{} has no leader", self.name()) })
     }
 
     /// Makes the node the primary. For [`Capability::Failover`].
-    fn promote<'a>(&'a self, _node: &'a NodeContext, _timeout: Duration) -> BoxFuture<'a, Result<()>> {
+    fn promote<'a>(
+        &'a self,
+        _node: &'a NodeContext,
+        _timeout: Duration,
+    ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async { bail!("{} cannot promote a node", self.name()) })
     }
 }

@@ -34,7 +34,12 @@ fn members(suite: &Suite, node: &NodeContext) -> Vec<store::Member> {
     let known = node.nodes.iter().filter(|it| is_spare || members.contains(&it.name));
     let entries = known.map(|it| {
         let (Site { datacentre, rack }, weight) = (suite.site(&it.name), suite.weight(&it.name));
-        store::Member { weight, datacentre, rack, ..store::Member::new(&it.name, it.address, it.link) }
+        store::Member {
+            weight,
+            datacentre,
+            rack,
+            ..store::Member::new(&it.name, it.address, it.link)
+        }
     });
     entries.collect()
 }

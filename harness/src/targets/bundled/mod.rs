@@ -31,10 +31,18 @@ impl Target for Bundled {
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
         let (schism, path) = (node.schism.to_string_lossy(), node.home.join(CONFIG_FILE));
         let mut launch = Launch::new([&*schism, "node", "--config", &path.to_string_lossy()]);
-        launch.command.extend(plan.suite.bug.iter().flat_map(|bug| ["--bug".to_owned(), bug.to_string()]));
+        launch
+            .command
+            .extend(plan.suite.bug.iter().flat_map(|bug| ["--bug".to_owned(), bug.to_string()]));
         let config = serde_yaml::to_string(&config::of_node(plan, node));
-        launch.files.insert(CONFIG_FILE.to_owned(), config.context("failed to write its configuration")?);
-        Ok(Launch { environment: marks::environment(&node.home), startup: node.timeouts.startup(), ..launch })
+        launch
+            .files
+            .insert(CONFIG_FILE.to_owned(), config.context("failed to write its configuration")?);
+        Ok(Launch {
+            environment: marks::environment(&node.home),
+            startup: node.timeouts.startup(),
+            ..launch
+        })
     }
 
     fn driver(&self) -> Arc<dyn Driver> {
@@ -79,7 +87,11 @@ impl Target for Bundled {
         Box::pin(control::ping(node.address, timeout))
     }
 
-    fn status<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<Status>> {
+    fn status<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<Status>> {
         Box::pin(control::status(node.address, timeout))
     }
 

@@ -49,4 +49,3 @@ pub(super) fn options(suite: &Suite) -> Result<(), Mistake> {
     let possible = Configuration::initial(suite).check();
     possible.map_err(|why| why.below(steps!["cluster", "keyspaces"]))
 }
-

@@ -28,7 +28,10 @@ impl Description {
             ("client", client.is_some()),
         ];
         if let Some((field, _)) = without_effect.into_iter().find(|(_, is_set)| *is_set) {
-            return Err(Mistake::at(steps!["target", field], "has no effect on a node that joins a cluster"));
+            return Err(Mistake::at(
+                steps!["target", field],
+                "has no effect on a node that joins a cluster",
+            ));
         }
         let base: Description =
             serde_yaml::from_str(JOINING).expect("a test parses every built-in target");

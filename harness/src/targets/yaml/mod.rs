@@ -30,7 +30,11 @@ pub(crate) struct BuiltIn {
 }
 
 impl BuiltIn {
-    pub(super) const fn new(name: &'static str, package: &'static str, text: &'static str) -> BuiltIn {
+    pub(super) const fn new(
+        name: &'static str,
+        package: &'static str,
+        text: &'static str,
+    ) -> BuiltIn {
         BuiltIn { name, package, text }
     }
 
@@ -60,10 +64,14 @@ impl Definition {
         let description = own.over(base.map(BuiltIn::description).unwrap_or_default());
         let refuse = |message| Err(Mistake::at(steps!["cluster", "target"], message));
         if description.start.is_empty() {
-            return refuse("says neither how its servers are started (`start`) nor which target it is like");
+            return refuse(
+                "says neither how its servers are started (`start`) nor which target it is like",
+            );
         }
         let Some(client) = description.client.clone() else {
-            return refuse("names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }");
+            return refuse(
+                "names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }",
+            );
         };
         if client == Speaks::Schism {
             let message = "only the bundled store takes these clients";
@@ -150,7 +158,11 @@ impl Target for Definition {
         Some(self.client.clone())
     }
 
-    fn setup<'a>(&'a self, suite: &'a Suite, nodes: &'a [NodeContext]) -> BoxFuture<'a, Result<()>> {
+    fn setup<'a>(
+        &'a self,
+        suite: &'a Suite,
+        nodes: &'a [NodeContext],
+    ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async {
             self.run_setup(suite, nodes).await?;
             self.prepare_for_clients(suite, nodes).await
@@ -188,7 +200,11 @@ impl Target for Definition {
         })
     }
 
-    fn role<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<Standing>> {
+    fn role<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<Standing>> {
         Box::pin(async move {
             let standing = self.client.standing(node.address, timeout).await?.unwrap_or_default();
             let Some(check) = &self.description.leader else { return Ok(standing) };
@@ -198,9 +214,14 @@ impl Target for Definition {
         })
     }
 
-    fn promote<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<()>> {
+    fn promote<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let command = self.templates(node.into()).command("promote", &self.description.promote)?;
+            let command =
+                self.templates(node.into()).command("promote", &self.description.promote)?;
             node.run(&command, timeout).await
         })
     }
@@ -214,7 +235,9 @@ mod tests {
     #[tokio::test]
     async fn a_command_shows_by_its_exit_code_that_a_node_is_ready() {
         let ready = async |script: &str| {
-            let yaml = format!("{{ start: [x], client: redis, ready: {{ command: [sh, -c, '{script}'] }} }}");
+            let yaml = format!(
+                "{{ start: [x], client: redis, ready: {{ command: [sh, -c, '{script}'] }} }}"
+            );
             let target = Definition::new(&serde_yaml::from_str(&yaml).unwrap(), None).unwrap();
             let probe = Probe::at(Arc::new(target), ([127, 0, 0, 1], 1).into());
             probe.answers(Duration::from_secs(10)).await

@@ -43,7 +43,9 @@ impl Definition {
 
     async fn await_init(&self, suite: &Suite, nodes: &[NodeContext]) {
         let Some(load) = suite.workloads.first() else { return };
-        let Ok(connector) = workloads::connector(&*load.workload.build(), &self.client, &[]) else { return };
+        let Ok(connector) = workloads::connector(&*load.workload.build(), &self.client, &[]) else {
+            return;
+        };
         for node in nodes {
             while let Err(error) = connector.connect(node.address, suite.connect_timeout()).await
                 && BrokenClient::of(&error).is_none()
@@ -54,7 +56,11 @@ impl Definition {
     }
 
     /// Creates what the built-in client needs on the servers, such as a stream.
-    pub(super) async fn prepare_for_clients(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
+    pub(super) async fn prepare_for_clients(
+        &self,
+        suite: &Suite,
+        nodes: &[NodeContext],
+    ) -> Result<()> {
         let deadline = Instant::now() + suite.timeouts.startup();
         for NodeContext { name, address, .. } in nodes.iter().cycle() {
             let prepared = self.client.prepare(*address, nodes.len());
@@ -73,5 +79,4 @@ impl Definition {
         }
         Ok(())
     }
-
 }

@@ -50,7 +50,11 @@ pub(crate) struct Addresses {
 impl From<&NodeContext> for Variables {
     fn from(node: &NodeContext) -> Variables {
         let members = node.nodes.iter();
-        let members = members.map(|it| Member { node: it.name.clone(), ip: it.address.ip(), addresses: None });
+        let members = members.map(|it| Member {
+            node: it.name.clone(),
+            ip: it.address.ip(),
+            addresses: None,
+        });
         Variables {
             node: node.name.clone(),
             number: node.nodes.iter().position(|it| it.name == node.name).unwrap_or_default() + 1,
@@ -83,11 +87,14 @@ impl Definition {
 
     /// Renders all templates for an example node, to find mistakes before anything is started.
     pub(super) fn validate_templates(&self, addresses: Option<Addresses>) -> Result<(), Mistake> {
-        let (node, ip, home) = ("n1".to_owned(), IpAddr::from([10, 0, 0, 1]), PathBuf::from("nodes/n1"));
+        let (node, ip, home) =
+            ("n1".to_owned(), IpAddr::from([10, 0, 0, 1]), PathBuf::from("nodes/n1"));
         // A template may name a node that only larger clusters have.
         let members = vec![Member { node: node.clone(), ip, addresses }; NODES_MAX];
         let (port, data) = (self.port(), home.join("data"));
-        self.templates(Variables { node, number: 1, ip, port, home, data, members }).launch().map(drop)
+        self.templates(Variables { node, number: 1, ip, port, home, data, members })
+            .launch()
+            .map(drop)
     }
 }
 
@@ -122,7 +129,11 @@ impl Templates<'_> {
         words.iter().map(|word| self.text(field, word)).collect()
     }
 
-    fn map(&self, field: &str, map: &BTreeMap<String, String>) -> Result<BTreeMap<String, String>, Mistake> {
+    fn map(
+        &self,
+        field: &str,
+        map: &BTreeMap<String, String>,
+    ) -> Result<BTreeMap<String, String>, Mistake> {
         map.iter().map(|(name, text)| Ok((name.clone(), self.text(field, text)?))).collect()
     }
 

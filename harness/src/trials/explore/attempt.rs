@@ -44,10 +44,10 @@ impl Attempt {
         let summary: Summary = read(&RunDirectory::open(&outcome.directory)?.summary())?;
         self.count_coverage(&summary, state);
         // Saved explorations do not name the default target.
- let mut target = self.plan.suite.cluster.target_name();
- if target == crate::targets::bundled::NAME {
- target.clear();
-}
+        let mut target = self.plan.suite.cluster.target_name();
+        if target == crate::targets::bundled::NAME {
+            target.clear();
+        }
         let symptoms = symptoms(&target, &outcome.findings);
         let open = outcome.findings.iter().filter(|it| it.verdict != Verdict::Valid);
         let reason = open.min_by_key(|it| Undecided::is_expected(&it.checker));

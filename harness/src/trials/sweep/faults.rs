@@ -54,8 +54,11 @@ impl Fault {
         targets: &[Vec<Capability>],
     ) -> (String, Column) {
         let value = self.to_possible_value().expect("no fault is hidden");
-        let times =
-            if targets.iter().all(|it| it.contains(&Capability::Keyspaces)) { TIMES_MS } else { TIMES_OF_TARGETS_MS };
+        let times = if targets.iter().all(|it| it.contains(&Capability::Keyspaces)) {
+            TIMES_MS
+        } else {
+            TIMES_OF_TARGETS_MS
+        };
         let [warm_up, usual, recovery] = times;
         let lasting = lasting.unwrap_or(Duration::from_millis(usual));
         let (about, ms) = (value.get_help().expect("each has a comment"), lasting.as_millis());
