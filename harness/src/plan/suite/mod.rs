@@ -19,8 +19,6 @@
 //! faults:
 //!   - partition: { shapes: [halves, one-way], every: 2s, lasting: 1s }
 //!   - kill: { every: 3s, lasting: 1s }
-//!   - wipe: { every: 4s, lasting: 1s }
-//!   - reconfigure: { keyspaces: { register: { r: 3 } }, at: 5s, lasting: 500ms }
 //! ```
 
 mod datacentres;
@@ -100,8 +98,7 @@ pub struct Suite {
     pub cluster: ClusterSpec,
     /// Groups of clients and their operations.
     #[serde(with = "singleton_map_recursive")]
-    #[schemars(with = "Vec<Load>")]
-    #[schemars(length(min = 1))]
+    #[schemars(with = "Vec<Load>", length(min = 1))]
     pub workloads: Vec<Load>,
     /// Duration of each phase of the run.
     pub phases: Phases,
