@@ -32,7 +32,7 @@ fn accept_scalars_as_text(schema: &mut Schema) {
     match schema.get_mut("type") {
         Some(types) if *types == "string" => *types = json!(["string", "number", "boolean"]),
         Some(types) if *types == json!(["string", "null"]) => {
-            *types = json!(["string", "number", "boolean", "null"])
+            *types = json!(["string", "number", "boolean", "null"]);
         }
         _ => {}
     }
