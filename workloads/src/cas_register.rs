@@ -7,13 +7,13 @@
 //! A mismatch is an answer of the database, recorded as `ok` with `false`. It proves that the register
 //! did not hold the expected value. `fail` is left for definite errors, which prove no such thing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use checker::model::FailedCas;
 use checker::{
-    Budget, Checker, Event, Finding, Function, History, Kind, Linearizability, Outcome, Terms,
-    Value, Verdict,
+    Budget, Checker, Event, Finding, Function, History, HistoryError, Kind, Linearizability,
+    Outcome, Quiescence, Terms, Value, Verdict,
 };
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
@@ -65,7 +65,7 @@ impl Default for CasRegisterOptions {
             infos_per_key: 5,
             read_ratio: 0.4,
             cas_ratio: 0.6,
-            checkers: vec![Promise::Linearizability],
+            checkers: vec![Promise::Linearizability, Promise::Convergence],
         }
     }
 }
@@ -115,20 +115,12 @@ impl Workload for CasRegisterOptions {
     }
 
     fn operations(&self) -> Vec<Function> {
-        let last = self.checkers.contains(&Promise::Convergence).then_some(Function::ReadReplica);
-        [Function::Read, Function::Write, Function::Cas].into_iter().chain(last).collect()
+        vec![Function::Read, Function::Write, Function::Cas, Function::ReadReplica]
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
         let keys = ActiveKeys::new(&self.keyspace, self.keys as usize, self.ops_per_key);
         Box::new(CasGenerator { rng, keys, options: self.clone(), latest: BTreeMap::new() })
-    }
-
-    fn not_checked(&self, _: &History) -> Vec<String> {
-        vec![format!(
-            "{}: writes that are lost after the last operation on their key",
-            self.keyspace
-        )]
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
@@ -177,8 +169,8 @@ impl Generator for CasGenerator {
     }
 }
 
-/// Checks linearizability twice: without the mismatches, which needs no search and names anomalies
-/// precisely, and then with them.
+/// Checks linearizability with more and more evidence: the clients' operations, the final state, the
+/// mismatches. Only the last needs a search, and the others name anomalies more precisely.
 struct CasChecker {
     keyspace: String,
     budget: Budget,
@@ -195,18 +187,32 @@ impl Checker for CasChecker {
         if finding.verdict != Verdict::Valid {
             return finding;
         }
-        // The model would take an error for a mismatch. A failed read says nothing, and keeps its lines.
-        let mut events = history.events().to_vec();
-        let failed = history.operations().iter().filter(|it| it.outcome == Outcome::Fail);
-        for line in failed.flat_map(|it| [Some(it.invoked), it.completed]).flatten() {
-            (events[line].f, events[line].value) = (Function::Read, Value::Nil);
-        }
-        match History::from_events(events) {
-            Ok(history) => checker.where_failed_cas(FailedCas::ObservedDifference).check(&history),
+        let history = match observations(history) {
+            Ok(history) => history,
             Err(error) => {
-                let summary = format!("failed to check the mismatches: {error}");
-                Finding { verdict: Verdict::Unknown, summary, ..finding }
+                return Finding { verdict: Verdict::Unknown, summary: error.to_string(), ..finding };
+            }
+        };
+        match checker.check(&history) {
+            finding if finding.verdict != Verdict::Valid => finding,
+            _ => checker.where_failed_cas(FailedCas::ObservedDifference).check(&history),
+        }
+    }
+}
+
+/// Rewrites two kinds of operations as reads, on the same lines. A failed one then says nothing, where
+/// the model would take it for a mismatch. A replica read of a quiescent cluster then shows writes that
+/// were lost after their key was retired; one for each key, as `convergence` compares the others.
+fn observations(history: &History) -> Result<History, HistoryError> {
+    let is_quiescent = Quiescence.check(history).verdict == Verdict::Valid;
+    let (mut events, mut keys) = (history.events().to_vec(), BTreeSet::new());
+    for it in history.operations() {
+        let is_final = is_quiescent && !it.is_coordinated() && it.is_ok() && keys.insert(&it.key);
+        if is_final || it.outcome == Outcome::Fail {
+            for line in std::iter::once(it.invoked).chain(it.completed) {
+                events[line].f = Function::Read;
             }
         }
     }
+    History::from_events(events)
 }

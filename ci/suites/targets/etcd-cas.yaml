@@ -13,7 +13,7 @@ workloads:
     rate: 300
     arrivals: poisson
 
-phases: { warm-up: 1s, faults: 8s, recovery: 2s, quiesce: 30s }
+phases: { warm-up: 1s, faults: 12s, recovery: 2s, quiesce: 30s }
 
 faults:
-  - partition: { shapes: [isolate, halves, bridge], every: 3s, lasting: 2s }
+  - partition: { shapes: [isolate, halves, bridge], every: 2s, lasting: 2s }

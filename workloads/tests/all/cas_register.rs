@@ -1,7 +1,7 @@
 //! Tests what a compare-and-set proves, and how a subprocess client reports it.
 
 use checker::Verdict::{self, Invalid, Unknown, Valid};
-use checker::{Budget, Function, Value};
+use checker::{Budget, Function, History, Value};
 use workloads::Invocation;
 
 use crate::custom::history;
@@ -10,8 +10,10 @@ use crate::registry::parse;
 
 #[test]
 fn a_mismatch_observes_the_register_and_an_error_does_not() {
-    let checkers =
-        parse("cas-register: { keyspace: k }").unwrap().build().checkers(1, &Budget::default());
+    let checkers = parse("cas-register: { keyspace: k, checkers: [linearizable] }")
+        .unwrap()
+        .build()
+        .checkers(1, &Budget::default());
     let (write, swap) = (["write", "1", "ok", "1"], ["cas", "[1,2]", "ok", "[1,2]"]);
     let (mismatch, error) = (["cas", "[1,3]", "ok", "false"], ["cas", "[1,3]", "fail", "[1,3]"]);
     for (operations, expected) in [
@@ -25,6 +27,19 @@ fn a_mismatch_observes_the_register_and_an_error_does_not() {
         let findings = checker::check_all(&history("k:0", &operations), &checkers);
         assert_eq!(Verdict::worst(findings.iter().map(|it| it.verdict)), expected, "{findings:?}");
     }
+}
+
+#[test]
+fn the_final_value_counts_as_a_read_only_after_quiescence() {
+    let checkers =
+        parse("cas-register: { keyspace: k }").unwrap().build().checkers(1, &Budget::default());
+    let lost = history("k:0", &[["write", "1", "ok", "1"], ["read-replica", "null", "ok", "null"]]);
+    assert_eq!(checkers[1].check(&lost).verdict, Valid);
+    let mut events = lost.events().to_vec();
+    let quiesce =
+        r#"{"time":1,"process":"nemesis","type":"info","f":"quiesce","value":{"at rest":true}}"#;
+    events.insert(2, serde_json::from_str(quiesce).unwrap());
+    assert_eq!(checkers[1].check(&History::from_events(events).unwrap()).verdict, Invalid);
 }
 
 #[tokio::test]
