@@ -190,7 +190,11 @@ impl Checker for CasChecker {
         let history = match observations(history) {
             Ok(history) => history,
             Err(error) => {
-                return Finding { verdict: Verdict::Unknown, summary: error.to_string(), ..finding };
+                return Finding {
+                    verdict: Verdict::Unknown,
+                    summary: error.to_string(),
+                    ..finding
+                };
             }
         };
         match checker.check(&history) {
