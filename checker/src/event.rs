@@ -170,6 +170,20 @@ impl Value {
         Some(text.parse().map_or(Value::Literal(text), Value::Int))
     }
 
+    /// Replaces each map by a list of `[name, value]` pairs, as the readers of other formats do. Returns
+    /// `None` if a map holds a number that is no `i64`.
+    pub(crate) fn maps_as_pairs(&self) -> Option<Value> {
+        match self {
+            Value::Note(map) => Value::maps_as_pairs(
+                &serde_json::from_value(serde_json::json!(Vec::from_iter(map))).ok()?,
+            ),
+            Value::List(items) => {
+                items.iter().map(Value::maps_as_pairs).collect::<Option<_>>().map(Value::List)
+            }
+            other => Some(other.clone()),
+        }
+    }
+
     /// Whether this is `Nil`.
     pub fn is_nil(&self) -> bool {
         matches!(self, Value::Nil)

@@ -69,7 +69,7 @@ impl Line {
         let (key, node) = (text(&event.key), text(&event.node));
         let aside = Aside { version: text(&event.version), error: text(&event.error) };
         let value =
-            words.datum(&event.value).or_else(|| words.datum(&maps_as_pairs(&event.value)?));
+            words.datum(&event.value).or_else(|| words.datum(&event.value.maps_as_pairs()?));
         let value = value.ok_or_else(|| not_said(event))?;
         let Event { time, kind, waited, .. } = *event;
         Ok(Line { time, process, kind, f, key, key_literal: None, node, value, aside, waited })
@@ -386,20 +386,6 @@ fn mismatch(ledger: &Ledger, number: u32, line: Line) -> String {
     let name = |key: Option<Text>| key.map_or("no key", |key| ledger.words().str(key));
     let (asked, answered) = (name(asked.key), name(line.key));
     format!("process {process} invoked on {asked} but completes on {answered}")
-}
-
-/// Replaces each map by a list of `[name, value]` pairs, as the readers of other formats do. Returns
-/// `None` if a map holds a number that is no `i64`.
-fn maps_as_pairs(value: &Value) -> Option<Value> {
-    match value {
-        Value::Note(map) => {
-            maps_as_pairs(&serde_json::from_value(serde_json::json!(Vec::from_iter(map))).ok()?)
-        }
-        Value::List(items) => {
-            items.iter().map(maps_as_pairs).collect::<Option<_>>().map(Value::List)
-        }
-        other => Some(other.clone()),
-    }
 }
 
 fn not_said(event: &Event) -> String {
