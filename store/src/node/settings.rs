@@ -1,6 +1,8 @@
 //! Decides with which map and keyspaces a node starts, from its file, its data directory and the running
 //! members. It writes nothing.
 
+mod survivors;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
@@ -8,7 +10,7 @@ use futures_util::future::try_join_all;
 
 use super::join::{self, ANSWER_TIMEOUT, CONNECT_TIMEOUT, ClusterState};
 use super::mismatched::Certainty;
-use super::{StartError, check, directory, maps, recovery};
+use super::{StartError, check, directory, maps};
 use crate::cluster::identity::Identity;
 use crate::cluster::keyspaces::{self, Keyspaces, StoredKeyspaces};
 use crate::cluster::map::ClusterMap;
@@ -27,7 +29,7 @@ pub(super) struct Settings {
 }
 
 /// The members that have answered, by name.
-pub(super) type Running = BTreeMap<String, ClusterState>;
+type Running = BTreeMap<String, ClusterState>;
 
 impl Settings {
     /// Resolves the settings of a node whose directory has the identity `found`.
@@ -90,7 +92,7 @@ impl Settings {
             if must_ask { query_members(file, Some(&identity)).await? } else { Running::new() };
         let wanted = Keyspaces::of(file);
         if identity.accept_loss
-            && let Some(settings) = recovery::settings(file, &identity, &running)?
+            && let Some(settings) = survivors::settings(file, &identity, &running)?
         {
             return Ok(settings);
         }
