@@ -145,7 +145,6 @@ fn dial(config: &Config, identity: &Identity, file: &Arc<IdentityFile>) -> Peers
     let introduce = move |hello: &mut Hello, listed| {
         let Some(file) = weak.upgrade() else { return vec![listed] };
         file.read(|identity| {
-            hello.epoch = identity.epoch();
             hello.introduction = Some(maps::introduction(identity, &hello.to));
             identity.roster.addresses_of(&hello.to, listed)
         })

@@ -95,6 +95,7 @@ impl Maps {
         let Coordinator { peers, view, .. } = &*self.coordinator;
         let members = dialled_members(&self.file, identity);
         view.set_members(members.iter().map(name));
+        peers.set_epoch(identity.epoch());
         peers.set_members(&members).expect("names were validated");
     }
 }

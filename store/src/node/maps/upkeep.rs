@@ -70,15 +70,21 @@ impl Maps {
     }
 
     /// Ends an abstention if all other members have reported their votes.
-    pub(super) async fn recover_votes(&self, survey: &Survey) -> Result<(), String> {
+    async fn recover_votes(&self, survey: &Survey) -> Result<(), String> {
         let epoch = self.identity.read(Identity::epoch);
         let mut merged = Votes::default();
-        for answer in survey.values() {
+        for (node, answer) in survey {
             match answer {
                 Ok(TellMap { epoch: its, status: Some(status), .. })
                     if *its == epoch && !status.votes.is_empty() =>
                 {
                     merged.merge(crate::yaml::parse(&status.votes).map_err(|it| it.to_string())?);
+                }
+                Ok(TellMap { epoch: its, status: None, .. }) if *its == epoch => {
+                    let Some(votes) = self.fetch_votes(node, epoch + 1).await else {
+                        return Ok(());
+                    };
+                    merged.merge(votes);
                 }
                 Ok(report) if report.epoch <= epoch => {}
                 Err(CallError::Refused(why)) if why == TOO_OLD => {}
