@@ -183,7 +183,7 @@ impl Node {
         check(&config)?;
         let me = settings::own_entry(&config);
         let unusable = |source| StartError::Data { path: config.data.clone(), source };
-        let found = directory::look(machine.disk.clone(), &config).map_err(unusable)?;
+        let found = open::identity(&config, machine.disk.clone()).await.map_err(unusable)?;
         // Asks before it listens: otherwise, nodes that start together would wait for each other.
         let mut settings = settings::Settings::resolve(&config, found).await?;
         let clients = bind("clients", me.client).await?;

@@ -33,9 +33,11 @@
 
 mod error;
 mod file;
+mod spare;
 
 pub use error::IdentityError;
 pub use file::{IdentityFile, NAME as FILE_NAME, ReadError, read};
+pub(crate) use spare::read_spare;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::bug::Bug;
-use crate::cluster::identity;
 use crate::cluster::identity::{Identity, IdentityFile, State};
 use crate::cluster::placement::Placement;
 use crate::cluster::ring::NodeId;
@@ -20,27 +19,18 @@ use crate::replication::merkle::Bucket;
 use crate::replication::replica::ReplicaError;
 use crate::storage::engine::{Engine, EngineError};
 use crate::storage::lsm::Lsm;
-use crate::storage::lsm::vfs::Vfs;
 
 use super::claim;
 use super::incarnation::Incarnation;
 use super::settings::{Settings, own_entry};
 
-/// Reads the identity of the directory, before anything in it is touched. `None` if the directory
-/// is new, or of format 1.
-///
-/// # Errors
-///
-/// If it belongs to another node.
-pub(super) fn look(disk: Arc<dyn Vfs>, config: &Config) -> Result<Option<Identity>, ReplicaError> {
-    let found = identity::read(disk, &config.data)?;
-    if let Some(identity) = found.as_ref().filter(|_| !Bug::AnyDirectory.is_planted()) {
-        identity.check(
-            &config.cluster,
-            &NodeId::new(&config.node).expect("the names were validated"),
-        )?;
+/// Refuses the identity of another node.
+pub(super) fn check_owner(identity: &Identity, config: &Config) -> Result<(), ReplicaError> {
+    if Bug::AnyDirectory.is_planted() {
+        return Ok(());
     }
-    Ok(found)
+    let node = NodeId::new(&config.node).expect("the names were validated");
+    Ok(identity.check(&config.cluster, &node)?)
 }
 
 /// See [`Identity::lock_ctime`].

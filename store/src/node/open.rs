@@ -14,7 +14,7 @@ use super::{claim, directory, incarnation, leftovers, maps, mismatched};
 use crate::bug::Bug;
 use crate::clock::Clock;
 use crate::cluster::current::CurrentPlacement;
-use crate::cluster::identity::{Identity, IdentityFile, State};
+use crate::cluster::identity::{self, Identity, IdentityFile, State};
 use crate::cluster::placement::Placement;
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::Topology;
@@ -28,9 +28,34 @@ use crate::replication::handoff::Hints;
 use crate::replication::layout;
 use crate::replication::replica::{Replica, ReplicaError};
 use crate::replication::version::{Actor, Kind, RECORD_BYTES};
-use crate::storage::engine::EngineError;
+use crate::storage::engine::{Engine, EngineError};
 use crate::storage::lsm::vfs::Vfs;
 use crate::storage::lsm::{Completions, Lsm, Options};
+
+/// Reads the identity of the directory; `None` if that is new, or of format 1. Touches nothing unless
+/// there are data files without `identity.yaml`.
+///
+/// # Errors
+///
+/// If it belongs to another node.
+pub(super) async fn identity(
+    config: &Config,
+    disk: Arc<dyn Vfs>,
+) -> Result<Option<Identity>, ReplicaError> {
+    let mut found = identity::read(disk.clone(), &config.data)?;
+    if found.is_none() && disk.open(&config.data.join("MANIFEST")).is_ok() {
+        let engine = engine(config, disk).await?;
+        found = identity::read_spare(&*engine)?;
+        engine.close()?;
+        if found.is_some() {
+            tracing::warn!(
+                "identity.yaml is missing: the node uses its spare copy, and catches up with the other replicas"
+            );
+        }
+    }
+    found.iter().try_for_each(|identity| directory::check_owner(identity, config))?;
+    Ok(found)
+}
 
 /// Opens the storage engine, which creates and locks the data directory.
 pub(super) async fn engine(config: &Config, disk: Arc<dyn Vfs>) -> Result<Arc<Lsm>, ReplicaError> {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::machine::Machine;
 use super::settings::Settings;
-use super::{StartError, check, directory, open};
+use super::{StartError, check, open};
 use crate::cluster::identity::IdentityFile;
 use crate::cluster::ring::NodeId;
 use crate::config::Config;
@@ -21,7 +21,7 @@ pub async fn recover(config: &Config, accepts_loss: bool) -> Result<BTreeSet<Nod
     check(config)?;
     let (disk, path) = (Machine::default().disk, &config.data);
     let unusable = |source: ReplicaError| StartError::Data { path: path.clone(), source };
-    let found = directory::look(disk.clone(), config).map_err(unusable)?;
+    let found = open::identity(config, disk.clone()).await.map_err(unusable)?;
     let mut identity = found.ok_or_else(|| StartError::NothingToRecover(path.clone()))?;
     let engine = open::engine(config, disk).await.map_err(unusable)?;
     identity.accept_loss = true;

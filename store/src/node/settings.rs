@@ -77,7 +77,7 @@ impl Settings {
         file: &Config,
         mut identity: Identity,
     ) -> Result<Settings, StartError> {
-        identity.previous_boot = Some(identity.boot);
+        identity.previous_boot = Some(identity.boot).filter(|boot| *boot > 0);
         let is_copy =
             identity.lock_ctime.is_some_and(|it| Some(it) != directory::lock_ctime(&file.data));
         if is_copy {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::{Identity, IdentityError, State};
+use super::{Identity, IdentityError, State, spare};
 use crate::cluster::agreement::Votes;
 use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
@@ -270,7 +270,9 @@ impl IdentityFile {
 fn publish(engine: &Lsm, identity: &Identity) -> Result<(), EngineError> {
     let text = serde_yaml::to_string(identity).expect("an identity can be serialized");
     let text = TITLE.to_owned() + &text;
-    engine.tree().with_directory(|it| it.publish(&it.path().join(NAME), text.as_bytes()))
+    engine.tree().with_directory(|it| it.publish(&it.path().join(NAME), text.as_bytes()))?;
+    spare::update(engine, identity);
+    Ok(())
 }
 
 #[cfg(test)]
