@@ -44,16 +44,30 @@ impl Cluster {
     pub(super) fn keyspace(&self, key: &[u8]) -> Result<(&KeyspaceDescription, Kind)> {
         let keyspaces = &self.description.keyspaces;
         let named = |name: &[u8]| keyspaces.iter().find(|it| it.name.as_bytes() == name);
-        let prefix = key.iter().position(|&byte| byte == b':').map(|colon| &key[..colon]);
-        let keyspace = prefix.and_then(named).or_else(|| named(DEFAULT_KEYSPACE.as_bytes()));
+        let keyspace = prefix(key).and_then(named).or_else(|| named(DEFAULT_KEYSPACE.as_bytes()));
         let unknown =
             || refuse(key, "belongs to a keyspace whose policy this release does not know");
         keyspace.and_then(|it| Some((it, kind_of(it.kind)?))).ok_or_else(unknown)
     }
 
+    /// Whether `key` has the same keyspace and kind in the `other` description.
+    pub(super) fn has_same_keyspace(&self, other: &Cluster, key: &[u8]) -> bool {
+        let [own, other] =
+            [self, other].map(|it| it.keyspace(key).ok().map(|(it, kind)| (&it.name, kind)));
+        own == other
+    }
+
     /// Fails if the cluster cannot hold these values.
     pub(super) fn check_fits(&self, key: &[u8], values: &[Bytes]) -> Result<()> {
         let (KeyspaceDescription { name, .. }, kind) = self.keyspace(key)?;
+        let is_affected = |it: &&String| *it == name || prefix(key) == Some(it.as_bytes());
+        if let Some(closed) = self.description.closed_keyspaces.iter().find(is_affected) {
+            let advice = "wait until `schism store members` shows no change";
+            return Err(refuse(
+                key,
+                &format!("is in keyspace `{closed}`, which is being changed: {advice}"),
+            ));
+        }
         let count = values.len();
         if count > 1 && matches!(kind, Kind::Register | Kind::Lww) {
             let problem = format!("has {count} values, but keyspace `{name}` ({kind}) keeps one");
@@ -67,6 +81,10 @@ impl Cluster {
         }
         Ok(())
     }
+}
+
+fn prefix(key: &[u8]) -> Option<&[u8]> {
+    key.iter().position(|&byte| byte == b':').map(|colon| &key[..colon])
 }
 
 /// The error for a key that does not fit the cluster.

@@ -1,4 +1,7 @@
 //! Imports keys by ordinary writes, which replace the values that the keys have.
+//!
+//! Under server vectors, each write through a node replaces the one before. So such siblings are loaded
+//! as one record, as in a restore.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +9,8 @@ use bytes::Bytes;
 
 use super::cluster::refuse;
 use super::connection::{Connection, retry};
-use super::protocol::{BATCH_KEYS, PAGE_BYTES};
+use super::loader::Loader;
+use super::protocol::{BATCH_KEYS, KeyValues, Load, PAGE_BYTES};
 use super::{BackupError, Cluster, Result, size};
 use crate::client::resp::Reply;
 use crate::replication::version::{Kind, RECORD_BYTES};
@@ -36,7 +40,6 @@ impl Import {
         let problem = match kind {
             _ if values.is_empty() => "has no value",
             Kind::Register | Kind::Lww => return Ok(()),
-            Kind::Branches if values.len() > 1 => "has siblings, which server vectors would lose",
             _ if values.len() as u64 > keyspace.max_siblings => {
                 "has more values than `max-siblings`"
             }
@@ -59,9 +62,28 @@ impl Import {
 
     /// Returns when all keys added so far are acknowledged.
     pub fn flush(&mut self) -> Result<()> {
+        self.load_branches()?;
         retry(|| self.write_batch())?;
         self.batch.clear();
         self.batch_bytes = 0;
+        Ok(())
+    }
+
+    /// Loads the siblings with server vectors, and takes them out of the batch.
+    fn load_branches(&mut self) -> Result<()> {
+        let mut keys = Vec::new();
+        for (key, values) in &self.batch {
+            if values.len() > 1 && self.cluster.keyspace(key)?.1 == Kind::Branches {
+                keys.push(KeyValues { key: key.clone(), values: values.clone() });
+            }
+        }
+        let template = Load { reads_first: true, replaces: true, ..Load::default() };
+        let mut loader = Loader::new(&self.cluster, template);
+        loader.write(&keys)?;
+        loader.finish()?;
+        for KeyValues { key, .. } in keys {
+            self.batch.remove(&key);
+        }
         Ok(())
     }
 

@@ -13,6 +13,7 @@ mod archive;
 mod cluster;
 mod connection;
 mod import;
+mod loader;
 pub(crate) mod protocol;
 mod restore;
 mod salvage;

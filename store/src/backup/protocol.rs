@@ -68,6 +68,12 @@ pub(crate) struct Description {
     /// The approximate number of records on the node, tombstones included.
     #[prost(uint64, tag = "8")]
     pub(crate) records: u64,
+    /// The keyspaces that are being added or dropped, or get another policy.
+    #[prost(string, repeated, tag = "9")]
+    pub(crate) closed_keyspaces: Vec<String>,
+    /// A hash of the names and kinds of the keyspaces.
+    #[prost(uint64, optional, tag = "10")]
+    pub(crate) keyspaces_digest: Option<u64>,
 }
 
 #[derive(Clone, Message)]
@@ -125,6 +131,12 @@ pub(crate) struct Load {
     pub(crate) reads_first: bool,
     #[prost(message, repeated, tag = "3")]
     pub(crate) keys: Vec<KeyValues>,
+    /// That of the [`Description`] against which the keys were checked. A node with another refuses them.
+    #[prost(uint64, optional, tag = "4")]
+    pub(crate) keyspaces_digest: Option<u64>,
+    /// Whether the values that are read first are replaced.
+    #[prost(bool, tag = "5")]
+    pub(crate) replaces: bool,
 }
 
 /// Also part of the archive format.

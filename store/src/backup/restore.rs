@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::io::Read;
 
-use super::connection::{Connection, retry};
-use super::protocol::{BATCH_KEYS, KeyValues, Load, Operation, PAGE_BYTES};
+use super::loader::Loader;
+use super::protocol::{BATCH_KEYS, KeyValues, Load, PAGE_BYTES};
 use super::snapshot::split;
 use super::version::is_restored;
 use super::{ArchiveReader, BackupError, Cluster, ClusterSnapshot, Entry, Result, quoted, size};
@@ -52,31 +52,16 @@ impl Restore {
     /// Writes the keys of the archive that was checked to all their replicas. Returns how many
     /// kept another value instead. After an error, check and run it again.
     pub fn run(&self, mut archive: ArchiveReader<impl Read>) -> Result<u64> {
-        let (mut connection, mut kept) = (Connection::to(self.cluster.address), 0);
+        let template =
+            Load { archive: self.archive, reads_first: self.reads_first, ..Load::default() };
+        let mut loader = Loader::new(&self.cluster, template);
         while let Some(batch) = self.next_batch(&mut archive)? {
-            kept += self.write(&mut connection, &batch)?;
+            loader.write(&batch)?;
         }
         if archive.id() != self.archive {
             return Err(BackupError::Archive("the archive changed during the restore".to_owned()));
         }
-        Ok(kept)
-    }
-
-    /// Halves the batch after each failure, because a slow replica may not store it within a deadline.
-    fn write(&self, connection: &mut Connection, mut batch: &[KeyValues]) -> Result<u64> {
-        let Restore { archive, reads_first, .. } = *self;
-        let (mut count, mut kept) = (batch.len(), 0);
-        while !batch.is_empty() {
-            count = count.min(batch.len());
-            kept += retry(|| {
-                let load = Load { archive, reads_first, keys: batch[..count].to_vec() };
-                connection
-                    .call::<u64>(Operation::Load(load))
-                    .inspect_err(|_| count = count.div_ceil(2))
-            })?;
-            batch = &batch[count..];
-        }
-        Ok(kept)
+        loader.finish()
     }
 
     fn next_batch(&self, archive: &mut ArchiveReader<impl Read>) -> Result<Option<Vec<KeyValues>>> {

@@ -61,6 +61,8 @@ impl ClientHandler {
             keyspaces: placement.homes_at(Token(0)).map(|it| keyspace(&placement, it)).collect(),
             pair_bytes: self.coordinator.limits.pair_bytes as u64,
             records: replica.live_keys() + replica.tombstones(),
+            closed_keyspaces: placement.fences().keys().cloned().collect(),
+            keyspaces_digest: Some(keyspaces_digest(&placement)),
         }
     }
 }
@@ -93,6 +95,16 @@ fn digest(epoch: u64, placement: &Placement) -> u64 {
             hasher.update(placement.tree(home.tree).name.as_bytes());
             hasher.update(&kind_number(Kind::of(&home.settings)).to_le_bytes());
         }
+    }
+    hasher.digest()
+}
+
+/// See [`Description::keyspaces_digest`].
+fn keyspaces_digest(placement: &Placement) -> u64 {
+    let mut hasher = Xxh3::new();
+    for home in placement.homes_at(Token(0)) {
+        hasher.update(home.keyspace.as_bytes());
+        hasher.update(&kind_number(Kind::of(&home.settings)).to_le_bytes());
     }
     hasher.digest()
 }

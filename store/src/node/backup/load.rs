@@ -10,7 +10,7 @@ use futures_util::future::{join, join_all};
 use tokio::sync::oneshot;
 use tokio::time::timeout_at;
 
-use super::refused;
+use super::{keyspaces_digest, refused};
 use crate::backup::protocol::{BATCH_KEYS, KeyValues, Load};
 use crate::backup::version::{is_restored, restored};
 use crate::config::Level;
@@ -35,7 +35,7 @@ pub(super) async fn load(coordinator: &Arc<Coordinator>, load: Load) -> Result<u
         }
     }
     let uncertain = |problem| Failure::Relayed(format!("UNCERTAIN {problem}"));
-    store(coordinator, &records).await.map_err(uncertain)?;
+    store(coordinator, &load, &records).await.map_err(uncertain)?;
     Ok((load.keys.len() - records.len()) as u64)
 }
 
@@ -53,12 +53,12 @@ async fn record_for(
     };
     let record = match held {
         // An interrupted restore may have left its record on only some replicas.
-        Some(held) if held.has_value() => {
+        Some(held) if held.has_value() && !load.replaces => {
             Some(held).filter(|it| is_restored(load.archive, it) && it.values() == *values)
         }
-        tombstone => {
+        replaced => {
             let kind = Kind::of(&coordinator.placement.home(key).settings);
-            let record = restored(load.archive, kind, values, tombstone.as_ref());
+            let record = restored(load.archive, kind, values, replaced.as_ref());
             Some(record.ok_or_else(|| refused("the keyspace cannot hold this number of values"))?)
         }
     };
@@ -66,9 +66,16 @@ async fn record_for(
 }
 
 /// Ends within one request deadline, on which membership changes rely.
-async fn store(coordinator: &Coordinator, records: &[(Bytes, Encoded)]) -> Result<(), String> {
+async fn store(
+    coordinator: &Coordinator,
+    load: &Load,
+    records: &[(Bytes, Encoded)],
+) -> Result<(), String> {
     let Coordinator { replica, peers, .. } = coordinator;
     let (deadline, placement) = (coordinator.deadline(), coordinator.placement.now());
+    if load.keyspaces_digest.is_some_and(|it| it != keyspaces_digest(&placement)) {
+        return Err("the keyspaces have changed".to_owned());
+    }
     for (key, _) in records {
         if let Some((keyspace, _)) = placement.fence(key) {
             return Err(format!("keyspace `{keyspace}` is being changed"));
