@@ -1,10 +1,8 @@
 //! `schism store`: inspects a node's data directory, verifies its checksums, and changes the members of
 //! a cluster that works.
 
-use std::io::{IsTerminal, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use anyhow::anyhow;
 use clap::{Args, Subcommand};
@@ -17,8 +15,6 @@ use super::members::{
 use super::{Failure, HARNESS_FAILED, say};
 use super::{keyspace, members, recover};
 
-/// Interval at which the progress of a verification is printed.
-const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 /// Exit code if damage was found.
 const DAMAGED: u8 = 1;
 
@@ -135,10 +131,13 @@ fn look(arguments: &DirectoryArguments) -> Result<u8, Failure> {
 
 fn read_all(arguments: &DirectoryArguments) -> Result<u8, Failure> {
     require_directory(arguments)?;
-    let mut drawn = ProgressLine::new();
-    let mut draw = |progress| drawn.draw(progress);
+    let bar = super::backup::progress_bar("verifying", 0);
+    let mut draw = |progress: Progress| {
+        bar.set_length(progress.bytes);
+        bar.set_position(progress.bytes_done);
+    };
     let seen = verify(Arc::new(SystemDisk), &arguments.directory, &mut draw);
-    drawn.wipe();
+    drop(bar);
     let seen = seen.map_err(|error| failed(&error))?;
     require_engine(&seen.inspection)?;
     say(&seen.to_string())?;
@@ -173,34 +172,4 @@ fn require_engine(seen: &Inspection) -> Result<(), Failure> {
 
 fn failed(error: &store::storage::engine::EngineError) -> Failure {
     Failure::harness(anyhow!("failed to {error}"))
-}
-
-/// A progress line on a terminal, which is overwritten in place.
-struct ProgressLine {
-    is_wanted: bool,
-    last: Option<Instant>,
-}
-
-impl ProgressLine {
-    fn new() -> ProgressLine {
-        ProgressLine { is_wanted: std::io::stderr().is_terminal(), last: None }
-    }
-
-    fn draw(&mut self, progress: Progress) {
-        if !self.is_wanted || self.last.is_some_and(|last| last.elapsed() < PROGRESS_INTERVAL) {
-            return;
-        }
-        self.last = Some(Instant::now());
-        let Progress { tables_done, tables, bytes_done, bytes } = progress;
-        let (done, all) = (bytes_done / 1_000_000, bytes / 1_000_000);
-        let line = format!("reading: {tables_done} of {tables} tables, {done} of {all} MB");
-        // An error is ignored, because progress is optional.
-        let _ = write!(std::io::stderr().lock(), "\r\x1b[K{line}");
-    }
-
-    fn wipe(&self) {
-        if self.last.is_some() {
-            let _ = write!(std::io::stderr().lock(), "\r\x1b[K");
-        }
-    }
 }

@@ -54,7 +54,7 @@ fn refused(problem: impl Into<String>) -> anyhow::Error {
 }
 
 /// A bar on standard error if that is a terminal. It disappears when it is dropped.
-fn progress_bar(activity: &'static str, length: u64) -> ProgressBar {
+pub(super) fn progress_bar(activity: &'static str, length: u64) -> ProgressBar {
     let style = ProgressStyle::with_template("{msg} [{wide_bar}] {percent:>3} %, {eta} left");
     ProgressBar::new(length)
         .with_style(style.expect("the template is valid").progress_chars("=> "))
