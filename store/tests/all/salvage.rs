@@ -177,3 +177,15 @@ fn a_damaged_or_outdated_manifest_loses_nothing() {
     engine.flush().and_then(|()| engine.close()).unwrap();
     assert_eq!(written.with_damage("MANIFEST", |bytes| *bytes = outdated).wrong, 0);
 }
+
+#[test]
+fn a_key_that_the_log_removes_stays_removed_without_a_manifest() {
+    let mut written = Written::new();
+    let engine = Lsm::open(written.directory.path(), Options::default()).unwrap();
+    engine.commit(Batch { entries: vec![(layout::data("default", b"k5"), None)] }).unwrap();
+    engine.close().unwrap();
+    written.newest.remove(&b"k5"[..]).unwrap();
+    fs::remove_file(written.last("MANIFEST")).unwrap();
+    let outcome = written.salvage();
+    assert_eq!((outcome.wrong, outcome.listed), (0, 0));
+}

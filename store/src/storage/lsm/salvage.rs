@@ -5,6 +5,7 @@
 //!
 //! Only the manifest knows which of two tables is newer: a merge gives old entries a high table
 //! number. Without a usable manifest, all values of a key are returned, and the caller must order them.
+//! An intact log is still newer than all tables, unless the files are from different times.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap};
@@ -35,6 +36,7 @@ pub(crate) struct Salvage {
     /// Newest first, if `is_ordered`.
     tables: Vec<(u64, Option<TableFacts>)>,
     is_ordered: bool,
+    is_log_newest: bool,
     log: SalvagedLog,
     damage: Vec<String>,
 }
@@ -45,7 +47,10 @@ impl Salvage {
         let directory = Directory::open_unlocked(vfs, path);
         let listing = directory.list()?;
         let (mut logs, mut damage) = (listing.logs.clone(), Vec::new());
-        let manifest = usable_manifest(&directory, &listing);
+        let loaded =
+            load_manifest(&directory).and_then(|it| it.ok_or_else(|| missing_manifest(&directory)));
+        let is_manifest_lost = loaded.is_err();
+        let manifest = loaded.and_then(|it| usable_manifest(it, &directory, &listing));
         let tables = match &manifest {
             Ok(manifest) => {
                 logs.retain(|number| *number >= manifest.oldest_log);
@@ -61,7 +66,8 @@ impl Salvage {
             }
         };
         let log = SalvagedLog::read(&directory, &logs);
-        Ok(Salvage { directory, tables, is_ordered: manifest.is_ok(), log, damage })
+        let is_log_newest = is_manifest_lost && log.damage.is_empty();
+        Ok(Salvage { directory, tables, is_ordered: manifest.is_ok(), is_log_newest, log, damage })
     }
 
     /// Calls `each` with the keys at or after `from` in ascending order, and the fraction of the
@@ -80,7 +86,7 @@ impl Salvage {
         let (log, heads, in_gap) = (self.log.entries.iter(), BinaryHeap::new(), BTreeSet::new());
         let mut merge = Sources { log, tables, heads, in_gap, read: 0 };
         (0..=self.tables.len()).for_each(|source| merge.advance(source));
-        while let Some(found) = merge.next(self.is_ordered) {
+        while let Some(found) = merge.next(self.is_ordered, self.is_log_newest) {
             if *found.key >= *from && !found.values.is_empty() {
                 each(found, merge.read.min(entries) as f64 / entries as f64)?;
             }
@@ -92,8 +98,11 @@ impl Salvage {
 
 /// Refuses a manifest that names missing files while there are tables that it does not name. It is
 /// from another time than they are, as in a copy of a running node, and they may hold the data.
-fn usable_manifest(directory: &Directory, listing: &Listing) -> Result<Manifest, EngineError> {
-    let manifest = load_manifest(directory)?.ok_or_else(|| missing_manifest(directory))?;
+fn usable_manifest(
+    manifest: Manifest,
+    directory: &Directory,
+    listing: &Listing,
+) -> Result<Manifest, EngineError> {
     let named: BTreeSet<u64> = manifest.levels.iter().map(|(_, table)| table.number).collect();
     let found: BTreeSet<u64> = listing.tables.iter().copied().collect();
     let lacks_files = !named.is_subset(&found) || segments(directory, &manifest, listing).is_err();
@@ -133,8 +142,10 @@ impl Sources<'_> {
         self.heads.extend(head.map(|(key, value)| Reverse((key, source, value))));
     }
 
-    fn next(&mut self, is_ordered: bool) -> Option<Recovered> {
-        let Reverse((key, newest, _)) = self.heads.peek()?.clone();
+    fn next(&mut self, is_ordered: bool, is_log_newest: bool) -> Option<Recovered> {
+        let Reverse((key, newest, value)) = self.heads.peek()?.clone();
+        // Values are still joined by their versions, in case a later segment is missing.
+        let is_ordered = is_ordered || (is_log_newest && newest == 0 && value.is_none());
         let mut newer = self.in_gap.iter().filter(|table| !is_ordered || **table + 1 < newest);
         let mut may_be_outdated = newer.any(|table| self.tables[*table].may_hold(&key));
         let mut values = Vec::new();
