@@ -15,7 +15,9 @@ mod asks;
 mod backup;
 mod check;
 mod claim;
+mod conversion;
 mod directory;
+mod error;
 mod fail_stop;
 mod figures;
 mod front;
@@ -34,13 +36,13 @@ mod settings;
 mod warnings;
 
 pub use check::{ConfigError, check};
+pub use error::{EndError, StartError};
 pub use recovery::recover;
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -57,6 +59,7 @@ use crate::config::Config;
 use crate::metrics;
 use crate::metrics::Requests;
 use crate::node::machine::Machine;
+use crate::node::maps::End;
 use crate::peer::gossip;
 use crate::peer::listen;
 use crate::replication::anti_entropy::{AntiEntropy, Reaper};
@@ -69,86 +72,13 @@ use crate::storage::lsm::Lsm;
 
 /// How long background work of client requests may take after the last client has disconnected.
 const LATE: Duration = Duration::from_secs(3);
-
-/// Why a node did not start.
-#[derive(Debug, thiserror::Error)]
-pub enum StartError {
-    /// The configuration is invalid.
-    #[error(transparent)]
-    Config(#[from] ConfigError),
-    /// A port of this node cannot be bound.
-    #[error("failed to listen for {who} at {address}: {source}")]
-    Bind {
-        /// `clients`, `nodes`, or `metrics` like the setting.
-        who: &'static str,
-        /// The address.
-        address: SocketAddr,
-        /// The error of the operating system.
-        source: std::io::Error,
-    },
-    /// The data directory cannot be used.
-    #[error("failed to open the data in {path}: {source}{}", way_on(source))]
-    Data {
-        /// The directory.
-        path: PathBuf,
-        /// The reason.
-        source: ReplicaError,
-    },
-    /// The node cannot join the cluster.
-    #[error("failed to join the cluster: {0}")]
-    Join(String),
-    /// The operating system provided no random numbers.
-    #[error("failed to draw random numbers: {0}")]
-    Random(String),
-    /// The operating system cannot start a thread.
-    #[error("failed to start a thread: {0}")]
-    Thread(std::io::Error),
-    /// A recovery found no identity in the data directory.
-    #[error("there is nothing to recover in {0}: it has no identity.yaml")]
-    NothingToRecover(PathBuf),
-}
-
-/// Advice for an operator about damaged data.
-fn way_on(source: &ReplicaError) -> &'static str {
-    match source {
-        ReplicaError::Engine(EngineError::Damaged { .. })
-        | ReplicaError::Damaged(_)
-        | ReplicaError::Unreadable { .. } => {
-            ". If other nodes have replicas of its keys, start it with an empty directory: it fetches them. \
-             Otherwise `schism store salvage` recovers what is readable. `schism store verify` lists all damage"
-        }
-        ReplicaError::Moved { .. } | ReplicaError::Kind { .. } => {
-            ". Start it with the keyspaces that it had before, and change them with `schism store keyspace`. \
-             If the other members have taken writes with the new ones, `schism store recover` sets these records aside"
-        }
-        _ => "",
-    }
-}
-
-/// Why a node did not shut down cleanly.
-#[derive(Debug, thiserror::Error)]
-pub enum EndError {
-    /// The engine could not be closed.
-    #[error(transparent)]
-    Engine(#[from] EngineError),
-    /// Another member has refused this node, because its data is older than tombstones reaped
-    /// since.
-    #[error("this node must not go on with the data in {path}: {why}")]
-    Outdated {
-        /// The directory.
-        path: PathBuf,
-        /// The message of the other member, with advice.
-        why: String,
-    },
-    /// The node failed to use a new map of the cluster. The next start uses it.
-    #[error("failed to use the next map of the cluster: {0}")]
-    Map(String),
-}
+/// How long background jobs may keep the directory locked after the engine has closed.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A node that has started.
 pub struct Node {
-    name: String,
-    data: PathBuf,
+    machine: Machine,
+    config: Config,
     coordinator: Arc<Coordinator>,
     front: Arc<front::ClientHandler>,
     engine: Arc<Lsm>,
@@ -195,13 +125,13 @@ impl Node {
         let mut random = ChaCha8Rng::try_from_rng(&mut SysRng)
             .map_err(|error| StartError::Random(error.to_string()))?;
         // A node that cannot use its directory must not become a member.
-        let engine = open::engine(&config, machine.disk).await.map_err(unusable)?;
+        let engine = open::engine(&config, machine.disk.clone()).await.map_err(unusable)?;
         if config.join && settings.found.is_none() && settings.map.is_none() {
             settings.map = Some(join::ask(&config).await?);
         }
         let active = settings.config(&config);
         let opened =
-            open::coordinator(&active, settings, &engine, machine.clock, &mut random).await;
+            open::coordinator(&active, settings, &engine, machine.clock.clone(), &mut random).await;
         let (coordinator, identity) = opened.map_err(unusable)?;
         identity.read(|identity| warnings::log(&config, identity));
         // The actual addresses: with port 0 the operating system chose the ports.
@@ -248,8 +178,7 @@ impl Node {
         let front = Arc::new(front);
         let metrics = metrics_at.map(tracing::field::display);
         tracing::info!(node = config.node, clients = %at, nodes = %nodes_at, metrics, "serving");
-        let Config { node: name, data, .. } = config;
-        Ok(Node { name, data, coordinator, front, engine, clients, maps, loops, stop })
+        Ok(Node { machine, config, coordinator, front, engine, clients, maps, loops, stop })
     }
 
     /// Serves until `shutdown`, then finishes the requests in progress and closes the engine.
@@ -262,19 +191,45 @@ impl Node {
     }
 
     // Boxed for the same reason as `start_boxed`.
-    fn run_boxed(self, shutdown: BoxFuture<'_, ()>) -> BoxFuture<'_, Result<(), EndError>> {
-        Box::pin(self.serve_and_close(shutdown))
+    fn run_boxed(mut self, mut shutdown: BoxFuture<'_, ()>) -> BoxFuture<'_, Result<(), EndError>> {
+        Box::pin(async move {
+            while let Some((machine, config)) = self.serve_and_close(&mut shutdown).await? {
+                let reopened = Node::reopen(machine, config).await;
+                self = reopened.map_err(|error| EndError::Map(error.to_string()))?;
+            }
+            Ok(())
+        })
     }
 
-    async fn serve_and_close(self, shutdown: BoxFuture<'_, ()>) -> Result<(), EndError> {
-        let Node { name, data, coordinator, front, engine, clients, maps, mut loops, stop } = self;
-        let (peers, mut outdated, mut failed) = (coordinator.peers.clone(), None, None);
+    /// Starts again, once the last background job has released the directory.
+    async fn reopen(machine: Machine, config: Config) -> Result<Node, StartError> {
+        let deadline = Instant::now() + RELEASE_TIMEOUT;
+        loop {
+            match Node::start_boxed(machine.clone(), config.clone()).await {
+                Err(StartError::Data {
+                    source: ReplicaError::Engine(EngineError::InUse { .. }),
+                    ..
+                }) if Instant::now() < deadline => tokio::time::sleep(RELEASE_TIMEOUT / 100).await,
+                result => return result,
+            }
+        }
+    }
+
+    /// Returns the arguments of the next start if the node must reopen its directory.
+    async fn serve_and_close(
+        self,
+        shutdown: &mut BoxFuture<'_, ()>,
+    ) -> Result<Option<(Machine, Config)>, EndError> {
+        let Node { machine, config, coordinator, front, engine, clients, maps, mut loops, stop } =
+            self;
+        let (name, peers, mut outdated, mut end) =
+            (&config.node, coordinator.peers.clone(), None, None);
         let shutdown = async {
             tokio::select! {
                 () = shutdown => {}
                 // The others refuse a member that has left, too.
                 why = peers.outdated() => outdated = Some(why).filter(|_| !maps.has_left()),
-                end = maps.ended() => failed = end.reason(),
+                why = maps.ended() => end = Some(why),
             }
         };
         let (budget, limits) = (front.budget.clone(), front.limits);
@@ -283,19 +238,24 @@ impl Node {
         if tokio::time::timeout(LATE, coordinator.late.wait()).await.is_err() {
             tracing::warn!(node = name, "closing although some writes have not finished");
         }
-        if outdated.is_none() && failed.is_none() {
+        if outdated.is_none() && matches!(end, None | Some(End::Left)) {
             maps.flush().await;
         }
         stop.cancel();
         while loops.join_next().await.is_some() {}
+        let must_reopen = match end {
+            Some(End::Reopen(map)) => maps.prepare_reopening(*map).await.map(|()| true),
+            Some(End::Failed(why)) => Err(why),
+            Some(End::Left) | None => Ok(false),
+        };
         drop((coordinator, maps));
         let closed = tokio::task::spawn_blocking(move || engine.close()).await;
         tracing::info!(node = name, "closed");
         closed.unwrap_or_else(|_| Err(EngineError::Closed("closing it panicked".to_owned())))?;
-        if let Some(why) = failed {
-            return Err(EndError::Map(why));
+        if let Some(why) = outdated {
+            return Err(EndError::Outdated { path: config.data, why });
         }
-        outdated.map_or(Ok(()), |why| Err(EndError::Outdated { path: data, why }))
+        Ok(must_reopen.map_err(EndError::Map)?.then_some((machine, config)))
     }
 }
 

@@ -10,6 +10,11 @@ use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 use crate::cluster::placement::{Home, Placement};
 use crate::cluster::ring::NodeId;
 
+const UNCONFIRMED: &str =
+    "UNAVAILABLE this node has a new directory, and takes writes once it has reached a member";
+const OUTVOTED: &str = "UNAVAILABLE this node has other keyspaces than its cluster: copy those that \
+    `schism store keyspace list` shows for the other members into its file, and restart it";
+
 /// The placement that a node uses now. Clones share it.
 #[derive(Clone, Debug)]
 pub struct CurrentPlacement {
@@ -18,6 +23,7 @@ pub struct CurrentPlacement {
     /// The placement before the last change, until that has settled.
     former: Arc<ArcSwapOption<Placement>>,
     is_confirmed: Arc<AtomicBool>,
+    is_outvoted: Arc<AtomicBool>,
 }
 
 impl From<Arc<Placement>> for CurrentPlacement {
@@ -28,6 +34,7 @@ impl From<Arc<Placement>> for CurrentPlacement {
             now: Arc::new(ArcSwap::new(placement)),
             former: Arc::default(),
             is_confirmed: Arc::new(true.into()),
+            is_outvoted: Arc::default(),
         }
     }
 }
@@ -61,12 +68,20 @@ impl CurrentPlacement {
         home.is_mine || was_mine()
     }
 
-    /// Whether this is known to be the placement of the cluster. A node with a new directory has only
-    /// its file, which may be outdated, until it reaches a member.
-    pub(crate) fn is_confirmed(&self) -> bool {
-        self.is_confirmed.load(Ordering::Relaxed)
+    /// The error for writes while this may not be the placement of the cluster.
+    pub(crate) fn write_refusal(&self) -> Option<&'static str> {
+        if self.is_outvoted.load(Ordering::Relaxed) {
+            return Some(OUTVOTED);
+        }
+        (!self.is_confirmed.load(Ordering::Relaxed)).then_some(UNCONFIRMED)
     }
 
+    /// Notes whether more members run with other keyspaces than with these.
+    pub(crate) fn set_outvoted(&self, is_outvoted: bool) {
+        self.is_outvoted.store(is_outvoted, Ordering::Relaxed);
+    }
+
+    /// A node with a new directory has only its file, which may be outdated, until it reaches a member.
     pub(crate) fn set_confirmed(&self, is_confirmed: bool) {
         self.is_confirmed.store(is_confirmed, Ordering::Relaxed);
     }

@@ -139,6 +139,13 @@ pub struct Identity {
     /// What the node remembers of the other members.
     #[serde(default, skip_serializing_if = "Roster::is_empty")]
     pub roster: Roster,
+    /// Whether the directory began empty and has only had the settings of its file, which may be outdated.
+    /// Together with a map: its records have yet to be converted.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub provisional: bool,
+    /// Whether it has served apart from its cluster, whose other members its file did not list.
+    #[serde(rename = "was-split", default, skip_serializing_if = "is_false")]
+    pub was_split: bool,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it with a reference")]
@@ -183,6 +190,8 @@ impl Identity {
             lock_ctime: None,
             addresses: Vec::new(),
             roster: Roster::default(),
+            provisional: false,
+            was_split: false,
             format: format_of(&topologies[0]),
             cluster,
             node,
@@ -235,6 +244,7 @@ impl Identity {
             self.state = State::New;
             // Members take it for a new directory, also if it is an old copy.
             self.checkpoint = None;
+            self.provisional = false;
         }
         self.boot = boot;
         if is_changed {
@@ -251,11 +261,17 @@ impl Identity {
     /// Records that the directory may lack writes and votes that its node has acknowledged.
     pub fn distrust(&mut self) {
         (self.state, self.abstains, self.previous_boot) = (State::New, true, None);
+        self.provisional = false;
+    }
+
+    /// Whether the directory is provisional, and has yet to catch up with the members of its file.
+    pub(crate) fn is_unproven(&self) -> bool {
+        self.provisional && self.state == State::New
     }
 
     /// Whether reads have switched to another ring in `map` without this directory. That needs every
     /// member, so the node has run with another directory meanwhile.
-    fn has_forgotten_steps_to(&self, map: &ClusterMap, topology: &Topology) -> bool {
+    pub(crate) fn has_forgotten_steps_to(&self, map: &ClusterMap, topology: &Topology) -> bool {
         let holders = |ring: &BTreeMap<NodeId, u32>| {
             ring.clone().into_iter().filter(|(_, weight)| *weight > 0).collect::<Vec<_>>()
         };
@@ -291,7 +307,7 @@ impl Identity {
             stored.current = agreed.clone();
             stored.pending_edit = None;
         }
-        (self.map, self.votes) = (Some(map), Votes::default());
+        (self.map, self.votes, self.provisional) = (Some(map), Votes::default(), false);
     }
 
     /// Members whose copies of an acknowledged write may have been the only ones. A member that was

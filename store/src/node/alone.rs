@@ -42,6 +42,9 @@ impl ClientHandler {
     /// Executes `commands`, which must be independent of each other. Returns `None`, without any
     /// effect, if one of them cannot use the fast path.
     pub(super) async fn execute_locally(&self, commands: &[Command]) -> Option<Vec<Reply>> {
+        if self.coordinator.placement.write_refusal().is_some() {
+            return None;
+        }
         let start = Instant::now();
         // One command is stored inline, because many clients send one at a time.
         let placement = self.coordinator.placement.get();

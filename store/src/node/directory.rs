@@ -85,7 +85,8 @@ pub(super) async fn enter(
         let was_whole = engine.get(&layout::meta(layout::WHOLE))?.is_some();
         let state = if was_whole { State::Settled } else { State::New };
         let me = NodeId::new(&config.node).expect("the names were validated");
-        Identity::first(&config.cluster, me, state, now.clone())
+        let provisional = is_empty(&**engine)?;
+        Identity { provisional, ..Identity::first(&config.cluster, me, state, now.clone()) }
     };
     let used = identity.roster.used.clone();
     identity
@@ -97,6 +98,7 @@ pub(super) async fn enter(
     if let Some(map) = map.filter(|map| identity.map.as_ref() != Some(map)) {
         identity.use_map(map);
     }
+    identity.provisional &= identity.map.is_none();
     // The engine stores this too, for a directory whose identity file is lost.
     let known = claim::load(&**engine, layout::BORN)?;
     if is_first {

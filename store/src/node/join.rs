@@ -36,6 +36,9 @@ pub(super) struct ClusterState {
     pub(super) keyspaces: Option<Keyspaces>,
     /// The digest of its topology; 0 from an earlier release.
     pub(super) topology: u64,
+    /// See [`Introduction::is_unproven`].
+    #[serde(default)]
+    pub(super) is_unproven: bool,
 }
 
 /// Asks the member `node` for the state of the cluster; `None` if it does not answer within `limit`.

@@ -14,9 +14,11 @@ mod adoption;
 mod ballots;
 mod changing;
 mod checkpoints;
+mod dissent;
 mod error;
 mod keyspaces;
 mod known;
+mod reopening;
 mod status;
 mod upkeep;
 
@@ -93,6 +95,10 @@ struct Volatile {
     stranger: Option<(String, SocketAddr)>,
     /// Whether a member remembers a start of this node that the directory does not.
     is_rolled_back: bool,
+    /// Whether the directory is known to be younger than the first map of the cluster.
+    is_split: bool,
+    /// What each member has said about the keyspaces in its last handshake.
+    opinions: BTreeMap<NodeId, dissent::Opinion>,
     /// How many records had been removed at the last checkpoint.
     removals: u64,
     /// The last epoch in which the replica has completed a purge.
@@ -106,16 +112,8 @@ pub(super) enum End {
     Left,
     /// It failed to use a new map.
     Failed(String),
-}
-
-impl End {
-    /// The error with which the node ends, if it is one.
-    pub(super) fn reason(self) -> Option<String> {
-        match self {
-            End::Left => None,
-            End::Failed(why) => Some(why),
-        }
-    }
+    /// It must reopen its directory to use this map.
+    Reopen(Box<ClusterMap>),
 }
 
 impl Maps {

@@ -10,7 +10,7 @@ use tokio_util::task::TaskTracker;
 use super::incarnation::Incarnation;
 use super::mismatched::Certainty;
 use super::settings::Settings;
-use super::{claim, directory, incarnation, leftovers, maps, mismatched};
+use super::{claim, conversion, directory, incarnation, leftovers, maps, mismatched};
 use crate::bug::Bug;
 use crate::clock::Clock;
 use crate::cluster::current::CurrentPlacement;
@@ -94,6 +94,9 @@ pub(super) async fn coordinator(
     let me = placement.me().clone();
     if let Some(identity) = &mut settings.found {
         directory::check_files(identity, engine, sync_mode(config))?;
+        if settings.must_convert && identity.provisional {
+            conversion::convert_all(engine, &placement.now(), identity, config).await?;
+        }
     }
     let last_boot = settings.found.as_ref().map_or(0, |identity| identity.boot);
     let life = incarnation::begin(&**engine, &*clock, random, last_boot).await?;

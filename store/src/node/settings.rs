@@ -26,6 +26,8 @@ pub(super) struct Settings {
     pub(super) map: Option<ClusterMap>,
     pub(super) keyspaces: StoredKeyspaces,
     pub(super) certainty: Certainty,
+    /// Whether the directory has taken writes by an outdated file, and now has the settings of its cluster.
+    pub(super) must_convert: bool,
 }
 
 /// The members that have answered, by name.
@@ -70,7 +72,7 @@ impl Settings {
         let is_confirmed =
             in_use.contains(&wanted) || map.as_ref().is_some_and(|it| it.keyspaces.is_some());
         let certainty = if is_confirmed { Certainty::Confirmed } else { Certainty::Unconfirmed };
-        Ok(Settings { found: None, map, keyspaces, certainty })
+        Ok(Settings { found: None, map, keyspaces, certainty, must_convert: false })
     }
 
     async fn for_known_directory(
@@ -117,8 +119,17 @@ impl Settings {
         }
         // The votes stay, because the epoch does.
         identity.map.clone_from(&map);
-        let certainty = certainty(&identity, &keyspaces.current);
-        Ok(Settings { found: Some(identity), map, keyspaces, certainty })
+        let is_confirmed_by = |it: &ClusterState| {
+            !it.is_unproven && it.keyspaces.as_ref() == Some(&keyspaces.current)
+        };
+        let is_corrected = identity.is_unproven() && running.values().any(is_confirmed_by);
+        let must_convert = is_corrected || (identity.provisional && map.is_some());
+        let certainty = if is_corrected {
+            Certainty::Confirmed
+        } else {
+            certainty(&identity, &keyspaces.current)
+        };
+        Ok(Settings { found: Some(identity), map, keyspaces, certainty, must_convert })
     }
 }
 
@@ -128,8 +139,11 @@ pub(super) fn own_entry(config: &Config) -> &Member {
     entry.expect("the configuration was validated")
 }
 
+/// The keyspaces in use. Those of new directories count only if no other member has answered.
 fn keyspaces_of(running: &Running) -> Vec<Keyspaces> {
-    running.values().filter_map(|it| it.keyspaces.clone()).collect()
+    let are_all_unproven = running.values().all(|it| it.is_unproven);
+    let counted = running.values().filter(|it| are_all_unproven || !it.is_unproven);
+    counted.filter_map(|it| it.keyspaces.clone()).collect()
 }
 
 /// Whether the file has changed since the last start in a way that concerns other members.

@@ -29,6 +29,12 @@ pub struct Introduction {
     /// The start before this one that its directory knows; absent if it does not rely on that.
     #[prost(uint64, optional, tag = "7")]
     pub previous_boot: Option<u64>,
+    /// Whether its directory is new, and its keyspaces may be those of an outdated file.
+    #[prost(bool, tag = "8")]
+    pub is_unproven: bool,
+    /// See [`Identity::was_split`](crate::cluster::identity::Identity::was_split).
+    #[prost(bool, tag = "9")]
+    pub was_split: bool,
 }
 
 impl Introduction {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::dissent::Opinion;
 use super::{Maps, introduction, text};
 use crate::cluster::identity::Identity;
 use crate::cluster::map::{ClusterMap, Wish};
@@ -25,11 +26,12 @@ const OLD_COPY: &str = "its data directory is an old copy, and would bring back 
 impl Maps {
     /// Returns why a member must not connect, or else records its introduction.
     pub(in crate::node) fn vet(&self, hello: &Hello) -> Option<String> {
+        let from = NodeId::new(&hello.from).ok()?;
         let Some(introduction) = &hello.introduction else {
+            self.record_opinion(&from, Opinion::default());
             self.confirm_settings(hello.epoch);
             return None;
         };
-        let from = NodeId::new(&hello.from).ok()?;
         if self.is_old_copy(&from, introduction) {
             // Not final, because later reports may overtake a handshake. The node ends once it is dialled.
             return Some(OLD_COPY.to_owned());
@@ -45,7 +47,13 @@ impl Maps {
         if has_moved && self.coordinator.peers.is_connected(&from) {
             return Some(duplicate(&from));
         }
-        if self.identity.read(|it| has_other_keyspaces(it, hello.epoch, introduction)) {
+        let differs = self.identity.read(|it| has_other_keyspaces(it, hello.epoch, introduction));
+        let other_keyspaces = differs.then_some(introduction.keyspaces);
+        self.record_opinion(
+            &from,
+            Opinion { other_keyspaces, is_unproven: introduction.is_unproven },
+        );
+        if differs {
             return Some(format!(
                 "`{from}` and `{}` run with different keyspaces: compare `schism store keyspace list` of both, \
                  and restart the wrong one with a corrected file",
@@ -98,7 +106,8 @@ impl Maps {
             return Err(format!("{OUTDATED}{OLD_COPY}"));
         }
         let (keyspaces, topology) = (Some(self.keyspaces()), self.identity.topology().digest());
-        Ok(text(&ClusterState { map, keyspaces, topology }))
+        let is_unproven = self.identity.read(Identity::is_unproven);
+        Ok(text(&ClusterState { map, keyspaces, topology, is_unproven }))
     }
 
     /// Lets the sender of `hello` join. Returns the map with it, as YAML.

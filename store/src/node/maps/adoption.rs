@@ -7,9 +7,8 @@ use super::{End, Maps, blocking};
 use crate::background::in_turns;
 use crate::bug::Bug;
 use crate::cluster::identity::{Identity, State};
-use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::map::ClusterMap;
-use crate::cluster::topology::{Fence, Topology, name};
+use crate::cluster::topology::{Topology, name};
 use crate::config::{Config, Member};
 use crate::mark::Mark;
 use crate::node::directory;
@@ -32,7 +31,7 @@ impl Maps {
 
     fn switch_to(&self, map: ClusterMap) -> Result<(), ReplicaError> {
         let (epoch, phase) = (map.epoch, map.change.as_ref().map(|it| it.phase.to_string()));
-        if epoch <= self.current().epoch {
+        if epoch <= self.current().epoch || self.volatile().end.is_some() {
             return Ok(());
         }
         if !map.has_member(self.me().as_str()) {
@@ -48,11 +47,12 @@ impl Maps {
         let keyspaces = map.active_keyspaces().unwrap_or_else(|| self.keyspaces());
         let config = keyspaces.applied_to(&self.file);
         let topology = map.topology(&Topology::of(&config));
-        if let Some(keyspace) = self.unpurged(&keyspaces)? {
-            self.identity.adopt(map, topology, |_| Ok::<_, ReplicaError>(()))?;
-            self.end(End::Failed(format!(
-                "keyspace `{keyspace}` was changed without this directory: start the node again to set its old records aside"
-            )));
+        if self.must_reopen(&map, &topology, &keyspaces)? {
+            tracing::warn!(
+                epoch,
+                "the cluster was changed without this directory: the node reopens it"
+            );
+            self.end(End::Reopen(Box::new(map)));
             return Ok(());
         }
         self.requests.add_keyspaces(config.keyspaces.keys());
@@ -76,18 +76,6 @@ impl Maps {
         Mark::MapChanged.hit();
         tracing::info!(epoch, phase, "uses the next map of the cluster");
         Ok(())
-    }
-
-    /// Returns a keyspace with records that `next` has no place for. A restored directory may have one.
-    fn unpurged(&self, next: &Keyspaces) -> Result<Option<String>, ReplicaError> {
-        let Coordinator { placement, replica, .. } = &*self.coordinator;
-        for keyspace in self.keyspaces().incompatible(next) {
-            let was_purged = placement.now().fences().get(&keyspace) == Some(&Fence::Purging);
-            if !was_purged && replica.find_key(&keyspace, |_| true)?.is_some() {
-                return Ok(Some(keyspace));
-            }
-        }
-        Ok(None)
     }
 
     /// Updates the links.

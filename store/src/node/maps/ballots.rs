@@ -190,7 +190,7 @@ impl Maps {
     }
 
     /// Tells `members` of a decided map. Those that miss it learn of it from others.
-    async fn tell(self: &Arc<Self>, members: Vec<NodeId>, map: &ClusterMap) {
+    pub(super) async fn tell(self: &Arc<Self>, members: Vec<NodeId>, map: &ClusterMap) {
         let request = TellMap { map: Some(text(map)), ..TellMap::default() };
         self.exchange_with(members, request, POLL_TIMEOUT).await;
     }

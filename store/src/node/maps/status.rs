@@ -9,6 +9,7 @@ use rand::Rng;
 use rand::rngs::ChaCha8Rng;
 use tokio::time::sleep;
 
+use super::dissent::Opinion;
 use super::{Maps, POLL_TIMEOUT, TICK, text};
 use crate::cluster::identity::{Identity, State};
 use crate::cluster::ring::NodeId;
@@ -38,6 +39,8 @@ pub(in crate::node) fn introduction(identity: &Identity, to: &str) -> Introducti
         your_checkpoints: history.checkpoints,
         your_boots: history.boots,
         previous_boot: identity.previous_boot,
+        is_unproven: identity.is_unproven(),
+        was_split: identity.was_split,
     }
 }
 
@@ -194,6 +197,8 @@ impl Maps {
     async fn receive(self: &Arc<Self>, from: &NodeId, report: &TellMap) -> Result<(), String> {
         if let Some(status) = &report.status {
             self.record_introduction(from, &status.introduction);
+            let is_unproven = status.introduction.is_unproven;
+            self.record_opinion(from, Opinion { other_keyspaces: None, is_unproven });
             let roster = &mut self.volatile().roster;
             roster.used.extend(status.used.iter().cloned());
             for entry in &status.roster {
@@ -221,6 +226,7 @@ impl Maps {
     }
 
     pub(super) fn record_introduction(&self, from: &NodeId, introduction: &Introduction) {
+        self.detect_shared_split(from, introduction);
         let mut volatile = self.volatile();
         let history = volatile.roster.members.entry(from.clone()).or_default();
         history.record(introduction.boot, introduction.checkpoint.unwrap_or_default());

@@ -123,6 +123,7 @@ impl Maps {
             && !self.coordinator.peers.has(&hello.from)
             && hello.epoch > self.identity.read(Identity::epoch)
         {
+            hello.introduction.iter().for_each(|it| self.detect_split(it));
             let address = hello.introduction.as_ref().and_then(Introduction::peer);
             self.volatile().stranger = address.map(|address| (hello.from.clone(), address));
         }

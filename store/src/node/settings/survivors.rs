@@ -60,6 +60,7 @@ pub(super) fn settings(
         map: Some(new),
         keyspaces,
         certainty: Certainty::Confirmed,
+        must_convert: false,
     }))
 }
 

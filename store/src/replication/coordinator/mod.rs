@@ -165,8 +165,7 @@ impl Coordinator {
             Ok(meant) => meant,
             Err(failure) => return Begun::refused(failure),
         };
-        if !self.placement.is_confirmed() {
-            let why = "UNAVAILABLE this node has a new directory, and takes writes once it has reached a member";
+        if let Some(why) = self.placement.write_refusal() {
             return Begun::refused(Failure::Relayed(why.to_owned()));
         }
         self.stats.writes.add();

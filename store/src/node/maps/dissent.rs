@@ -1,0 +1,42 @@
+//! Stops the writes of a node whose keyspaces differ from those of most members.
+//!
+//! Neither side knows whose file is wrong, so the larger one goes on, and in a tie both do. New
+//! directories have only their files, and count only in a tie of the others.
+
+use std::collections::BTreeMap;
+
+use super::Maps;
+use crate::cluster::identity::Identity;
+use crate::cluster::ring::NodeId;
+
+/// The keyspaces of a member, compared with those of this node.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Opinion {
+    /// Their digest, if they differ.
+    pub(super) other_keyspaces: Option<u64>,
+    pub(super) is_unproven: bool,
+}
+
+impl Maps {
+    /// Notes a handshake or a report of `member`, and refuses or allows writes.
+    pub(super) fn record_opinion(&self, member: &NodeId, opinion: Opinion) {
+        let own = Opinion {
+            other_keyspaces: None,
+            is_unproven: self.identity.read(Identity::is_unproven),
+        };
+        let opinions = &mut self.volatile().opinions;
+        opinions.insert(member.clone(), opinion);
+        opinions.retain(|node, _| self.coordinator.peers.has(node.as_str()));
+        self.coordinator.placement.set_outvoted(is_outvoted(opinions.values().chain([&own])));
+    }
+}
+
+fn is_outvoted<'a>(opinions: impl Iterator<Item = &'a Opinion>) -> bool {
+    let mut sides = BTreeMap::<Option<u64>, (usize, usize)>::new();
+    for opinion in opinions {
+        let (proven, all) = sides.entry(opinion.other_keyspaces).or_default();
+        *proven += usize::from(!opinion.is_unproven);
+        *all += 1;
+    }
+    sides.values().max() > sides.get(&None)
+}
