@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use store::backup::{
-    ArchiveReader, ArchiveWriter, BackupError, Cluster, ClusterSnapshot, Restore, RestoreOptions,
+    ArchiveReader, ArchiveWriter, BackupError, Cluster, ClusterSnapshot, Import, Restore,
+    RestoreOptions,
 };
 use store::client::resp::Reply;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -314,4 +315,36 @@ async fn reaping_during_a_backup_revives_no_key() {
     };
     assert_eq!(backup_around(&fleet, FREEZE, chance_to_reap).await, Contents::new());
     reaped().await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_restore_writes_no_key_of_a_keyspace_that_is_being_dropped() {
+    let fleet = Fleet::start(3, &keyspaces(1)).await;
+    let checked = check(&fleet, |_| ()).await.unwrap();
+    request(&fleet, 1, "KV.CHANGE DROP-KEYSPACE r ACCEPT-LOSS").await;
+    fleet.cut_off(3, true);
+    assert_fails(check(&fleet, |_| ()).await, "keyspace `r`, which is being changed");
+    fleet.cut_off(3, false);
+    fleet.until_complete(&[1, 2, 3]).await;
+    let result = spawn_blocking(move || checked.run(ArchiveReader::new(VERSION_1)?)).await;
+    assert_fails(result.unwrap(), "left out: 1, such as \"r:ada\"");
+    let mut others = contents(VERSION_1).unwrap();
+    others.remove(&b"r:ada"[..]);
+    assert_eq!(stored(&fleet).await, others);
+}
+
+#[tokio::test]
+async fn imported_siblings_replace_the_values_of_a_key_with_server_vectors() {
+    let fleet = Fleet::start(1, &keyspaces(1)).await;
+    let address = fleet.client(1);
+    for values in [&["old"][..], &["a", "b", "c"], &["a", "d"], &["a", "d"], &["e"]] {
+        let import = move || {
+            let mut import = Import::new(Cluster::connect(address)?);
+            import.add("v:k".into(), values.iter().copied().map(Bytes::from).collect())?;
+            import.flush()
+        };
+        spawn_blocking(import).await.unwrap().unwrap();
+        assert_eq!(stored(&fleet).await, expected(&[("v:k", values)]));
+    }
 }

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use store::Node;
 use store::client::resp::Reply;
-use store::peer::message::{Answer, Ask, AskVote};
 
 use super::{
     Fleet, assert_healthy, cluster, cluster_with, eventually, fill, identity, refused_start,
@@ -108,6 +107,7 @@ async fn a_copy_from_before_a_reaped_delete_is_refused() {
     until_checkpoint_of_first(&fleet).await;
     restore_first(&mut fleet, &copy).await;
     refused_start(&fleet, 1, "Start it with an empty directory").await;
+    fs::remove_file(fleet.config(1).data.join("identity.yaml")).unwrap();
     // If it reaches no member at its start, it ends later.
     fleet.cut_off(1, true);
     fleet.begin(1).await;
@@ -155,29 +155,6 @@ async fn the_first_node_finds_its_grown_cluster_with_a_new_disk_and_its_first_fi
     fleet.wipe(1);
     fleet.begin(1).await;
     assert_healthy(&fleet, &[1, 2], &keys).await;
-}
-
-#[tokio::test]
-#[ignore = "slow tier"]
-async fn a_node_with_a_new_disk_keeps_the_promises_of_the_old_one() {
-    let mut fleet = cluster(3, 3).await;
-    let topology = store::cluster::topology::Topology::of(fleet.config(1)).digest();
-    let prepare = async |fleet: &Fleet, node, round| match fleet
-        .ask_as_peer(3, node, Ask::Vote(AskVote { epoch: 1, round, map: None, topology }))
-        .await
-    {
-        Ok(Answer::Vote(vote)) => Ok(vote.is_granted),
-        other => Err(format!("{other:?}")),
-    };
-    for node in [1, 2] {
-        assert!(eventually("a promise", async || prepare(&fleet, node, 10).await).await);
-    }
-    fleet.restart(&[], |_| {}).await;
-    fleet.wipe(1);
-    fleet.begin(1).await;
-    assert!(prepare(&fleet, 1, 5).await.is_err(), "it must abstain");
-    fleet.restart(&[1, 2, 3], |_| {}).await;
-    assert!(!eventually("a vote", async || prepare(&fleet, 1, 5).await).await);
 }
 
 #[tokio::test]

@@ -8,10 +8,10 @@ use store::{Config, Policy};
 
 use super::{
     Fleet, assert_healthy, change, cluster, cluster_with, fill, identity, refused, refused_start,
-    succeed,
+    succeed, until_outvoted,
 };
 use crate::cluster::changes::write_during;
-use crate::cluster::fleet::text;
+use crate::cluster::fleet::{assert_error, text};
 
 const ALL: &[usize] = &[1, 2, 3];
 const SIBLINGS: &str = "{ policy: siblings, n: 3, r: 2, w: 2 }";
@@ -70,9 +70,11 @@ async fn a_node_whose_file_alone_was_edited_stays_apart_until_that_is_undone() {
     let keys = fill(&fleet, "k").await;
     fleet.restart(&[], |_| {}).await;
     fleet.reconfigure_one(1, add_carts);
-    fleet.restart(ALL, |_| {}).await;
-    fleet.until_info(2, "nodes_down_list", "n1").await;
+    fleet.begin(1).await;
     succeed(&fleet, 1, &["KV.PUT", "carts:x", "precious", "W", "1"]).await;
+    fleet.restart(ALL, |_| {}).await;
+    until_outvoted(&fleet, 1).await;
+    fleet.until_info(2, "nodes_down_list", "n1").await;
     fleet.restart(&[2, 3], |config| config.keyspaces.retain(|name, _| name != "carts")).await;
     refused_start(&fleet, 1, "`schism store recover`").await;
     store::node::recover(fleet.config(1), true).await.unwrap();
@@ -162,8 +164,33 @@ async fn a_new_directory_takes_no_write_before_a_member_has_confirmed_its_file()
     let mut fleet = Fleet::prepare(2, "default: { policy: lww, n: 2, r: 1, w: 1 }").await;
     for _ in 0..2 {
         fleet.restart(&[1], |_| {}).await;
-        crate::cluster::fleet::assert_error(&fleet.ask(1, &["SET", "k", "v"]).await, "UNAVAILABLE");
+        assert_error(&fleet.ask(1, &["SET", "k", "v"]).await, "UNAVAILABLE");
     }
     fleet.begin(2).await;
     succeed(&fleet, 1, &["SET", "k", "v"]).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_node_whose_file_missed_an_edit_refuses_writes_and_stops_no_other() {
+    let mut fleet = cluster(3, 3).await;
+    let keys = fill(&fleet, "k").await;
+    fleet.restart(&[], |_| {}).await;
+    for node in [1, 2] {
+        fleet.reconfigure_one(node, add_carts);
+    }
+    fleet.restart(&[1, 3], |_| {}).await;
+    fleet.until_info(1, "nodes_down", "2").await;
+    succeed(&fleet, 1, &["KV.PUT", "carts:tie", "1", "W", "1"]).await;
+    fleet.begin(2).await;
+    until_outvoted(&fleet, 3).await;
+    for key in &keys {
+        assert_error(&fleet.ask(3, &["SET", key, "lost"]).await, "UNAVAILABLE");
+    }
+    succeed(&fleet, 2, &["KV.PUT", "carts:majority", "1"]).await;
+    fleet.stop(3).await;
+    fleet.reconfigure_one(3, add_carts);
+    fleet.begin(3).await;
+    succeed(&fleet, 3, &["KV.PUT", "carts:all", "1", "W", "ALL"]).await;
+    assert_healthy(&fleet, ALL, &keys).await;
 }

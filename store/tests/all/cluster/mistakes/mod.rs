@@ -4,7 +4,9 @@
 mod directories;
 mod keyspaces;
 mod members;
+mod outdated_files;
 mod slow_disks;
+mod votes;
 
 use store::client::resp::Reply;
 use store::cluster::map::ClusterMap;
@@ -38,6 +40,12 @@ async fn refused(fleet: &Fleet, node: usize, words: &[&str], advice: &str) {
         other => panic!("{words:?} through n{node} has succeeded: {other:?}"),
     };
     fleet.until(node, &[&["KV.CHANGE"], words].concat(), is_advice).await;
+}
+
+/// Repeats a write to one replica until it is refused because of the node's keyspaces.
+async fn until_outvoted(fleet: &Fleet, node: usize) {
+    let is_refusal = |reply: &Reply| format!("{reply:?}").contains("`schism store keyspace list`");
+    fleet.until(node, &["KV.PUT", "probe", "1", "W", "1"], is_refusal).await;
 }
 
 async fn refused_start(fleet: &Fleet, node: usize, advice: &str) {

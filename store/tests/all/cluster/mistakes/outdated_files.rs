@@ -1,0 +1,171 @@
+//! Nodes whose files are from before a change, and whose directories have forgotten it.
+
+use store::client::resp::Reply;
+
+use super::{
+    Fleet, assert_healthy, change, cluster_with, eventually, fill, identity, succeed,
+    until_outvoted,
+};
+use crate::cluster::fleet::{bulk, text};
+
+const LWW: &str = "default: { policy: lww, n: 2, r: 2, w: 1 }";
+const REGISTER: &str = "{ policy: register, n: 2, r: 2, w: 2 }";
+
+/// Stops all nodes, and starts n1 and n2 with empty disks.
+async fn replace_two_disks(fleet: &mut Fleet) {
+    fleet.restart(&[], |_| {}).await;
+    for node in [1, 2] {
+        fleet.wipe(node);
+        fleet.begin(node).await;
+    }
+}
+
+/// Writes 8 keys with each prefix through n1: `value`, or else the key.
+async fn write(fleet: &Fleet, prefixes: &[&str], value: Option<&str>) -> Vec<String> {
+    let keys = prefixes.iter().flat_map(|prefix| (0..8).map(move |it| format!("{prefix}{it}")));
+    let keys: Vec<String> = keys.collect();
+    for key in &keys {
+        succeed(fleet, 1, &["KV.PUT", key, value.unwrap_or(key)]).await;
+    }
+    keys
+}
+
+/// Starts n3, and waits until the others use its map. They accept no clients while they reopen.
+async fn reunite(fleet: &mut Fleet) {
+    fleet.begin(3).await;
+    for node in [1, 2] {
+        let has_map = async || {
+            let identity = identity(fleet, node);
+            (identity.contains("\nmap:") && !identity.contains("provisional"))
+                .then_some(())
+                .ok_or(identity)
+        };
+        eventually("the map", has_map).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn writes_of_new_disks_move_to_the_keyspaces_that_their_files_lack() {
+    let siblings = "{ policy: siblings, n: 3, r: 2, w: 2 }";
+    // With these settings, some writes are only in hints.
+    let default = "default: { policy: lww, n: 1, r: 1, w: 1, quorum: sloppy }";
+    let mut fleet =
+        cluster_with(&format!("{default}\nkeyspaces: {{ gone: {siblings} }}"), 3, 3).await;
+    for words in [
+        &["ADD-KEYSPACE", "r", REGISTER][..],
+        &["ADD-KEYSPACE", "s", siblings],
+        &["DROP-KEYSPACE", "gone"],
+    ] {
+        change(&fleet, 1, words).await;
+        assert_healthy(&fleet, &[1, 2, 3], &[]).await;
+    }
+    write(&fleet, &["r:", "r:", "gone:"], Some("old")).await;
+    replace_two_disks(&mut fleet).await;
+    let keys = write(&fleet, &["k", "r:", "s:", "gone:"], None).await;
+    for value in ["milk", "tea"] {
+        succeed(&fleet, 1, &["KV.PUT", "gone:both", value]).await;
+    }
+    reunite(&mut fleet).await;
+    assert_healthy(&fleet, &[1, 2, 3], &keys).await;
+    let set_aside = String::from_utf8(fleet.files(1, "resp").concat()).unwrap();
+    assert!(set_aside.contains("milk") && set_aside.contains("tea"), "{set_aside}");
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn writes_of_new_disks_win_over_older_ones_on_a_member_that_their_files_lack() {
+    let single = "{ policy: register, n: 1, r: 1, w: 1 }";
+    let mut fleet =
+        cluster_with(&format!("{LWW}\nkeyspaces: {{ r: {REGISTER}, one: {single} }}"), 3, 2).await;
+    fleet.reconfigure_one(3, |config| config.members[2].weight = 4);
+    fleet.begin(3).await;
+    assert_healthy(&fleet, &[1, 2, 3], &[]).await;
+    write(&fleet, &["k", "r:", "one:"].repeat(3), Some("old")).await;
+    replace_two_disks(&mut fleet).await;
+    let keys = write(&fleet, &["k", "r:", "one:"], None).await;
+    reunite(&mut fleet).await;
+    assert_healthy(&fleet, &[1, 2, 3], &keys).await;
+    succeed(&fleet, 3, &["SET", "r:0", "later"]).await;
+    fleet.restart(&[1, 2, 3], |_| {}).await;
+    fleet.until(1, &["GET", "r:0"], |reply| *reply == bulk("later")).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn an_old_snapshot_is_not_taken_for_a_new_disk() {
+    let mut fleet = cluster_with("default: { policy: register, n: 1, r: ALL, w: ALL }", 2, 1).await;
+    write(&fleet, &["k"], Some("old")).await;
+    let files = std::fs::read_dir(&fleet.config(1).data).unwrap().map(|it| it.unwrap().path());
+    let files = files.filter(|path| !path.ends_with("LOCK"));
+    let snapshot: Vec<_> =
+        files.filter_map(|path| Some((std::fs::read(&path).ok()?, path))).collect();
+    // A second data centre takes no records from n1, so no checkpoint tells the age of the snapshot.
+    fleet.reconfigure_one(2, |config| {
+        config.members[1].datacentre = "west".to_owned();
+        config.members[0].datacentre = "east".to_owned();
+    });
+    fleet.begin(2).await;
+    assert_healthy(&fleet, &[1, 2], &[]).await;
+    let keys = write(&fleet, &["k"], None).await;
+    fleet.stop(1).await;
+    for (bytes, path) in snapshot {
+        std::fs::write(path, bytes).unwrap();
+    }
+    fleet.begin(1).await;
+    super::until_identity_has(&fleet, 1, "\nmap:").await;
+    assert!(!identity(&fleet, 1).contains("was-split"));
+    assert_healthy(&fleet, &[1, 2], &keys).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn new_disks_that_missed_an_offline_edit_yield_to_one_member_and_keep_their_writes() {
+    let mut fleet = cluster_with(&format!("{LWW}\nkeyspaces: {{ r: {REGISTER} }}"), 3, 3).await;
+    let keyspaces = fleet.config(3).keyspaces.clone();
+    fleet.restart(&[], |it| it.keyspaces.retain(|_, _| it.node == "n3")).await;
+    replace_two_disks(&mut fleet).await;
+    let keys = write(&fleet, &["r:"], None).await;
+    fleet.begin(3).await;
+    for node in [1, 2] {
+        until_outvoted(&fleet, node).await;
+        fleet.stop(node).await;
+        fleet.reconfigure_one(node, |config| config.keyspaces.clone_from(&keyspaces));
+        fleet.begin(node).await;
+    }
+    assert_healthy(&fleet, &[1, 2, 3], &keys).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn nodes_that_all_lose_their_identity_keep_their_map() {
+    let mut fleet = cluster_with("", 3, 2).await;
+    fleet.begin(3).await;
+    assert_healthy(&fleet, &[1, 2, 3], &[]).await;
+    let keys = fill(&fleet, "k").await;
+    fleet.restart(&[], |it| std::fs::remove_file(it.data.join("identity.yaml")).unwrap()).await;
+    fleet.swap_disks(1, 2);
+    super::refused_start(&fleet, 1, "belongs to node `n2`").await;
+    fleet.swap_disks(1, 2);
+    fleet.restart(&[1, 2], |_| {}).await;
+    assert_eq!(super::map(&fleet, 1).await.members.len(), 3);
+    for key in &keys {
+        assert_ne!(fleet.ask(1, &["GET", key]).await, Reply::Nil);
+    }
+    fleet.begin(3).await;
+    assert_healthy(&fleet, &[1, 2, 3], &keys).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_recovery_takes_from_an_unedited_file_only_the_quorums_that_it_needs() {
+    let mut fleet = cluster_with("", 2, 2).await;
+    change(&fleet, 1, &["ALTER-KEYSPACE", "default", REGISTER]).await;
+    assert_healthy(&fleet, &[1, 2], &[]).await;
+    let keys = fill(&fleet, "k").await;
+    fleet.restart(&[], |config| config.members.truncate(1)).await;
+    store::node::recover(fleet.config(1), true).await.unwrap();
+    fleet.begin(1).await;
+    assert_healthy(&fleet, &[1], &keys).await;
+    assert!(text(fleet.ask(1, &["KV.KEYSPACES"]).await).contains("register"));
+}
