@@ -55,6 +55,7 @@ async fn a_restored_node_gives_new_siblings_new_versions() {
     restore_first(&mut fleet, &copy).await;
     fleet.cut_off(1, true);
     fleet.begin(1).await;
+    assert_error(&fleet.ask(1, &["KV.GET", "s:x", "R", "1"]).await, "UNAVAILABLE");
     succeed(&fleet, 1, &["KV.PUT", "s:x", "after", "W", "1"]).await;
     fleet.cut_off(1, false);
     fleet.until_equal(&[1, 2, 3]).await;

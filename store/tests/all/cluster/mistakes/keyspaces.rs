@@ -180,7 +180,7 @@ async fn a_node_whose_file_missed_an_edit_refuses_writes_and_stops_no_other() {
         fleet.reconfigure_one(node, add_carts);
     }
     fleet.restart(&[1, 3], |_| {}).await;
-    fleet.until_info(1, "nodes_down", "2").await;
+    fleet.until_info(1, "nodes_suspected_list", "n2,n3").await;
     succeed(&fleet, 1, &["KV.PUT", "carts:tie", "1", "W", "1"]).await;
     fleet.begin(2).await;
     until_outvoted(&fleet, 3).await;
@@ -193,4 +193,16 @@ async fn a_node_whose_file_missed_an_edit_refuses_writes_and_stops_no_other() {
     fleet.begin(3).await;
     succeed(&fleet, 3, &["KV.PUT", "carts:all", "1", "W", "ALL"]).await;
     assert_healthy(&fleet, ALL, &keys).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn while_quorums_are_altered_a_write_needs_both() {
+    let fleet = cluster_with("", 3, 3).await;
+    change(&fleet, 1, &["ALTER-KEYSPACE", "default", "{ n: 3, r: 1, w: 3 }"]).await;
+    fleet.cut_off(3, true);
+    let writes = ["a", "b", "c", "d", "e", "f"].map(|key| vec!["SET", key, "1"]);
+    for reply in fleet.ask_together(1, &writes).await {
+        assert!(matches!(reply, Reply::Error(_)), "a later read of n3 alone would miss it");
+    }
 }

@@ -7,6 +7,7 @@ use super::{
     until_outvoted,
 };
 use crate::cluster::fleet::{bulk, text};
+use crate::cluster::wire::Wire;
 
 const LWW: &str = "default: { policy: lww, n: 2, r: 2, w: 1 }";
 const REGISTER: &str = "{ policy: register, n: 2, r: 2, w: 2 }";
@@ -84,7 +85,12 @@ async fn writes_of_new_disks_win_over_older_ones_on_a_member_that_their_files_la
     write(&fleet, &["k", "r:", "one:"].repeat(3), Some("old")).await;
     replace_two_disks(&mut fleet).await;
     let keys = write(&fleet, &["k", "r:", "one:"], None).await;
+    // n3 does not reach n2, which must learn of the split from n1.
+    let wire = Wire::to(fleet.config(2).members[1].peer).await;
+    wire.set_cut(true);
+    fleet.reconfigure_one(3, |config| config.members[1].peer = wire.address);
     reunite(&mut fleet).await;
+    wire.set_cut(false);
     assert_healthy(&fleet, &[1, 2, 3], &keys).await;
     succeed(&fleet, 3, &["SET", "r:0", "later"]).await;
     fleet.restart(&[1, 2, 3], |_| {}).await;
