@@ -76,6 +76,7 @@ fn format_of(topology: &Topology) -> u32 {
 
 /// The identity of a data directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent fields of identity.yaml")]
 pub struct Identity {
     /// The format of the directory.
     pub format: u32,
