@@ -1,6 +1,8 @@
 //! Decides with which map and keyspaces a node starts, from its file, its data directory and the running
 //! members. It writes nothing.
 
+mod survivors;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
@@ -8,7 +10,7 @@ use futures_util::future::try_join_all;
 
 use super::join::{self, ANSWER_TIMEOUT, CONNECT_TIMEOUT, ClusterState};
 use super::mismatched::Certainty;
-use super::{StartError, check, directory, maps, recovery};
+use super::{StartError, check, directory, maps};
 use crate::cluster::identity::Identity;
 use crate::cluster::keyspaces::{self, Keyspaces, StoredKeyspaces};
 use crate::cluster::map::ClusterMap;
@@ -24,10 +26,12 @@ pub(super) struct Settings {
     pub(super) map: Option<ClusterMap>,
     pub(super) keyspaces: StoredKeyspaces,
     pub(super) certainty: Certainty,
+    /// Whether the directory has taken writes by an outdated file, and now has the settings of its cluster.
+    pub(super) must_convert: bool,
 }
 
 /// The members that have answered, by name.
-pub(super) type Running = BTreeMap<String, ClusterState>;
+type Running = BTreeMap<String, ClusterState>;
 
 impl Settings {
     /// Resolves the settings of a node whose directory has the identity `found`.
@@ -68,14 +72,14 @@ impl Settings {
         let is_confirmed =
             in_use.contains(&wanted) || map.as_ref().is_some_and(|it| it.keyspaces.is_some());
         let certainty = if is_confirmed { Certainty::Confirmed } else { Certainty::Unconfirmed };
-        Ok(Settings { found: None, map, keyspaces, certainty })
+        Ok(Settings { found: None, map, keyspaces, certainty, must_convert: false })
     }
 
     async fn for_known_directory(
         file: &Config,
         mut identity: Identity,
     ) -> Result<Settings, StartError> {
-        identity.previous_boot = Some(identity.boot);
+        identity.previous_boot = Some(identity.boot).filter(|boot| *boot > 0);
         let is_copy =
             identity.lock_ctime.is_some_and(|it| Some(it) != directory::lock_ctime(&file.data));
         if is_copy {
@@ -90,7 +94,7 @@ impl Settings {
             if must_ask { query_members(file, Some(&identity)).await? } else { Running::new() };
         let wanted = Keyspaces::of(file);
         if identity.accept_loss
-            && let Some(settings) = recovery::settings(file, &identity, &running)?
+            && let Some(settings) = survivors::settings(file, &identity, &running)?
         {
             return Ok(settings);
         }
@@ -115,8 +119,17 @@ impl Settings {
         }
         // The votes stay, because the epoch does.
         identity.map.clone_from(&map);
-        let certainty = certainty(&identity, &keyspaces.current);
-        Ok(Settings { found: Some(identity), map, keyspaces, certainty })
+        let is_confirmed_by = |it: &ClusterState| {
+            !it.is_unproven && it.keyspaces.as_ref() == Some(&keyspaces.current)
+        };
+        let is_corrected = identity.is_unproven() && running.values().any(is_confirmed_by);
+        let must_convert = is_corrected || (identity.provisional && map.is_some());
+        let certainty = if is_corrected {
+            Certainty::Confirmed
+        } else {
+            certainty(&identity, &keyspaces.current)
+        };
+        Ok(Settings { found: Some(identity), map, keyspaces, certainty, must_convert })
     }
 }
 
@@ -126,8 +139,11 @@ pub(super) fn own_entry(config: &Config) -> &Member {
     entry.expect("the configuration was validated")
 }
 
+/// The keyspaces in use. Those of new directories count only if no other member has answered.
 fn keyspaces_of(running: &Running) -> Vec<Keyspaces> {
-    running.values().filter_map(|it| it.keyspaces.clone()).collect()
+    let are_all_unproven = running.values().all(|it| it.is_unproven);
+    let counted = running.values().filter(|it| are_all_unproven || !it.is_unproven);
+    counted.filter_map(|it| it.keyspaces.clone()).collect()
 }
 
 /// Whether the file has changed since the last start in a way that concerns other members.
