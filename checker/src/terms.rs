@@ -1,9 +1,9 @@
 //! How a promise is judged: the terms a caller sets, and the checker that follows from both.
 
-use crate::bank_setup::BankSetup;
 use crate::certificate::Certificate;
 use crate::finding::Checker;
 use crate::history::History;
+use crate::isolation::bank_setup::BankSetup;
 use crate::judge::{
     Bank, Causal, Convergence, Eventual, Guess, Linearizability, Liveness, LostWrites, Overdrafts,
     Resurrection, Sequential, Service, Sessions, SetFull, Staleness, Transactions, UnknownInitial,

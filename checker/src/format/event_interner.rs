@@ -9,8 +9,8 @@ use super::edn::Said;
 use super::recent::Recent;
 use super::scan::Scan;
 use super::usual::{DEEPEST, FastEvent, Member, Plain, Syntax};
+use crate::histories::pairing::Line;
 use crate::ledger::{Aside, Datum, Words};
-use crate::pairing::Line;
 
 /// Converts events to compact lines.
 #[derive(Default)]

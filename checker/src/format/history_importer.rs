@@ -16,8 +16,8 @@ use super::tuples::{Independent, Tuples};
 use super::usual::{FastEvent, Field, Syntax};
 use crate::event::{Event, Function, Kind, Process, Value};
 use crate::fault;
+use crate::histories::pairing::{Line, Pairing, UNTIMED};
 use crate::history::{History, HistoryError};
-use crate::pairing::{Line, Pairing, UNTIMED};
 
 /// The most events that are buffered until it is known whether values are tuples.
 const PATIENCE: usize = 1 << 16;

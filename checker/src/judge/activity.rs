@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 
 use crate::event::Function;
 use crate::finding::{Checker, Finding, Verdict};
+use crate::histories::prose::{count, grouped};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger};
 use crate::model::Taken;
-use crate::prose::{count, grouped};
 
 /// Checks whether clients of a keyspace were served at all.
 pub struct Activity {

@@ -9,8 +9,8 @@
 use std::collections::BTreeMap;
 
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::histories::prose::count;
 use crate::history::History;
-use crate::prose::count;
 
 /// Checks that no assertion inside a server failed.
 #[derive(Clone, Copy, Debug, Default)]

@@ -26,15 +26,15 @@
 //! to a non-failing node is answered); Bailis et al., "Highly Available Transactions", VLDB 2013
 //! (total availability, and that of a majority).
 
-use crate::cut::Cut;
 use crate::durability::{Act, Copies, Key};
 use crate::finding::{Checker, Finding, Verdict};
+use crate::histories::prose::{count, grouped};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::operation::{Operation, Outcome};
-use crate::prose::{count, grouped};
-use crate::refusal::{self, UnansweredRequests};
-use crate::sides::{Duty, Sides};
+use crate::service::cut::Cut;
+use crate::service::refusal::{self, UnansweredRequests};
+use crate::service::sides::{Duty, Sides};
 
 use super::starvation::starved;
 

@@ -11,9 +11,9 @@ use std::collections::BTreeSet;
 
 use crate::event::Function;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::histories::prose::count;
 use crate::history::History;
 use crate::operation::{Operation, Outcome};
-use crate::prose::count;
 
 /// Checks that every program of a test template ended well.
 #[derive(Clone, Copy, Debug, Default)]

@@ -14,11 +14,11 @@
 
 use crate::durability::{Act, Agreement, Copies, Key, Role, agree};
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::histories::prose::{LabelledOperations, enumerate, ms, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::operation::Operation;
-use crate::prose::{LabelledOperations, enumerate, ms, shorten};
-use crate::tally::{Judgement, Tally};
+use crate::verdict::tally::{Judgement, Tally};
 
 /// The first word of the version of a copy that its client did not read, but inferred from an answer
 /// for the whole cluster. Such copies can show a loss, but not that replicas agree.

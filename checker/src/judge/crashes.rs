@@ -9,8 +9,8 @@
 
 use crate::event::{Function, Note, Process, Value};
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::histories::prose::count;
 use crate::history::History;
-use crate::prose::count;
 
 /// Checks that no node ended by itself.
 #[derive(Clone, Copy, Debug, Default)]

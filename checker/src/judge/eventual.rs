@@ -13,13 +13,13 @@ use std::collections::BTreeSet;
 use crate::durability::{Act, Key, Role};
 use crate::event::Value;
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::histories::prose::{LabelledOperations, count};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::Datum;
 use crate::model::{ModelName, Taken};
 use crate::operation::Operation;
-use crate::prose::{LabelledOperations, count};
-use crate::tally::{Judgement, Tally};
+use crate::verdict::tally::{Judgement, Tally};
 
 /// The most distinct sums that are computed. With more, any sum between the smallest and the
 /// largest is accepted.

@@ -19,11 +19,11 @@ use hashbrown::HashSet;
 
 use crate::durability::{Act, Copies, Key, Origins, Usage};
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::histories::prose::{LabelledOperations, count, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::Datum;
-use crate::prose::{LabelledOperations, count, shorten};
-use crate::tally::{Judgement, Tally};
+use crate::verdict::tally::{Judgement, Tally};
 
 /// Checks that siblings are pairwise concurrent.
 pub struct FalseSiblings {

@@ -13,8 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::fault::FaultWindow;
 use crate::finding::{Checker, Finding, Verdict};
+use crate::histories::prose::count;
 use crate::history::History;
-use crate::prose::count;
 
 /// Checks that the faults of the nemesis took effect.
 #[derive(Clone, Debug, Default)]

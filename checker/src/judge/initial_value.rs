@@ -17,10 +17,10 @@ use hashbrown::{HashMap, HashSet};
 use crate::canonical;
 use crate::event::Function;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::histories::prose::{count, of_key, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger, OfKey, Text};
-use crate::prose::{count, of_key, shorten};
 
 /// Wraps another checker, for registers whose initial values are unknown.
 pub(crate) struct UnknownInitial(pub(crate) Box<dyn Checker>);

@@ -26,10 +26,10 @@ use super::starvation::stalled;
 use crate::durability::Act;
 use crate::event::Function;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::histories::prose::{LabelledOperations, count, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Ended, Text};
-use crate::prose::{LabelledOperations, count, ms};
 use crate::service::{asked, last_heal};
 
 /// Fewer operations on one node or one key are too few for a verdict.

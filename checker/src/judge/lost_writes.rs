@@ -25,7 +25,7 @@ use crate::durability::{
 use crate::finding::{Anomaly, Checker, Finding};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::tally::{Judgement, Tally};
+use crate::verdict::tally::{Judgement, Tally};
 
 /// Checks that acknowledged writes survived.
 pub struct LostWrites {

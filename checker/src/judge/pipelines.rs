@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::event::{Function, Value};
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::histories::pipeline::{self, READ_KEY};
+use crate::histories::prose::count;
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::pipeline::{self, READ_KEY};
-use crate::prose::count;
 use crate::{Operation, Outcome};
 
 /// Checks that pipelined commands took effect in their order, and lasted.

@@ -13,8 +13,8 @@
 
 use crate::event::{Function, Note, Process, Value};
 use crate::finding::{Checker, Finding, Verdict};
+use crate::histories::prose::count;
 use crate::history::History;
-use crate::prose::count;
 
 /// Checks that tombstones were reaped.
 #[derive(Clone, Copy, Debug, Default)]

@@ -15,10 +15,10 @@
 
 use crate::durability::{Act, Copies, Key, Removals, Return, Usage, takes_away};
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::histories::prose::{LabelledOperations, count, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::prose::{LabelledOperations, count, shorten};
-use crate::tally::{Judgement, Tally};
+use crate::verdict::tally::{Judgement, Tally};
 
 /// Checks that deleted values do not come back.
 pub struct Resurrection {

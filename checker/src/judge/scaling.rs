@@ -15,8 +15,8 @@ use std::collections::BTreeSet;
 
 use crate::event::{Function, Note, Process, Value};
 use crate::finding::{Checker, Finding, Verdict};
+use crate::histories::prose::count;
 use crate::history::History;
-use crate::prose::count;
 
 /// Checks that the cluster grew or shrank.
 #[derive(Clone, Copy, Debug, Default)]

@@ -14,6 +14,7 @@ use rayon::prelude::*;
 
 use crate::certificate::{self, Certificate, Claim, Kind, Time, checked, closed};
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::histories::prose::{count, of_key};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Ledger, OfKey};
@@ -22,7 +23,6 @@ use crate::orders::registers::Registers;
 use crate::orders::ruling::Ruling;
 use crate::orders::sequence::{Sequence, sequence};
 use crate::promise::Promise;
-use crate::prose::{count, of_key};
 use crate::search::Budget;
 
 /// Checks that one order of all operations agrees with the order of every session.

@@ -8,9 +8,9 @@
 
 use crate::durability::Act;
 use crate::finding::{Checker, Finding, Verdict};
+use crate::histories::prose::{count, enumerate, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::prose::{count, enumerate, ms};
 use crate::service::{NO_TIMES, Outage, Recovery, Stretch, asked, last_heal, stretches};
 
 /// Measures how well clients of a keyspace were served.

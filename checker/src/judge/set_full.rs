@@ -21,10 +21,10 @@
 
 use crate::durability::{Element, Elements, Fate, Key, Origins, Usage};
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::histories::prose::{LabelledOperations, began, count, grouped, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::prose::{LabelledOperations, began, count, grouped, ms};
-use crate::tally::{Judgement, Tally};
+use crate::verdict::tally::{Judgement, Tally};
 
 /// Checks every element that clients added to a set.
 pub struct SetFull {

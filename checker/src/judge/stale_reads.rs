@@ -24,12 +24,12 @@ use hashbrown::HashMap;
 
 use crate::durability::{Act, Key, Origins, Overwrites, RequiredWrites, Role, Usage};
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::histories::prose::{LabelledOperations, count, ms, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Ledger};
 use crate::model::FailedCas;
-use crate::prose::{LabelledOperations, count, ms, shorten};
-use crate::tally::{Judgement, Tally};
+use crate::verdict::tally::{Judgement, Tally};
 use crate::zones::{self, Zoned};
 
 /// Checks that reads see what had been acknowledged before they began.

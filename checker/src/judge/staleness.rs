@@ -18,14 +18,14 @@ use std::time::Duration;
 use rayon::prelude::*;
 
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::histories::prose::{LabelledOperations, count, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Ledger, OfKey};
 use crate::model::FailedCas;
 use crate::operation::Operation;
 use crate::pbs::PartialQuorum;
-use crate::prose::{LabelledOperations, count, ms};
-use crate::tally::{Judgement, Tally};
+use crate::verdict::tally::{Judgement, Tally};
 use crate::zones::{Lag, Lags, Zoned, judge, lags};
 
 /// The summary lists this many versions separately, and the others together.

@@ -2,12 +2,12 @@
 
 use crate::certificate::{Certificate, Kind};
 use crate::finding::{Checker, Finding, Verdict};
+use crate::histories::prose::{count, enumerate};
 use crate::history::History;
 use crate::isolation::{Analysis, Table, Unwritten};
 use crate::keyspace::Keyspace;
 use crate::level::Level;
 use crate::promise::Promise;
-use crate::prose::{count, enumerate};
 use crate::search::Budget;
 
 /// Checks that transactions on lists and registers keep an isolation level.

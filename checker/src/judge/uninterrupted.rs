@@ -15,9 +15,9 @@ use std::time::Duration;
 
 use crate::durability::Act;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::histories::prose::{LabelledOperations, count, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::prose::{LabelledOperations, count, ms};
 use crate::service::{NO_TIMES, Outage, asked};
 
 use super::starvation::starved;

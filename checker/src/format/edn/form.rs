@@ -51,7 +51,7 @@ impl<'t> Form<'t> {
         if let Ok(whole) = text.parse() {
             return Some(Form::Int(whole));
         }
-        let text = crate::number::canonical(text)?;
+        let text = crate::histories::number::canonical(text)?;
         Some(text.parse().map_or_else(|_| Form::Number(text.into()), Form::Int))
     }
 

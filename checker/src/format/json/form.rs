@@ -8,7 +8,7 @@ use serde::de::{Deserialize, Deserializer, Error, IgnoredAny, MapAccess, SeqAcce
 use super::objects::string_length;
 use crate::format::NOT_UTF8;
 use crate::format::edn::Form;
-use crate::number::may_round;
+use crate::histories::number::may_round;
 
 impl<'de: 't, 't> Deserialize<'de> for Form<'t> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Form<'t>, D::Error> {

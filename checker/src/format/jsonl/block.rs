@@ -11,9 +11,9 @@ use crate::format::event_interner::EventInterner;
 use crate::format::history_importer::note;
 use crate::format::scan::Scan;
 use crate::format::{NOT_UTF8, json};
+use crate::histories::pairing::{Line, UNTIMED};
 use crate::history::HistoryError;
 use crate::ledger::Words;
-use crate::pairing::{Line, UNTIMED};
 
 /// A parsed line.
 pub(super) enum Said {

@@ -24,8 +24,8 @@ use self::block::{Parsed, Said};
 use super::blocks::Blocks;
 use super::history_importer::cut_short;
 use crate::event::Event;
+use crate::histories::pairing::{Line, Pairing, UNTIMED};
 use crate::history::{History, HistoryError};
-use crate::pairing::{Line, Pairing, UNTIMED};
 
 /// How many blocks a thread parses in a round: enough that all threads finish at about the same
 /// time.

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::books::{BalanceRead, Books, amount, rows};
-use crate::amount::Amount;
+use crate::histories::prose::{count, steps};
+use crate::isolation::amount::Amount;
 use crate::ledger::{Datum, Ledger};
-use crate::prose::{count, steps};
 
 pub(super) const UNEXPECTED: &str = "unexpected account";
 

@@ -2,8 +2,8 @@
 
 use hashbrown::HashSet;
 
-use crate::amount::Amount;
 use crate::event::Function;
+use crate::isolation::amount::Amount;
 use crate::ledger::{Datum, Entry, Ledger, OfKey};
 
 /// The acknowledged reads of a bank, and the accounts that its transfers name.

@@ -12,15 +12,15 @@ mod books;
 use std::collections::BTreeMap;
 
 use self::books::{BalanceRead, Books};
-use crate::amount::Amount;
-use crate::bank_setup::BankSetup;
 use crate::event::Function;
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::histories::prose::{LabelledOperations, count, grouped};
 use crate::history::History;
+use crate::isolation::amount::Amount;
+use crate::isolation::bank_setup::BankSetup;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Ledger, OfKey};
-use crate::prose::{LabelledOperations, count, grouped};
-use crate::tally::{Judgement, Tally};
+use crate::verdict::tally::{Judgement, Tally};
 
 /// What a negative balance means.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -6,10 +6,10 @@ use super::key::{Key, Ruling};
 use super::way::By;
 use crate::event::Function;
 use crate::finding::Anomaly;
+use crate::histories::prose::{LabelledOperations, shorten};
 use crate::ledger::{Datum, Entry};
 use crate::model::no_such;
-use crate::prose::{LabelledOperations, shorten};
-use crate::tally::Judgement;
+use crate::verdict::tally::Judgement;
 
 impl Key<'_> {
     /// Checks a generator of ids: none may be returned twice. Every order is valid.

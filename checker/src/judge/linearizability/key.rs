@@ -1,14 +1,14 @@
 //! Checks one key of a history against its model.
 
 use super::way::By;
-use crate::explanation::{Explained, explain};
 use crate::finding::Anomaly;
 use crate::ledger::Ledger;
+use crate::linearizability::explanation::{Explained, explain};
+use crate::linearizability::naming::{DOUBLE_DEQUEUE, lost};
+use crate::linearizability::origin;
 use crate::model::{FailedCas, Queue, Register, UnorderedQueue};
-use crate::naming::{DOUBLE_DEQUEUE, lost};
-use crate::origin;
 use crate::search::{Budget, Found, observed, order, recorded, search};
-use crate::tally::Judgement;
+use crate::verdict::tally::Judgement;
 use crate::zones::{self, Zoned};
 
 /// The operations of one key, and the budget for checking them.

@@ -34,7 +34,7 @@ use crate::model::{
 use crate::operation::Operation;
 use crate::promise::Promise;
 use crate::search::Budget;
-use crate::tally::{Judgement, Tally};
+use crate::verdict::tally::{Judgement, Tally};
 
 /// Checks that every key is linearizable.
 pub struct Linearizability {

@@ -1,6 +1,6 @@
 //! Describes how keys were decided.
 
-use crate::prose::{count, grouped};
+use crate::histories::prose::{count, grouped};
 use crate::search::Effort;
 
 /// The method that decided a key.

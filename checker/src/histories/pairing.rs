@@ -21,7 +21,7 @@ use hashbrown::HashMap;
 
 use crate::event::{Event, FINAL, Function, Kind, Process, Value};
 use crate::fault;
-use crate::key_types::KeyTypes;
+use crate::histories::key_types::KeyTypes;
 use crate::ledger::{Aside, Datum, Ended, Entry, Ledger, Text, Translation, Words};
 
 /// Flag of a time that the event did not have. The other bits are then the line number, from one.

@@ -166,7 +166,7 @@ impl Value {
     /// Parses a number of JSON or EDN as the readers of histories do: to an `Int` if it is whole and fits,
     /// and otherwise to a `Literal` that is the same for all its spellings.
     pub fn parse_number(text: &str) -> Option<Value> {
-        let text = crate::number::canonical(text)?;
+        let text = crate::histories::number::canonical(text)?;
         Some(text.parse().map_or(Value::Literal(text), Value::Int))
     }
 

@@ -12,10 +12,10 @@ use hashbrown::HashSet;
 
 use crate::durability::{Act, Key, Origins};
 use crate::finding::Anomaly;
+use crate::histories::prose::{LabelledOperations, count};
 use crate::ledger::Datum;
 use crate::operation::{Operation, Outcome};
-use crate::prose::{LabelledOperations, count};
-use crate::sides::{ASKED_MIN, Duty, Side, Sides};
+use crate::service::sides::{ASKED_MIN, Duty, Side, Sides};
 
 /// Of ten operations, a side that answers acknowledges at least this many.
 const ANSWERED_OF_TEN: usize = 9;

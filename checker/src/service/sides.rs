@@ -7,9 +7,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::cut::Cut;
+use crate::histories::prose::enumerate;
 use crate::operation::Operation;
-use crate::prose::enumerate;
+use crate::service::cut::Cut;
 
 /// Fewer reads, or fewer updates, are too few for a verdict on a side.
 pub(crate) const ASKED_MIN: usize = 5;

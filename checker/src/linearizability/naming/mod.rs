@@ -11,13 +11,13 @@ mod unordered_queue;
 
 pub(crate) use self::unordered_queue::{DOUBLE_DEQUEUE, lost};
 use crate::event::Value;
-use crate::explanation::{Explained, Witness};
 use crate::finding::Anomaly;
 use crate::ledger::Ledger;
+use crate::linearizability::explanation::{Explained, Witness};
+use crate::linearizability::set_pattern;
 use crate::model::{Model, Register, Set, Text, register};
 use crate::operation::Operation;
 use crate::search::Interval;
-use crate::set_pattern;
 use crate::zones::{self, Zoned};
 
 impl Explained for Register {

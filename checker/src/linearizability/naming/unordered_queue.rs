@@ -17,12 +17,12 @@ use std::collections::BTreeMap;
 
 use hashbrown::HashMap;
 
-use crate::explanation::{Explained, Witness};
 use crate::finding::Anomaly;
+use crate::histories::prose::count;
 use crate::ledger::{Datum, Ledger};
+use crate::linearizability::explanation::{Explained, Witness};
 use crate::model::UnorderedQueue;
 use crate::model::unordered_queue::Call;
-use crate::prose::count;
 use crate::search::Interval;
 
 /// The name of the anomaly in which a value is dequeued too often.

@@ -5,9 +5,9 @@ use super::witness::{Plot, Scene, Witness};
 use crate::event::Function;
 use crate::event::Value;
 use crate::finding::Anomaly;
+use crate::histories::prose::{LabelledOperations, began, end, enumerate, shorten};
 use crate::ledger::{Datum, Ledger};
 use crate::operation::Operation;
-use crate::prose::{LabelledOperations, began, end, enumerate, shorten};
 
 /// A violation: the earliest prefix of the history without a valid order, and the fewest of its
 /// operations that have none either.

@@ -11,10 +11,10 @@
 use hashbrown::HashMap;
 
 use crate::finding::Anomaly;
+use crate::histories::prose::{LabelledOperations, began, end, shorten};
 use crate::ledger::{Datum, Entry, Ledger};
 use crate::model::{Model, Shown};
 use crate::operation::Operation;
-use crate::prose::{LabelledOperations, began, end, shorten};
 use crate::search::Interval;
 
 /// Returns the anomaly of the first completed operation that returns a value without an origin.

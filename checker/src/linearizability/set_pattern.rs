@@ -14,8 +14,8 @@
 
 use crate::event::{Function, Value};
 use crate::finding::Anomaly;
+use crate::histories::prose::LabelledOperations;
 use crate::operation::Operation;
-use crate::prose::LabelledOperations;
 
 /// A read, with the elements of the witness that it returned.
 struct Sight<'h> {

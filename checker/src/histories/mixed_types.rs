@@ -7,9 +7,9 @@
 use hashbrown::HashSet;
 
 use crate::event::Function;
+use crate::histories::prose::abbreviate;
 use crate::history::History;
 use crate::ledger::{Datum, Entry, Ledger, Text, Words};
-use crate::prose::abbreviate;
 
 /// The key that a value belongs to. `None` for transactions, whose keys are not told apart.
 type Scope = Option<Text>;

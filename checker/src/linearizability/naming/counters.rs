@@ -3,9 +3,9 @@
 //! If no amount was negative, a few of the adds before a read prove that it is too low: the largest
 //! ones, until their sum exceeds what the read returned.
 
-use crate::explanation::{Explained, Witness};
 use crate::finding::Anomaly;
 use crate::ledger::{Entry, Ledger};
+use crate::linearizability::explanation::{Explained, Witness};
 use crate::model::{Counter, counter};
 use crate::search::Interval;
 

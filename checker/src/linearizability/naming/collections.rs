@@ -11,8 +11,8 @@
 //! Source: Bouajjani et al., ICALP 2015, §4 (bad patterns of queues); Jepsen's locks and queues.
 
 use crate::event::Function;
-use crate::explanation::{Explained, Witness};
 use crate::finding::Anomaly;
+use crate::linearizability::explanation::{Explained, Witness};
 use crate::model::{Lock, Queue, lock, queue};
 use crate::operation::Operation;
 

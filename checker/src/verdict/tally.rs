@@ -2,8 +2,8 @@
 //! order.
 
 use crate::finding::{Anomaly, Finding, Verdict};
+use crate::histories::prose::{count, of_key};
 use crate::keyspace::Keyspace;
-use crate::prose::{count, of_key};
 
 /// A summary names at most this many keys, and counts the others.
 const KEYS_NAMED: usize = 3;

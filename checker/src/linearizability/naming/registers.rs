@@ -19,9 +19,9 @@ use hashbrown::HashMap;
 
 use crate::event::Function;
 use crate::finding::Anomaly;
+use crate::histories::prose::{LabelledOperations, shorten};
 use crate::ledger::{Datum, Ledger};
 use crate::model::{Model, Register, register::Call};
-use crate::prose::{LabelledOperations, shorten};
 use crate::search::Interval;
 
 type Seen<'i> = &'i Interval<Call>;

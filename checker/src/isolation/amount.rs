@@ -43,7 +43,7 @@ impl FromStr for Amount {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Amount, Self::Err> {
-        let units = crate::number::canonical(text).and_then(|text| {
+        let units = crate::histories::number::canonical(text).and_then(|text| {
             let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
             (fraction.len() <= PLACES)
                 .then(|| format!("{whole}{fraction:0<PLACES$}").parse().ok())?
@@ -56,7 +56,10 @@ impl FromStr for Amount {
 
 impl Display for Amount {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.write_str(&crate::number::canonical(&format!("{}e-{PLACES}", self.0)).ok_or(fmt::Error)?)
+        f.write_str(
+            &crate::histories::number::canonical(&format!("{}e-{PLACES}", self.0))
+                .ok_or(fmt::Error)?,
+        )
     }
 }
 

@@ -8,10 +8,10 @@
 //! without a name comes with a report of how far its best order gets.
 
 use crate::finding::Anomaly;
+use crate::histories::prose::{LabelledOperations, enumerate};
 use crate::ledger::{Entry, Ledger};
 use crate::model::Model;
 use crate::operation::Operation;
-use crate::prose::{LabelledOperations, enumerate};
 use crate::search::{Budget, Found, Interval, Meter, Stuck, metered, observed};
 use crate::shrink;
 

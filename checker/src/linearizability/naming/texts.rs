@@ -10,9 +10,9 @@
 //! Source: Kingsbury and Alvaro, "Elle", VLDB 2020, §6 (incompatible orders, duplicates).
 
 use crate::event::Function;
-use crate::explanation::{Explained, Witness};
 use crate::finding::Anomaly;
 use crate::ledger::Datum;
+use crate::linearizability::explanation::{Explained, Witness};
 use crate::model::{KeyValue, key_value};
 use crate::operation::Operation;
 

@@ -3,8 +3,8 @@
 //! They are one key to Redis and two to a Clojure map. The history does not say which, and either guess
 //! can give a wrong verdict.
 
+use crate::histories::prose::abbreviate;
 use crate::ledger::{Text, Words};
-use crate::prose::abbreviate;
 
 /// How each key was first written, indexed by the number of its name.
 #[derive(Default)]

@@ -10,9 +10,9 @@ use std::sync::OnceLock;
 
 use crate::event::{Event, FINAL, Function, Kind, Note, Process, Value};
 use crate::fault::{self, FaultWindow};
+use crate::histories::pairing::Pairing;
 use crate::ledger::{Datum, Entry, Ledger, Text};
 use crate::operation::{Operation, Outcome};
-use crate::pairing::Pairing;
 
 /// All events of a run in real-time order. Well-formed by construction: every process is
 /// single-threaded, times never decrease, and a completion answers the invocation before it.
