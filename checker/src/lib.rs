@@ -78,7 +78,7 @@ pub use keyspace::Keyspace;
 pub use level::{ClientOrder, Isolation, Level};
 pub use linearizability::{model, pbs, search, zones};
 pub use operation::{Operation, Outcome};
-pub use orders::promises::Promise as SessionPromise;
+pub use orders::sessions::promises::Promise as SessionPromise;
 pub use panel::{check_all, for_history, usual_promise};
 pub use promise::Promise;
 pub use search::Budget;

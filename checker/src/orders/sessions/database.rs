@@ -22,8 +22,8 @@
 //! Source: Terry et al., 1994, §3 (the database of a server, and what it must contain).
 
 use crate::orders::clocks::{Halted, NOWHERE, Pool, Visitor, readers};
-use crate::orders::promises::Promise;
 use crate::orders::registers::{Registers, Source};
+use crate::orders::sessions::promises::Promise;
 use crate::search::Budget;
 
 /// Visits each read whose source is known, with the clocks of its database and of its source, and

@@ -18,10 +18,10 @@
 
 use crate::orders::clocks::Halted;
 use crate::orders::graph::Graph;
-use crate::orders::promises::Promise;
 use crate::orders::registers::{Registers, Source};
+use crate::orders::sessions::promises::Promise;
+use crate::orders::sessions::suspects::Suspects;
 use crate::orders::sorting::Cycle;
-use crate::orders::suspects::Suspects;
 use crate::search::Budget;
 
 /// Returns only the edges for real time. The number of an auxiliary node is that of its write plus

@@ -14,8 +14,8 @@ use std::collections::BinaryHeap;
 
 use hashbrown::HashMap;
 
-use crate::orders::promises::Promise;
 use crate::orders::registers::{Registers, Source};
+use crate::orders::sessions::promises::Promise;
 
 /// One guarantee in the chain: a session did `first` before `second`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

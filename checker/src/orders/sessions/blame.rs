@@ -9,12 +9,12 @@ use hashbrown::HashMap;
 
 use crate::finding::Anomaly;
 use crate::histories::prose::enumerate;
-use crate::orders::arrows::{Arrow, Arrows, Fault, Ground};
 use crate::orders::patterns::cyclic_co;
-use crate::orders::promises::Promise;
 use crate::orders::registers::{Registers, Source};
+use crate::orders::sessions::arrows::{Arrow, Arrows, Fault, Ground};
+use crate::orders::sessions::promises::Promise;
+use crate::orders::sessions::way::{Link, way, way_to_write};
 use crate::orders::telling::{self, Telling};
-use crate::orders::way::{Link, way, way_to_write};
 
 /// At most this many anomalies of each name are explained.
 const EXPLAINED: usize = 8;

@@ -36,14 +36,14 @@
 //! Source: Terry et al., 1994; Brzeziński, Sobaniec and Wawrzyniak, 2004.
 
 use crate::finding::Anomaly;
-use crate::orders::arrows::{Arrows, Within};
-use crate::orders::blame::Blame;
 use crate::orders::clocks::Halted;
-use crate::orders::promises::Promise;
 use crate::orders::registers::Registers;
-use crate::orders::scene::Scene;
+use crate::orders::sessions::arrows::{Arrows, Within};
+use crate::orders::sessions::blame::Blame;
+use crate::orders::sessions::promises::Promise;
+use crate::orders::sessions::scene::Scene;
+use crate::orders::sessions::suspects::Suspects;
 use crate::orders::sorting::{Cycle, causal_order};
-use crate::orders::suspects::Suspects;
 use crate::search::Budget;
 
 /// Returns the broken guarantees, the first violation for each key. Each guarantee is reported

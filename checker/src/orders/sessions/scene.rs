@@ -18,8 +18,8 @@
 use crate::orders::causality::{Met, met};
 use crate::orders::clocks::Halted;
 use crate::orders::registers::{Registers, Source};
+use crate::orders::sessions::suspects::Suspects;
 use crate::orders::stretches::Stretches;
-use crate::orders::suspects::Suspects;
 use crate::search::Budget;
 
 /// The part of a store in which guarantees may have been broken.

@@ -14,7 +14,7 @@
 //! `"harness stall ms"` is the longest time for which the harness itself did not run.
 //!
 //! Promises must hold on slow machines too. So this changes no verdict, except that of
-//! [`Availability`](super::Availability) about requests without an answer. It helps to interpret
+//! [`Availability`](crate::Availability) about requests without an answer. It helps to interpret
 //! delays and outages in a report. It does not say what made the machine slow, which can be the
 //! store itself.
 

@@ -5,10 +5,10 @@
 //! of all keys together have no cycle, every guarantee holds. If the writes of a key have no valid
 //! order, they lie on such a cycle. Real time adds more edges if it counts.
 
-use crate::orders::arrows::real_time;
 use crate::orders::causality::Overwrite;
 use crate::orders::graph::Graph;
 use crate::orders::registers::Registers;
+use crate::orders::sessions::arrows::real_time;
 use crate::orders::stretches::Stretches;
 
 /// The steps that can be part of a violation.

@@ -13,10 +13,10 @@ use crate::finding::{Checker, Finding};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::orders::patterns::thin_air_reads;
-use crate::orders::promises::Promise;
 use crate::orders::registers::Registers;
 use crate::orders::ruling::Ruling;
-use crate::orders::versions;
+use crate::orders::sessions::promises::Promise;
+use crate::orders::sessions::versions;
 use crate::search::Budget;
 
 /// Checks the session guarantees.

@@ -6,11 +6,11 @@
 //! had returned. A write is also newer than everything its server held when it accepted the write.
 //! So the reads of that write only add edges from what their servers held besides.
 
-use crate::orders::arrows::{Arrow, Arrows, Ground, Within};
 use crate::orders::clocks::{Halted, Visitor};
-use crate::orders::database;
-use crate::orders::promises::Promise;
 use crate::orders::registers::Source;
+use crate::orders::sessions::arrows::{Arrow, Arrows, Ground, Within};
+use crate::orders::sessions::database;
+use crate::orders::sessions::promises::Promise;
 use crate::orders::writers::Writers;
 
 impl Arrows<'_, '_> {

@@ -1,6 +1,6 @@
 //! Checks that the cluster recovered by itself after the last fault.
 //!
-//! [`Quiescence`](super::Quiescence) leaves a run undecided whose replicas never came to rest. For a store that
+//! [`Quiescence`](crate::Quiescence) leaves a run undecided whose replicas never came to rest. For a store that
 //! promises to recover within the time that the run waits, that is a violation, even if all copies are equal. So is a
 //! node that refuses a key although the cluster is at rest, which the nemesis records like this:
 //!
