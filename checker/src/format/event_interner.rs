@@ -5,10 +5,10 @@
 
 use std::borrow::Cow;
 
-use super::edn::Said;
-use super::recent::Recent;
-use super::scan::Scan;
-use super::usual::{DEEPEST, FastEvent, Member, Plain, Syntax};
+use crate::format::recent::Recent;
+use crate::format::syntax::Said;
+use crate::format::text::scan::Scan;
+use crate::format::usual::{DEEPEST, FastEvent, Member, Plain, Syntax};
 use crate::histories::pairing::Line;
 use crate::ledger::{Aside, Datum, Words};
 

@@ -9,13 +9,13 @@
 
 use std::collections::BTreeSet;
 
-use super::Order;
-use super::edn::Said;
-use super::event_interner::EventInterner;
-use super::tuples::{Independent, Tuples};
-use super::usual::{FastEvent, Field, Syntax};
 use crate::event::{Event, Function, Kind, Process, Value};
 use crate::fault;
+use crate::format::event_interner::EventInterner;
+use crate::format::options::Order;
+use crate::format::syntax::Said;
+use crate::format::tuples::{Independent, Tuples};
+use crate::format::usual::{FastEvent, Field, Syntax};
 use crate::histories::pairing::{Line, Pairing, UNTIMED};
 use crate::history::{History, HistoryError};
 

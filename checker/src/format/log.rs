@@ -17,10 +17,11 @@ use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read};
 use std::ops::Bound;
 
-use super::edn::{Form, Said, first_form, forms, kind_of, written};
-use super::history_importer::HistoryImporter;
-use super::{EVENT_BYTES_MAX, Independent, NOT_UTF8, too_long};
 use crate::event::{Kind, Process};
+use crate::format::history_importer::HistoryImporter;
+use crate::format::syntax::{Form, Said, first_form, forms, kind_of, written};
+use crate::format::text::limits::{EVENT_BYTES_MAX, NOT_UTF8, too_long};
+use crate::format::tuples::Independent;
 use crate::history::{History, HistoryError};
 
 /// The first byte of an escape sequence.

@@ -20,9 +20,9 @@ use std::mem;
 
 use hashbrown::HashMap;
 
-use super::edn::{Form, Said, written};
-use super::usual::{FastEvent, Plain, Syntax};
 use crate::event::{FINAL, Function, Kind, Process};
+use crate::format::syntax::{Form, Said, written};
+use crate::format::usual::{FastEvent, Plain, Syntax};
 
 /// Whether the values of clients are `[key value]` tuples.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -217,7 +217,7 @@ mod tests {
             f: f.into(),
             key: None,
             key_literal: None,
-            value: super::super::edn::forms(value).expect("EDN").remove(0),
+            value: crate::format::syntax::forms(value).expect("EDN").remove(0),
             node: None,
             version: None,
             error: None,

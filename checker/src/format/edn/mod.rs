@@ -7,29 +7,24 @@
 
 #[cfg(test)]
 mod agreement;
-mod atom;
-mod event;
-mod form;
-mod lexer;
 mod quick;
 mod subhistory;
 mod write;
 
 use std::io::Read;
 
-pub(crate) use event::{Fields, Said, kind, kind_of, process, time, written};
-pub(crate) use form::Form;
-pub(crate) use lexer::Fault;
 pub use subhistory::write_subhistory;
 pub use write::{Keys, write_edn};
 
-use lexer::{Lexer, Shape, Token};
 use quick::Edn;
 
-use super::history_importer::HistoryImporter;
-use super::parts::{PART, Parts};
-use super::scan::Scan;
-use super::{Independent, Order};
+use crate::format::history_importer::HistoryImporter;
+use crate::format::options::Order;
+use crate::format::syntax::lexer::{Lexer, Shape, Token};
+use crate::format::syntax::{Fault, Said};
+use crate::format::text::parts::{PART, Parts};
+use crate::format::text::scan::Scan;
+use crate::format::tuples::Independent;
 use crate::history::{History, HistoryError};
 
 /// Parses a history in EDN.
@@ -42,24 +37,6 @@ pub(crate) fn read(
     let mut importer = HistoryImporter::new(independent).ordered_by(order);
     while source.tell(&mut importer)? {}
     importer.finish()
-}
-
-/// Parses every form of `text`; `None` if it is not valid EDN.
-pub(crate) fn forms(text: &str) -> Option<Vec<Form<'_>>> {
-    let mut lexer = Lexer::new(text.as_bytes(), 0, true);
-    let mut forms = Vec::new();
-    while lexer.peek().ok()? != Token::End {
-        forms.push(Form::read(&mut lexer).ok()?);
-    }
-    Some(forms)
-}
-
-/// Parses the first form of `text` and returns it with the text that follows; `None` if there is no
-/// valid form.
-pub(crate) fn first_form(text: &str) -> Option<(Form<'_>, &str)> {
-    let mut lexer = Lexer::new(text.as_bytes(), 0, true);
-    let form = Form::read(&mut lexer).ok()?;
-    Some((form, text.get(lexer.at..)?.trim()))
 }
 
 /// A file, and the state of the bracket around its events.

@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use crate::event::{Kind, Process};
-use crate::format::edn::{Form, Said};
 use crate::format::history_importer::HistoryImporter;
+use crate::format::syntax::{Form, Said};
 use crate::history::HistoryError;
 
 /// The client of an operation, with the times of its invocation and completion.

@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use super::form::{parse_exact, with_exact_numbers};
 use crate::format::edn;
-use crate::format::edn::{Fields, Form, Said};
+use crate::format::syntax::{Fields, Form, Said};
 
 /// The fields of an event; unknown ones are ignored.
 #[derive(Deserialize)]
@@ -43,15 +43,15 @@ pub(in crate::format) fn said(text: &[u8], line: usize) -> Result<Said<'_>, (usi
 }
 
 fn convert(raw: Raw<'_>, line: usize) -> Result<Said<'_>, (usize, String)> {
-    let fields = || -> Result<Said<'_>, edn::Fault> {
+    let fields = || -> Result<Said<'_>, syntax::Fault> {
         let Raw { time, process, client, kind, f, key, value, node, version, error, is_final } =
             raw;
         let is_said = |form: &Form<'_>| *form != Form::Nil;
         let process = if is_said(&process) { process } else { client };
         let fields = Fields {
-            time: edn::time(&time, 0)?,
-            process: is_said(&process).then(|| edn::process(&process, 0)).transpose()?,
-            kind: is_said(&kind).then(|| edn::kind(&kind, 0)).transpose()?,
+            time: syntax::time(&time, 0)?,
+            process: is_said(&process).then(|| syntax::process(&process, 0)).transpose()?,
+            kind: is_said(&kind).then(|| syntax::kind(&kind, 0)).transpose()?,
             f,
             key,
             value,
@@ -64,7 +64,7 @@ fn convert(raw: Raw<'_>, line: usize) -> Result<Said<'_>, (usize, String)> {
     };
     // In EDN, names begin with a colon.
     let told =
-        |fault: edn::Fault| fault.message.unwrap_or_default().replace("without :", "without ");
+        |fault: syntax::Fault| fault.message.unwrap_or_default().replace("without :", "without ");
     let said = fields().map_err(|fault| (0, told(fault)))?;
     Ok(Said { line, ..said })
 }

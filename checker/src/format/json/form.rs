@@ -6,8 +6,8 @@ use std::fmt;
 use serde::de::{Deserialize, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
 use super::objects::string_length;
-use crate::format::NOT_UTF8;
-use crate::format::edn::Form;
+use crate::format::syntax::Form;
+use crate::format::text::limits::NOT_UTF8;
 use crate::histories::number::may_round;
 
 impl<'de: 't, 't> Deserialize<'de> for Form<'t> {

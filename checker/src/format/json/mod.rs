@@ -17,17 +17,19 @@ mod event;
 mod form;
 mod objects;
 mod porcupine;
+pub(super) mod quick;
 mod spans;
 
 use std::io::Read;
 
 pub(super) use self::event::said;
 use self::objects::Objects;
-use super::history_importer::HistoryImporter;
-use super::jsonl::quick::{self, Json};
-use super::scan::Scan;
-use super::{Independent, Order};
+use self::quick::Json;
 use crate::event::{Event, Function, Process, Value};
+use crate::format::history_importer::HistoryImporter;
+use crate::format::options::Order;
+use crate::format::text::scan::Scan;
+use crate::format::tuples::Independent;
 use crate::history::{History, HistoryError};
 
 /// The kind of objects in a file.

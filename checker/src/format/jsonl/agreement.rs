@@ -4,10 +4,10 @@ use proptest::prelude::*;
 use test_size::quick_or_full;
 
 use super::block::{Parsed, event as event_of, is_blank};
-use super::quick::{Json, line as line_of};
 use crate::event::Event;
 use crate::format::event_interner::EventInterner;
-use crate::format::scan::Scan;
+use crate::format::json::quick::{Json, line as line_of};
+use crate::format::text::scan::Scan;
 use crate::history::{History, HistoryError};
 use crate::ledger::Words;
 

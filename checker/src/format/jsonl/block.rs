@@ -5,12 +5,13 @@
 
 use serde::Deserialize;
 
-use super::quick::{self, Json};
 use crate::event::{Event, Function, Kind, Process, Value};
 use crate::format::event_interner::EventInterner;
 use crate::format::history_importer::note;
-use crate::format::scan::Scan;
-use crate::format::{NOT_UTF8, json};
+use crate::format::json;
+use crate::format::json::quick::{self, Json};
+use crate::format::text::limits::NOT_UTF8;
+use crate::format::text::scan::Scan;
 use crate::histories::pairing::{Line, UNTIMED};
 use crate::history::HistoryError;
 use crate::ledger::Words;

@@ -10,20 +10,19 @@
 //! and at most three rounds in memory. Lines are paired in order, so the first error of the file is
 //! the one reported.
 //!
-//! [`quick`] is the fast path for common lines. All others are parsed by `serde_json`, which alone
+//! `json::quick` is the fast path for common lines. All others are parsed by `serde_json`, which alone
 //! defines what an event is and reports errors.
 
 #[cfg(test)]
 mod agreement;
 mod block;
-pub(super) mod quick;
 
 use std::io::Read;
 
 use self::block::{Parsed, Said};
-use super::blocks::Blocks;
-use super::history_importer::cut_short;
 use crate::event::Event;
+use crate::format::history_importer::cut_short;
+use crate::format::text::blocks::Blocks;
 use crate::histories::pairing::{Line, Pairing, UNTIMED};
 use crate::history::{History, HistoryError};
 

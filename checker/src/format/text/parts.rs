@@ -7,38 +7,38 @@
 
 use std::io::Read;
 
-use super::{EVENT_BYTES_MAX, too_long};
+use crate::format::text::limits::{EVENT_BYTES_MAX, too_long};
 use crate::history::HistoryError;
 
 /// How much is read at a time, in bytes.
-pub(super) const PART: usize = 1 << 20;
+pub(crate) const PART: usize = 1 << 20;
 
 /// A file, read one part at a time.
-pub(super) struct Parts<R> {
+pub(crate) struct Parts<R> {
     reader: R,
-    pub(super) text: Vec<u8>,
+    pub(crate) text: Vec<u8>,
     /// How many bytes of the part were consumed.
-    pub(super) at: usize,
+    pub(crate) at: usize,
     /// Whether this is the last part of the file.
-    pub(super) is_last: bool,
-    pub(super) place: Place,
+    pub(crate) is_last: bool,
+    pub(crate) place: Place,
 }
 
 /// The position in the file, for error messages.
 #[derive(Clone, Copy)]
-pub(super) struct Place {
+pub(crate) struct Place {
     /// Bytes of the file before the part.
     before: usize,
     /// The offset in the part up to which lines were counted.
     counted: usize,
-    pub(super) line: usize,
+    pub(crate) line: usize,
     /// Offset in the file at which the line begins.
     line_begin: usize,
 }
 
 impl Place {
     /// Counts lines up to offset `at` in `part`.
-    pub(super) fn go_on(&mut self, part: &[u8], at: usize) {
+    pub(crate) fn go_on(&mut self, part: &[u8], at: usize) {
         let passed = &part[self.counted..at];
         if let Some(last) = memchr::memrchr(b'\n', passed) {
             self.line += memchr::memchr_iter(b'\n', passed).count();
@@ -49,13 +49,13 @@ impl Place {
 }
 
 impl<R: Read> Parts<R> {
-    pub(super) fn new(reader: R) -> Parts<R> {
+    pub(crate) fn new(reader: R) -> Parts<R> {
         let place = Place { before: 0, counted: 0, line: 1, line_begin: 0 };
         Parts { reader, text: Vec::new(), at: 0, is_last: false, place }
     }
 
     /// Drops the consumed bytes, and reads three times as many as are left, but at least [`PART`].
-    pub(super) fn fill(&mut self) -> Result<(), HistoryError> {
+    pub(crate) fn fill(&mut self) -> Result<(), HistoryError> {
         self.place.go_on(&self.text, self.at);
         self.text.drain(..self.at);
         self.place.before += self.at;
@@ -76,7 +76,7 @@ impl<R: Read> Parts<R> {
     ///
     /// *Errors* if more events follow, because then a bracket or a quote is missing. They are
     /// recognised by the field `name`, which each event has once.
-    pub(super) fn cut(&mut self, begin: usize, name: &[u8]) -> Result<usize, HistoryError> {
+    pub(crate) fn cut(&mut self, begin: usize, name: &[u8]) -> Result<usize, HistoryError> {
         if memchr::memmem::find_iter(&self.text[begin..], name).count() > 1 {
             let message = "an event that never ends: a bracket or a quote is missing".to_owned();
             return Err(self.mistake(begin, message));
@@ -86,7 +86,7 @@ impl<R: Read> Parts<R> {
     }
 
     /// Returns the error for a mistake at this offset of the part.
-    pub(super) fn mistake(&self, at: usize, message: String) -> HistoryError {
+    pub(crate) fn mistake(&self, at: usize, message: String) -> HistoryError {
         let mut place = self.place;
         let at = at.clamp(place.counted, self.text.len());
         place.go_on(&self.text, at);

@@ -6,14 +6,14 @@
 
 use std::io::{self, Read};
 
-use super::{EVENT_BYTES_MAX, too_long};
+use crate::format::text::limits::{EVENT_BYTES_MAX, too_long};
 
 /// Approximate size of a block in bytes: parsed within a millisecond, and small enough to stay in a
 /// cache.
 const SIZE: usize = 1 << 19;
 
 /// The blocks of a file, in order.
-pub(super) struct Blocks<R> {
+pub(crate) struct Blocks<R> {
     reader: R,
     /// The bytes after the last line end, which begin the next block.
     rest: Vec<u8>,
@@ -26,12 +26,12 @@ pub(super) struct Blocks<R> {
 }
 
 impl<R: Read> Blocks<R> {
-    pub(super) fn new(reader: R) -> Blocks<R> {
+    pub(crate) fn new(reader: R) -> Blocks<R> {
         Blocks { reader, rest: Vec::new(), done: Vec::new(), ended: false, failed: None }
     }
 
     /// Returns the next blocks, at most `most`; none at the end of the file or after an error.
-    pub(super) fn take(&mut self, most: usize) -> Vec<Vec<u8>> {
+    pub(crate) fn take(&mut self, most: usize) -> Vec<Vec<u8>> {
         // Long lines make fewer blocks, so that their memory is not multiplied by the number of threads.
         let (mut blocks, mut bytes) = (Vec::new(), 0);
         while blocks.len() < most
@@ -45,12 +45,12 @@ impl<R: Read> Blocks<R> {
     }
 
     /// Returns the buffers of finished blocks for reuse.
-    pub(super) fn give_back(&mut self, blocks: Vec<Vec<u8>>) {
+    pub(crate) fn give_back(&mut self, blocks: Vec<Vec<u8>>) {
         self.done.extend(blocks);
     }
 
     /// Returns the error that ended reading before the end of the file, if any.
-    pub(super) fn failure(&mut self) -> Option<io::Error> {
+    pub(crate) fn failure(&mut self) -> Option<io::Error> {
         self.failed.take()
     }
 

@@ -1,36 +1,12 @@
-//! Parses EDN forms without members: names, numbers, and the content of strings.
-//!
-//! Whole numbers of up to 64 bits become integers. All other numbers get their canonical spelling.
+//! Decodes the content of EDN strings: UTF-8 and escape sequences.
 
 use std::borrow::Cow;
 
-use super::form::Form;
 use super::lexer::Fault;
-use crate::format::NOT_UTF8;
+use crate::format::text::limits::NOT_UTF8;
 
-/// Parses an atom; `begin` is its offset in the text.
-pub(super) fn atom(text: &[u8], begin: usize) -> Result<Form<'_>, Fault> {
-    match text {
-        b"nil" => return Ok(Form::Nil),
-        b"true" => return Ok(Form::Bool(true)),
-        b"false" => return Ok(Form::Bool(false)),
-        _ => {}
-    }
-    let text = utf8(text, begin)?;
-    let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
-    if unsigned.starts_with(|first: char| first.is_ascii_digit()) {
-        return Form::number(text)
-            .ok_or_else(|| Fault::wrong(begin, format!("not a number: {text}")));
-    }
-    Ok(match text.strip_prefix(':') {
-        Some("") => return Err(Fault::wrong(begin, "a keyword without a name")),
-        Some(_) => Form::Keyword(text.into()),
-        None if matches!(text, "##NaN" | "##Inf" | "##-Inf") => Form::Number(text.into()),
-        None => Form::Text(text.into()),
-    })
-}
-
-fn utf8(text: &[u8], begin: usize) -> Result<&str, Fault> {
+/// Decodes `text`, which starts at offset `begin`.
+pub(super) fn utf8(text: &[u8], begin: usize) -> Result<&str, Fault> {
     std::str::from_utf8(text).map_err(|error| Fault::wrong(begin + error.valid_up_to(), NOT_UTF8))
 }
 

@@ -2,10 +2,10 @@
 //! allocation.
 //!
 //! Invariant: the result is the same as that of `serde_json`, or `None`, and then `serde_json`
-//! parses the line. The property tests of `agreement` compare the two.
+//! parses the line. The property tests of `jsonl::agreement` compare the two.
 
 use crate::event::Kind;
-use crate::format::scan::Scan;
+use crate::format::text::scan::Scan;
 use crate::format::usual::{FastEvent, Field, Member, Plain, Seen, Syntax};
 
 /// The names of the known fields; others are skipped.
@@ -55,7 +55,7 @@ impl Syntax for Json {
 
 /// Parses the next line, or returns `None` if it needs the slow path.
 #[inline]
-pub(super) fn line<'t>(scan: &mut Scan<'t>) -> Option<FastEvent<'t>> {
+pub(in crate::format) fn line<'t>(scan: &mut Scan<'t>) -> Option<FastEvent<'t>> {
     let usual = event(scan)?;
     scan.line_end()?;
     usual.seen.has(&[Field::Time]).then_some(usual)

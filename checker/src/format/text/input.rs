@@ -20,16 +20,16 @@ use flate2::read::MultiGzDecoder;
 const HEAD: usize = 1 << 16;
 
 /// A file as plain text.
-pub(super) struct Input<'r> {
+pub(crate) struct Input<'r> {
     /// The first bytes, which were already read from `rest`.
-    pub(super) head: Vec<u8>,
+    pub(crate) head: Vec<u8>,
     rest: Box<dyn Read + 'r>,
     is_cut: Rc<Cell<bool>>,
 }
 
 impl<'r> Input<'r> {
     /// Reads the first bytes of a file and adds the readers it needs.
-    pub(super) fn open(reader: impl Read + 'r) -> io::Result<Input<'r>> {
+    pub(crate) fn open(reader: impl Read + 'r) -> io::Result<Input<'r>> {
         let mut input =
             Input { head: Vec::new(), rest: Box::new(reader), is_cut: Rc::new(Cell::new(false)) };
         input.look()?;
@@ -42,13 +42,13 @@ impl<'r> Input<'r> {
     }
 
     /// Returns a reader for the whole text.
-    pub(super) fn into_reader(self) -> impl Read + 'r {
+    pub(crate) fn into_reader(self) -> impl Read + 'r {
         Cursor::new(self.head).chain(self.rest)
     }
 
     /// Returns a flag that is set while the text is read, if the compressed file turns out to be
     /// truncated.
-    pub(super) fn cut(&self) -> Rc<Cell<bool>> {
+    pub(crate) fn cut(&self) -> Rc<Cell<bool>> {
         Rc::clone(&self.is_cut)
     }
 

@@ -22,29 +22,29 @@ const POWERS: [i64; 9] = [1, 10, 100, 1_000, 10_000, 100_000, 1_000_000, 10_000_
 
 /// A position in a text.
 #[derive(Clone, Copy)]
-pub(super) struct Scan<'t> {
+pub(crate) struct Scan<'t> {
     rest: &'t [u8],
 }
 
 impl<'t> Scan<'t> {
-    pub(super) fn new(text: &'t [u8]) -> Scan<'t> {
+    pub(crate) fn new(text: &'t [u8]) -> Scan<'t> {
         Scan { rest: text }
     }
 
     /// Returns the text that is not consumed yet.
-    pub(super) fn rest(&self) -> &'t [u8] {
+    pub(crate) fn rest(&self) -> &'t [u8] {
         self.rest
     }
 
     /// Returns the text between this position and `later` in the same text.
     #[inline]
-    pub(super) fn until(&self, later: &Scan<'t>) -> &'t [u8] {
+    pub(crate) fn until(&self, later: &Scan<'t>) -> &'t [u8] {
         &self.rest[..self.rest.len() - later.rest.len()]
     }
 
     /// Consumes `length` bytes.
     #[inline]
-    pub(super) fn cut(&mut self, length: usize) -> Option<&'t [u8]> {
+    pub(crate) fn cut(&mut self, length: usize) -> Option<&'t [u8]> {
         let (cut, rest) = self.rest.split_at_checked(length)?;
         self.rest = rest;
         Some(cut)
@@ -52,7 +52,7 @@ impl<'t> Scan<'t> {
 
     /// Returns the next byte that is no space, without consuming it.
     #[inline]
-    pub(super) fn peek(&mut self) -> Option<u8> {
+    pub(crate) fn peek(&mut self) -> Option<u8> {
         let next = *self.rest.first()?;
         if next > b' ' { Some(next) } else { self.behind_spaces() }
     }
@@ -66,7 +66,7 @@ impl<'t> Scan<'t> {
 
     /// Consumes the next byte that is no space.
     #[inline]
-    pub(super) fn byte(&mut self) -> Option<u8> {
+    pub(crate) fn byte(&mut self) -> Option<u8> {
         let byte = self.peek()?;
         self.rest = &self.rest[1..];
         Some(byte)
@@ -74,7 +74,7 @@ impl<'t> Scan<'t> {
 
     /// Consumes `byte`, which must be the next byte that is no space.
     #[inline]
-    pub(super) fn expect(&mut self, byte: u8) -> Option<()> {
+    pub(crate) fn expect(&mut self, byte: u8) -> Option<()> {
         (self.byte()? == byte).then_some(())
     }
 
@@ -83,7 +83,7 @@ impl<'t> Scan<'t> {
     /// This is faster than finding the end of a string and comparing it, because the processor
     /// predicts the match and continues while it still compares.
     #[inline]
-    pub(super) fn takes<const N: usize>(&mut self, word: &[u8; N]) -> bool {
+    pub(crate) fn takes<const N: usize>(&mut self, word: &[u8; N]) -> bool {
         let found = self.rest.first_chunk() == Some(word);
         if found {
             self.rest = &self.rest[N..];
@@ -93,13 +93,13 @@ impl<'t> Scan<'t> {
 
     /// Consumes the end of the line, or of the text.
     #[inline]
-    pub(super) fn line_end(&mut self) -> Option<()> {
+    pub(crate) fn line_end(&mut self) -> Option<()> {
         if self.takes(b"\n") || self.peek().is_none() { Some(()) } else { self.expect(b'\n') }
     }
 
     /// Consumes a string without escapes, and returns its content.
     #[inline]
-    pub(super) fn string(&mut self) -> Option<&'t [u8]> {
+    pub(crate) fn string(&mut self) -> Option<&'t [u8]> {
         self.expect(b'"')?;
         let string = self.cut(plain_length(self.rest))?;
         self.takes(b"\"").then_some(string)
@@ -107,14 +107,14 @@ impl<'t> Scan<'t> {
 
     /// Consumes a non-negative integer that fits into `T`.
     #[inline]
-    pub(super) fn natural<T: TryFrom<i64>>(&mut self) -> Option<T> {
+    pub(crate) fn natural<T: TryFrom<i64>>(&mut self) -> Option<T> {
         self.integer()?.try_into().ok()
     }
 
     /// Consumes an integer of at most eighteen digits, which always fits. The caller must check
     /// that the next byte does not continue the number.
     #[inline]
-    pub(super) fn integer(&mut self) -> Option<i64> {
+    pub(crate) fn integer(&mut self) -> Option<i64> {
         if self.peek()? == b'-' {
             self.rest = &self.rest[1..];
             // `-0` is a float in JSON, not an integer.

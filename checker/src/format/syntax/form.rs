@@ -8,8 +8,8 @@
 use std::borrow::Cow;
 use std::fmt::{self, Display, Formatter};
 
-use super::atom::{atom, unescaped};
 use super::lexer::{DEEPEST, Fault, Lexer, Shape, Token, too_deep, unexpected};
+use super::string::{unescaped, utf8};
 use crate::event::{Note, Value};
 use crate::format::recent::Recent;
 use crate::ledger::{Datum, Words};
@@ -37,7 +37,7 @@ pub(crate) enum Form<'t> {
 
 impl<'t> Form<'t> {
     /// Parses the next form.
-    pub(super) fn read(lexer: &mut Lexer<'t>) -> Result<Form<'t>, Fault> {
+    pub(crate) fn read(lexer: &mut Lexer<'t>) -> Result<Form<'t>, Fault> {
         let begin = lexer.place();
         match member(lexer, DEEPEST)? {
             Member::Form(form) => Ok(form),
@@ -246,6 +246,28 @@ fn member<'t>(lexer: &mut Lexer<'t>, depth: usize) -> Result<Member<'t>, Fault> 
             _ => form,
         }));
     }
+}
+
+/// Parses an atom; `begin` is its offset in the text.
+fn atom(text: &[u8], begin: usize) -> Result<Form<'_>, Fault> {
+    match text {
+        b"nil" => return Ok(Form::Nil),
+        b"true" => return Ok(Form::Bool(true)),
+        b"false" => return Ok(Form::Bool(false)),
+        _ => {}
+    }
+    let text = utf8(text, begin)?;
+    let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
+    if unsigned.starts_with(|first: char| first.is_ascii_digit()) {
+        return Form::number(text)
+            .ok_or_else(|| Fault::wrong(begin, format!("not a number: {text}")));
+    }
+    Ok(match text.strip_prefix(':') {
+        Some("") => return Err(Fault::wrong(begin, "a keyword without a name")),
+        Some(_) => Form::Keyword(text.into()),
+        None if matches!(text, "##NaN" | "##Inf" | "##-Inf") => Form::Number(text.into()),
+        None => Form::Text(text.into()),
+    })
 }
 
 fn collection<'t>(

@@ -10,7 +10,7 @@ use std::borrow::Cow;
 
 /// The deepest nesting of forms that is accepted: more than any history has, and too little to
 /// overflow the stack.
-pub(super) const DEEPEST: usize = 128;
+pub(crate) const DEEPEST: usize = 128;
 
 /// Why parsing failed.
 #[derive(Debug)]
@@ -22,18 +22,18 @@ pub(crate) struct Fault {
 }
 
 impl Fault {
-    pub(super) fn unfinished(at: usize) -> Fault {
+    pub(crate) fn unfinished(at: usize) -> Fault {
         Fault { at, message: None }
     }
 
-    pub(super) fn wrong(at: usize, message: impl Into<String>) -> Fault {
+    pub(crate) fn wrong(at: usize, message: impl Into<String>) -> Fault {
         Fault { at, message: Some(message.into()) }
     }
 }
 
 /// The kind of collection that a bracket opens.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Shape {
+pub(crate) enum Shape {
     /// A list or a vector; they are treated as equal.
     List,
     Set,
@@ -41,7 +41,7 @@ pub(super) enum Shape {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Token<'t> {
+pub(crate) enum Token<'t> {
     /// An opening bracket, with the byte that closes it.
     Open(Shape, u8),
     Close(u8),
@@ -58,21 +58,21 @@ pub(super) enum Token<'t> {
 
 /// A position in a text.
 #[derive(Clone, Copy)]
-pub(super) struct Lexer<'t> {
+pub(crate) struct Lexer<'t> {
     text: &'t [u8],
     /// The number of bytes consumed so far.
-    pub(super) at: usize,
+    pub(crate) at: usize,
     /// Whether the text is complete, so that nothing can follow it.
     whole: bool,
 }
 
 impl<'t> Lexer<'t> {
-    pub(super) fn new(text: &'t [u8], at: usize, whole: bool) -> Lexer<'t> {
+    pub(crate) fn new(text: &'t [u8], at: usize, whole: bool) -> Lexer<'t> {
         Lexer { text, at, whole }
     }
 
     /// Consumes the next token.
-    pub(super) fn next(&mut self) -> Result<Token<'t>, Fault> {
+    pub(crate) fn next(&mut self) -> Result<Token<'t>, Fault> {
         self.blanks();
         let Some(byte) = self.text.get(self.at) else { return Ok(Token::End) };
         let bracket = |shape, close| Ok(Token::Open(shape, close));
@@ -100,23 +100,23 @@ impl<'t> Lexer<'t> {
     }
 
     /// Skips blanks and returns where the next token begins.
-    pub(super) fn place(&mut self) -> usize {
+    pub(crate) fn place(&mut self) -> usize {
         self.blanks();
         self.at
     }
 
     /// Returns the next token without consuming it.
-    pub(super) fn peek(&self) -> Result<Token<'t>, Fault> {
+    pub(crate) fn peek(&self) -> Result<Token<'t>, Fault> {
         self.clone().next()
     }
 
     /// Returns the original text since `begin`.
-    pub(super) fn since(&self, begin: usize) -> Cow<'t, str> {
+    pub(crate) fn since(&self, begin: usize) -> Cow<'t, str> {
         String::from_utf8_lossy(&self.text[begin..self.at])
     }
 
     /// Skips the next form.
-    pub(super) fn skip(&mut self) -> Result<(), Fault> {
+    pub(crate) fn skip(&mut self) -> Result<(), Fault> {
         let begin = self.at;
         let (mut wanted, mut closers) = (1_usize, Vec::new());
         while wanted > 0 {
@@ -145,7 +145,7 @@ impl<'t> Lexer<'t> {
     }
 
     /// Returns `fault` as unfinished if it is in the last word of the text, which may be truncated.
-    pub(super) fn cut_short(&self, fault: Fault) -> Fault {
+    pub(crate) fn cut_short(&self, fault: Fault) -> Fault {
         let rest = self.text.get(fault.at..).unwrap_or_default();
         if rest.iter().any(|byte| ends_atom(*byte)) { fault } else { Fault::unfinished(fault.at) }
     }
@@ -211,11 +211,11 @@ impl<'t> Lexer<'t> {
     }
 }
 
-pub(super) fn unexpected(at: usize, found: u8) -> Fault {
+pub(crate) fn unexpected(at: usize, found: u8) -> Fault {
     Fault::wrong(at, format!("an unexpected {}", char::from(found)))
 }
 
-pub(super) fn too_deep(at: usize) -> Fault {
+pub(crate) fn too_deep(at: usize) -> Fault {
     Fault::wrong(at, format!("forms nested more than {DEEPEST} deep"))
 }
 
@@ -231,7 +231,7 @@ const ENDS: [bool; 256] = {
     table
 };
 
-pub(super) fn ends_atom(byte: u8) -> bool {
+pub(crate) fn ends_atom(byte: u8) -> bool {
     ENDS[usize::from(byte)]
 }
 

@@ -51,7 +51,7 @@ pub(crate) struct Fields<'t> {
 
 impl<'t> Said<'t> {
     /// Parses the fields after the opening brace, up to the closing one.
-    pub(super) fn read(lexer: &mut Lexer<'t>, begin: usize) -> Result<Said<'t>, Fault> {
+    pub(crate) fn read(lexer: &mut Lexer<'t>, begin: usize) -> Result<Said<'t>, Fault> {
         let mut fields = Fields::default();
         loop {
             let at = lexer.at;
