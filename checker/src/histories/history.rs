@@ -185,22 +185,22 @@ impl History {
     /// Iterates over all events in real-time order and builds each only when it is reached, to save
     /// memory.
     pub(crate) fn stream(&self) -> impl Iterator<Item = Event> + '_ {
-        let mut said = vec![Said::Nemesis(0); self.lines as usize];
+        let mut indexes = vec![EventIndex::Nemesis(0); self.lines as usize];
         for (number, line) in (0..).zip(&self.nemesis_lines) {
-            said[*line as usize] = Said::Nemesis(number);
+            indexes[*line as usize] = EventIndex::Nemesis(number);
         }
         for (number, entry) in (0..).zip(self.ledger.entries()) {
-            said[entry.invoked as usize] = Said::Invocation(number);
+            indexes[entry.invoked as usize] = EventIndex::Invocation(number);
             if entry.completed != Entry::NEVER {
-                said[entry.completed as usize] = Said::Completion(number);
+                indexes[entry.completed as usize] = EventIndex::Completion(number);
             }
         }
-        said.into_iter().map(|said| match said {
-            Said::Nemesis(number) => self.nemesis[number as usize].clone(),
-            Said::Invocation(number) => {
+        indexes.into_iter().map(|index| match index {
+            EventIndex::Nemesis(number) => self.nemesis[number as usize].clone(),
+            EventIndex::Invocation(number) => {
                 self.marked(number, invocation(&self.ledger.operation(number)))
             }
-            Said::Completion(number) => {
+            EventIndex::Completion(number) => {
                 let (operation, entry) = (self.ledger.operation(number), self.ledger.entry(number));
                 self.marked(number, self.completion(&operation, entry))
             }
@@ -281,7 +281,7 @@ impl History {
 
 /// The kind of event on a line, with its index in the nemesis events or in the ledger.
 #[derive(Clone, Copy)]
-enum Said {
+enum EventIndex {
     Nemesis(u32),
     Invocation(u32),
     Completion(u32),

@@ -1,8 +1,8 @@
 //! Parses histories in Jepsen's format: `history.edn`, with one map a line, or one vector of maps.
 //!
 //! ```text
-//! file -Source-> text, one part at a time -quick (fast path)-> HistoryImporter -> ledger
-//!                                         -Said (slow path)--> HistoryImporter
+//! file -Source-> text, one part at a time -quick (fast path)--> HistoryImporter -> ledger
+//!                                         -syntax (slow path)-> HistoryImporter
 //! ```
 
 #[cfg(test)]
@@ -21,7 +21,7 @@ use quick::Edn;
 use crate::format::history_importer::HistoryImporter;
 use crate::format::options::Order;
 use crate::format::syntax::lexer::{Lexer, Shape, Token};
-use crate::format::syntax::{Fault, Said};
+use crate::format::syntax::{Fault, ParsedEvent};
 use crate::format::text::parts::{PART, Parts};
 use crate::format::text::scan::Scan;
 use crate::format::tuples::Independent;
@@ -49,7 +49,7 @@ struct Source<R> {
 /// The result of one step through the text.
 #[expect(clippy::large_enum_variant, reason = "nearly every step is an event, and none is stored")]
 enum Step<'t> {
-    Event(Said<'t>),
+    Event(ParsedEvent<'t>),
     Enter(u8),
     Leave,
     End,
@@ -97,10 +97,10 @@ impl<R: Read> Source<R> {
                         Step::End => return Ok(false),
                         Step::Enter(close) => self.inside = Some(close),
                         Step::Leave => self.inside = None,
-                        Step::Event(mut said) => {
+                        Step::Event(mut event) => {
                             parts.at = lexer.at;
-                            said.line = parts.place.line;
-                            return importer.take(said).map(|()| true);
+                            event.line = parts.place.line;
+                            return importer.take(event).map(|()| true);
                         }
                     }
                     parts.at = lexer.at;
@@ -152,8 +152,9 @@ fn step<'t>(lexer: &mut Lexer<'t>, inside: Option<u8>) -> Result<(usize, Step<'t
             }
             Token::Tag(_) => named = true,
             Token::Open(Shape::Map, _) => {
-                let said = Said::read(lexer, begin).map_err(|fault| lexer.cut_short(fault))?;
-                return Ok((begin, Step::Event(said)));
+                let event =
+                    ParsedEvent::read(lexer, begin).map_err(|fault| lexer.cut_short(fault))?;
+                return Ok((begin, Step::Event(event)));
             }
             Token::Open(Shape::List, close) if inside.is_none() && !named => {
                 return Ok((begin, Step::Enter(close)));

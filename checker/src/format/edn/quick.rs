@@ -1,7 +1,7 @@
 //! Fast path for EDN: parses the common form of a client event directly from its bytes, without
 //! allocation.
 //!
-//! Invariant: the result is the same as that of [`Said`](super::Said), or `None`, and then that
+//! Invariant: the result is the same as that of [`ParsedEvent`](super::ParsedEvent), or `None`, and then that
 //! slow path parses the event. The property tests of `agreement` compare the two.
 
 use crate::event::Kind;

@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use super::form::{parse_exact, with_exact_numbers};
 use crate::format::edn;
-use crate::format::syntax::{Fields, Form, Said};
+use crate::format::syntax::{Fields, Form, ParsedEvent};
 
 /// The fields of an event; unknown ones are ignored.
 #[derive(Deserialize)]
@@ -35,15 +35,18 @@ struct Raw<'t> {
 }
 
 /// Parses the object that begins on `line`. An error has its offset in the object, and a message.
-pub(in crate::format) fn said(text: &[u8], line: usize) -> Result<Said<'_>, (usize, String)> {
+pub(in crate::format) fn parse_event(
+    text: &[u8],
+    line: usize,
+) -> Result<ParsedEvent<'_>, (usize, String)> {
     match with_exact_numbers(text) {
-        Some(exact) => convert(parse_exact(text, Some(&exact))?, line).map(Said::into_owned),
+        Some(exact) => convert(parse_exact(text, Some(&exact))?, line).map(ParsedEvent::into_owned),
         None => convert(parse_exact(text, None)?, line),
     }
 }
 
-fn convert(raw: Raw<'_>, line: usize) -> Result<Said<'_>, (usize, String)> {
-    let fields = || -> Result<Said<'_>, syntax::Fault> {
+fn convert(raw: Raw<'_>, line: usize) -> Result<ParsedEvent<'_>, (usize, String)> {
+    let fields = || -> Result<ParsedEvent<'_>, syntax::Fault> {
         let Raw { time, process, client, kind, f, key, value, node, version, error, is_final } =
             raw;
         let is_said = |form: &Form<'_>| *form != Form::Nil;
@@ -65,6 +68,6 @@ fn convert(raw: Raw<'_>, line: usize) -> Result<Said<'_>, (usize, String)> {
     // In EDN, names begin with a colon.
     let told =
         |fault: syntax::Fault| fault.message.unwrap_or_default().replace("without :", "without ");
-    let said = fields().map_err(|fault| (0, told(fault)))?;
-    Ok(Said { line, ..said })
+    let event = fields().map_err(|fault| (0, told(fault)))?;
+    Ok(ParsedEvent { line, ..event })
 }

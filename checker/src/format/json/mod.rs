@@ -22,7 +22,7 @@ mod spans;
 
 use std::io::Read;
 
-pub(super) use self::event::said;
+pub(super) use self::event::parse_event;
 use self::objects::Objects;
 use self::quick::Json;
 use crate::event::{Event, Function, Process, Value};
@@ -99,9 +99,9 @@ pub(super) fn read(
     loop {
         import_fast(&mut objects, &mut importer)?;
         let Some(line) = objects.next(&mut importer)? else { return importer.finish() };
-        let said = said(objects.text(), line);
-        let said = said.map_err(|(at, message)| objects.mistake(at, message))?;
-        importer.take(said)?;
+        let event = parse_event(objects.text(), line);
+        let event = event.map_err(|(at, message)| objects.mistake(at, message))?;
+        importer.take(event)?;
     }
 }
 

@@ -19,7 +19,7 @@ mod block;
 
 use std::io::Read;
 
-use self::block::{Parsed, Said};
+use self::block::{Parsed, ParsedLine};
 use crate::event::Event;
 use crate::format::history_importer::cut_short;
 use crate::format::text::blocks::Blocks;
@@ -86,17 +86,17 @@ impl Joined {
             pairing.count_events();
         }
         let lines = block.lines();
-        let mut take = |said: Said| match said {
-            Said::Client(line) => {
+        let mut take = |parsed: ParsedLine| match parsed {
+            ParsedLine::Client(line) => {
                 let line = line.translated(&translation, &functions);
                 pairing.client(Line { time: below(begin, line.time), ..line })
             }
-            Said::Nemesis(event) => {
+            ParsedLine::Nemesis(event) => {
                 pairing.nemesis(Event { time: below(begin, event.time), ..*event })
             }
         };
-        let refused = block.said.drain(..).enumerate().find_map(|(index, said)| {
-            let message = take(said).err()?;
+        let refused = block.events.drain(..).enumerate().find_map(|(index, parsed)| {
+            let message = take(parsed).err()?;
             Some((index, message))
         });
         if let Some((index, message)) = refused {

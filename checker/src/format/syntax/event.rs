@@ -16,7 +16,7 @@ use crate::event::{FINAL, Kind, Process};
 
 /// A parsed event. Its forms may borrow from the text.
 #[derive(Clone, Debug)]
-pub(crate) struct Said<'t> {
+pub(crate) struct ParsedEvent<'t> {
     /// The line of the file, from one.
     pub(crate) line: usize,
     /// Nanoseconds since the run began, if recorded.
@@ -49,9 +49,9 @@ pub(crate) struct Fields<'t> {
     pub(crate) is_final: bool,
 }
 
-impl<'t> Said<'t> {
+impl<'t> ParsedEvent<'t> {
     /// Parses the fields after the opening brace, up to the closing one.
-    pub(crate) fn read(lexer: &mut Lexer<'t>, begin: usize) -> Result<Said<'t>, Fault> {
+    pub(crate) fn read(lexer: &mut Lexer<'t>, begin: usize) -> Result<ParsedEvent<'t>, Fault> {
         let mut fields = Fields::default();
         loop {
             let at = lexer.at;
@@ -72,9 +72,9 @@ impl<'t> Said<'t> {
     }
 
     /// Returns a copy that does not borrow from the text.
-    pub(crate) fn into_owned(self) -> Said<'static> {
+    pub(crate) fn into_owned(self) -> ParsedEvent<'static> {
         let owned = |text: Cow<'t, str>| Cow::Owned(text.into_owned());
-        Said {
+        ParsedEvent {
             f: owned(self.f),
             key: self.key.map(owned),
             value: self.value.into_owned(),
@@ -106,7 +106,7 @@ impl<'t> Fields<'t> {
     }
 
     /// Builds the event that begins at offset `begin`. *Errors* if a required field is missing.
-    pub(crate) fn whole(mut self, begin: usize) -> Result<Said<'t>, Fault> {
+    pub(crate) fn whole(mut self, begin: usize) -> Result<ParsedEvent<'t>, Fault> {
         let missing = |name: &str| Fault::wrong(begin, format!("an event without {name}"));
         if self.process.is_none() && self.f == Form::Nil && self.kind == Some(Kind::Info) {
             // A note between the events, such as one on the phase of the test.
@@ -124,7 +124,7 @@ impl<'t> Fields<'t> {
         if process != Process::Nemesis && self.f == Form::Nil {
             return Err(missing(":f"));
         }
-        Ok(Said {
+        Ok(ParsedEvent {
             line: 0,
             time: self.time,
             process,

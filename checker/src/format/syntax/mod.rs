@@ -5,7 +5,7 @@ mod form;
 pub(super) mod lexer;
 mod string;
 
-pub(crate) use event::{Fields, Said, kind, kind_of, process, time, written};
+pub(crate) use event::{Fields, ParsedEvent, kind, kind_of, process, time, written};
 pub(crate) use form::Form;
 pub(crate) use lexer::Fault;
 
