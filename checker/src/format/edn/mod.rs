@@ -20,7 +20,7 @@ use quick::Edn;
 
 use crate::format::history_importer::HistoryImporter;
 use crate::format::options::Order;
-use crate::format::syntax::lexer::{Lexer, Shape, Token};
+use crate::format::syntax::lexer::{self, Lexer, Shape, Token};
 use crate::format::syntax::{Fault, ParsedEvent};
 use crate::format::text::parts::{PART, Parts};
 use crate::format::text::scan::Scan;

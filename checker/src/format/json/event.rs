@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 use super::form::{parse_exact, with_exact_numbers};
-use crate::format::edn;
+use crate::format::syntax;
 use crate::format::syntax::{Fields, Form, ParsedEvent};
 
 /// The fields of an event; unknown ones are ignored.
