@@ -1,6 +1,9 @@
 //! Checks recorded histories for violations of consistency. Has no clock, no async, no randomness
 //! and no knowledge of any store.
 //!
+//! To check an object against a model of your own, start at [`check`]. A [`ModelChecker`] applies
+//! such a model to recorded runs.
+//!
 //! A run is recorded as a [`History`]: invocations and completions of clients, and the faults of
 //! the nemesis, in real-time order. A [`Checker`] reads it and returns a [`Finding`]: a
 //! [`Verdict`], its named anomalies, and for each the fewest operations that show it. The same
@@ -76,6 +79,10 @@ pub use judge::{
 };
 pub use keyspace::Keyspace;
 pub use level::{ClientOrder, Isolation, Level};
+pub use linearizability::custom::{
+    CheckResult, Counterexample, ModelChecker, PendingOperation, SequentialModel, TypedHistory,
+    check, check_within,
+};
 pub use linearizability::{model, pbs, search, zones};
 pub use operation::{Operation, Outcome};
 pub use orders::sessions::promises::Promise as SessionPromise;

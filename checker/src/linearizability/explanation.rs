@@ -13,7 +13,7 @@ use crate::ledger::{Entry, Ledger};
 use crate::model::Model;
 use crate::operation::Operation;
 use crate::search::{Budget, Found, Interval, Meter, Stuck, metered, observed};
-use crate::shrink;
+use crate::shrink::{self, gallop};
 
 /// The parts of an explanation that depend on the model.
 pub(crate) trait Explained: Model {
@@ -77,7 +77,7 @@ pub(crate) fn explain<M: Explained>(
     stuck: &Stuck<M::State>,
     budget: &Budget,
 ) -> Anomaly {
-    let prefix = guilty(model, intervals, stuck.line, budget);
+    let prefix = shortest_failing_prefix(model, intervals, stuck.line, budget);
     let places: Vec<usize> = (0..prefix.len()).collect();
     // All searches of one explanation share one budget. When it is spent, the witness stays larger.
     let (mut meter, mut minimal) = (Meter::default(), true);
@@ -106,7 +106,7 @@ pub(crate) fn explain<M: Explained>(
 /// Returns the shortest prefix of `intervals` that has no valid order. It can end after `line`,
 /// where the search stopped, because the search drops an order as soon as it contradicts a later
 /// reply.
-fn guilty<M: Model>(
+fn shortest_failing_prefix<M: Model>(
     model: &M,
     intervals: &[Interval<M::Call>],
     line: u32,
@@ -126,18 +126,6 @@ fn guilty<M: Model>(
     up_to(model, intervals, earliest.copied().unwrap_or(line))
 }
 
-/// Returns the first index for which `holds` is false, by galloping search: 0, 1, 3, 7, … then a
-/// binary search in between. Requires that `holds` is true up to some index and false after it.
-fn gallop<T>(items: &[T], mut holds: impl FnMut(&T) -> bool) -> usize {
-    let (mut from, mut step) = (0, 1);
-    while from + step <= items.len() && holds(&items[from + step - 1]) {
-        from += step;
-        step *= 2;
-    }
-    let end = (from + step).min(items.len());
-    from + items[from..end].partition_point(holds)
-}
-
 /// Returns the history up to `line`. Updates that had not returned by then become ones that may
 /// never have happened; reads are left out.
 fn up_to<M: Model>(
@@ -150,10 +138,10 @@ fn up_to<M: Model>(
         let returned = if in_time(interval) { interval.returned } else { Entry::NEVER };
         Interval { returned, ..interval.clone() }
     };
-    let guilty = |interval: &&Interval<M::Call>| {
+    let is_in_prefix = |interval: &&Interval<M::Call>| {
         interval.invoked < line && (in_time(interval) || !model.is_read(&interval.call))
     };
-    intervals.iter().filter(guilty).map(cut).collect()
+    intervals.iter().filter(is_in_prefix).map(cut).collect()
 }
 
 /// Explains a witness without a named anomaly: no order works, and this is how far the best one

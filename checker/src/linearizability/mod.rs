@@ -1,5 +1,6 @@
 //! Linearizability and staleness of a single object: models, algorithms and explanations.
 
+pub(crate) mod custom;
 pub(crate) mod explanation;
 pub mod model;
 pub(crate) mod naming;

@@ -8,6 +8,9 @@ use crate::keyspace::Keyspace;
 use crate::level::Level;
 use crate::operation::Operation;
 
+/// The name of every [`ModelChecker`](crate::ModelChecker).
+pub(crate) const CUSTOM_MODEL: &str = "custom-model";
+
 /// The verdict on a history, ordered by severity, so that the maximum combines several verdicts:
 /// `Invalid` outranks `Unknown`, and `Unknown` outranks `Valid`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -68,6 +71,12 @@ pub struct Finding {
 }
 
 impl Finding {
+    /// Whether a [`ModelChecker`](crate::ModelChecker) made this finding. No certificate can prove
+    /// it, because the verifier knows only the built-in models.
+    pub fn uses_custom_model(&self) -> bool {
+        self.checker == CUSTOM_MODEL
+    }
+
     /// Creates a finding about all keys, without anomalies.
     pub(crate) fn new(checker: &str, verdict: Verdict, summary: String) -> Finding {
         let (checker, anomalies, levels) = (checker.to_owned(), Vec::new(), Vec::new());

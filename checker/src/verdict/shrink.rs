@@ -34,6 +34,18 @@ pub fn minimal<T: Clone>(items: &[T], mut fails: impl FnMut(&[T]) -> Option<bool
     kept
 }
 
+/// Returns the first index for which `holds` is false, by galloping search: 0, 1, 3, 7, … then a
+/// binary search in between. Requires that `holds` is true up to some index and false after it.
+pub(crate) fn gallop<T>(items: &[T], mut holds: impl FnMut(&T) -> bool) -> usize {
+    let (mut from, mut step) = (0, 1);
+    while from + step <= items.len() && holds(&items[from + step - 1]) {
+        from += step;
+        step *= 2;
+    }
+    let end = (from + step).min(items.len());
+    from + items[from..end].partition_point(holds)
+}
+
 #[cfg(test)]
 mod tests {
     use super::minimal;

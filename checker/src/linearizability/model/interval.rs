@@ -15,7 +15,7 @@ use crate::ledger::{Datum, Entry, Ledger};
 use crate::model::{Model, Shown};
 
 /// A call with the interval of real time in which it took effect.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Interval<C> {
     /// The call that an order must explain.
     pub call: C,

@@ -13,7 +13,7 @@
 use std::collections::BTreeMap;
 use std::hash::Hash;
 
-use crate::model::Model;
+use crate::search::automaton::Automaton;
 use crate::search::budget::{Budget, Meter, Spent};
 use crate::search::configuration::Configuration;
 use crate::search::graph::Graph;
@@ -30,7 +30,7 @@ pub(super) enum Depth<S> {
 }
 
 /// Searches from each configuration of `stack`, the last one first. *Requires* at least one.
-pub(super) fn descend<M: Model>(
+pub(super) fn descend<M: Automaton>(
     graph: &mut Graph<'_, '_, M>,
     stack: Vec<Configuration<M::State>>,
     budget: &Budget,

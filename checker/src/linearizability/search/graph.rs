@@ -14,6 +14,8 @@
 //!   always be postponed.
 //! - *Idle calls skipped.* A call that may never happen and would not change the state here is not
 //!   needed here.
+//! - *Skips at the deadline.* A skippable call passes without a change of state only at its own
+//!   layer, because doing so earlier gains nothing.
 //! - *Dead ends.* A configuration is dropped if its state never again accepts a fallible call,
 //!   although one must still take effect.
 //!
@@ -22,21 +24,21 @@
 
 use smallvec::SmallVec;
 
-use crate::model::Model;
 use crate::search::Interval;
+use crate::search::automaton::Automaton;
 use crate::search::budget::{self, Budget, Meter};
 use crate::search::configuration::{Configuration, Core, Slots, Spent};
 use crate::search::timeline::Timeline;
 use crate::search::trail::{START, Trails};
 
 /// The configurations of a history and the edges between them.
-pub(super) struct Graph<'m, 'i, M: Model> {
+pub(super) struct Graph<'m, 'i, M: Automaton> {
     model: &'m M,
     pub(super) timeline: Timeline<'i, M::Call>,
     pub(super) trails: Trails,
 }
 
-impl<'m, 'i, M: Model> Graph<'m, 'i, M> {
+impl<'m, 'i, M: Automaton> Graph<'m, 'i, M> {
     pub(super) fn of(
         model: &'m M,
         intervals: &'i [Interval<M::Call>],
@@ -83,7 +85,16 @@ impl<'m, 'i, M: Model> Graph<'m, 'i, M> {
             }
             tried.push(kind);
             let call = self.timeline.call(kind);
-            if let Some(state) = self.model.step(&from.core.state, call) {
+            let mut state = self.model.step(&from.core.state, call);
+            if self.model.is_skippable(call) {
+                state = state.filter(|state| *state != from.core.state);
+                if number == from.layer {
+                    let mut skipped = from.clone();
+                    skipped.core.ahead.insert(slot);
+                    into.push(skipped);
+                }
+            }
+            if let Some(state) = state {
                 let mut ahead = from.core.ahead.clone();
                 ahead.insert(slot);
                 let trail = self.trails.step(from.trail, self.timeline.given(number));

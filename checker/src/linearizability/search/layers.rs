@@ -11,7 +11,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::Model;
+use crate::search::automaton::Automaton;
 use crate::search::budget::{Budget, Meter, Spent};
 use crate::search::configuration::Configuration;
 use crate::search::graph::Graph;
@@ -44,7 +44,7 @@ impl<S: Clone + Eq + std::hash::Hash> Layer<S> {
 }
 
 /// Searches `graph` layer by layer, as long as no layer has more than `width` configurations.
-pub(super) fn walk<M: Model>(
+pub(super) fn walk<M: Automaton>(
     graph: &mut Graph<'_, '_, M>,
     width: usize,
     budget: &Budget,

@@ -18,6 +18,7 @@
 //!
 //! Source: Wing and Gong, 1993; Lowe, 2017; Horn and Kroening, 2015; Lee and Mathur, 2025.
 
+mod automaton;
 mod budget;
 mod configuration;
 mod depth;
@@ -27,6 +28,7 @@ mod seen;
 mod timeline;
 mod trail;
 
+pub(crate) use automaton::Automaton;
 pub(crate) use budget::Meter;
 pub use budget::{Budget, Spent};
 
@@ -137,7 +139,7 @@ pub fn order<M: Model>(
 
 /// Searches like [`search`], with a meter that can be shared, so that several searches have one
 /// budget.
-pub(crate) fn metered<M: Model>(
+pub(crate) fn metered<M: Automaton>(
     model: &M,
     intervals: &[Interval<M::Call>],
     budget: &Budget,
@@ -146,7 +148,7 @@ pub(crate) fn metered<M: Model>(
     by(Strategy::Automatic, model, intervals, budget, meter)
 }
 
-fn by<M: Model>(
+fn by<M: Automaton>(
     strategy: Strategy,
     model: &M,
     intervals: &[Interval<M::Call>],
@@ -176,7 +178,7 @@ enum Ended<S> {
     Spent(Spent, Configuration<S>),
 }
 
-fn run<M: Model>(
+fn run<M: Automaton>(
     graph: &mut Graph<'_, '_, M>,
     strategy: Strategy,
     budget: &Budget,

@@ -20,8 +20,8 @@ use std::collections::{BTreeSet, BinaryHeap};
 
 use hashbrown::HashMap;
 
-use crate::model::Model;
 use crate::search::Interval;
+use crate::search::automaton::Automaton;
 use crate::search::budget::{Budget, Meter, Spent};
 
 /// The calls of a search, numbered by their return.
@@ -53,7 +53,7 @@ struct Certain {
 impl<'i, C: Clone + Eq + std::hash::Hash> Timeline<'i, C> {
     /// Charges the size of the table of open calls to `budget` before building it. With thousands
     /// of concurrent calls, this table is the largest part of a search.
-    pub(super) fn of<M: Model<Call = C>>(
+    pub(super) fn of<M: Automaton<Call = C>>(
         model: &M,
         intervals: &'i [Interval<C>],
         budget: &Budget,
@@ -92,7 +92,7 @@ impl<'i, C: Clone + Eq + std::hash::Hash> Timeline<'i, C> {
         Ok(timeline)
     }
 
-    fn kind<M: Model<Call = C>>(
+    fn kind<M: Automaton<Call = C>>(
         &mut self,
         model: &M,
         call: &'i C,
@@ -107,7 +107,7 @@ impl<'i, C: Clone + Eq + std::hash::Hash> Timeline<'i, C> {
         kind
     }
 
-    fn add_optional<M: Model<Call = C>>(
+    fn add_optional<M: Automaton<Call = C>>(
         &mut self,
         model: &M,
         optional: &[u32],
