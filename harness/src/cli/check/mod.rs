@@ -246,6 +246,10 @@ fn keep(
         exporting::export(history, path).map_err(Failure::usage)?;
     }
     if let Some(path) = &arguments.certificate {
+        if findings.iter().any(Finding::uses_custom_model) {
+            let error = anyhow::anyhow!("no certificate exists for a run with a custom model");
+            return Err(Failure::usage(error));
+        }
         let promise = arguments.certified().map_err(Failure::usage)?;
         let promise = promise.unwrap_or_else(|| checker::usual_promise(history));
         keeping::certify(history, promise.applied_to(history), terms, path)
