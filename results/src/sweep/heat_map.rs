@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use super::{Cell, Promise, Service, Side, Sweep};
-use crate::quantity::percent;
+use crate::text::quantity::percent;
 
 /// A latency of so many times the lowest is drawn darkest.
 const SLOWEST: f64 = 300.0;

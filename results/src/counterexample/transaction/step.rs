@@ -9,7 +9,7 @@ use std::fmt::{Display, Formatter};
 use checker::{Function, Operation, Value};
 
 use super::{LONGEST_SCALAR, bare, keyword, name};
-use crate::plain::shorten;
+use crate::text::plain::shorten;
 
 /// Largest number of characters for the elements of a list. The last element is shown in any case.
 const LONGEST_LIST: usize = 20;

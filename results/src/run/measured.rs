@@ -2,8 +2,8 @@
 
 use checker::{Operation, Outcome};
 
-use crate::quantiles::Quantiles;
-use crate::summary::{Counts, FunctionSummary};
+use crate::latency::quantiles::Quantiles;
+use crate::run::summary::{Counts, FunctionSummary};
 
 /// Outcomes and latencies of the operations added so far.
 #[derive(Default)]

@@ -16,8 +16,8 @@ use std::fmt::Write as _;
 use askama::Template;
 use checker::{ClientOrder, Finding, Isolation, Level, Verdict};
 
-use crate::plain::{Style, fill, replace_control_characters};
-use crate::wording;
+use crate::text::plain::{Style, fill, replace_control_characters};
+use crate::text::wording;
 
 /// The head of each column, in the order of [`ClientOrder::ALL`], and the words with which its levels' names begin.
 const ORDERS: [(&str, &str); 3] = [

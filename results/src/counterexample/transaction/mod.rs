@@ -11,8 +11,8 @@ mod step;
 
 use checker::{Function, Operation, Outcome, Value};
 
-use crate::printable::one_line;
-use crate::quantity;
+use crate::text::printable::one_line;
+use crate::text::quantity;
 
 /// Largest number of steps or accounts that a row of a table shows.
 const IN_A_ROW: usize = 12;
@@ -135,7 +135,7 @@ mod tests {
     }
 
     fn ok(f: &str, value: &Json) -> String {
-        crate::wording::operation(&operation(f, value, &json!({"ok": value})))
+        crate::text::wording::operation(&operation(f, value, &json!({"ok": value})))
     }
 
     #[test]

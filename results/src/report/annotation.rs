@@ -8,8 +8,8 @@
 
 use std::fmt;
 
-use crate::markdown::fenced_as;
-use crate::plain::shorten;
+use crate::report::markdown::fenced_as;
+use crate::text::plain::shorten;
 
 /// Largest number of characters of a message.
 const MESSAGE_CHARS: usize = 4_000;
@@ -65,7 +65,9 @@ impl fmt::Display for Annotation {
 }
 
 fn escape_message(text: &str) -> String {
-    crate::printable::lines(&text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A"))
+    crate::text::printable::lines(
+        &text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A"),
+    )
 }
 
 fn escape_property(text: &str) -> String {

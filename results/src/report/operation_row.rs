@@ -1,10 +1,10 @@
 //! The rows of the table of operations, which both reports show: counts and latencies of each function, and
 //! of each kind of fault.
 
-use crate::quantiles::Quantiles;
-use crate::quantity;
-use crate::summary::{FunctionSummary, Summary};
-use crate::under_faults::NONE;
+use crate::latency::quantiles::Quantiles;
+use crate::run::summary::{FunctionSummary, Summary};
+use crate::run::under_faults::NONE;
+use crate::text::quantity;
 
 /// A row of a table of operations.
 pub(crate) struct OperationRow {

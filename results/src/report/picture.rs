@@ -3,11 +3,11 @@
 use checker::{Anomaly, FaultWindow};
 
 use crate::chart::{Run, Shape, cycle_diagram, interval_diagram};
-use crate::cycle::Cycle;
-use crate::witness::Layout;
+use crate::counterexample::cycle::Cycle;
+use crate::counterexample::witness::Layout;
 
-const STYLE: &str = include_str!("../templates/report.css");
-const CYCLE_STYLE: &str = include_str!("../templates/transactions.css");
+const STYLE: &str = include_str!("../../templates/report.css");
+const CYCLE_STYLE: &str = include_str!("../../templates/transactions.css");
 
 /// Gives a cycle the size, the background and the font that it has in a report.
 const CYCLE_FRAME: &str = "svg { max-width: 820px; min-width: 0; padding: 20px; background: var(--card); \

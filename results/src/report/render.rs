@@ -12,15 +12,15 @@ use std::path::Path;
 use checker::{Finding, History, HistoryError};
 use serde::Serialize;
 
-use crate::directory::{DirectoryError, RunDirectory, read, write_atomically};
-use crate::html::html;
-use crate::junit::{JunitError, junit};
-use crate::latency_log::{LatencyLog, LatencyLogError};
-use crate::markdown::markdown;
-use crate::measured::latency;
-use crate::percentile_distribution::percentile_distribution;
-use crate::run_info::RunInfo;
-use crate::summary::Summary;
+use crate::latency::percentile_distribution::percentile_distribution;
+use crate::report::html::html;
+use crate::report::junit::{JunitError, junit};
+use crate::report::latency_log::{LatencyLog, LatencyLogError};
+use crate::report::markdown::markdown;
+use crate::run::directory::{DirectoryError, RunDirectory, read, write_atomically};
+use crate::run::measured::latency;
+use crate::run::run_info::RunInfo;
+use crate::run::summary::Summary;
 use crate::timeline::timeline;
 
 /// An error while reading or writing the files of a run. The message continues "failed to …".

@@ -20,13 +20,14 @@ use std::path::Path;
 
 use checker::{Anomaly, FaultWindow, Finding, Verdict};
 
-use crate::anomalies::{Found, ON_A_TERMINAL, Selection};
-use crate::cycle::{self, Cycle, Edge};
-use crate::levels::LevelTable;
-use crate::plain::{Style, fill, replace_control_characters, shorten, table};
-use crate::summary::Summary;
-use crate::witness::{Layout, Row};
-use crate::{load, quantity, wording};
+use crate::counterexample::anomalies::{Found, ON_A_TERMINAL, Selection};
+use crate::counterexample::cycle::{self, Cycle, Edge};
+use crate::counterexample::levels::LevelTable;
+use crate::counterexample::witness::{Layout, Row};
+use crate::run::load;
+use crate::run::summary::Summary;
+use crate::text::plain::{Style, fill, replace_control_characters, shorten, table};
+use crate::text::{quantity, wording};
 
 const IN_MEMORY: &str = "writing to a string cannot fail";
 

@@ -14,7 +14,7 @@
 
 use std::fmt::Write as _;
 
-use crate::percentiles::Latencies;
+use crate::latency::percentiles::Latencies;
 
 const LINES_A_HALVING: u32 = 5;
 const NANOSECONDS_A_MILLISECOND: f64 = 1e6;

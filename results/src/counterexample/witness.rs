@@ -9,7 +9,8 @@
 
 use checker::{Anomaly, Operation, Outcome};
 
-use crate::{printable, quantity, transaction, wording};
+use crate::counterexample::transaction;
+use crate::text::{printable, quantity, wording};
 
 /// Largest number of operations of a witness that are shown. The others are only counted.
 pub(crate) const SHOWN: usize = 24;

@@ -6,10 +6,11 @@
 
 use checker::{Function, History, Operation, Outcome};
 
-use crate::measured::{due, latency};
-use crate::quantiles::nearest_rank;
-use crate::summary::Counts;
-use crate::{windows, wording};
+use crate::latency::quantiles::nearest_rank;
+use crate::run::measured::{due, latency};
+use crate::run::summary::Counts;
+use crate::run::windows;
+use crate::text::wording;
 
 const MILLISECOND: u64 = 1_000_000;
 const WIDTHS_MS: [u64; 12] =

@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 use checker::{Event, Function, History, Value};
 use serde::{Deserialize, Serialize};
 
-use crate::quantity;
-use crate::summary::{Counts, Summary, WorkloadSummary};
+use crate::run::summary::{Counts, Summary, WorkloadSummary};
+use crate::text::quantity;
 
 /// One late operation of so many is worth a warning, because it can change the 99th percentile.
 const NOTABLE: u64 = 100;

@@ -27,10 +27,11 @@ use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 use jiff::Timestamp;
 
-use crate::measured::{due, latency};
-use crate::percentiles::Latencies;
-use crate::under_faults::in_force;
-use crate::{windows, wording};
+use crate::latency::percentiles::Latencies;
+use crate::run::measured::{due, latency};
+use crate::run::under_faults::in_force;
+use crate::run::windows;
+use crate::text::wording;
 
 const SECOND: u64 = 1_000_000_000;
 const NANOSECONDS_A_MILLISECOND: f64 = 1e6;

@@ -2,7 +2,7 @@
 
 use checker::Verdict;
 
-use crate::printable::is_unprintable;
+use crate::text::printable::is_unprintable;
 
 /// Default width if the output is no terminal, and largest width of a wrapped line.
 const COLUMNS_MOST: usize = 100;

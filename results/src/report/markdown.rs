@@ -7,14 +7,15 @@ use std::fmt::Write as _;
 
 use checker::{Anomaly, FaultWindow, Finding};
 
-use crate::anomalies::{Found, ON_A_PAGE, Selection};
-use crate::cycle::{self, Cycle};
-use crate::evidence::Evidence;
-use crate::levels::{self, LevelTable};
-use crate::operation_row::{OperationRow, fault_rows, operation_rows};
-use crate::summary::Summary;
-use crate::witness::Layout;
-use crate::{load, printable, quantity, wording};
+use crate::counterexample::anomalies::{Found, ON_A_PAGE, Selection};
+use crate::counterexample::cycle::{self, Cycle};
+use crate::counterexample::levels::{self, LevelTable};
+use crate::counterexample::witness::Layout;
+use crate::report::evidence::Evidence;
+use crate::report::operation_row::{OperationRow, fault_rows, operation_rows};
+use crate::run::load;
+use crate::run::summary::Summary;
+use crate::text::{printable, quantity, wording};
 
 const IN_MEMORY: &str = "writing to a string cannot fail";
 

@@ -8,10 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::{FaultWindow, Function, History};
 
-use crate::load::Arrivals;
-use crate::measured::{Measured, due};
-use crate::summary::FunctionSummary;
-use crate::{windows, wording};
+use crate::run::load::Arrivals;
+use crate::run::measured::{Measured, due};
+use crate::run::summary::FunctionSummary;
+use crate::run::windows;
+use crate::text::wording;
 
 /// The name under which operations stand that began while no fault was in force.
 pub(crate) const NONE: &str = "none";

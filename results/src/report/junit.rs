@@ -14,11 +14,11 @@ use std::time::Duration;
 use checker::{Finding, Verdict};
 use quick_junit::{NonSuccessKind, Property, Report, TestCase, TestCaseStatus, TestSuite};
 
-use crate::levels::LevelTable;
-use crate::plain::Style;
-use crate::printable::is_unprintable;
-use crate::summary::Summary;
-use crate::wording;
+use crate::counterexample::levels::LevelTable;
+use crate::run::summary::Summary;
+use crate::text::plain::Style;
+use crate::text::printable::is_unprintable;
+use crate::text::wording;
 
 /// An error of the encoder. The message continues "failed to …".
 #[derive(Debug, thiserror::Error)]

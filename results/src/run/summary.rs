@@ -9,13 +9,14 @@ use std::collections::BTreeMap;
 use checker::{FaultWindow, Finding, Function, History, Operation, Outcome, Verdict};
 use serde::{Deserialize, Serialize};
 
-use crate::load::LoadSummary;
+use crate::latency::quantiles::Quantiles;
 use crate::marks::{self, Marks};
-use crate::measured::{Measured, due, latency};
-use crate::quantiles::Quantiles;
-use crate::run_info::RunInfo;
-use crate::under_faults::under_faults;
-use crate::{load, not_checked, windows, wording};
+use crate::run::load::LoadSummary;
+use crate::run::measured::{Measured, due, latency};
+use crate::run::run_info::RunInfo;
+use crate::run::under_faults::under_faults;
+use crate::run::{load, not_checked, windows};
+use crate::text::wording;
 
 /// The summary of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -13,7 +13,7 @@
 use checker::Note;
 use serde_json::Value;
 
-use crate::quantity;
+use crate::text::quantity;
 
 /// Largest number of elements of a nested value that are shown. The others are only counted. Four nodes have 12 links.
 const PARTS_SHOWN: usize = 12;

@@ -6,9 +6,10 @@
 
 use checker::{Anomaly, FaultWindow, Finding, Function, Operation, Outcome, Value, Verdict};
 
-use crate::anomalies::{self, Selection};
-use crate::summary::{Counts, Summary};
-use crate::{printable, quantity, transaction};
+use crate::counterexample::anomalies::{self, Selection};
+use crate::counterexample::transaction;
+use crate::run::summary::{Counts, Summary};
+use crate::text::{printable, quantity};
 
 /// Largest number of elements of a set that are shown. Of a larger set the middle is left out.
 const ELEMENTS_SHOWN: usize = 6;

@@ -6,8 +6,8 @@
 
 use checker::{Anomaly, Dependency, DependencyKind, FaultWindow, Operation};
 
-use crate::witness::{self, SHOWN};
-use crate::{quantity, wording};
+use crate::counterexample::witness::{self, SHOWN};
+use crate::text::{quantity, wording};
 
 /// The sentence before the edges of a cycle.
 pub(crate) const INTRODUCTION: &str =

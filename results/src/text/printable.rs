@@ -4,7 +4,7 @@
 
 use std::fmt::Write as _;
 
-use crate::plain::shorten;
+use crate::text::plain::shorten;
 
 /// What begins a command anywhere in a line of a log: for GitHub, Azure Pipelines and TeamCity.
 const COMMANDS: [&str; 3] = ["##[", "##vso[", "##teamcity["];

@@ -9,18 +9,19 @@ use askama::Template;
 use checker::{FaultWindow, Finding, History, Outcome, Verdict};
 use itertools::Itertools as _;
 
-use crate::anomalies::{Found, ON_A_PAGE, Selection};
 use crate::chart::{self, Run, Shape, kind_class};
-use crate::cycle::{self, Cycle};
-use crate::evidence::Evidence;
-use crate::levels::LevelTable;
+use crate::counterexample::anomalies::{Found, ON_A_PAGE, Selection};
+use crate::counterexample::cycle::{self, Cycle};
+use crate::counterexample::levels::LevelTable;
+use crate::counterexample::witness::{Layout, Row};
 use crate::marks::Coverage;
-use crate::operation_row::{OperationRow, fault_rows, operation_rows};
-use crate::series::Series;
-use crate::summary::Summary;
-use crate::windows::Phase;
-use crate::witness::{Layout, Row};
-use crate::{load, quantity, windows, wording};
+use crate::report::evidence::Evidence;
+use crate::report::operation_row::{OperationRow, fault_rows, operation_rows};
+use crate::run::series::Series;
+use crate::run::summary::Summary;
+use crate::run::windows::Phase;
+use crate::run::{load, windows};
+use crate::text::{quantity, wording};
 
 #[derive(Template)]
 #[template(path = "report.html")]
@@ -155,7 +156,7 @@ pub(crate) fn html(
         load_notes: load::notes(summary),
         coverage: Coverage::of(&summary.marks),
     };
-    page.render().map(|html| crate::printable::lines(&html))
+    page.render().map(|html| crate::text::printable::lines(&html))
 }
 
 fn charts(history: &History, workload: &str, run: Run<'_>) -> WorkloadCharts {
@@ -269,7 +270,7 @@ fn fault_view(fault: &FaultWindow) -> FaultView {
 }
 
 fn phase_views(summary: &Summary, phases: &[Phase]) -> Vec<PhaseView> {
-    let view = |(of, phase): (&crate::summary::PhaseSummary, &Phase)| PhaseView {
+    let view = |(of, phase): (&crate::run::summary::PhaseSummary, &Phase)| PhaseView {
         name: of.name.clone(),
         span: format!("{} – {}", quantity::seconds(phase.begin), quantity::seconds(phase.end)),
         counts: [of.operations.ok, of.operations.info, of.operations.fail].map(quantity::count),
