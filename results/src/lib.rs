@@ -35,7 +35,7 @@ mod timeline;
 
 pub use compat::*;
 pub use latency::percentiles::{Latencies, Percentile, Percentiles};
-pub use latency::quantiles::Quantiles;
+pub use latency::quantiles::{Quantiles, median, quantile};
 pub use report::annotation::{Annotation, Severity};
 pub use report::junit::{JunitError, junit};
 pub use report::latency_log::{LatencyLog, LatencyLogError};
@@ -47,6 +47,7 @@ pub use run::directory::{DirectoryError, RunDirectory, mark_as_latest, write_ato
 pub use run::load::LoadSummary;
 pub use run::run_info::RunInfo;
 pub use run::summary::{Counts, FunctionSummary, PhaseSummary, Summary, WorkloadSummary};
+pub use text::columns::align_columns;
 pub use text::plain::Style;
 pub use text::printable;
 pub use text::shell::shell_word;

@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use results::align_columns;
 
 use super::{Failure, bench, print_error, run, say};
 use crate::cluster::tier::Tier;
@@ -109,27 +110,26 @@ fn run_both(command: &'static str, arguments: &CompareArguments) -> Result<[Path
 
 /// Formats a comparison: its result in a sentence, then each promise that was broken, and each figure.
 fn text(comparison: &Comparison) -> String {
-    let promises = comparison.promises.iter().map(|it| it.promise.chars().count());
-    let figures = comparison.figures.iter().map(|it| it.figure.of.chars().count() + " ok/s".len());
-    let (wide, narrow) = (promises.fold(44, usize::max), figures.fold(32, usize::max));
     let mut text = format!("{}\n", headline(comparison));
     if !comparison.promises.is_empty() {
-        write!(text, "\n{:wide$}  {:>10}  {:>10}\n", "broken promise", "before", "after")
-            .expect(IN_MEMORY);
-    }
-    for PromiseChange { promise, broken, runs, example, change } in &comparison.promises {
-        let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));
-        let line = format!("{promise:wide$}  {before:>10}  {after:>10}  {}", of_promise(*change));
-        writeln!(text, "{}", line.trim_end()).expect(IN_MEMORY);
-        writeln!(text, "  such as {}", example.display()).expect(IN_MEMORY);
+        let head = ["broken promise", "before", "after", ""].map(str::to_owned);
+        let rows =
+            Vec::from_iter([head].into_iter().chain(comparison.promises.iter().map(promise_row)));
+        let examples =
+            comparison.promises.iter().map(|it| format!("  such as {}\n", it.example.display()));
+        text.push('\n');
+        for (line, example) in
+            align_columns("", &rows, 1..3).lines().zip([String::new()].into_iter().chain(examples))
+        {
+            text.extend([line, "\n", &example]);
+        }
     }
     if !comparison.figures.is_empty() {
-        let head = ["median of the runs", "before", "after", "ratio (interval)"];
-        writeln!(text, "\n{:narrow$}  {:>10}  {:>10}  {}", head[0], head[1], head[2], head[3])
-            .expect(IN_MEMORY);
-    }
-    for figure in &comparison.figures {
-        writeln!(text, "{}", of_figure(figure, narrow)).expect(IN_MEMORY);
+        let head =
+            ["median of the runs", "before", "after", "ratio (interval)", ""].map(str::to_owned);
+        let rows =
+            Vec::from_iter([head].into_iter().chain(comparison.figures.iter().map(figure_row)));
+        text.extend(["\n", &align_columns("", &rows, 1..3)]);
     }
     text
 }
@@ -166,13 +166,15 @@ pub(super) fn headline(comparison: &Comparison) -> String {
     text
 }
 
-fn of_promise(change: Change) -> &'static str {
-    match change {
+fn promise_row(PromiseChange { promise, broken, runs, change, .. }: &PromiseChange) -> [String; 4] {
+    let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));
+    let change = match change {
         Change::None => "",
         Change::Better => "kept more often",
         Change::Unclear => "maybe chance",
         Change::Worse => "broken more often",
-    }
+    };
+    [promise.replace('\n', " "), before, after, change.to_owned()]
 }
 
 /// Formats the name of a figure, and its medians before and after.
@@ -186,15 +188,15 @@ pub(super) fn figure_cells(of: &FigureChange) -> [String; 3] {
     [name, before, after]
 }
 
-fn of_figure(of: &FigureChange, width: usize) -> String {
+fn figure_row(of: &FigureChange) -> [String; 5] {
     let [name, before, after] = figure_cells(of);
     let ratio = of.ratio.map_or_else(String::new, |ratio| {
         format!("{:.2} ({:.2} to {:.2})", ratio.value, ratio.low, ratio.high)
     });
     let change = match of.change {
-        Change::Worse => "  worse",
-        Change::Better => "  better",
+        Change::Worse => "worse",
+        Change::Better => "better",
         Change::None | Change::Unclear => "",
     };
-    format!("{name:width$}  {before:>10}  {after:>10}  {ratio}{change}").trim_end().to_owned()
+    [name, before, after, ratio, change.to_owned()]
 }

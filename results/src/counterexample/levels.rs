@@ -16,6 +16,7 @@ use std::fmt::Write as _;
 use askama::Template;
 use checker::{ClientOrder, Finding, Isolation, Level, Verdict};
 
+use crate::text::columns::align_columns;
 use crate::text::plain::{Style, fill, replace_control_characters};
 use crate::text::wording;
 
@@ -83,9 +84,10 @@ impl LevelTable {
         let name_columns = self.rows.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
         let room = style.columns().saturating_sub(2 + name_columns) / 3 - 2;
         let has_room = self.cells().all(|cell| cell.text.chars().count() <= room);
+        let row = |name: &str, cells: [String; 3]| [&[name.to_owned()], &cells[..]].concat();
         let mut lines = vec![
-            ("", ORDERS.map(|(order, _)| (order.to_owned(), None))),
-            ("", ORDERS.map(|(_, prefix)| (prefix.to_owned(), None))),
+            row("", ORDERS.map(|(order, _)| order.to_owned())),
+            row("", ORDERS.map(|(_, prefix)| prefix.to_owned())),
         ];
         for (name, cells) in &self.rows {
             let wrapped = cells.each_ref().map(|cell| {
@@ -93,13 +95,14 @@ impl LevelTable {
                 fill(replace_control_characters(text).split_ascii_whitespace(), room)
             });
             for line in 0..wrapped.iter().map(Vec::len).max().unwrap_or(0) {
-                let text = |at: usize| wrapped[at].get(line).cloned().unwrap_or_default();
-                let texts = std::array::from_fn(|at| (text(at), Some(cells[at].verdict)));
-                lines.push((if line == 0 { name } else { "" }, texts));
+                let text =
+                    |at: usize| Some(style.verdict(cells[at].verdict, wrapped[at].get(line)?));
+                let texts = std::array::from_fn(|at| text(at).unwrap_or_default());
+                lines.push(row(if line == 0 { name } else { "" }, texts));
             }
         }
         let title = format!("{}, {}", style.bold("Isolation levels"), style.dim(&by));
-        format!("{title}\n\n{}\n{}", aligned(&lines, name_columns, style), style.wrap("  ", LEGEND))
+        format!("{title}\n\n{}\n{}", align_columns("  ", &lines, 0..0), style.wrap("  ", LEGEND))
     }
 
     /// Formats the table as Markdown, without a title. `escape` is applied to each cell.
@@ -144,27 +147,6 @@ impl Cell {
     fn bracket(&self) -> &str {
         self.text[self.without_bracket().len()..].trim_start()
     }
-}
-
-/// A line in a terminal: the name of the row, and for each column a text with the verdict that colours it.
-type Line<'a> = (&'a str, [(String, Option<Verdict>); 3]);
-
-/// Aligns the columns. It pads outside of the colours, because escape sequences have no width.
-fn aligned(lines: &[Line<'_>], name_columns: usize, style: Style) -> String {
-    let widest = |at: usize| lines.iter().map(|(_, cells)| cells[at].0.chars().count()).max();
-    let line = |(name, cells): &Line<'_>| {
-        let mut line = format!("  {name:name_columns$}");
-        for (at, (text, verdict)) in cells.iter().enumerate() {
-            line += "  ";
-            match verdict {
-                Some(verdict) if !text.is_empty() => line += &style.verdict(*verdict, text),
-                _ => line += text,
-            }
-            line += &" ".repeat(widest(at).unwrap_or(0) - text.chars().count());
-        }
-        line.trim_end().to_owned() + "\n"
-    };
-    lines.iter().map(line).collect()
 }
 
 fn name(isolation: Isolation) -> &'static str {

@@ -30,13 +30,13 @@ impl Quantiles {
     pub fn of(nanoseconds: &mut [u64]) -> Option<Quantiles> {
         nanoseconds.sort_unstable();
         let max = nanoseconds.last()?.div_ceil(1000);
-        let at = |per_mille| nearest_rank(nanoseconds, per_mille).div_ceil(1000);
+        let at = |per_mille| Some(quantile(nanoseconds, per_mille)?.div_ceil(1000));
         Some(Quantiles {
             count: nanoseconds.len() as u64,
-            p50: at(500),
-            p90: at(900),
-            p99: at(990),
-            p999: at(999),
+            p50: at(500)?,
+            p90: at(900)?,
+            p99: at(990)?,
+            p999: at(999)?,
             max,
         })
     }
@@ -44,15 +44,28 @@ impl Quantiles {
 
 /// Returns the smallest value in `sorted` that at least `per_mille` thousandths of the values do not exceed.
 ///
-/// *Requires* that `sorted` is not empty.
-pub(crate) fn nearest_rank(sorted: &[u64], per_mille: usize) -> u64 {
-    let rank = (sorted.len() * per_mille).div_ceil(1000).max(1);
-    sorted[rank - 1]
+/// Returns `None` if `sorted` is empty, or if `per_mille` is above 1000.
+pub fn quantile<T: Copy>(sorted: &[T], per_mille: usize) -> Option<T> {
+    sorted.get(sorted.len().saturating_mul(per_mille).div_ceil(1000).max(1) - 1).copied()
+}
+
+/// Returns the median, which for an even count is the mean of the middle two values, or `None` without values.
+pub fn median(values: impl IntoIterator<Item = f64>) -> Option<f64> {
+    let mut sorted = Vec::from_iter(values);
+    sorted.sort_unstable_by(f64::total_cmp);
+    Some(quantile(&sorted, 500)?.midpoint(sorted[sorted.len() / 2]))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_median_of_an_even_count_is_between_the_middle_values() {
+        assert_eq!(median([]), None);
+        assert_eq!(median([9.0, 1.0, 3.0]), Some(3.0));
+        assert_eq!(median([4.0, 1.0, 9.0, 2.0]), Some(3.0));
+    }
 
     #[test]
     fn of_a_thousand_each_quantile_is_its_rank() {

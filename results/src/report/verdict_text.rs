@@ -26,7 +26,8 @@ use crate::counterexample::levels::LevelTable;
 use crate::counterexample::witness::{Layout, Row};
 use crate::run::load;
 use crate::run::summary::Summary;
-use crate::text::plain::{Style, fill, replace_control_characters, shorten, table};
+use crate::text::columns::align_columns;
+use crate::text::plain::{Style, fill, replace_control_characters, shorten};
 use crate::text::{quantity, wording};
 
 const IN_MEMORY: &str = "writing to a string cannot fail";
@@ -212,7 +213,7 @@ fn witness_text(anomaly: &Anomaly, place: &str, style: Style) -> String {
     if layout.rows.iter().any(|row| row.words().is_some()) {
         rows = with_wrapped_transactions(rows, &layout, style.columns());
     }
-    let mut text = table("  ", &rows);
+    let mut text = align_columns("  ", &rows, 0..0);
     if layout.left_out > 0 {
         let more = quantity::counted(layout.left_out as u64, "operation");
         writeln!(text, "  … and {more} more, in {place}").expect(IN_MEMORY);

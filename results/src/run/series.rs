@@ -6,7 +6,7 @@
 
 use checker::{Function, History, Operation, Outcome};
 
-use crate::latency::quantiles::nearest_rank;
+use crate::latency::quantiles::quantile;
 use crate::run::measured::{due, latency};
 use crate::run::summary::Counts;
 use crate::run::windows;
@@ -90,8 +90,8 @@ impl BucketLatency {
     fn of(mut nanoseconds: Vec<u64>) -> Option<BucketLatency> {
         nanoseconds.sort_unstable();
         let max = *nanoseconds.last()?;
-        let at = |per_mille| nearest_rank(&nanoseconds, per_mille);
-        Some(BucketLatency { p50: at(500), p99: at(990), max })
+        let at = |per_mille| quantile(&nanoseconds, per_mille);
+        Some(BucketLatency { p50: at(500)?, p99: at(990)?, max })
     }
 }
 

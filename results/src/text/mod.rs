@@ -1,5 +1,6 @@
 //! Text formatting that all reports share: numbers, tables, colours and escaping.
 
+pub(crate) mod columns;
 pub(crate) mod plain;
 pub mod printable;
 pub(crate) mod quantity;

@@ -1,4 +1,4 @@
-//! Formats text for terminals: wraps paragraphs, aligns columns and adds colours.
+//! Formats text for terminals: wraps paragraphs and adds colours.
 
 use checker::Verdict;
 
@@ -86,29 +86,6 @@ impl Style {
     }
 }
 
-/// Formats `rows` as a table with aligned columns. Each line begins with `indent`, and empty columns are left out.
-pub(crate) fn table<const N: usize>(indent: &str, rows: &[[String; N]]) -> String {
-    let mut widths = [0; N];
-    for row in rows {
-        for (width, cell) in widths.iter_mut().zip(row) {
-            *width = (*width).max(cell.chars().count());
-        }
-    }
-    let mut lines = String::new();
-    for row in rows {
-        let mut line = indent.to_owned();
-        for (cell, width) in row.iter().zip(widths) {
-            if width > 0 {
-                line.push_str(cell);
-                line.push_str(&" ".repeat(width - cell.chars().count() + 2));
-            }
-        }
-        lines.push_str(line.trim_end());
-        lines.push('\n');
-    }
-    lines
-}
-
 /// Joins `words` to lines of at most `width` characters. A longer word gets a line of its own.
 pub(crate) fn fill(words: impl IntoIterator<Item = impl AsRef<str>>, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
@@ -156,13 +133,6 @@ mod tests {
         assert_eq!(wrapped.split_whitespace().count(), 62);
         let narrow = Style::PLAIN.within(60).wrap("", &"word ".repeat(60));
         assert!(narrow.lines().all(|line| line.len() <= 60), "{narrow}");
-    }
-
-    #[test]
-    fn columns_are_as_wide_as_their_widest_cell() {
-        let row = |a: &str, b: &str| ["", a, b].map(str::to_owned);
-        let table = table(" ", &[row("a", "b"), row("wider →", "")]);
-        assert_eq!(table, " a        b\n wider →\n");
     }
 
     #[test]

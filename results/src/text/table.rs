@@ -4,6 +4,7 @@ use askama::Template;
 use itertools::Itertools as _;
 
 use crate::report::markdown::escape;
+use crate::text::columns::align_columns;
 use crate::text::printable::is_unprintable;
 
 /// A table with names on the left and numbers on the right. Its [`Template`] is the HTML.
@@ -26,16 +27,11 @@ impl Table {
 
     /// Formats the table with aligned columns.
     pub(crate) fn text(&self) -> String {
-        let lines = || std::iter::once(&self.head).chain(&self.rows);
-        let widest = |column: usize| lines().map(|row| row[column].chars().count()).max();
-        let widths: Vec<usize> = (0..self.head.len()).filter_map(widest).collect();
-        let cell = |(column, cell): (usize, &String)| {
-            let (cell, width) =
-                (cell.replace(is_unprintable, " "), widths[column].min(u16::MAX.into()));
-            if column < self.names { format!("{cell:width$}") } else { format!("{cell:>width$}") }
+        let escape = |row: &Vec<String>| {
+            row.iter().map(|cell| cell.replace(is_unprintable, " ")).collect_vec()
         };
-        let line = |row: &Vec<String>| row.iter().enumerate().map(cell).join("  ");
-        lines().map(|row| line(row).trim_end().to_owned() + "\n").collect()
+        let rows = std::iter::once(&self.head).chain(&self.rows).map(escape).collect_vec();
+        align_columns("", &rows, self.names..self.head.len())
     }
 
     /// Formats the table as Markdown.

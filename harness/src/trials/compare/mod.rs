@@ -133,7 +133,7 @@ impl Comparison {
             let compare = if pairs { Ratio::of_pairs } else { Ratio::of_sides };
             let ratio = compare(before, after, confidence);
             let change = ratio.map_or(Change::None, |ratio| change_of_figure(figure, ratio));
-            let medians = [median(before), median(after)];
+            let medians = [before, after].map(|it| results::median(it.clone()).unwrap_or(f64::NAN));
             FigureChange { figure: (*figure).clone(), medians, ratio, change }
         });
         let (promises, figures) = (promises.collect(), figures.collect());
@@ -189,13 +189,6 @@ fn change_of_promise(broken: [usize; 2], runs: [usize; 2], level: f64) -> Change
         [_, after] if after <= SUSPICIOUS || broken[0] == 0 => Change::Unclear,
         _ => Change::None,
     }
-}
-
-fn median(values: &[f64]) -> f64 {
-    let mut sorted = values.to_vec();
-    sorted.sort_unstable_by(f64::total_cmp);
-    let half = sorted.len() / 2;
-    if sorted.len() % 2 == 1 { sorted[half] } else { f64::midpoint(sorted[half - 1], sorted[half]) }
 }
 
 #[cfg(test)]
