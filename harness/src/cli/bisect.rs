@@ -40,7 +40,7 @@ pub(crate) struct BisectArguments {
 /// Finds and prints the first bad build.
 pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
     let scratch = std::env::temp_dir().join(format!("schism-bisect-{}", std::process::id()));
-    let words = if super::run::read_plan(arguments.what.as_ref()).is_ok() {
+    let words = if super::input::read_plan(arguments.what.as_ref()).is_ok() {
         vec!["replay".to_owned(), arguments.what.clone()]
     } else {
         let seed = arguments.seed.to_string();

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use results::align_columns;
 
-use super::{Failure, bench, print_error, run, say};
+use super::{Failure, input, print_error, say};
 use crate::cluster::tier::Tier;
 use crate::plan::bench::{Benchmark, Options};
 use crate::trials;
@@ -79,8 +79,8 @@ fn command(name: &str) -> Result<Option<&'static str>, Failure> {
     if Path::new(name).is_dir() {
         return Ok(None);
     }
-    let Some(text) = bench::read(name).ok().filter(|text| Benchmark::is_in(text)) else {
-        return run::load_suite(name).map(|_| Some("run"));
+    let Some(text) = input::suite_text(name).ok().filter(|text| Benchmark::is_in(text)) else {
+        return input::load_suite(name).map(|_| Some("run"));
     };
     Benchmark::parse(name, &text, &Options::default())
         .map(|_| Some("bench"))

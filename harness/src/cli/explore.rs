@@ -8,7 +8,8 @@ use anyhow::Context;
 use clap::builder::{PossibleValuesParser, RangedU64ValueParser};
 use clap::{Args, value_parser};
 
-use super::run::{command_name, load_suite, seed};
+use super::command_name;
+use super::input::{load_suite, seed};
 use super::{Failure, exit_code, print_error, say, style};
 use crate::cluster::tier::Tier;
 use crate::plan::explore::{Space, fault_kinds};

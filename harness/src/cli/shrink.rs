@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use results::RunDirectory;
 
-use super::{Failure, print_error, run, say};
+use super::{Failure, command_name, print_error, say};
 use crate::cluster::tier::Tier;
 use crate::plan::words::duration;
 use crate::trials;
@@ -70,7 +70,7 @@ pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
     let (told, faults) = (told(&plan), faults_of(&plan));
     say(&format!("{kind}: {told}, {faults}, in {:.0?}", begun.elapsed()))?;
     say(&format!("Plan    {}", out.display()))?;
-    let (command, tier) = (run::command_name(), arguments.tier.words());
+    let (command, tier) = (command_name(), arguments.tier.words());
     say(&format!("Repeat  {command} replay {}{tier}", results::shell_word(&out)))?;
     Ok(0)
 }

@@ -7,7 +7,8 @@ use results::RunDirectory;
 
 use crate::cli::Failure;
 use crate::cli::check::JudgeArguments;
-use crate::cli::run::{carry_out, read_plan};
+use crate::cli::input::read_plan;
+use crate::cli::run::carry_out;
 use crate::cluster::tier::Tier;
 
 /// Arguments of `schism batch-run`

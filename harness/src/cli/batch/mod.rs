@@ -16,8 +16,9 @@ pub(super) use self::child::{ChildArguments, child};
 pub(super) use self::merge::{MergeArguments, merge};
 use self::output::Output;
 use self::progress::Progress;
-use super::run::{RunArguments, command_name, seed};
-use super::{Failure, github, ground, print_error};
+use super::input::seed;
+use super::run_options::RunOptions;
+use super::{Failure, command_name, github, ground, print_error};
 use crate::plan::words::duration;
 use crate::trials::batch::{Batch, Keep, Member, Seeds, Selection, Shard, claim};
 use crate::trials::home;
@@ -56,10 +57,9 @@ pub(super) struct BatchArguments {
 }
 
 /// Runs a batch, and prints its result.
-pub(super) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
-    let options = &arguments.batch;
+pub(super) fn run(arguments: &RunOptions, options: &BatchArguments) -> Result<u8, Failure> {
     let suites = members(arguments)?;
-    let selection = selection(arguments, &suites)?;
+    let selection = selection(arguments, options, &suites)?;
     let program = std::env::current_exe().context("failed to find this program");
     let program = program.map_err(Failure::harness)?;
     let names = suites.keys().map(String::as_str);
@@ -89,10 +89,11 @@ pub(super) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
 }
 
 fn selection(
-    arguments: &RunArguments,
+    arguments: &RunOptions,
+    options: &BatchArguments,
     suites: &BTreeMap<String, Member>,
 ) -> Result<Selection, Failure> {
-    let BatchArguments { seeds, shard, .. } = arguments.batch;
+    let BatchArguments { seeds, shard, .. } = *options;
     if arguments.plan_only {
         return Err(Failure::usage(anyhow!(
             "--plan-only takes one suite, and no option of a batch"
@@ -113,7 +114,7 @@ fn selection(
 }
 
 /// Loads all suites. Prints every mistake but the last, which it returns.
-fn members(arguments: &RunArguments) -> Result<BTreeMap<String, Member>, Failure> {
+fn members(arguments: &RunOptions) -> Result<BTreeMap<String, Member>, Failure> {
     let (mut members, mut sources) = (BTreeMap::<String, Member>::new(), BTreeMap::new());
     let mut failures = Vec::new();
     for source in &arguments.suites {
@@ -140,7 +141,7 @@ fn members(arguments: &RunArguments) -> Result<BTreeMap<String, Member>, Failure
     last.map_or(Ok(members), Err)
 }
 
-fn member(source: &str, arguments: &RunArguments) -> Result<Member, Failure> {
+fn member(source: &str, arguments: &RunOptions) -> Result<Member, Failure> {
     let suite = arguments.load(source)?;
     ground::check(&suite, arguments.tier)?;
     let quoted = results::shell_word(source);
@@ -150,7 +151,7 @@ fn member(source: &str, arguments: &RunArguments) -> Result<Member, Failure> {
 }
 
 /// Returns the options that every run gets, each after a space.
-fn shared_options(arguments: &RunArguments) -> String {
+fn shared_options(arguments: &RunOptions) -> String {
     format!("{}{}", arguments.tier.words(), arguments.judge.words())
 }
 

@@ -225,7 +225,7 @@ fn findings(
         return Ok(findings);
     }
     if let Some(directory) = run {
-        let plan = super::run::read_plan(&directory.plan())?;
+        let plan = super::input::read_plan(&directory.plan())?;
         return Ok(judge::judge_run(&plan, history, &terms.budget));
     }
     let checkers = checker::for_history(history, terms);
@@ -282,7 +282,7 @@ fn peak_memory() -> Option<u64> {
 /// Judges a finished run again, and rewrites its reports.
 pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
     let directory = RunDirectory::open(&arguments.directory).map_err(Failure::usage)?;
-    let plan = super::run::read_plan(&directory.plan())?;
+    let plan = super::input::read_plan(&directory.plan())?;
     let info = results::load_info(&directory)
         .with_context(|| {
             let path = arguments.directory.display();
