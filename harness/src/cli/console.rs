@@ -6,6 +6,7 @@ use anyhow::Context;
 use results::{Style, printable};
 
 use super::failure::Failure;
+use crate::run::status_line;
 
 /// Returns the style for standard output: on a terminal as wide as it is, and coloured unless
 /// `NO_COLOR` is set; otherwise plain.
@@ -25,6 +26,7 @@ pub(crate) fn say(text: &str) -> Result<(), Failure> {
 
 /// Prints YAML or a script, whose meaning escapes would change. A closed pipe, as with `| head`, is not an error.
 pub(super) fn say_verbatim(text: &str) -> Result<(), Failure> {
+    status_line::clear();
     match writeln!(io::stdout().lock(), "{text}") {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         said => said.context("failed to write to standard output").map_err(Failure::harness),
@@ -33,10 +35,5 @@ pub(super) fn say_verbatim(text: &str) -> Result<(), Failure> {
 
 /// Prints a line to standard error, escaped as by [`say`].
 pub(crate) fn print_error(text: &str) {
-    print_error_verbatim(&printable::for_log(text, false));
-}
-
-/// Prints a line to standard error. Errors are ignored, because there is no other place for them.
-pub(super) fn print_error_verbatim(text: &str) {
-    let _ = writeln!(io::stderr().lock(), "{text}");
+    status_line::print_above(&printable::for_log(text, false));
 }

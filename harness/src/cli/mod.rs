@@ -16,6 +16,7 @@ mod compare;
 mod console;
 mod contain;
 mod doctor;
+mod execution;
 mod explore;
 mod failure;
 mod faults;
@@ -31,7 +32,7 @@ mod members;
 mod node;
 mod profile;
 mod recover;
-mod replays;
+mod replay;
 mod run;
 mod run_options;
 mod scale;
@@ -50,7 +51,7 @@ use std::panic::catch_unwind;
 
 use clap::{Args, CommandFactory, Parser, Subcommand};
 
-use self::console::{print_error, print_error_verbatim, say, say_verbatim, style};
+use self::console::{print_error, say, say_verbatim, style};
 use self::failure::{Failure, exit_code, without_repeated_causes};
 pub use self::failure::{HARNESS_FAILED, WRONG_USAGE};
 use self::invocation::{command_line, command_name, default_runs};
@@ -76,7 +77,7 @@ Examples:
   schism run ci/suites/smoke.yaml --seed 7
   schism run a.yaml b.yaml --seeds 20   run a batch, with one JUnit file and one summary
   schism demo                           show a stale read within seconds
-  schism explore etcd --for 1h          search for bugs that no suite was written for
+  schism explore etcd --time-limit 1h   search for bugs that no suite was written for
   schism sweep --fault cut              compare all R and W of N=3 during a partition
   schism bench                          find the highest rate of a cluster, with its latencies
   schism selftest --seeds 1             check that every planted bug is found
@@ -95,22 +96,23 @@ enum Command {
     /// Search for bugs with random clusters, clients and faults, and say what was never reached
     Explore(explore::ExploreArguments),
     /// The command `explore`, for one minute by default
-    #[command(mut_arg("duration", |argument| argument.default_value("1m")))]
+    #[command(mut_arg("time_limit", |argument| argument.default_value("1m")))]
     Swarm(explore::ExploreArguments),
     /// Count the coverage marks of all runs in a directory, and list those never reached
     Marks(marks::MarksArguments),
     /// Run the plan of an earlier run again, once or many times
-    Replay(run::ReplayArguments),
+    #[command(alias = "batch-run")]
+    Replay(replay::ReplayArguments),
     /// Reduce a failed run to the fewest operations and faults that still fail
     Shrink(shrink::ShrinkArguments),
-    /// Find the first of several builds in which a suite or plan fails
+    /// Find the first of several builds of a server in which a suite or plan fails
     Bisect(bisect::BisectArguments),
     /// Measure latencies and throughput at given rates, or up to saturation
     Bench(bench::BenchArguments),
     /// Run N/R/W configurations under faults, and write a page from which to choose one
     #[command(alias = "compare-configs")]
     Sweep(sweep::SweepArguments),
-    /// Say what differs between two runs, sets of runs, suites, benchmarks or sweeps
+    /// Say what differs between two runs, sets of runs, suites, builds, benchmarks or sweeps
     Compare(compare::CompareArguments),
     /// Judge recorded histories without a cluster: files or run directories
     Check(check::CheckArguments),
@@ -153,9 +155,6 @@ enum Command {
     /// Start a server in a sandbox of its own; runs do that themselves
     #[command(name = container::COMMAND, hide = true)]
     Contain(contain::ContainArguments),
-    /// Carry out one run of a batch; batches do that themselves
-    #[command(name = crate::trials::batch::COMMAND, hide = true)]
-    BatchRun(batch::ChildArguments),
 }
 
 /// Arguments of `schism suites`
@@ -193,7 +192,6 @@ fn run_command_line() -> u8 {
     let done = match arguments.command {
         None => run::run(&run::RunArguments::default()),
         Some(Command::Run(arguments)) => run::run(&arguments),
-        Some(Command::BatchRun(arguments)) => batch::child(&arguments),
         Some(Command::Merge(arguments)) => {
             batch::merge(&arguments).inspect_err(github::publish_failure)
         }
@@ -203,7 +201,7 @@ fn run_command_line() -> u8 {
         }
         Some(Command::Marks(arguments)) => marks::marks(&arguments),
         Some(Command::Replay(arguments)) => {
-            run::replay(&arguments).inspect_err(github::publish_failure)
+            replay::replay(&arguments).inspect_err(github::publish_failure)
         }
         Some(Command::Shrink(arguments)) => shrink::shrink(&arguments),
         Some(Command::Bisect(arguments)) => bisect::bisect(&arguments),

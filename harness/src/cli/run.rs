@@ -13,9 +13,8 @@ use results::{RunDirectory, RunInfo, shell_word};
 
 use super::batch::{self, BatchArguments};
 use super::check::JudgeArguments;
-use super::input::{read_plan, seed};
+use super::input::seed;
 use super::invocation::{command_name, runs_option};
-use super::replays::{Replays, replays};
 use super::run_options::RunOptions;
 use super::settings::configuration;
 use super::{Failure, exit_code, faults, github, ground, print_error, say};
@@ -46,27 +45,6 @@ pub(crate) struct DemoArguments {
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(long, value_enum, default_value_t)]
     tier: Tier,
-}
-
-/// Arguments of `schism replay`
-#[derive(Debug, Args)]
-pub(crate) struct ReplayArguments {
-    /// Run directory, or a plan such as its plan.yaml
-    plan: PathBuf,
-    /// Directory for the new runs
-    #[arg(long, value_name = "DIR", default_value = "runs")]
-    runs: PathBuf,
-    /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
-    tier: Tier,
-    /// Number of runs; with more than one, count how often each anomaly returns
-    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
-    times: u16,
-    /// Runs at the same time, with --times
-    #[arg(long, value_name = "COUNT", default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..))]
-    jobs: u8,
-    #[command(flatten)]
-    judge: JudgeArguments,
 }
 
 /// Runs a suite or a batch.
@@ -114,37 +92,15 @@ pub(crate) fn demo(arguments: &DemoArguments) -> Result<u8, Failure> {
     run(&RunArguments { options, batch: BatchArguments::default() })
 }
 
-/// Runs the plan of an earlier run again.
-pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
-    let path = if arguments.plan.is_dir() {
-        RunDirectory::open(&arguments.plan).map_err(Failure::usage)?.plan()
-    } else {
-        arguments.plan.clone()
-    };
-    let plan = read_plan(&path)?;
-    ground::check(&plan.suite, arguments.tier)?;
-    // The link `latest` will name the new run; the resolved path still names this plan.
-    let path = path.canonicalize().unwrap_or(path);
-    let (command, kept) = (command_name(), runs_option(&arguments.runs));
-    let (tier, judged) = (arguments.tier.words(), arguments.judge.words());
-    if arguments.times > 1 {
-        let words = format!("{tier}{judged}");
-        let many = Replays { times: arguments.times.into(), jobs: arguments.jobs.into(), words };
-        return replays(&path, &arguments.runs, &many);
-    }
-    let repeat = format!("{command} replay {}{kept}{tier}{judged}", shell_word(&path));
-    let (directory, started) = create_directory(&plan, &arguments.runs)?;
-    let done = carry_out(&plan, &directory, started, arguments.tier, &repeat, arguments.judge);
-    github::publish_run(directory.path(), &arguments.plan.to_string_lossy());
-    done
-}
-
 fn plan_text(plan: &Plan) -> Result<String, Failure> {
     serde_yaml::to_string(plan).context("failed to write the plan").map_err(Failure::harness)
 }
 
 /// Creates the directory of a run that starts now, with its plan. Returns it and that time.
-fn create_directory(plan: &Plan, runs: &Path) -> Result<(RunDirectory, Timestamp), Failure> {
+pub(super) fn create_directory(
+    plan: &Plan,
+    runs: &Path,
+) -> Result<(RunDirectory, Timestamp), Failure> {
     let (suite, started) = (&plan.suite.suite, Timestamp::now());
     let directory = RunDirectory::create(runs, suite, started, plan.seed).map_err(|error| {
         let elsewhere = format!("{error} (--runs DIR keeps runs elsewhere)");
@@ -217,9 +173,9 @@ fn record_and_judge(
             super::check::judge_and_render(&directory, &info, &plan, arguments, || progress.done())
         }
     };
-    // The signal with which a batch stops its runs must not discard a history that is being judged.
+    // The signal with which an executor stops its runs must not discard a history that is being judged.
     // The handlers stay installed, so it has no effect from here on.
-    let judged = if crate::trials::is_child() {
+    let judged = if crate::trials::executor::is_child() {
         Ok(judge())
     } else {
         until_signal(async {

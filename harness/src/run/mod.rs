@@ -34,6 +34,7 @@ mod scaling;
 pub mod seat;
 mod service_probe;
 pub(crate) mod signals;
+pub(crate) mod status_line;
 pub mod worker;
 mod workers;
 

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 /// Over how long the load is measured. A run that was started before has begun to work by then.
 const WINDOW: Duration = Duration::from_millis(700);
 /// The share of its time that the machine must have been idle, unless the caller asks for another.
-const IDLE_MIN: f64 = 0.25;
+pub(super) const IDLE_MIN: f64 = 0.25;
 /// The most runs for each processor. It limits memory, and holds where `/proc/stat` shows the host of a container.
 const RUNS_PER_PROCESSOR: usize = 4;
 
@@ -22,13 +22,8 @@ pub(super) struct Capacity {
 }
 
 impl Capacity {
-    pub(super) fn new(jobs: Option<usize>) -> Capacity {
-        Capacity { jobs, idle_min: IDLE_MIN, measured: Instant::now(), ticks: Ticks::now() }
-    }
-
-    /// Sets the share of its time that the machine must have been idle.
-    pub(super) fn with_idle_min(self, idle_min: f64) -> Capacity {
-        Capacity { idle_min, ..self }
+    pub(super) fn new(jobs: Option<usize>, idle_min: f64) -> Capacity {
+        Capacity { jobs, idle_min, measured: Instant::now(), ticks: Ticks::now() }
     }
 
     /// Whether a run may start beside so many others.
