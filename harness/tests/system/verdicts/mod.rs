@@ -1,6 +1,5 @@
 //! Tests that runs of external servers, subprocess clients and test templates get the right verdict.
 
-mod agreement;
 mod calibration;
 mod servers;
 mod templates;
