@@ -1,5 +1,6 @@
 //! Tests that runs of external servers, subprocess clients and test templates get the right verdict.
 
+mod agreement;
 mod calibration;
 mod servers;
 mod templates;
