@@ -79,7 +79,7 @@ pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
 
 fn search(subject: &Subject, arguments: &BisectArguments) -> Result<u8, Failure> {
     let BisectArguments { good, between, bad, execution, times, .. } = arguments;
-    let builds = Vec::from_iter(chain!([good], between, [bad]));
+    let builds: Vec<_> = chain!([good], between, [bad]).collect();
     let (executor, last) = (execution.executor(arguments.tier)?, builds.len() - 1);
     let (seeds, kept) = (
         execution.seeds.unwrap_or(Seeds::only(arguments.seed)),

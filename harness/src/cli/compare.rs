@@ -143,8 +143,8 @@ fn text(comparison: &Comparison) -> String {
     let mut text = format!("{}\n", headline(comparison));
     if !comparison.promises.is_empty() {
         let head = ["broken promise", "before", "after", ""].map(str::to_owned);
-        let rows =
-            Vec::from_iter([head].into_iter().chain(comparison.promises.iter().map(promise_row)));
+        let rows: Vec<_> =
+            [head].into_iter().chain(comparison.promises.iter().map(promise_row)).collect();
         let examples =
             comparison.promises.iter().map(|it| format!("  such as {}\n", it.example.display()));
         text.push('\n');
@@ -157,8 +157,8 @@ fn text(comparison: &Comparison) -> String {
     if !comparison.figures.is_empty() {
         let head =
             ["median of the runs", "before", "after", "ratio (interval)", ""].map(str::to_owned);
-        let rows =
-            Vec::from_iter([head].into_iter().chain(comparison.figures.iter().map(figure_row)));
+        let rows: Vec<_> =
+            [head].into_iter().chain(comparison.figures.iter().map(figure_row)).collect();
         text.extend(["\n", &align_columns("", &rows, 1..3)]);
     }
     text

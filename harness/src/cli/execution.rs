@@ -94,7 +94,7 @@ mod tests {
     fn a_first_seed_moves_a_count_and_is_refused_for_a_range() {
         let seeds = |text: &str, first| {
             let execution = Execution { seeds: text.parse().ok(), ..Execution::default() };
-            execution.seeds_from(Some(first)).ok().map(|seeds| Vec::from_iter(seeds.iter()))
+            execution.seeds_from(Some(first)).ok().map(|seeds| seeds.iter().collect::<Vec<_>>())
         };
         assert_eq!(seeds("2", 7), Some(vec![7, 8]));
         assert_eq!(seeds("2", u64::MAX), Some(vec![u64::MAX, 0]));

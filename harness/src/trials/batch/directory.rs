@@ -22,18 +22,19 @@ pub(super) fn run_directory(batch: &Path, suite: &str, seed: u64) -> PathBuf {
     batch.join(suite).join(format!("seed-{seed}"))
 }
 
-/// Creates the directory that was `named`, or a new one below `runs`, for a batch of these suites. Returns it with a
+/// Creates the directory that was `requested`, or a new one below `runs`, for a batch of these suites. Returns it with a
 /// lock that keeps other batches out.
 ///
 /// # Errors
 ///
 /// If the batch would replace a file. Earlier results may hold a violation that no retry shows again.
 pub(crate) fn claim<'s>(
-    named: Option<&Path>,
+    requested: Option<&Path>,
     runs: &Path,
     suites: impl Iterator<Item = &'s str>,
 ) -> Result<(PathBuf, File)> {
-    let directory = named.map_or_else(|| crate::trials::home(&runs.join("batch")), Path::to_owned);
+    let directory =
+        requested.map_or_else(|| crate::trials::home(&runs.join("batch")), Path::to_owned);
     let shown = directory.display();
     let opened = fs::create_dir_all(&directory).and_then(|()| File::open(&directory));
     let lock = opened.with_context(|| format!("failed to create {shown}"))?;
@@ -50,7 +51,7 @@ pub(crate) fn claim<'s>(
              remove it, or name another directory with --results"
         );
     }
-    if named.is_none() {
+    if requested.is_none() {
         results::mark_as_latest(&directory)?;
     }
     Ok((directory, lock))

@@ -89,7 +89,7 @@ impl Batch {
         let (started, selection) = (jiff::Timestamp::now(), self.selection.clone());
         let call =
             RefCell::new(Call { started, selection, ending: Ending::Unfinished, runs: Vec::new() });
-        let planned = Vec::from_iter(self.selection.runs());
+        let planned: Vec<_> = self.selection.runs().collect();
         self.save(&call.borrow())?;
         on_event(Event::Started(planned.len()));
         let tasks = planned.into_iter().map(|(suite, seed)| {
@@ -181,7 +181,7 @@ fn conclude(run: &mut Run, exit: Result<Exit>) {
                 (Status::Valid, _) => run.message.clear(),
                 (Status::CutShort, None) => {}
                 (Status::Error, _) | (_, None) => {
-                    run.message = format!("The harness failed: {error}.")
+                    run.message = format!("The harness failed: {error}.");
                 }
                 (_, Some((summary, findings))) => run.explain(&summary, &findings),
             }
