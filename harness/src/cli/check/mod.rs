@@ -228,7 +228,7 @@ fn findings(
         return Ok(findings);
     }
     if let Some(directory) = run {
-        let plan = super::run::read_plan(&directory.plan())?;
+        let plan = super::input::read_plan(&directory.plan())?;
         if arguments.run_checkers {
             return Ok(judge::check_with_commands(
                 &plan,
@@ -297,7 +297,7 @@ fn peak_memory() -> Option<u64> {
 /// Judges a finished run again, and rewrites its reports.
 pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
     let directory = RunDirectory::open(&arguments.directory).map_err(Failure::usage)?;
-    let plan = super::run::read_plan(&directory.plan())?;
+    let plan = super::input::read_plan(&directory.plan())?;
     if let Some(command) = judge::commands(&plan).first().filter(|_| !arguments.run_checkers) {
         let command = one_line(&command.to_string(), MESSAGE_CHARS);
         return Err(Failure::usage(anyhow::anyhow!(

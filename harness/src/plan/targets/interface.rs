@@ -61,6 +61,12 @@ pub trait Target: Send + Sync {
         None
     }
 
+    /// Whether the suite's `program` selects the server's build, as `bisect` and `compare` need. It
+    /// replaces the first word of the command, unless [`Launch::program`] is set.
+    fn uses_program(&self) -> bool {
+        true
+    }
+
     /// Forms one cluster of `nodes`. Called once, when all of them are ready.
     fn setup<'a>(
         &'a self,

@@ -39,7 +39,7 @@ impl Description {
         let (name, client) = (BUNDLED.to_owned(), Speaks::Schism);
         let definition = Definition { name, client, install: None, description: self.over(base) };
         let address = ([10, 0, 0, 1], DEFAULT_PORT).into();
-        definition.validate_templates(Some(Addresses { client: address, peer: address }))?;
+        definition.example_launch(Some(Addresses { client: address, peer: address }))?;
         Ok(definition)
     }
 }

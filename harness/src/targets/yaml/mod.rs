@@ -141,7 +141,7 @@ impl Target for Definition {
     }
 
     fn validate(&self, _: &Suite) -> Result<(), Mistake> {
-        self.validate_templates(None).map_err(|it| it.below("cluster"))?;
+        self.example_launch(None).map_err(|it| it.below("cluster"))?;
         let marks = self.description.validate_marks();
         marks.map_err(|message| Mistake::at(steps!["cluster", "target", "marks"], message))
     }
@@ -152,6 +152,15 @@ impl Target for Definition {
 
     fn marks(&self) -> BTreeMap<String, Sign> {
         self.description.marks.clone()
+    }
+
+    fn uses_program(&self) -> bool {
+        let mut without = self.clone();
+        without.description.program = None;
+        let process = |it: &Definition| {
+            it.example_launch(None).ok().map(|it| (it.command, it.environment, it.files))
+        };
+        process(self) != process(&without)
     }
 
     fn protocol(&self) -> Option<Speaks> {

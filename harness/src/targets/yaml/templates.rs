@@ -86,15 +86,13 @@ impl Definition {
     }
 
     /// Renders all templates for an example node, to find mistakes before anything is started.
-    pub(super) fn validate_templates(&self, addresses: Option<Addresses>) -> Result<(), Mistake> {
+    pub(super) fn example_launch(&self, addresses: Option<Addresses>) -> Result<Launch, Mistake> {
         let (node, ip, home) =
             ("n1".to_owned(), IpAddr::from([10, 0, 0, 1]), PathBuf::from("nodes/n1"));
         // A template may name a node that only larger clusters have.
         let members = vec![Member { node: node.clone(), ip, addresses }; NODES_MAX];
         let (port, data) = (self.port(), home.join("data"));
-        self.templates(Variables { node, number: 1, ip, port, home, data, members })
-            .launch()
-            .map(drop)
+        self.templates(Variables { node, number: 1, ip, port, home, data, members }).launch()
     }
 }
 
