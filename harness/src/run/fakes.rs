@@ -4,7 +4,7 @@ use std::io::{BufReader, ErrorKind};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use checker::{Event, Function, History, Kind, Process, Value};
@@ -30,6 +30,8 @@ pub(crate) struct Fake {
     pub(crate) connects: AtomicUsize,
     /// One permit for each operation. A test that withholds permits keeps operations in flight.
     pub(crate) permits: Semaphore,
+    /// How long each operation takes, if set. Clients with a shorter timeout give up.
+    pub(crate) latency: OnceLock<Duration>,
 }
 
 impl Fake {
@@ -50,6 +52,7 @@ impl Fake {
             dead: Mutex::new(Vec::new()),
             connects: AtomicUsize::new(0),
             permits: Semaphore::new(permits),
+            latency: OnceLock::new(),
         })
     }
 
@@ -65,6 +68,7 @@ pub(crate) struct ToFake(pub(crate) Arc<Fake>);
 struct FakeClient {
     fake: Arc<Fake>,
     port: u16,
+    timeout: Duration,
     usable: bool,
 }
 
@@ -72,14 +76,15 @@ impl Connector for ToFake {
     fn connect(
         &self,
         address: SocketAddr,
-        _timeout: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'_, std::io::Result<Box<dyn Client>>> {
         Box::pin(async move {
             self.0.connects.fetch_add(1, Ordering::Relaxed);
             if self.0.dead.lock().unwrap().contains(&address.port()) {
                 return Err(ErrorKind::ConnectionRefused.into());
             }
-            let client = FakeClient { fake: self.0.clone(), port: address.port(), usable: true };
+            let client =
+                FakeClient { fake: self.0.clone(), port: address.port(), timeout, usable: true };
             Ok(Box::new(client) as Box<dyn Client>)
         })
     }
@@ -90,6 +95,12 @@ impl Client for FakeClient {
         Box::pin(async move {
             assert!(self.usable, "a lost connection must not be used again");
             self.fake.permits.acquire().await.unwrap().forget();
+            if let Some(&latency) = self.fake.latency.get()
+                && tokio::time::timeout(self.timeout, tokio::time::sleep(latency)).await.is_err()
+            {
+                self.usable = false;
+                return Completion::Fail("no reply in time".into());
+            }
             let (completion, usable) = (self.fake.script)(self.port, invocation);
             self.usable = usable;
             completion

@@ -39,7 +39,7 @@ pub struct FinalReads {
     pub connector: Arc<dyn Connector>,
     /// Records the operations.
     pub recorder: Recorder,
-    /// Timeout of each attempt.
+    /// Timeout of the first attempt. It doubles after each that times out, up to half of `patience`.
     pub timeout: Duration,
     /// How long a node may go without a successful read.
     pub patience: Duration,
@@ -86,7 +86,8 @@ impl FinalReads {
         // A lane ends by its deadline, never by this channel. The sender must exist until then.
         let (_running, mut never) = watch::channel(false);
         let name = node.0.clone();
-        let mut seat = Seat::new(vec![node], 0, self.connector.clone(), self.timeout);
+        let seat_with = |timeout| Seat::new(vec![node.clone()], 0, self.connector.clone(), timeout);
+        let (mut seat, mut timeout) = (seat_with(self.timeout), self.timeout);
         let (mut unread, mut deadline) = (Vec::new(), Instant::now() + self.patience);
         while let Some(invocation) = take(&queue) {
             let answered = tokio::time::timeout_at(deadline, seat.client(&mut never)).await;
@@ -100,6 +101,7 @@ impl FinalReads {
                 unread.push(Unread { node: name.clone(), key: invocation.key });
                 continue;
             };
+            let start = Instant::now();
             complete(&mut event, client.invoke(&invocation).await);
             self.recorder.record(&mut event)?;
             client.broken().cloned().map_or(Ok(()), Err)?;
@@ -108,6 +110,11 @@ impl FinalReads {
             }
             if event.kind != Kind::Ok && !client.is_usable() {
                 put_back(&queue, invocation);
+                // Retries with the same timeout would keep a slow node overloaded, and never succeed.
+                if start.elapsed() >= timeout && timeout < self.patience / 2 {
+                    timeout = (timeout * 2).min(self.patience / 2);
+                    seat = seat_with(timeout);
+                }
             } else if event.kind == Kind::Ok {
                 deadline = Instant::now() + self.patience;
             }
@@ -234,6 +241,16 @@ mod tests {
         assert_eq!(reads(fake, &tape, 1, &[1]).run().await.unwrap(), []);
         let expected = ["n1 register:0 Info", "n1 register:0 Ok"].map(String::from);
         assert_eq!(completions(&tape.events()), expected);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_node_is_read_with_a_longer_timeout_up_to_a_limit() {
+        for (latency, unread) in [(PATIENCE / 6, 0), (PATIENCE * 3 / 4, 1)] {
+            let (tape, fake) = (Tape::new(), Fake::new(|_, _| ok()));
+            fake.latency.set(latency).unwrap();
+            let reads = FinalReads { timeout: PATIENCE / 20, ..reads(fake, &tape, 1, &[1]) };
+            assert_eq!(reads.run().await.unwrap().len(), unread, "{latency:?}");
+        }
     }
 
     #[tokio::test]
