@@ -1,7 +1,7 @@
 # schism run suite.yaml, in this directory
 suite: zookeeper
 about: >-
-  Three ZooKeeper servers that are killed and cut off from each other. Version 3.8.0 loses acknowledged writes.
+  Three ZooKeeper servers that are killed and cut off from each other.
   Needs the Debian packages zookeeper and default-jre-headless.
 cluster:
   nodes: 3
