@@ -9,8 +9,6 @@ mod certificates;
 #[cfg(test)]
 mod corpus;
 #[cfg(test)]
-mod custom;
-#[cfg(test)]
 mod foreign;
 #[cfg(test)]
 mod formats;

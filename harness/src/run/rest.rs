@@ -14,7 +14,6 @@ use tokio::time::{Instant, sleep};
 use super::quiesce::quiesce;
 use super::{Conductor, GLANCE};
 use crate::cluster::starvation::longest_wait;
-use crate::plan::targets::Capability;
 
 /// How long the replicas must be at rest before the final reads.
 const SETTLE: Duration = Duration::from_millis(500);
@@ -29,7 +28,7 @@ impl Conductor<'_> {
         }
         self.nemesis.abandon_changes(&mut self.cluster).await?;
         let start = Instant::now();
-        let has_compared = AtomicBool::new(self.plan.suite.cluster.supports(Capability::Digests));
+        let has_compared = AtomicBool::new(!self.clients.are_programs());
         let wait = async |this: &mut Self, limit| this.await_rest(limit, &has_compared).await;
         let unrest = self.within_phase(wait).await?;
         if let Some(why) = &unrest {
@@ -84,7 +83,7 @@ impl Conductor<'_> {
         if unrest.is_none() {
             unrest = quiesce(&self.cluster.probes(), patience, SETTLE).await.err();
         }
-        if unrest.is_none() && !self.plan.suite.cluster.supports(Capability::Digests) {
+        if unrest.is_none() && self.clients.are_programs() {
             let history = super::judge::read_history(&self.directory.history())?;
             let result = self.clients.await_equal_copies(&history, patience).await;
             has_compared.store(result == Ok(true), Ordering::Relaxed);

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::Troubles;
-use crate::latency::percentiles::Latencies;
+use crate::percentiles::Latencies;
 
 /// The measurements of one step, without its warm-up.
 #[derive(Clone, Debug, Default)]

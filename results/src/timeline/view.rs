@@ -2,8 +2,7 @@
 
 use checker::Operation;
 
-use crate::counterexample::transaction;
-use crate::text::wording;
+use crate::{transaction, wording};
 
 /// A part of a history. The default is what `timeline.html` shows.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -28,7 +28,7 @@ pub enum Level {
 }
 
 /// All levels that have a name.
-pub(super) const NAMES: [(Level, &str); 7] = [
+const NAMES: [(Level, &str); 7] = [
     (Level::One, "ONE"),
     (Level::Quorum, "QUORUM"),
     (Level::All, "ALL"),

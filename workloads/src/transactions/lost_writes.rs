@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use checker::{Anomaly, Checker, Finding, History, Operation, Value, Verdict};
 
 use super::micro_op::{self, Action, MicroOp};
+use crate::promise::Promise;
 
 /// A step of a committed transaction.
 type Step<'h> = (&'h Operation, MicroOp);
@@ -27,7 +28,7 @@ struct Key<'h> {
 
 impl Checker for LostWrites {
     fn name(&self) -> &'static str {
-        checker::Promise::LostWrites.name()
+        Promise::LostWrites.name()
     }
 
     fn check(&self, history: &History) -> Finding {

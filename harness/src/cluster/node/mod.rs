@@ -16,9 +16,8 @@ use crate::cluster::marks;
 use crate::cluster::members::Role;
 use crate::cluster::probe::Probe;
 use crate::cluster::process::ExitEvidence;
-use crate::plan::targets::{Capability, Launch};
 pub(super) use runner::Runner;
-pub(super) use server::instance_setup;
+pub(super) use server::{Place, Server};
 
 /// How much of a log an error shows.
 const LOG_END_CHARS: usize = 400;
@@ -30,7 +29,10 @@ pub(super) struct Node {
     pub(super) runner: Runner,
     pub(super) client: SocketAddr,
     pub(super) probe: Probe,
-    pub(super) launch: Launch,
+    /// The command that makes one cluster of all nodes, once they are ready.
+    pub(super) setup: Vec<String>,
+    /// The command that makes the node the primary, if the harness appoints it.
+    pub(super) promote: Vec<String>,
     /// Whether the disk was damaged and not yet replaced.
     pub(super) has_damaged_disk: bool,
     /// Whether its data was replaced with an old copy, and it has not caught up since.
@@ -54,14 +56,16 @@ pub(super) enum Excuse {
 }
 
 impl Node {
-    /// Returns a node that has not been started.
-    pub(super) fn new(probe: Probe, launch: Launch, runner: Runner, directory: PathBuf) -> Node {
+    /// Returns a node that runs `server`, and has not been started.
+    pub(super) fn new(server: Server, runner: Runner, directory: PathBuf) -> Node {
+        let Server { client, probe, setup, promote, .. } = server;
         Node {
             directory,
             runner,
-            client: probe.node.address,
+            client,
             probe,
-            launch,
+            setup,
+            promote,
             has_damaged_disk: false,
             is_rolled_back: false,
             exit_on_old_copy: None,
@@ -149,9 +153,9 @@ impl Node {
         if is_killed && self.hits()?.crashes > self.hits_before.crashes {
             return Ok(Some(Excuse::ReachedPoint));
         }
-        // Some servers, such as etcd, refuse an old copy by a panic.
-        let is_refusal = !self.probe.target.supports(Capability::DiskIdentity)
-            || matches!(exit.code, Some(254 | 255));
+        // The bundled store refuses with an error. Other servers, such as etcd, panic instead.
+        let is_refusal =
+            matches!(self.probe, Probe::Other(_)) || matches!(exit.code, Some(254 | 255));
         if self.is_rolled_back && is_refusal {
             self.exit_on_old_copy = Some(exit);
             return Ok(Some(Excuse::BadDisk));
@@ -221,12 +225,10 @@ impl Node {
 mod tests {
     use std::collections::BTreeMap;
     use std::path::Path;
-    use std::sync::Arc;
 
     use super::*;
     use crate::cluster::instance::{Controls, Instance, Setup};
     use crate::cluster::process::Start;
-    use crate::targets::bundled::Bundled;
 
     const KILLED: ExitEvidence = ExitEvidence { code: None, signal: Some(Signal::SIGKILL as i32) };
     const PANICKED: ExitEvidence = ExitEvidence { code: Some(101), signal: None };
@@ -244,9 +246,11 @@ mod tests {
             has_clock_faults: false,
             has_disk_faults: true,
         };
-        let runner = Runner::Local(Box::new(Instance::create(instance, None).unwrap()));
-        let probe = Probe::at(Arc::new(Bundled), ([127, 0, 0, 1], 1).into());
-        let mut node = Node::new(probe, Launch::new(["sh"]), runner, home.to_owned());
+        let runner = Runner::Local(Box::new(Instance::create(instance.clone(), None).unwrap()));
+        let client = SocketAddr::from(([127, 0, 0, 1], 1));
+        let (probe, setup, promote) = (Probe::Bundled(client), Vec::new(), Vec::new());
+        let server = Server { instance, client, probe, setup, promote };
+        let mut node = Node::new(server, runner, home.to_owned());
         node.start().await.unwrap();
         node
     }

@@ -22,21 +22,14 @@ pub(super) fn run_directory(batch: &Path, suite: &str, seed: u64) -> PathBuf {
     batch.join(suite).join(format!("seed-{seed}"))
 }
 
-/// Creates the directory that was `requested`, or a new one below `runs`, for a batch of these suites. Returns it with a
-/// lock that keeps other batches out.
+/// Creates `directory` for a batch of these suites, and keeps others out until the result is dropped.
 ///
 /// # Errors
 ///
 /// If the batch would replace a file. Earlier results may hold a violation that no retry shows again.
-pub(crate) fn claim<'s>(
-    requested: Option<&Path>,
-    runs: &Path,
-    suites: impl Iterator<Item = &'s str>,
-) -> Result<(PathBuf, File)> {
-    let directory =
-        requested.map_or_else(|| crate::trials::home(&runs.join("batch")), Path::to_owned);
+pub(crate) fn claim<'s>(directory: &Path, suites: impl Iterator<Item = &'s str>) -> Result<File> {
     let shown = directory.display();
-    let opened = fs::create_dir_all(&directory).and_then(|()| File::open(&directory));
+    let opened = fs::create_dir_all(directory).and_then(|()| File::open(directory));
     let lock = opened.with_context(|| format!("failed to create {shown}"))?;
     // Some network file systems have no locks, which is no reason to refuse them.
     if let Err(TryLockError::WouldBlock) = lock.try_lock() {
@@ -51,10 +44,7 @@ pub(crate) fn claim<'s>(
              remove it, or name another directory with --results"
         );
     }
-    if requested.is_none() {
-        results::mark_as_latest(&directory)?;
-    }
-    Ok((directory, lock))
+    Ok(lock)
 }
 
 /// Returns the files of all records in and below `path`, in the order of their names. A record that has gone from

@@ -1,7 +1,6 @@
 //! Tests faults on real processes.
 
 mod crashes;
-pub(crate) mod custom;
 pub(crate) mod disk;
 mod effects;
 mod external;

@@ -31,12 +31,12 @@ pub(super) struct CommandSession {
 impl CommandSession {
     pub(super) async fn open(
         connector: &TransactionConnector,
-        command: &CommandConnector,
+        words: &[String],
         address: SocketAddr,
         timeout: Duration,
     ) -> io::Result<CommandSession> {
-        let program = command.open(address, timeout).await?;
-        let (has_lists, isolation) = (connector.options.has_lists, connector.options.isolation);
+        let program = CommandConnector { words: words.to_vec() }.open(address, timeout).await?;
+        let (has_lists, isolation) = (connector.pattern.has_lists(), connector.isolation);
         Ok(CommandSession { program, has_lists, isolation, broken: None })
     }
 

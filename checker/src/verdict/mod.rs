@@ -1,6 +1,0 @@
-//! What checkers return: findings, isolation levels, and the shrinking of counterexamples.
-
-pub mod finding;
-pub mod level;
-pub mod shrink;
-pub(crate) mod tally;
