@@ -97,7 +97,7 @@ struct Volatile {
     is_rolled_back: bool,
     /// Whether the directory is known to be younger than the first map of the cluster.
     is_split: bool,
-    /// What each member has said about the keyspaces in its last handshake.
+    /// The keyspaces that each member reported in its last handshake.
     opinions: BTreeMap<NodeId, dissent::Opinion>,
     /// How many records had been removed at the last checkpoint.
     removals: u64,
