@@ -1,6 +1,9 @@
 //! Checks recorded histories for violations of consistency. Has no clock, no async, no randomness
 //! and no knowledge of any store.
 //!
+//! To check an object against a model of your own, start at [`check`]. A [`ModelChecker`] applies
+//! such a model to recorded runs.
+//!
 //! A run is recorded as a [`History`]: invocations and completions of clients, and the faults of
 //! the nemesis, in real-time order. A [`Checker`] reads it and returns a [`Finding`]: a
 //! [`Verdict`], its named anomalies, and for each the fewest operations that show it. The same
@@ -41,57 +44,33 @@
 //! verify a verdict. Start reading with [`zones`], which decides registers with unique values, then
 //! [`search`], which decides everything else.
 
-mod amount;
-mod bank_setup;
 mod compat;
-mod cut;
 mod durability;
-mod explanation;
+mod histories;
 mod isolation;
-mod mixed_types;
-mod naming;
-mod number;
-mod numbering;
+mod linearizability;
 mod orders;
-mod origin;
-mod pairing;
-pub mod promise;
-mod prose;
-mod refusal;
 mod service;
-mod set_pattern;
-pub mod shrink;
-mod sides;
-mod tally;
 mod terms;
+mod verdict;
 
-pub mod canonical;
 pub mod certificate;
-pub mod event;
-pub mod fault;
-pub mod finding;
 pub mod format;
-pub mod history;
 pub mod judge;
-mod key_types;
-pub mod keyspace;
-pub mod ledger;
-pub mod level;
-pub mod model;
-pub mod operation;
 pub mod panel;
-pub mod pbs;
-mod pipeline;
-pub mod search;
-pub mod zones;
+pub mod promise;
 
-pub use amount::Amount;
-pub use bank_setup::BankSetup;
+use histories::pipeline;
+
 pub use event::{Event, Function, Kind, Note, Process, Value};
 pub use fault::FaultWindow;
 pub use finding::{Anomaly, Checker, Dependency, DependencyKind, Finding, LevelVerdict, Verdict};
 pub use format::{Format, Independent, Keys, Options, Order, write_edn, write_subhistory};
+pub use histories::mixed_types::mixed_types;
+pub use histories::{canonical, event, fault, history, keyspace, ledger, operation};
 pub use history::{History, HistoryError};
+pub use isolation::amount::Amount;
+pub use isolation::bank_setup::BankSetup;
 pub use judge::{
     Activity, Assertions, Availability, Bank, Causal, Commands, Convergence, Crashes, Distribution,
     Eventual, FalseSiblings, Faults, Linearizability, Liveness, LostWrites, Overdrafts, Pipelines,
@@ -100,10 +79,15 @@ pub use judge::{
 };
 pub use keyspace::Keyspace;
 pub use level::{ClientOrder, Isolation, Level};
-pub use mixed_types::mixed_types;
+pub use linearizability::custom::{
+    CheckResult, Counterexample, ModelChecker, PendingOperation, SequentialModel, TypedHistory,
+    check, check_within,
+};
+pub use linearizability::{model, pbs, search, zones};
 pub use operation::{Operation, Outcome};
-pub use orders::promises::Promise as SessionPromise;
+pub use orders::sessions::promises::Promise as SessionPromise;
 pub use panel::{check_all, for_history, usual_promise};
 pub use promise::Promise;
 pub use search::Budget;
 pub use terms::Terms;
+pub use verdict::{finding, level, shrink};

@@ -87,7 +87,7 @@ fn keyspaces(history: &History) -> Vec<Keyspace> {
 /// Returns an unknown finding of [`Activity`] for each keyspace in which `promises` would hold only
 /// because all reads or all updates failed.
 pub fn inactivity(history: &History, promises: &[Promise]) -> Vec<Finding> {
-    let is_about_failures = |it: &Promise| matches!(it, Promise::Service | Promise::Liveness);
+    let is_about_failures = |it: &Promise| *it == Promise::Service || it.is_deadline();
     let has_clients = history.ledger().functions().iter().any(|f| *f != Function::ReadReplica);
     if promises.iter().all(is_about_failures) || !has_clients {
         return Vec::new();

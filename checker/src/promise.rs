@@ -54,11 +54,21 @@ pub enum Promise {
     ConstantSum,
     /// Transactions keep this isolation level.
     Isolation(Level),
+    /// A read returns what was acknowledged before it began, or something newer.
+    StaleReads,
+    /// Values that are returned together are concurrent.
+    FalseSiblings,
+    /// During a partition, the side with a majority of a key's replicas answers, and no other.
+    MajorityAvailability,
+    /// During a partition, every side answers.
+    TotalAvailability,
+    /// Clients are never without an answer for longer than two seconds.
+    Uninterrupted,
 }
 
 impl Promise {
     /// Every promise but the isolation levels.
-    const PLAIN: [Promise; 14] = [
+    const PLAIN: [Promise; 19] = [
         Promise::Linearizability,
         Promise::Sequential,
         Promise::Causal,
@@ -73,6 +83,11 @@ impl Promise {
         Promise::Liveness,
         Promise::Bank,
         Promise::ConstantSum,
+        Promise::StaleReads,
+        Promise::FalseSiblings,
+        Promise::MajorityAvailability,
+        Promise::TotalAvailability,
+        Promise::Uninterrupted,
     ];
 
     /// Returns every promise.
@@ -97,6 +112,11 @@ impl Promise {
             Promise::Liveness => "liveness",
             Promise::Bank => "bank",
             Promise::ConstantSum => "constant-sum",
+            Promise::StaleReads => "stale-reads",
+            Promise::FalseSiblings => "false-siblings",
+            Promise::MajorityAvailability => "majority-availability",
+            Promise::TotalAvailability => "total-availability",
+            Promise::Uninterrupted => "uninterrupted",
             Promise::Isolation(level) => level.name(),
         }
     }
@@ -123,6 +143,17 @@ impl Promise {
         if is_level { Promise::Isolation(Level::CAUSAL) } else { self }
     }
 
+    /// Whether the property is about answers within a time, and not about their content.
+    pub fn is_deadline(self) -> bool {
+        matches!(
+            self,
+            Promise::MajorityAvailability
+                | Promise::TotalAvailability
+                | Promise::Liveness
+                | Promise::Uninterrupted
+        )
+    }
+
     /// Whether certificates exist for the promise.
     pub fn is_certified(self) -> bool {
         !matches!(
@@ -133,6 +164,11 @@ impl Promise {
                 | Promise::Convergence
                 | Promise::Staleness
                 | Promise::Service
+                | Promise::StaleReads
+                | Promise::FalseSiblings
+                | Promise::MajorityAvailability
+                | Promise::TotalAvailability
+                | Promise::Uninterrupted
         )
     }
 }

@@ -1,12 +1,13 @@
 //! How a promise is judged: the terms a caller sets, and the checker that follows from both.
 
-use crate::bank_setup::BankSetup;
 use crate::certificate::Certificate;
 use crate::finding::Checker;
 use crate::history::History;
+use crate::isolation::bank_setup::BankSetup;
 use crate::judge::{
-    Bank, Causal, Convergence, Eventual, Guess, Linearizability, Liveness, LostWrites, Overdrafts,
-    Resurrection, Sequential, Service, Sessions, SetFull, Staleness, Transactions, UnknownInitial,
+    Availability, Bank, Causal, Convergence, Eventual, FalseSiblings, Guess, Linearizability,
+    Liveness, LostWrites, Overdrafts, Resurrection, Sequential, Service, Sessions, SetFull,
+    StaleReads, Staleness, Transactions, Uninterrupted, UnknownInitial,
 };
 use crate::keyspace::Keyspace;
 use crate::level::Level;
@@ -15,6 +16,9 @@ use crate::orders::causes_first;
 use crate::pbs::PartialQuorum;
 use crate::promise::{PROGRESS_WITHIN, Promise};
 use crate::search::Budget;
+
+/// The longest outage that `uninterrupted` allows. Nodes of a busy machine can be late by a second.
+const OUTAGE_MAX: std::time::Duration = std::time::Duration::from_secs(2);
 
 /// Options for checking a promise.
 #[derive(Clone, Debug, Default)]
@@ -80,7 +84,12 @@ impl Promise {
             | Promise::Resurrection
             | Promise::Convergence
             | Promise::Staleness
-            | Promise::Service => None,
+            | Promise::Service
+            | Promise::StaleReads
+            | Promise::FalseSiblings
+            | Promise::MajorityAvailability
+            | Promise::TotalAvailability
+            | Promise::Uninterrupted => None,
         }
     }
 
@@ -90,7 +99,22 @@ impl Promise {
     }
 
     fn strict_checker(self, terms: &Terms) -> Box<dyn Checker> {
-        let (all, budget) = (Keyspace::all(), terms.budget.clone());
+        match self {
+            // Only a run must have replica reads.
+            Promise::Resurrection => Box::new(Resurrection::new(Keyspace::all())),
+            _ => self.checker_of(Keyspace::all(), 0, terms),
+        }
+    }
+
+    /// Returns the checker of this property for one keyspace of a run, whose keys start without a
+    /// value and have `replicas` copies each (0: not known).
+    pub fn checker_of(
+        self,
+        keyspace: Keyspace,
+        replicas: usize,
+        terms: &Terms,
+    ) -> Box<dyn Checker> {
+        let (all, budget) = (keyspace, terms.budget.clone());
         match self {
             Promise::Linearizability => Box::new(terms.linearizability(all)),
             Promise::Sequential => Box::new(Sequential::new(all).of_each_key().within(budget)),
@@ -98,15 +122,22 @@ impl Promise {
             Promise::Sessions => Box::new(Sessions::new(all).within(budget)),
             Promise::Set => Box::new(SetFull::new(all)),
             Promise::Eventual => Box::new(Eventual::new(all)),
-            Promise::LostWrites => Box::new(LostWrites::new(all)),
-            Promise::Resurrection => Box::new(Resurrection::new(all)),
-            Promise::Convergence => Box::new(Convergence::new(all)),
+            Promise::LostWrites => Box::new(LostWrites::new(all).with_replicas(replicas)),
+            Promise::Resurrection => Box::new(Resurrection::new(all).with_replicas(replicas)),
+            Promise::Convergence => Box::new(Convergence::new(all).with_replicas(replicas)),
             Promise::Staleness => match terms.quorum {
                 Some(quorum) => Box::new(Staleness::new(all).expecting(quorum)),
                 None => Box::new(Staleness::new(all)),
             },
             Promise::Service => Box::new(Service::new(all)),
             Promise::Liveness => Box::new(Liveness::new(all, PROGRESS_WITHIN)),
+            Promise::StaleReads => Box::new(StaleReads::new(all)),
+            Promise::FalseSiblings => Box::new(FalseSiblings::new(all)),
+            Promise::MajorityAvailability => {
+                Box::new(Availability::majority(all).with_replicas(replicas))
+            }
+            Promise::TotalAvailability => Box::new(Availability::total(all)),
+            Promise::Uninterrupted => Box::new(Uninterrupted::new(all, OUTAGE_MAX)),
             Promise::Bank => Box::new(terms.bank(all)),
             Promise::ConstantSum => {
                 Box::new(terms.bank(all).where_overdrafts_are(Overdrafts::Allowed))

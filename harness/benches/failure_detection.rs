@@ -126,7 +126,8 @@ async fn measure(nodes: usize, interval_ms: u64, loss: f64, arguments: &Argument
     }
     cluster.stop().await?;
     took.sort_unstable();
-    let (half, all) = (took[took.len() / 2], took[took.len() - 1]);
+    let [half, all] =
+        [500, 1000].map(|it| results::quantile(&took, it).expect("a node was killed"));
     println!(
         "| {nodes} | {interval_ms} ms | {} % | {:.1} s | {:.1} s | {false_positives} in {} s |",
         loss * 100.0,

@@ -309,6 +309,6 @@ async fn converse(
 /// Formats the median and the 90th percentile.
 fn told(mut times: Vec<Duration>) -> String {
     times.sort_unstable();
-    let at = |part: usize| times[(times.len() - 1) * part / 10];
-    format!("{:.1?} (nine in ten {:.1?})", at(5), at(9))
+    let at = |per_mille| results::quantile(&times, per_mille).expect("a time was measured");
+    format!("{:.1?} (nine in ten {:.1?})", at(500), at(900))
 }

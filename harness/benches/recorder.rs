@@ -61,9 +61,11 @@ fn main() -> std::io::Result<()> {
         rates.push((recorded, bare, micros));
     }
     drop(server);
-    let recorded = median(rates.iter().map(|(recorded, ..)| *recorded));
-    let ratio = median(rates.iter().map(|(recorded, bare, _)| recorded / bare));
-    let micros = median(rates.iter().map(|(.., micros)| *micros));
+    let recorded =
+        results::median(rates.iter().map(|(recorded, ..)| *recorded)).unwrap_or(f64::NAN);
+    let ratio = results::median(rates.iter().map(|(recorded, bare, _)| recorded / bare))
+        .unwrap_or(f64::NAN);
+    let micros = results::median(rates.iter().map(|(.., micros)| *micros)).unwrap_or(f64::NAN);
     println!(
         "median of {rounds}: {recorded:.0} recorded op/s, {micros:.1} us of processor time each, \
          {ratio:.2} of the same without recorder"
@@ -79,12 +81,6 @@ fn processor_seconds() -> std::io::Result<f64> {
     let ticks =
         after_name.split(' ').skip(11).take(2).filter_map(|field| field.parse::<f64>().ok());
     Ok(ticks.sum::<f64>() / 100.0)
-}
-
-fn median(numbers: impl Iterator<Item = f64>) -> f64 {
-    let mut numbers: Vec<f64> = numbers.collect();
-    numbers.sort_by(f64::total_cmp);
-    numbers[numbers.len() / 2]
 }
 
 /// Runs workers that record to a file. Returns the number of operations, and the seconds they took.

@@ -56,16 +56,20 @@ moved! {
 pub mod quiesce {
     use std::collections::BTreeMap;
     use std::net::SocketAddr;
+    use std::sync::Arc;
     use std::time::Duration;
 
     use crate::cluster::probe::Probe;
+    use crate::targets::bundled::Bundled;
 
     pub async fn quiesce(
         nodes: &BTreeMap<String, SocketAddr>,
         timeout: Duration,
         settle: Duration,
     ) -> Result<Duration, String> {
-        let probes = nodes.iter().map(|(name, address)| (name.clone(), Probe::Bundled(*address)));
+        let probes = nodes
+            .iter()
+            .map(|(name, address)| (name.clone(), Probe::at(Arc::new(Bundled), *address)));
         crate::run::quiesce::quiesce(&probes.collect(), timeout, settle).await
     }
 }

@@ -11,14 +11,17 @@
 //! | [`plan`] | every random choice of a run as plain data: suite, faults, schedule, script. No I/O, no clock |
 //! | [`cluster`] | the nodes under test: processes, namespaces, network, disks, clocks |
 //! | [`run`] | one run of a plan: the nemesis, clients, the recorded history, its verdict |
+//! | [`faults`] | one module for each fault. Earlier layers import only its registry |
 //! | `trials` | many runs, each in a process of its own: replay, shrink, bisect, selftest, matrix, sweep, compare |
 //! | [`cli`] | the `schism` command |
 
 pub mod cli;
 pub mod cluster;
 mod compat;
+pub mod faults;
 pub mod plan;
 pub mod run;
+pub mod targets;
 mod trials;
 
 pub use compat::*;

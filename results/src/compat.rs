@@ -7,8 +7,8 @@
 
 use checker::{Anomaly, FaultWindow};
 
-use crate::picture::witness_svg;
-use crate::plain::Style;
+use crate::report::picture::witness_svg;
+use crate::text::plain::Style;
 
 #[doc(hidden)]
 #[deprecated = "use `witness_svg`"]

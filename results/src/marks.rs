@@ -6,8 +6,8 @@ use askama::Template;
 use checker::History;
 use serde::{Deserialize, Serialize};
 
-use crate::quantity::{count, counted};
-use crate::table::Table;
+use crate::text::quantity::{count, counted};
+use crate::text::table::Table;
 
 /// All marks of one run by name, reached or not.
 pub type Marks = BTreeMap<String, Hits>;

@@ -26,6 +26,7 @@
 
 mod causality;
 mod level;
+mod schema;
 
 pub use causality::Causality;
 pub use level::{Level, may_hold_all_copies, overlap};
@@ -34,6 +35,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The configuration of a node.
@@ -185,12 +187,13 @@ fn one() -> u32 {
 }
 
 /// The replication and conflict settings of a keyspace.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Keyspace {
     /// How conflicting writes end.
     pub policy: Policy,
     /// The number of replicas of each key in each data centre.
+    #[schemars(range(min = 1))]
     pub n: usize,
     /// The replies a read waits for.
     pub r: Level,
@@ -237,7 +240,7 @@ impl std::fmt::Display for Keyspace {
 }
 
 /// Which replies and acknowledgements count toward a quorum.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Quorum {
     /// Those of the key's primaries. With `r + w > n` every read sees every acknowledged write; if
@@ -269,7 +272,7 @@ impl std::fmt::Display for Quorum {
 }
 
 /// How conflicting writes end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Policy {
     /// Multi-writer ABD: linearizable if `r + w > n`.

@@ -14,21 +14,15 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::time::Duration;
 
-use bytes::BytesMut;
-use store::client::resp::{Reply, ReplyDecoder, encode_request};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use store::client::resp::Reply;
 use tokio::time::{Instant, Sleep};
-use tokio_util::codec::Decoder;
 
+use crate::RespStream;
 use crate::trouble::Trouble;
 
 /// A connection to one node.
 pub struct Connection {
-    stream: TcpStream,
-    decoder: ReplyDecoder,
-    request: BytesMut,
-    reply: BytesMut,
+    stream: RespStream,
     timeout: Duration,
     /// A timer that fires at or before the deadline of any request; pinned once for the life of the
     /// connection.
@@ -39,13 +33,9 @@ pub struct Connection {
 impl Connection {
     /// Connects within `timeout`, which then also limits each request.
     pub async fn open(address: SocketAddr, timeout: Duration) -> std::io::Result<Connection> {
-        let stream = tokio::time::timeout(timeout, TcpStream::connect(address)).await??;
-        stream.set_nodelay(true)?;
+        let stream = tokio::time::timeout(timeout, RespStream::connect(address)).await??;
         Ok(Connection {
             stream,
-            decoder: ReplyDecoder::default(),
-            request: BytesMut::with_capacity(512),
-            reply: BytesMut::with_capacity(4096),
             timeout,
             sleeper: Box::pin(tokio::time::sleep(timeout)),
             broken: false,
@@ -64,116 +54,56 @@ impl Connection {
 
     /// Sends a request and returns its reply. An error reply is returned as [`Trouble::Refused`].
     pub async fn request(&mut self, arguments: &[impl AsRef<[u8]>]) -> Result<Reply, Trouble> {
-        if self.broken {
-            return Err(Trouble::Unsent(ErrorKind::NotConnected));
-        }
-        self.request.clear();
-        encode_request(arguments, &mut self.request);
-        // If this future is dropped before the reply arrives, that reply must not answer the next
-        // request.
-        self.broken = true;
-        let reply = self.exchange().await;
-        self.broken = reply.as_ref().is_err_and(|trouble| !trouble.can_continue());
-        reply
+        let mut reply = Reply::Nil;
+        self.exchange(&[arguments], |it| reply = it).await?;
+        if let Reply::Error(text) = reply { Err(Trouble::Refused(text)) } else { Ok(reply) }
     }
 
     /// Sends several requests at once, and returns their replies, error replies included.
     pub async fn pipeline(&mut self, requests: &[Vec<String>]) -> Result<Vec<Reply>, Trouble> {
+        let mut replies = Vec::new();
+        self.exchange(requests, |it| replies.push(it)).await?;
+        Ok(replies)
+    }
+
+    async fn exchange<A: AsRef<[u8]>>(
+        &mut self,
+        requests: &[impl AsRef<[A]>],
+        mut receive: impl FnMut(Reply),
+    ) -> Result<(), Trouble> {
+        // If this future fails or is dropped, a late reply must not answer the next request.
         if std::mem::replace(&mut self.broken, true) {
             return Err(Trouble::Unsent(ErrorKind::NotConnected));
         }
-        let Connection { stream, decoder, request, reply, timeout, .. } = self;
-        request.clear();
-        for arguments in requests {
-            encode_request(arguments, request);
+        for request in requests {
+            self.stream.queue(request.as_ref());
         }
-        let exchange = async {
-            send(stream, request, &mut false).await?;
-            let mut replies = Vec::new();
-            for _ in requests {
-                replies.push(next_reply(stream, decoder, reply).await?);
-            }
-            ensure_empty(reply).map(|()| replies)
-        };
-        let replies =
-            tokio::time::timeout(*timeout, exchange).await.unwrap_or(Err(Trouble::Timeout));
-        self.broken = replies.is_err();
-        replies
+        let (deadline, queued) = (Instant::now() + self.timeout, self.stream.unsent_bytes());
+        for _ in requests {
+            let reply = self.reply_before(deadline).await.ok_or(Trouble::Timeout)?;
+            receive(reply.map_err(|error| match error.kind() {
+                ErrorKind::InvalidData => Trouble::Garbled(error.to_string()),
+                kind if self.stream.unsent_bytes() == queued => Trouble::Unsent(kind),
+                kind => Trouble::Lost(kind),
+            })?);
+        }
+        // A server may refuse a request before it has all of it.
+        self.broken = self.stream.unsent_bytes() > 0;
+        Ok(())
     }
 
-    async fn exchange(&mut self) -> Result<Reply, Trouble> {
-        let deadline = Instant::now() + self.timeout;
-        let Connection { stream, decoder, request, reply, sleeper, .. } = self;
-        let mut sent = false;
-        let mut answer = std::pin::pin!(async {
-            send(stream, request, &mut sent).await?;
-            let answer = next_reply(stream, decoder, reply).await?;
-            ensure_empty(reply)?;
-            match answer {
-                Reply::Error(text) => Err(Trouble::Refused(text)),
-                answer => Ok(answer),
-            }
-        });
+    async fn reply_before(&mut self, deadline: Instant) -> Option<std::io::Result<Reply>> {
         loop {
             tokio::select! {
                 biased;
-                answer = &mut answer => return answer,
-                () = sleeper.as_mut() => {
+                reply = self.stream.reply() => return Some(reply),
+                () = self.sleeper.as_mut() => {
                     if Instant::now() >= deadline {
-                        // Bytes that the socket buffer has accepted may still be delivered.
-                        return Err(Trouble::Timeout);
+                        return None;
                     }
-                    sleeper.as_mut().reset(deadline);
+                    self.sleeper.as_mut().reset(deadline);
                 }
             }
-        }
-    }
-}
-
-/// Sends the whole request. Sets `sent` as soon as the connection has accepted one byte.
-async fn send(
-    stream: &mut TcpStream,
-    request: &mut BytesMut,
-    sent: &mut bool,
-) -> Result<(), Trouble> {
-    while !request.is_empty() {
-        match stream.write_buf(request).await {
-            Ok(taken) if taken > 0 => *sent = true,
-            Ok(_) => return Err(unless_sent(*sent, ErrorKind::WriteZero)),
-            Err(error) => return Err(unless_sent(*sent, error.kind())),
-        }
-    }
-    Ok(())
-}
-
-fn unless_sent(sent: bool, kind: ErrorKind) -> Trouble {
-    if sent { Trouble::Lost(kind) } else { Trouble::Unsent(kind) }
-}
-
-/// Returns an error if bytes follow the last reply, because they belong to no request.
-fn ensure_empty(buffer: &BytesMut) -> Result<(), Trouble> {
-    match buffer.len() {
-        0 => Ok(()),
-        bytes => Err(Trouble::Garbled(format!("{bytes} bytes after it"))),
-    }
-}
-
-/// Reads until the next reply is complete.
-async fn next_reply(
-    stream: &mut TcpStream,
-    decoder: &mut ReplyDecoder,
-    buffer: &mut BytesMut,
-) -> Result<Reply, Trouble> {
-    loop {
-        match decoder.decode(buffer) {
-            Ok(Some(reply)) => return Ok(reply),
-            Ok(None) => {}
-            Err(error) => return Err(Trouble::Garbled(error.to_string())),
-        }
-        match stream.read_buf(buffer).await {
-            Ok(0) => return Err(Trouble::Lost(ErrorKind::UnexpectedEof)),
-            Ok(_) => {}
-            Err(error) => return Err(Trouble::Lost(error.kind())),
         }
     }
 }

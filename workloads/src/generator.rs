@@ -17,6 +17,16 @@ pub struct Invocation {
 }
 
 impl Invocation {
+    /// Returns the expected and the new value, if this is a compare-and-set.
+    pub fn cas(&self) -> Option<[i64; 2]> {
+        self.value.elements().filter(|_| self.f == Function::Cas)?.try_into().ok()
+    }
+
+    /// Returns the result of a compare-and-set that was answered: its argument, or `false` for a mismatch.
+    pub fn cas_result(&self, has_swapped: bool) -> Value {
+        if has_swapped { self.value.clone() } else { Value::Bool(false) }
+    }
+
     /// Whether the operation never has an effect: a read, or a transaction of reads.
     pub fn is_read_only(&self) -> bool {
         is_read(&self.f) || self.f == Function::Txn && transactions::is_read_only(&self.value)
@@ -35,5 +45,5 @@ pub trait Generator: Send {
         self.next(worker)
     }
     /// Receives every event of this generator's own workload, in the order recorded.
-    fn observe(&mut self, event: &Event);
+    fn observe(&mut self, _event: &Event) {}
 }

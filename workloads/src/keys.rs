@@ -15,6 +15,7 @@
 
 use std::collections::VecDeque;
 
+use checker::{Event, Kind};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
@@ -48,7 +49,7 @@ pub(crate) struct ActiveKey {
     /// The last value handed out. Values of a key ascend from one.
     last_value: i64,
     /// Operations with an unknown outcome.
-    pub(crate) infos: u64,
+    infos: u64,
 }
 
 impl ActiveKeys {
@@ -85,6 +86,16 @@ impl ActiveKeys {
     /// Returns the key with this name, if it is still in use.
     pub(crate) fn find(&mut self, name: &str) -> Option<&mut ActiveKey> {
         self.slots.iter_mut().find(|key| key.name == name)
+    }
+
+    /// Counts `event` if its outcome is unknown, and retires its key at `limit` of those.
+    pub(crate) fn count_info(&mut self, event: &Event, limit: u64) {
+        let name = event.key.as_deref().filter(|_| event.kind == Kind::Info);
+        let Some(key) = name.and_then(|name| self.find(name)) else { return };
+        key.infos += 1;
+        if key.infos >= limit {
+            key.retire();
+        }
     }
 
     /// Returns the key that has rested long enough, for its next life.

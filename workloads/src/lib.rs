@@ -1,62 +1,81 @@
 //! Workloads: generators of operations, clients that carry them out, and the checkers that apply.
 //!
 //! A [`Generator`] is a seeded source of [`Invocation`]s. A [`Client`] carries one out against one
-//! node and returns how it ended. A [`Workload`] combines both with the checkers that apply to it.
-//! A suite selects a workload with a [`WorkloadSpec`].
+//! node and returns how it ended. A [`Workload`] is a generator with its checkers, and names the
+//! operations that it needs; a [`Driver`] declares those that its clients support. A suite selects a
+//! workload of the [`registry`] with a [`WorkloadSpec`].
 //!
 //! ```text
 //! WorkloadSpec --build--> Workload --generator(rng)--> Generator --next--> Invocation
-//!                                  --connector-------> Client --invoke--> Completion
+//!                                  --operations------> Driver --> Client --invoke--> Completion
 //!                                  --checkers--------> Finding
 //! ```
 //!
 //! | module | content |
 //! |---|---|
 //! | [`register`] | one integer for each key, which is read, overwritten and deleted |
+//! | [`cas_register`] | registers with compare-and-set |
 //! | [`mv_register`] | siblings that are overwritten and deleted with the context of an earlier read |
 //! | [`set`] | a set for each key, which grows by read, merge and write-back |
 //! | [`pipeline`] | many commands in one packet, which must take effect in their order |
 //! | [`transactions`] | transactions on lists, registers and accounts, for servers that have them |
+//! | [`custom`] | operations that a suite declares, for a subprocess client |
 //! | [`test_template`] | programs of the user that judge the store themselves |
 //! | [`mod@bench`] | operations and pipelined connections of benchmarks, which record no history |
 //! | [`trouble`] | the table of definite errors, which decides between `fail` and `info` |
 //! | [`foreign`] | clients for other servers: Redis, etcd, and programs of the user |
 //! | [`connection`] | a connection with one request at a time, unusable after a missing reply |
 
+mod activity;
 pub mod antithesis;
 pub mod bench;
+mod bundled;
+pub mod cas_register;
+mod checker_command;
 pub mod client;
 mod compat;
 pub mod connection;
+pub mod custom;
+mod driver;
 pub mod elements;
 pub mod etcd;
 mod filler;
 pub mod foreign;
 pub mod generator;
+mod json;
 mod keys;
 pub mod mv_register;
+mod name_parser;
 pub mod options;
 mod overwriting;
 pub mod pipeline;
 pub mod promise;
 pub mod register;
+pub mod registry;
 mod resp_client;
+mod resp_stream;
 pub mod set;
 pub mod spec;
 pub mod test_template;
 pub mod transactions;
 pub mod trouble;
+mod variation;
 pub mod workload;
 
+pub use checker_command::CheckerCommand;
 pub use client::{BoxFuture, Client, Completion, Connector};
+pub use driver::{ClientOptions, Driver, Operations, Unsupported, connector, final_connector};
 pub use foreign::command::BrokenClient;
 pub use foreign::{Speaks, Standing};
 pub use generator::{Generator, Invocation};
 pub use mv_register::MvRegisterOptions;
 pub use options::OptionsError;
 pub use pipeline::PipelineOptions;
-pub use promise::Promise;
+pub use promise::{Datatype, Promise};
+pub use rand::rngs::ChaCha8Rng;
 pub use register::RegisterOptions;
+pub use registry::WorkloadOptions;
+pub use resp_stream::RespStream;
 pub use set::{Adds, SetOptions};
 pub use spec::WorkloadSpec;
 pub use test_template::TestTemplateOptions;
@@ -65,4 +84,5 @@ pub use transactions::{
     TransactionPromise, WriteSkewOptions,
 };
 pub use trouble::{Trouble, classify};
+pub use variation::Variation;
 pub use workload::Workload;

@@ -1,5 +1,7 @@
 //! Validates the options of workloads, with an error message for each rule.
 
+use checker::Promise as Property;
+
 use crate::promise::Promise;
 
 /// An invalid option: `read-ratio: expected a number from 0 to 1, found 2`.
@@ -47,12 +49,34 @@ pub(crate) fn ratio(option: &'static str, found: f64) -> Result<(), OptionsError
 /// would one with a promise that it cannot break. One with a promise that its data does not make
 /// would never pass.
 pub(crate) fn checkers(found: &[Promise], known: &[Promise]) -> Result<(), OptionsError> {
+    properties(found, &[known, &Promise::OF_ANY, &[Promise::Service]].concat())
+}
+
+/// Checks that `found` are among `known`, and that one of them can be violated.
+pub(crate) fn properties<T: Copy + PartialEq + Into<Property>>(
+    found: &[T],
+    known: &[T],
+) -> Result<(), OptionsError> {
     refuse_unless(!found.is_empty(), "checkers", "one promise at least", "none")?;
-    let known = || known.iter().chain(&Promise::OF_ANY);
-    let strange = found.iter().find(|promise| !known().any(|it| it == *promise));
-    let names: Vec<&str> = known().map(|promise| promise.name()).collect();
-    let strange = strange.map_or("", |promise| promise.name());
-    refuse_unless(strange.is_empty(), "checkers", &format!("any of {}", names.join(", ")), strange)
+    known_properties(found, known)?;
+    let can_fail = |it: &T| !matches!((*it).into(), Property::Service | Property::Staleness);
+    refuse_unless(
+        found.iter().any(can_fail),
+        "checkers",
+        "a property that can be violated",
+        "only measurements",
+    )
+}
+
+/// Checks that `found` are among `known`.
+pub(crate) fn known_properties<T: Copy + PartialEq + Into<Property>>(
+    found: &[T],
+    known: &[T],
+) -> Result<(), OptionsError> {
+    let name = |it: &T| (*it).into().name();
+    let other = found.iter().find(|it| !known.contains(it)).map_or("", name);
+    let names: Vec<&str> = known.iter().map(name).collect();
+    refuse_unless(other.is_empty(), "checkers", &format!("any of {}", names.join(", ")), other)
 }
 
 /// Whether an option can be left out of a plan.

@@ -3,7 +3,7 @@
 //! Values written to a key are unique and ascend from one, so that a read identifies the write it
 //! saw. Only nil has several writers, because every delete writes it.
 
-use checker::{Event, Function, Kind, Value};
+use checker::{Event, Function, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
@@ -40,11 +40,8 @@ impl Generator for Overwriting {
     }
 
     fn observe(&mut self, event: &Event) {
-        let Some(most) = self.infos_per_key.filter(|_| event.kind == Kind::Info) else { return };
-        let Some(key) = event.key.as_deref().and_then(|name| self.keys.find(name)) else { return };
-        key.infos += 1;
-        if key.infos >= most {
-            key.retire();
+        if let Some(limit) = self.infos_per_key {
+            self.keys.count_info(event, limit);
         }
     }
 }

@@ -4,36 +4,33 @@
 //! `EXISTS`, `MSET` and `MGET` for them. Intervals of time cannot express the order within a connection, so
 //! [`Pipelines`] judges whole sequences. Keys are never used again, which also makes the data of a store grow.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 
 use checker::{Activity, Budget, Checker, Convergence, Event, Function, Pipelines, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use store::client::resp::Reply;
 
-use crate::client::Connector;
-use crate::connection::Connection;
-use crate::foreign::Speaks;
 use crate::generator::{Generator, Invocation};
 use crate::options::{self, OptionsError};
 use crate::promise::Datatype;
-use crate::resp_client::{Answer, Protocol, RespConnector, Step, read_replica, unknown};
-use crate::trouble::Trouble;
-use crate::workload::{Workload, replica_reads};
+use crate::registry::WorkloadOptions;
+use crate::variation::Variation;
+use crate::workload::Workload;
 
 /// The keys of one pipeline, as its commands name them.
 const KEYS: [&str; 4] = ["a", "b", "c", "d"];
 
 /// Options of the `pipeline` workload.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub struct PipelineOptions {
     /// The keyspace of its keys, in which a client must read its own writes.
     pub keyspace: String,
     /// The most commands in one pipeline.
+    #[schemars(range(min = 1, max = 1000))]
     pub depth: u64,
 }
 
@@ -51,12 +48,30 @@ impl PipelineOptions {
     }
 }
 
+impl WorkloadOptions for PipelineOptions {
+    const NAME: &str = "pipeline";
+    const SUMMARY: &str = "Many commands in one packet, which must take effect in their order.";
+
+    fn build(&self) -> Arc<dyn Workload> {
+        Arc::new(Pipeline(self.clone()))
+    }
+
+    fn validate(&self) -> Result<(), OptionsError> {
+        PipelineOptions::validate(self)
+    }
+
+    fn vary(&mut self, variation: &mut Variation<'_>) {
+        self.depth = variation.one_of("pipeline depth", [4, 16, 100]);
+        variation.requests = self.depth as f64 / 2.0;
+    }
+}
+
 /// The `pipeline` workload.
-pub(crate) struct Pipeline(pub(crate) PipelineOptions);
+struct Pipeline(PipelineOptions);
 
 impl Workload for Pipeline {
     fn name(&self) -> &'static str {
-        "pipeline"
+        PipelineOptions::NAME
     }
 
     fn keyspace(&self) -> &str {
@@ -71,16 +86,8 @@ impl Workload for Pipeline {
         Datatype::Register
     }
 
-    fn connector(&self) -> Arc<dyn Connector> {
-        Arc::new(RespConnector(PipelineProtocol))
-    }
-
-    fn connector_to(&self, server: &Speaks, _: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
-        (*server == Speaks::Schism).then(|| self.connector())
-    }
-
-    fn final_reads(&self, keys: &[String]) -> Vec<Invocation> {
-        replica_reads(&self.0.keyspace, keys)
+    fn operations(&self) -> Vec<Function> {
+        vec![Function::named("pipeline"), Function::ReadReplica]
     }
 
     fn checkers(&self, replicas: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
@@ -134,51 +141,4 @@ impl Generator for PipelineGenerator {
     }
 
     fn observe(&mut self, _event: &Event) {}
-}
-
-#[derive(Clone)]
-struct PipelineProtocol;
-
-impl Protocol for PipelineProtocol {
-    async fn speak(
-        &mut self,
-        connection: &mut Connection,
-        invocation: &Invocation,
-    ) -> Result<Answer, Step> {
-        match invocation {
-            Invocation { f: Function::ReadReplica, key, .. } => {
-                let (values, version) = read_replica(connection, &format!("{key}/a")).await?;
-                let value = values.first().map(|it| Value::Text(text(&Reply::bulk(it))));
-                Ok((value.unwrap_or(Value::Nil), Some(version)))
-            }
-            Invocation { key, value: Value::Text(commands), .. } => {
-                let replies = connection.pipeline(&requests(key, commands)).await?;
-                if let Some(Reply::Error(error)) = replies.first() {
-                    // Later commands may have had an effect, so no error is definite.
-                    return Err(Trouble::Refused(format!("first command: {error}")).into());
-                }
-                let sound = replies.iter().take_while(|reply| !matches!(reply, Reply::Error(_)));
-                let texts: Vec<String> = sound.map(text).collect();
-                Ok((Value::Text(texts.join(Pipelines::SEPARATOR)), None))
-            }
-            Invocation { f, .. } => Err(unknown(f)),
-        }
-    }
-}
-
-/// Splits `commands` into words, with the full names of keys.
-fn requests(key: &str, commands: &str) -> Vec<Vec<String>> {
-    let full = |word| if KEYS.contains(&word) { format!("{key}/{word}") } else { word.to_owned() };
-    commands.split(Pipelines::SEPARATOR).map(|it| it.split(' ').map(full).collect()).collect()
-}
-
-fn text(reply: &Reply) -> String {
-    match reply {
-        Reply::Simple(text) => text.to_string(),
-        Reply::Integer(number) => number.to_string(),
-        Reply::Bulk(bytes) => bytes.escape_ascii().to_string(),
-        Reply::Nil => "nil".to_owned(),
-        Reply::Array(replies) => replies.iter().map(text).collect::<Vec<_>>().join(" "),
-        Reply::Error(_) | Reply::Map(_) => format!("{reply:?}"),
-    }
 }

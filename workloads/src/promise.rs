@@ -1,47 +1,95 @@
-//! The promises that a workload can be checked against, named like their checkers.
+//! The properties that a workload can be checked against.
+//!
+//! Their names and checkers are those of [`checker::Promise`], which `schism check -p` takes.
 
 use std::time::Duration;
 
-use checker::{
-    Activity, Availability, Budget, Checker, Convergence, FalseSiblings, Linearizability, Liveness,
-    LostWrites, Resurrection, StaleReads, Uninterrupted,
-};
-use serde::{Deserialize, Serialize};
+use checker::model::ModelName;
+use checker::{Activity, Budget, Checker, Liveness, Promise as Property, Terms};
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::DeserializeSeed as _;
+use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::name_parser::{NameParser, unknown_name};
 
 /// How long after the last fault clients may go without an answer. Partitioned nodes exchange
 /// messages again well within a second of healing.
-pub(crate) const PROGRESS_WITHIN: Duration = Duration::from_secs(1);
+const PROGRESS_WITHIN: Duration = Duration::from_secs(1);
 
-/// How long clients may go without an answer that are never to be interrupted. Nodes of a busy machine can
-/// be late by a second.
-pub(crate) const OUTAGE_MAX: Duration = Duration::from_secs(2);
+macro_rules! key_properties {
+    ($($name:ident)*) => {
+        /// A property that applies to workloads on single keys.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+        #[serde(into = "Property")]
+        pub enum Promise {
+            $(#[doc = concat!("See [`checker::Promise::", stringify!($name), "`].")] $name,)*
+        }
 
-/// A promise of the store to its clients. In YAML it has the name of its checker.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Promise {
-    /// Every operation takes effect at one moment between its invocation and its completion.
-    #[serde(alias = "linearizable")]
-    Linearizability,
-    /// A read returns what was acknowledged before it began, or something newer.
-    StaleReads,
-    /// Every acknowledged write is there at the end, unless a later write replaced it.
-    LostWrites,
-    /// Deleted values do not come back.
-    Resurrection,
-    /// Values that are returned together are concurrent: no writer of one had read another.
-    FalseSiblings,
-    /// All replicas hold the same data once they are at rest.
-    Convergence,
-    /// During a partition, the side with a majority of a key's replicas answers, and no other.
-    MajorityAvailability,
-    /// During a partition, every side answers.
-    TotalAvailability,
-    /// From one second after the last fault on, operations are answered again on every node and
-    /// every key.
-    Liveness,
-    /// Whichever faults are in force, clients are never without an answer for longer than two seconds.
-    Uninterrupted,
+        const ALL: &[Promise] = &[$(Promise::$name),*];
+
+        impl From<Promise> for Property {
+            fn from(promise: Promise) -> Property {
+                match promise {
+                    $(Promise::$name => Property::$name,)*
+                }
+            }
+        }
+    };
+}
+
+key_properties! {
+    Linearizability StaleReads LostWrites Resurrection FalseSiblings Convergence
+    MajorityAvailability TotalAvailability Liveness Uninterrupted
+    Sequential Causal Sessions Set Staleness Service
+}
+
+impl<'de> Deserialize<'de> for Promise {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Promise, D::Error> {
+        NameParser(|name| parse(name, ALL)).deserialize(deserializer)
+    }
+}
+
+impl JsonSchema for Promise {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "KeyProperty".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        schema(ALL)
+    }
+}
+
+/// Returns the names and aliases of `properties`.
+fn names<T: Copy + Into<Property>>(properties: &[T]) -> impl Iterator<Item = &'static str> {
+    let aliases = properties.iter().flat_map(|&it| match it.into() {
+        Property::Isolation(level) => level.aliases().to_vec(),
+        other => Vec::from_iter(other.alias()),
+    });
+    properties.iter().map(|&it| it.into().name()).chain(aliases)
+}
+
+/// Returns the one of `properties` that has this name or alias.
+pub(crate) fn parse<T: Copy + Into<Property>>(name: &str, properties: &[T]) -> Result<T, String> {
+    let found = properties.iter().find(|&&it| names(&[it]).any(|it| it == name));
+    found.copied().ok_or_else(|| unknown_name(name, names(properties)))
+}
+
+pub(crate) fn schema<T: Copy + Into<Property>>(properties: &[T]) -> Schema {
+    json_schema!({ "enum": names(properties).collect::<std::collections::BTreeSet<_>>() })
+}
+
+/// Returns the checker of `property` in a run. Only the deadline of `liveness` differs from that for
+/// a history of unknown origin.
+pub(crate) fn checker(
+    property: impl Into<Property>,
+    keyspace: &str,
+    replicas: usize,
+    terms: &Terms,
+) -> Box<dyn Checker> {
+    match property.into() {
+        Property::Liveness => Box::new(Liveness::new(keyspace, PROGRESS_WITHIN)),
+        other => other.checker_of(keyspace.into(), replicas, terms),
+    }
 }
 
 /// The kind of data that the keys of a workload hold. The checker of a promise can depend on it.
@@ -55,6 +103,8 @@ pub enum Datatype {
     Set,
     /// A database, whose own keys are read and written by transactions.
     Transactional,
+    /// Data that only the workload and the client know.
+    Custom,
 }
 
 /// Returns the checkers of `promises` for `keyspace`, whose keys have `replicas` copies each.
@@ -68,8 +118,10 @@ pub(crate) fn panel(
     budget: &Budget,
 ) -> Vec<Box<dyn Checker>> {
     let activity: Box<dyn Checker> = Box::new(Activity::new(keyspace).needing_updates());
-    let judges = promises.iter().map(|promise| promise.judge(datatype, keyspace, replicas, budget));
-    std::iter::once(activity).chain(judges).collect()
+    let model = Some(if datatype == Datatype::Set { ModelName::Set } else { ModelName::Register });
+    let terms = Terms { model, budget: budget.clone(), ..Terms::default() };
+    let checkers = promises.iter().map(|&it| checker(it, keyspace, replicas, &terms));
+    std::iter::once(activity).chain(checkers).collect()
 }
 
 impl Promise {
@@ -81,56 +133,10 @@ impl Promise {
         Promise::Uninterrupted,
     ];
 
-    /// Returns the promise's name in YAML.
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Promise::Linearizability => "linearizability",
-            Promise::StaleReads => "stale-reads",
-            Promise::LostWrites => "lost-writes",
-            Promise::Resurrection => "resurrection",
-            Promise::FalseSiblings => "false-siblings",
-            Promise::Convergence => "convergence",
-            Promise::MajorityAvailability => "majority-availability",
-            Promise::TotalAvailability => "total-availability",
-            Promise::Liveness => "liveness",
-            Promise::Uninterrupted => "uninterrupted",
-        }
-    }
-
-    fn judge(
-        self,
-        datatype: Datatype,
-        keyspace: &str,
-        replicas: usize,
-        budget: &Budget,
-    ) -> Box<dyn Checker> {
-        let searched = |judge: Linearizability| Box::new(judge.within(budget.clone()));
-        match (self, datatype) {
-            // No workload with siblings or transactions accepts this promise. As registers, their
-            // lists of values are unsupported.
-            (
-                Promise::Linearizability,
-                Datatype::Register | Datatype::Siblings | Datatype::Transactional,
-            ) => searched(Linearizability::register(keyspace)),
-            (Promise::Linearizability, Datatype::Set) => searched(Linearizability::set(keyspace)),
-            (Promise::StaleReads, _) => Box::new(StaleReads::new(keyspace)),
-            (Promise::LostWrites, _) => Box::new(LostWrites::new(keyspace).with_replicas(replicas)),
-            (Promise::Resurrection, _) => {
-                Box::new(Resurrection::new(keyspace).with_replicas(replicas))
-            }
-            (Promise::FalseSiblings, _) => Box::new(FalseSiblings::new(keyspace)),
-            (Promise::Convergence, _) => {
-                Box::new(Convergence::new(keyspace).with_replicas(replicas))
-            }
-            (Promise::MajorityAvailability, _) => {
-                Box::new(Availability::majority(keyspace).with_replicas(replicas))
-            }
-            (Promise::TotalAvailability, _) => {
-                Box::new(Availability::total(keyspace).with_replicas(replicas))
-            }
-            (Promise::Liveness, _) => Box::new(Liveness::new(keyspace, PROGRESS_WITHIN)),
-            (Promise::Uninterrupted, _) => Box::new(Uninterrupted::new(keyspace, OUTAGE_MAX)),
-        }
+    /// Whether it promises answers within a time. That holds only under the faults and the load of
+    /// its suite, so explorations drop it.
+    pub(crate) fn is_deadline(self) -> bool {
+        Property::from(self).is_deadline()
     }
 }
 
@@ -140,26 +146,16 @@ mod tests {
 
     #[test]
     fn a_promise_is_known_by_the_name_of_its_checker() {
-        let promises = [
-            Promise::Linearizability,
-            Promise::StaleReads,
-            Promise::LostWrites,
-            Promise::Resurrection,
-            Promise::FalseSiblings,
-            Promise::Convergence,
-            Promise::MajorityAvailability,
-            Promise::TotalAvailability,
-            Promise::Liveness,
-            Promise::Uninterrupted,
-        ];
-        let written = promises.map(|promise| serde_yaml::to_string(&promise).unwrap());
+        let written: Vec<_> = ALL.iter().map(|it| serde_yaml::to_string(it).unwrap()).collect();
         for datatype in [Datatype::Register, Datatype::Siblings, Datatype::Set] {
-            let panel = panel(&promises, datatype, "k", 3, &Budget::default());
+            let panel = panel(ALL, datatype, "k", 3, &Budget::default());
             let names: Vec<_> = panel.iter().map(|judge| judge.name()).collect();
             let written: Vec<_> = written.iter().map(|name| name.trim()).collect();
             assert_eq!(names[0], "activity");
-            assert_eq!(names[1..], written);
-            assert_eq!(promises.map(Promise::name)[..], written);
+            for (name, written) in names[1..].iter().zip(written) {
+                // `sessions` is checked by `session guarantees`.
+                assert!(name.starts_with(written.trim_end_matches('s')), "{name}, {written}");
+            }
         }
     }
 }

@@ -4,13 +4,6 @@
 //! saw. Linearizability can then be decided without a search, or with one that only has to order
 //! the operations and never to guess which of two equal writes a read saw.
 //!
-//! | operation | request | value |
-//! |---|---|---|
-//! | `write` | `SET key value` | the integer |
-//! | `delete` | `DEL key` | nil |
-//! | `read` | `GET key` | the integer, or nil |
-//! | `read-replica` | `KV.REPLICA key` | the integer or nil; several integers if the node keeps siblings |
-//!
 //! A delete counts as a write of nil. The store first reads the key. If there is a value, it writes
 //! a tombstone, which takes effect like any write. If there is none, it writes nothing, and the
 //! delete takes effect, without changing anything, at the moment of that read. For a linearizable
@@ -22,51 +15,53 @@
 //! read. So a key with many of them is retired early: it would be slow to check, and hide
 //! violations.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bytes::Bytes;
-use checker::{Budget, Checker, Function, Value};
+use checker::{Budget, Checker, Function};
 use rand::rngs::ChaCha8Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use store::client::resp::Reply;
 
-use crate::client::Connector;
-use crate::connection::Connection;
-use crate::elements::integer;
-use crate::filler;
-use crate::generator::{Generator, Invocation};
+use crate::driver::ClientOptions;
+use crate::generator::Generator;
 use crate::keys::ActiveKeys;
 use crate::options::{self, OptionsError};
 use crate::overwriting::Overwriting;
 use crate::promise::{Datatype, Promise, panel};
-use crate::resp_client::{Answer, Protocol, RespConnector, Step, garbled, read_replica, unknown};
-use crate::workload::{Workload, replica_reads};
+use crate::registry::WorkloadOptions;
+use crate::variation::Variation;
+use crate::workload::Workload;
 
 /// Options of the `register` workload.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub struct RegisterOptions {
     /// The keyspace of its keys.
     pub keyspace: String,
     /// How many keys are in use at a time.
+    #[schemars(range(min = 1, max = 1_000_000))]
     pub keys: u64,
     /// Operations on a key before it is retired, or deleted and left to rest.
+    #[schemars(range(min = 1, max = 1_000_000))]
     pub ops_per_key: u64,
     /// Writes with unknown outcome on a key before it is retired.
+    #[schemars(range(min = 1, max = 1_000_000))]
     pub infos_per_key: u64,
     /// The share of reads among all operations, from 0 to 1.
+    #[schemars(range(min = 0, max = 1))]
     pub read_ratio: f64,
     /// The share of deletes among all updates, from 0 to 1.
+    #[schemars(range(min = 0, max = 1))]
     pub delete_ratio: f64,
     /// Lives of a key. With more than one, each ends with a delete, and between two of them the key
     /// rests.
+    #[schemars(range(min = 1, max = 1_000_000))]
     pub lives: u64,
     /// Whether values are long: some kilobytes of letters follow each number, and each read
     /// verifies them. Most of the data on disk then comes from clients, so damaged disks are
     /// detected.
     pub long_values: bool,
-    /// The promises to check.
+    /// The properties to check. Replaces the default list.
     pub checkers: Vec<Promise>,
 }
 
@@ -88,11 +83,15 @@ impl Default for RegisterOptions {
 }
 
 /// The promises that apply to registers; the last one only if they are deleted.
-const PROMISES: [Promise; 5] = [
+const PROMISES: [Promise; 9] = [
     Promise::Linearizability,
     Promise::StaleReads,
     Promise::LostWrites,
     Promise::Convergence,
+    Promise::Sequential,
+    Promise::Causal,
+    Promise::Sessions,
+    Promise::Staleness,
     Promise::Resurrection,
 ];
 
@@ -106,17 +105,49 @@ impl RegisterOptions {
         options::ratio("read-ratio", self.read_ratio)?;
         options::ratio("delete-ratio", self.delete_ratio)?;
         options::count("lives", self.lives, 1_000_000)?;
-        let deletes = self.delete_ratio > 0.0 || self.lives > 1;
-        options::checkers(&self.checkers, if deletes { &PROMISES } else { &PROMISES[..4] })
+        options::checkers(
+            &self.checkers,
+            if self.has_deletes() { &PROMISES } else { &PROMISES[..8] },
+        )
+    }
+
+    fn has_deletes(&self) -> bool {
+        self.delete_ratio > 0.0 || self.lives > 1
+    }
+}
+
+impl WorkloadOptions for RegisterOptions {
+    const NAME: &str = "register";
+    const SUMMARY: &str = "Registers that are read, overwritten and deleted.";
+
+    fn build(&self) -> Arc<dyn Workload> {
+        Arc::new(Register(self.clone()))
+    }
+
+    fn validate(&self) -> Result<(), OptionsError> {
+        RegisterOptions::validate(self)
+    }
+
+    fn vary(&mut self, variation: &mut Variation<'_>) {
+        (self.keys, self.ops_per_key) = variation.keys();
+        self.read_ratio = variation.read_ratio();
+        // A suite without deletes may have a client that knows none.
+        if self.delete_ratio > 0.0 {
+            (self.delete_ratio, self.lives) = variation.deletes();
+        }
+        self.long_values = variation.is_bundled
+            && variation.one_of("long values", ["no", "no", "no", "yes"]) == "yes";
+        variation.is_searched = self.keys < 10;
+        self.checkers.retain(|it| !it.is_deadline());
     }
 }
 
 /// The `register` workload.
-pub(crate) struct Register(pub(crate) RegisterOptions);
+struct Register(RegisterOptions);
 
 impl Workload for Register {
     fn name(&self) -> &'static str {
-        "register"
+        RegisterOptions::NAME
     }
 
     fn keyspace(&self) -> &str {
@@ -135,93 +166,16 @@ impl Workload for Register {
         Datatype::Register
     }
 
-    fn connector(&self) -> Arc<dyn Connector> {
-        if self.0.long_values {
-            Arc::new(RespConnector(RegisterProtocol::<true>))
-        } else {
-            Arc::new(RespConnector(RegisterProtocol::<false>))
-        }
+    fn operations(&self) -> Vec<Function> {
+        let always = [Function::Read, Function::Write, Function::ReadReplica];
+        always.into_iter().chain(self.0.has_deletes().then_some(Function::Delete)).collect()
     }
 
-    fn final_reads(&self, keys: &[String]) -> Vec<Invocation> {
-        replica_reads(&self.0.keyspace, keys)
+    fn client_options(&self) -> ClientOptions {
+        ClientOptions { long_values: self.0.long_values, ..ClientOptions::default() }
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
         panel(&self.0.checkers, Datatype::Register, &self.0.keyspace, replicas, budget)
-    }
-}
-
-/// The requests for registers; `LONG` selects long values.
-#[derive(Clone)]
-struct RegisterProtocol<const LONG: bool>;
-
-impl<const LONG: bool> RegisterProtocol<LONG> {
-    fn text(number: i64) -> String {
-        if LONG { filler::fill(number) } else { number.to_string() }
-    }
-
-    fn number(text: &[u8]) -> i64 {
-        if LONG { filler::number(text) } else { integer(text) }
-    }
-}
-
-impl<const LONG: bool> Protocol for RegisterProtocol<LONG> {
-    async fn speak(
-        &mut self,
-        connection: &mut Connection,
-        invocation: &Invocation,
-    ) -> Result<Answer, Step> {
-        let Invocation { f, key, value } = invocation;
-        match (f, value) {
-            (Function::Read, _) => {
-                let text = read(connection, key).await?;
-                Ok((text.map_or(Value::Nil, |text| Value::Int(Self::number(&text))), None))
-            }
-            (Function::Write, Value::Int(number)) => {
-                write(connection, key, &Self::text(*number)).await?;
-                Ok((value.clone(), None))
-            }
-            (Function::Delete, _) => {
-                delete(connection, key).await?;
-                Ok((Value::Nil, None))
-            }
-            (Function::ReadReplica, _) => {
-                let (values, version) = read_replica(connection, key).await?;
-                let value = match values.as_slice() {
-                    [] => Value::Nil,
-                    [one] => Value::Int(Self::number(one)),
-                    several => {
-                        let integers: BTreeSet<i64> =
-                            several.iter().map(|it| Self::number(it)).collect();
-                        Value::Set(integers.into_iter().collect())
-                    }
-                };
-                Ok((value, Some(version)))
-            }
-            _ => Err(unknown(f)),
-        }
-    }
-}
-
-async fn read(connection: &mut Connection, key: &str) -> Result<Option<Bytes>, Step> {
-    match connection.request(&["GET", key]).await? {
-        Reply::Nil => Ok(None),
-        Reply::Bulk(text) => Ok(Some(text)),
-        other => Err(garbled(&other).into()),
-    }
-}
-
-async fn write(connection: &mut Connection, key: &str, text: &str) -> Result<(), Step> {
-    match connection.request(&["SET", key, text]).await? {
-        Reply::Simple(text) if text == "OK" => Ok(()),
-        other => Err(garbled(&other).into()),
-    }
-}
-
-async fn delete(connection: &mut Connection, key: &str) -> Result<(), Step> {
-    match connection.request(&["DEL", key]).await? {
-        Reply::Integer(0 | 1) => Ok(()),
-        other => Err(garbled(&other).into()),
     }
 }

@@ -1,6 +1,6 @@
 //! Clients of the bundled store, which carry out operations as RESP requests on one connection.
 //!
-//! Each workload has a [`Protocol`], which defines the requests of an operation and how to read the
+//! Each datatype has a [`Protocol`], which defines the requests of an operation and how to read the
 //! replies. Errors are handled alike for all workloads, by [`classify`].
 
 use std::net::SocketAddr;
@@ -18,7 +18,7 @@ use crate::trouble::{Trouble, classify};
 /// A reply, and for a replica read its version.
 pub(crate) type Answer = (Value, Option<String>);
 
-/// Converts the operations of one workload to RESP requests. Each client has a clone of its own.
+/// Converts the operations of one datatype to RESP requests. Each client has a clone of its own.
 pub(crate) trait Protocol: Clone + Send + Sync + 'static {
     /// Carries out `invocation`. An error says which [`Step`] failed, because only some steps can
     /// have had an effect.

@@ -7,46 +7,31 @@
 //! is dropped, or one sibling is picked instead of a merge) loses elements, and the checkers find
 //! that.
 //!
-//! | operation | requests | value |
-//! |---|---|---|
-//! | `add` | `KV.GET key`, then `KV.PUT key union CONTEXT context` | the element |
-//! | `read` | `KV.GET key` | the union of all siblings |
-//! | `read-replica` | `KV.REPLICA key` | the union of the siblings in one node's copy |
-//!
 //! Source: DeCandia et al., "Dynamo", SOSP 2007, §4.4 and §6.1 (the shopping cart).
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use checker::{Budget, Checker, Event, Function, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use store::client::resp::Reply;
 
-use crate::client::Connector;
-use crate::connection::Connection;
-use crate::elements;
+use crate::driver::ClientOptions;
 use crate::generator::{Generator, Invocation};
 use crate::keys::ActiveKeys;
 use crate::options::{self, OptionsError};
 use crate::promise::{Datatype, Promise, panel};
-use crate::resp_client::{
-    Answer, Protocol, RespConnector, Step, garbled, read_replica, read_siblings, union, unknown,
-};
-use crate::workload::{Workload, replica_reads};
+use crate::registry::WorkloadOptions;
+use crate::variation::Variation;
+use crate::workload::Workload;
 
 /// A set of this many elements has 3.9 KB as text, well below the largest value that the store
 /// accepts.
 const ELEMENTS_MAX: u64 = 1000;
 
-/// Adds of multiples of this number always read first, so that siblings do not pile up.
-const MERGE_EVERY: i64 = 8;
-/// The number of keys whose last write a client remembers.
-const REMEMBERED_MAX: usize = 1000;
-
 /// Where an add takes its context from.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Adds {
     /// From a read just before it.
@@ -59,21 +44,24 @@ pub enum Adds {
 }
 
 /// Options of the `set` workload.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub struct SetOptions {
     /// The keyspace of its keys.
     pub keyspace: String,
     /// How many sets are in use at a time.
+    #[schemars(range(min = 1, max = 1_000_000))]
     pub keys: u64,
     /// Operations on a set before it is retired.
+    #[schemars(range(min = 1, max = ELEMENTS_MAX))]
     pub ops_per_key: u64,
     /// The share of reads among all operations, from 0 to 1.
+    #[schemars(range(min = 0, max = 1))]
     pub read_ratio: f64,
     /// Where an add takes its context from. Only the bundled store has contexts.
     #[serde(skip_serializing_if = "options::is_default")]
     pub adds: Adds,
-    /// The promises to check.
+    /// The properties to check. Replaces the default list.
     pub checkers: Vec<Promise>,
 }
 
@@ -92,8 +80,13 @@ impl Default for SetOptions {
 }
 
 /// The promises that apply to sets, from which nothing is deleted.
-const PROMISES: [Promise; 4] =
-    [Promise::Linearizability, Promise::StaleReads, Promise::LostWrites, Promise::Convergence];
+const PROMISES: [Promise; 5] = [
+    Promise::Linearizability,
+    Promise::StaleReads,
+    Promise::LostWrites,
+    Promise::Convergence,
+    Promise::Set,
+];
 
 impl SetOptions {
     /// Rejects invalid options.
@@ -106,12 +99,39 @@ impl SetOptions {
     }
 }
 
+impl WorkloadOptions for SetOptions {
+    const NAME: &str = "set";
+    const SUMMARY: &str = "Sets that grow by read, merge and write-back.";
+
+    fn build(&self) -> Arc<dyn Workload> {
+        Arc::new(Set(self.clone()))
+    }
+
+    fn validate(&self) -> Result<(), OptionsError> {
+        SetOptions::validate(self)
+    }
+
+    fn vary(&mut self, variation: &mut Variation<'_>) {
+        (self.keys, self.ops_per_key) = variation.keys();
+        self.read_ratio = variation.read_ratio();
+        if variation.is_bundled {
+            let adds = [
+                ("after-read", Adds::AfterRead),
+                ("chained", Adds::Chained),
+                ("blind", Adds::Blind),
+            ];
+            self.adds = variation.labelled("adds", adds);
+        }
+        self.checkers.retain(|it| !it.is_deadline());
+    }
+}
+
 /// The `set` workload.
-pub(crate) struct Set(pub(crate) SetOptions);
+struct Set(SetOptions);
 
 impl Workload for Set {
     fn name(&self) -> &'static str {
-        "set"
+        SetOptions::NAME
     }
 
     fn keyspace(&self) -> &str {
@@ -128,12 +148,12 @@ impl Workload for Set {
         Datatype::Set
     }
 
-    fn connector(&self) -> Arc<dyn Connector> {
-        Arc::new(RespConnector(SetProtocol { adds: self.0.adds, written: BTreeMap::new() }))
+    fn operations(&self) -> Vec<Function> {
+        vec![Function::Read, Function::Add, Function::ReadReplica]
     }
 
-    fn final_reads(&self, keys: &[String]) -> Vec<Invocation> {
-        replica_reads(&self.0.keyspace, keys)
+    fn client_options(&self) -> ClientOptions {
+        ClientOptions { adds: self.0.adds, ..ClientOptions::default() }
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
@@ -161,81 +181,4 @@ impl Generator for SetGenerator {
     /// Adds with an unknown outcome do not slow the checkers of sets down, so keys are not retired
     /// for them.
     fn observe(&mut self, _event: &Event) {}
-}
-
-#[derive(Clone)]
-struct SetProtocol {
-    adds: Adds,
-    /// Context and elements of this client's last write of each key, if adds are chained.
-    written: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,
-}
-
-impl Protocol for SetProtocol {
-    async fn speak(
-        &mut self,
-        connection: &mut Connection,
-        invocation: &Invocation,
-    ) -> Result<Answer, Step> {
-        let Invocation { f, key, value } = invocation;
-        match (f, value) {
-            (Function::Read, _) => {
-                let (_, siblings) = read_siblings(connection, key).await?;
-                Ok((Value::Set(union(&siblings).into_iter().collect()), None))
-            }
-            (Function::Add, Value::Int(element)) => {
-                self.add(connection, key, *element).await?;
-                Ok((value.clone(), None))
-            }
-            (Function::ReadReplica, _) => {
-                let (siblings, version) = read_replica(connection, key).await?;
-                Ok((Value::Set(union(&siblings).into_iter().collect()), Some(version)))
-            }
-            _ => Err(unknown(f)),
-        }
-    }
-}
-
-impl SetProtocol {
-    async fn add(
-        &mut self,
-        connection: &mut Connection,
-        key: &str,
-        element: i64,
-    ) -> Result<(), Step> {
-        let last = self.written.remove(key);
-        let (context, mut set) = if self.adds == Adds::AfterRead || element % MERGE_EVERY == 0 {
-            let (context, siblings) = read_siblings(connection, key).await?;
-            (context, union(&siblings))
-        } else {
-            last.unwrap_or_default()
-        };
-        set.insert(element);
-        let context = put(connection, key, &set, &context).await?;
-        if self.adds == Adds::Chained {
-            if self.written.len() >= REMEMBERED_MAX {
-                self.written.clear();
-            }
-            self.written.insert(key.to_owned(), (context, set));
-        }
-        Ok(())
-    }
-}
-
-/// Writes `set` in place of the siblings that `context` covers. Returns the context for the next write.
-async fn put(
-    connection: &mut Connection,
-    key: &str,
-    set: &BTreeSet<i64>,
-    context: &[u8],
-) -> Result<Vec<u8>, Step> {
-    let text = elements::encode(set);
-    let mut request: Vec<&[u8]> = vec![b"KV.PUT", key.as_bytes(), text.as_bytes()];
-    if !context.is_empty() {
-        request.extend([&b"CONTEXT"[..], context]);
-    }
-    match connection.request(&request).await? {
-        Reply::Bulk(context) => Ok(context.to_vec()),
-        Reply::Simple(_) => Ok(Vec::new()),
-        other => Err(garbled(&other).into()),
-    }
 }

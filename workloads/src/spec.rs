@@ -8,101 +8,154 @@
 //!
 //! A map with a single entry is how `serde_yaml::with::singleton_map_recursive` reads this enum.
 
+use std::borrow::Cow;
+use std::fmt;
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::{EnumAccess, VariantAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::mv_register::{MvRegister, MvRegisterOptions};
-use crate::options::OptionsError;
-use crate::pipeline::{Pipeline, PipelineOptions};
-use crate::register::{Register, RegisterOptions};
-use crate::set::{Set, SetOptions};
-use crate::test_template::{self, TestTemplate, TestTemplateOptions};
-use crate::transactions::{
-    AppendOptions, BankOptions, LongForkOptions, RwRegisterOptions, WriteSkewOptions,
-};
-use crate::workload::Workload;
+use crate::name_parser::{NameParser, unknown_name};
+use crate::registry::{self, Entry, Registered, WorkloadOptions};
+use crate::{OptionsError, Variation, Workload};
 
-/// A workload with its options.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum WorkloadSpec {
-    /// Registers that are read and overwritten.
-    Register(RegisterOptions),
-    /// Multi-value registers that are overwritten and deleted with the context of an earlier read.
-    MvRegister(MvRegisterOptions),
-    /// Sets that grow by read, merge and write-back.
-    Set(SetOptions),
-    /// Many commands in one packet, which must take effect in their order.
-    Pipeline(PipelineOptions),
-    /// Programs of the user that test the servers and judge the answers themselves.
-    TestTemplate(TestTemplateOptions),
-    /// Transactions that read lists and append to them.
-    Append(AppendOptions),
-    /// Transactions that read and write registers.
-    RwRegister(RwRegisterOptions),
-    /// Single writes, and reads that must agree on their order.
-    LongFork(LongForkOptions),
-    /// Pairs of transactions that read the same two keys, and write one each.
-    WriteSkew(WriteSkewOptions),
-    /// Transfers between accounts, whose total must not change.
-    Bank(BankOptions),
+/// Defines [`WorkloadSpec`] and the registry's built-in entries from one list. Their options are
+/// parsed straight from the suite, so that an error has the line of its option.
+macro_rules! built_in {
+    ($($variant:ident($options:ty) $(in $keyspace:path)?,)*) => {
+        /// A workload with its options.
+        #[derive(Clone, Debug, PartialEq)]
+        pub enum WorkloadSpec {
+            $(#[doc = concat!("See [`", stringify!($options), "`].")] $variant($options),)*
+            /// A workload of another crate; see [`registry::register`].
+            Registered(Registered),
+        }
+
+        pub(crate) const BUILT_IN: &[Entry] = &[$(Entry::of::<$options>()),*];
+
+        impl WorkloadSpec {
+            /// Rejects invalid options.
+            pub fn validate(&self) -> Result<(), OptionsError> {
+                match self {
+                    $(Self::$variant(it) => WorkloadOptions::validate(it),)*
+                    Self::Registered(it) => it.validate(),
+                }
+            }
+
+            /// Builds the workload. Running it *requires* that [`WorkloadSpec::validate`] succeeds.
+            pub fn build(&self) -> Arc<dyn Workload> {
+                match self {
+                    $(Self::$variant(it) => it.build(),)*
+                    Self::Registered(it) => it.build(),
+                }
+            }
+
+            /// Returns the keyspace of the workload's keys.
+            pub fn keyspace(&self) -> &str {
+                match self {
+                    $(Self::$variant(_it) => built_in!(@keyspace _it $($keyspace)?),)*
+                    Self::Registered(it) => &it.keyspace,
+                }
+            }
+
+            /// Draws other options, for one run of an exploration.
+            pub fn vary(&mut self, variation: &mut Variation<'_>) {
+                match self {
+                    $(Self::$variant(it) => it.vary(variation),)*
+                    Self::Registered(it) => it.vary(variation),
+                }
+            }
+
+            fn parse<'de, A: VariantAccess<'de>>(entry: Entry, options: A) -> Result<Self, A::Error> {
+                match (entry.name(), entry.parser) {
+                    $((<$options>::NAME, _) => options.newtype_variant().map(Self::$variant),)*
+                    (_, Some(parser)) => options.newtype_variant_seed(parser).map(Self::Registered),
+                    (name, None) => unreachable!("`{name}` was registered without a parser"),
+                }
+            }
+        }
+
+        impl Serialize for WorkloadSpec {
+            fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+                match self {
+                    $(Self::$variant(it) => to.serialize_newtype_variant(TYPE, 0, <$options>::NAME, it),)*
+                    Self::Registered(it) => to.serialize_newtype_variant(TYPE, 0, it.name, &it.json),
+                }
+            }
+        }
+    };
+    (@keyspace $options:ident) => { &$options.keyspace };
+    (@keyspace $options:ident $fixed:path) => { $fixed };
 }
 
-impl WorkloadSpec {
-    /// Rejects invalid options.
-    pub fn validate(&self) -> Result<(), OptionsError> {
-        match self {
-            WorkloadSpec::Register(options) => options.validate(),
-            WorkloadSpec::MvRegister(options) => options.validate(),
-            WorkloadSpec::Set(options) => options.validate(),
-            WorkloadSpec::Pipeline(options) => options.validate(),
-            WorkloadSpec::TestTemplate(options) => options.validate(),
-            WorkloadSpec::Append(options) => options.workload().validate(),
-            WorkloadSpec::RwRegister(options) => options.workload().validate(),
-            WorkloadSpec::LongFork(options) => options.workload().validate(),
-            WorkloadSpec::WriteSkew(options) => options.workload().validate(),
-            WorkloadSpec::Bank(options) => options.workload().validate(),
-        }
+built_in! {
+    Register(crate::register::RegisterOptions),
+    MvRegister(crate::mv_register::MvRegisterOptions),
+    Set(crate::set::SetOptions),
+    Pipeline(crate::pipeline::PipelineOptions),
+    TestTemplate(crate::test_template::TestTemplateOptions) in crate::test_template::KEYSPACE,
+    Append(crate::transactions::AppendOptions),
+    RwRegister(crate::transactions::RwRegisterOptions),
+    LongFork(crate::transactions::LongForkOptions),
+    WriteSkew(crate::transactions::WriteSkewOptions),
+    Bank(crate::transactions::BankOptions),
+    Custom(crate::custom::CustomOptions),
+    CasRegister(crate::cas_register::CasRegisterOptions),
+}
+
+const TYPE: &str = "WorkloadSpec";
+
+impl<'de> Deserialize<'de> for WorkloadSpec {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_enum(TYPE, &[], SpecParser)
+    }
+}
+
+struct SpecParser;
+
+impl<'de> Visitor<'de> for SpecParser {
+    type Value = WorkloadSpec;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a workload with its options, such as { register: {} }")
     }
 
-    /// Builds the workload. *Requires* that [`WorkloadSpec::validate`] returned no error.
-    pub fn build(&self) -> Arc<dyn Workload> {
-        match self.clone() {
-            WorkloadSpec::Register(options) => Arc::new(Register(options)),
-            WorkloadSpec::MvRegister(options) => Arc::new(MvRegister(options)),
-            WorkloadSpec::Set(options) => Arc::new(Set(options)),
-            WorkloadSpec::Pipeline(options) => Arc::new(Pipeline(options)),
-            WorkloadSpec::TestTemplate(options) => Arc::new(TestTemplate::new(options)),
-            WorkloadSpec::Append(options) => Arc::new(options.workload()),
-            WorkloadSpec::RwRegister(options) => Arc::new(options.workload()),
-            WorkloadSpec::LongFork(options) => Arc::new(options.workload()),
-            WorkloadSpec::WriteSkew(options) => Arc::new(options.workload()),
-            WorkloadSpec::Bank(options) => Arc::new(options.workload()),
-        }
+    fn visit_enum<A: EnumAccess<'de>>(self, data: A) -> Result<WorkloadSpec, A::Error> {
+        let (entry, options) = data.variant_seed(NameParser(|name| {
+            let all = registry::all();
+            all.iter()
+                .find(|it| it.name() == name)
+                .copied()
+                .ok_or_else(|| unknown_name(name, all.iter().map(Entry::name)))
+        }))?;
+        WorkloadSpec::parse(entry, options)
+    }
+}
+
+impl JsonSchema for WorkloadSpec {
+    fn schema_name() -> Cow<'static, str> {
+        "Workload".into()
     }
 
-    /// Returns the keyspace of the workload's keys.
-    pub fn keyspace(&self) -> &str {
-        match self {
-            WorkloadSpec::Register(options) => &options.keyspace,
-            WorkloadSpec::MvRegister(options) => &options.keyspace,
-            WorkloadSpec::Set(options) => &options.keyspace,
-            WorkloadSpec::Pipeline(options) => &options.keyspace,
-            WorkloadSpec::TestTemplate(_) => test_template::KEYSPACE,
-            WorkloadSpec::Append(options) => &options.keyspace,
-            WorkloadSpec::RwRegister(options) => &options.keyspace,
-            WorkloadSpec::LongFork(options) => &options.keyspace,
-            WorkloadSpec::WriteSkew(options) => &options.keyspace,
-            WorkloadSpec::Bank(options) => &options.keyspace,
-        }
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let property = |it: Entry| (it.name().to_owned(), it.schema(generator).to_value());
+        let properties: serde_json::Map<_, _> = registry::all().into_iter().map(property).collect();
+        json_schema!({
+            "description": "Which operations the clients send, and on which keyspace.",
+            "type": "object",
+            "minProperties": 1,
+            "maxProperties": 1,
+            "properties": properties,
+            "additionalProperties": false,
+        })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::promise::Promise;
+    use crate::{MvRegisterOptions, Promise, RegisterOptions, SetOptions};
 
     #[derive(Debug, Deserialize)]
     struct Suite {
@@ -186,6 +239,8 @@ mod tests {
             "set: { keyspace: '' }",
             "register: { checkers: [] }",
             "set: { checkers: [] }",
+            "set: { checkers: [sequential] }",
+            "register: { checkers: [staleness, service] }",
             "register: { delete-ratio: 1.5 }",
             "register: { lives: 0 }",
             "register: { checkers: [resurrection] }",

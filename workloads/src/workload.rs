@@ -1,5 +1,4 @@
-//! A workload: a generator, a client for its operations, and the checkers that apply, under one
-//! name.
+//! A workload: a generator, the operations that it needs, and the checkers that apply.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -8,41 +7,40 @@ use checker::{Budget, Checker, Function, History, Value};
 use rand::rngs::ChaCha8Rng;
 
 use crate::antithesis::Assertions;
+use crate::checker_command::CheckerCommand;
 use crate::client::Connector;
+use crate::compat;
+use crate::driver::{self, ClientOptions};
 use crate::foreign::Speaks;
 use crate::generator::{Generator, Invocation};
 use crate::promise::Datatype;
 
-/// A generator, a client for its operations, and the checkers that apply, under one name.
+/// A generator and its checkers. A new workload implements the required methods and
+/// [`operations`](Workload::operations); [`registry`](crate::registry) has an example.
 pub trait Workload: Send + Sync {
     /// Returns the workload's name, such as `register`.
     fn name(&self) -> &'static str;
-    /// Returns the keyspace of its keys.
-    fn keyspace(&self) -> &str;
+    /// Returns the keyspace of its keys, which are named `KEYSPACE:NAME`.
+    fn keyspace(&self) -> &str {
+        self.name()
+    }
     /// Returns a new generator that takes all its random choices from `rng`.
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator>;
-    /// Returns the type of data that its keys hold. The default is [`Datatype::Siblings`], which no
-    /// external target has, so that the workload runs only with its own [`Workload::connector`].
+    /// Returns the operations that a [`Driver`](crate::Driver) must support to run it.
+    fn operations(&self) -> Vec<Function> {
+        Vec::new()
+    }
+    /// Returns what its keys hold, which gives operations such as `read` their meaning.
     fn datatype(&self) -> Datatype {
-        Datatype::Siblings
+        Datatype::Custom
     }
-    /// Returns the connector for clients of the bundled store that carry out its operations.
-    fn connector(&self) -> Arc<dyn Connector>;
-    /// Returns the connector for clients that speak to another server, or `None` if that server has
-    /// no such data. `nodes` are the addresses of all nodes.
-    fn connector_to(&self, server: &Speaks, _nodes: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
-        if *server == Speaks::Schism {
-            return Some(self.connector());
-        }
-        server.connector(self.datatype())
+    /// Returns how clients should run its operations.
+    fn client_options(&self) -> ClientOptions {
+        ClientOptions::default()
     }
-    /// Returns the connector for final reads, whose clients read from whichever node they connect to.
-    fn final_connector_to(
-        &self,
-        server: &Speaks,
-        nodes: &[SocketAddr],
-    ) -> Option<Arc<dyn Connector>> {
-        self.connector_to(server, nodes)
+    /// Returns a connector if the workload brings its own clients, and so needs no driver.
+    fn own_connector(&self, _nodes: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
+        None
     }
     /// Whether clients of replicas stay there and only read, so that every node needs clients.
     fn reads_from_replicas(&self) -> bool {
@@ -69,8 +67,12 @@ pub trait Workload: Send + Sync {
         Vec::new()
     }
     /// Returns the reads that end a run, each of which is sent to every node: one for every key of
-    /// this workload among `keys`, which are all keys used in the run.
-    fn final_reads(&self, keys: &[String]) -> Vec<Invocation>;
+    /// this workload among `keys`, which are all keys used in the run. By default these are
+    /// replica reads, if its operations include them.
+    fn final_reads(&self, keys: &[String]) -> Vec<Invocation> {
+        let reads_replicas = self.operations().contains(&Function::ReadReplica);
+        if reads_replicas { replica_reads(self.keyspace(), keys) } else { Vec::new() }
+    }
     /// Returns read-only transactions that cover what `history` has written, each of which is sent to
     /// every node. Checkers judge them like all others, so they *require* replicas that are at rest.
     fn final_transactions(&self, _history: &History) -> Vec<Invocation> {
@@ -79,10 +81,36 @@ pub trait Workload: Send + Sync {
     /// Returns its checkers, limited to its keyspace. Each key has `replicas` copies (0: not
     /// known), and `budget` limits the search of each key.
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>>;
+    /// Returns a program that checks the history, besides [`Workload::checkers`].
+    fn checker_command(&self) -> Option<CheckerCommand> {
+        None
+    }
+    /// Returns an operation from a parsed history as its generator made it, to be sent again. Parsing
+    /// resolves aliases such as `get`, and turns maps into lists of pairs.
+    fn restore(&self, parsed: Invocation) -> Invocation {
+        parsed
+    }
+
+    /// Superseded by [`crate::connector`] with [`Speaks::Schism`].
+    fn connector(&self) -> Arc<dyn Connector> {
+        compat::bundled_connector(self)
+    }
+    /// Superseded by [`crate::connector`].
+    fn connector_to(&self, server: &Speaks, nodes: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
+        compat::connector_to(self, server, nodes)
+    }
+    /// Superseded by [`crate::final_connector`].
+    fn final_connector_to(
+        &self,
+        server: &Speaks,
+        nodes: &[SocketAddr],
+    ) -> Option<Arc<dyn Connector>> {
+        driver::select(self, server, nodes, true).ok().or_else(|| self.connector_to(server, nodes))
+    }
 }
 
 /// Returns one replica read for every key of `keyspace`, in order of first appearance.
-pub(crate) fn replica_reads(keyspace: &str, keys: &[String]) -> Vec<Invocation> {
+fn replica_reads(keyspace: &str, keys: &[String]) -> Vec<Invocation> {
     let mut seen = std::collections::BTreeSet::new();
     let is_ours = |key: &&String| key.split_once(':').is_some_and(|(prefix, _)| prefix == keyspace);
     let ours = keys.iter().filter(is_ours).filter(|key| seen.insert(key.as_str()));

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::amount::Amount;
-use crate::bank_setup::BankSetup;
 use crate::event::{Function, Value};
+use crate::histories::prose::steps::key as name;
+use crate::isolation::amount::Amount;
+use crate::isolation::bank_setup::BankSetup;
 use crate::operation::Operation;
-use crate::prose::steps::key as name;
 
 /// The account, unless the read is a plain list, and its balance, unless that is nil.
 type Row = (Option<Value>, Option<Amount>);

@@ -48,10 +48,10 @@ pub use object::Kind;
 pub(crate) use verify::checked;
 pub use verify::{Refuted, verify};
 
-use crate::bank_setup::BankSetup;
 use crate::event::Value;
 use crate::finding::{Finding, Verdict};
 use crate::history::History;
+use crate::isolation::bank_setup::BankSetup;
 use crate::operation::Operation;
 use crate::promise::Promise;
 

@@ -9,11 +9,11 @@ use super::store::Store;
 use super::{Certificate, Claim, OfKey, balances, elements, progress, transactions};
 use crate::event::Function;
 use crate::finding::Verdict;
+use crate::histories::prose::of_key;
 use crate::history::History;
 use crate::ledger::Datum;
 use crate::operation::Operation;
 use crate::promise::Promise;
-use crate::prose::of_key;
 
 /// Why a certificate is rejected. Line numbers start at one.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]

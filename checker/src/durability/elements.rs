@@ -24,8 +24,8 @@
 //! after only a failed one, is reported separately as unexpected.
 
 use super::key::{Act, Key, Moment, Role};
+use crate::histories::numbering::Numbering;
 use crate::ledger::Datum;
-use crate::numbering::Numbering;
 
 /// The elements of one key.
 pub(crate) struct Elements<'k, 'h> {

@@ -1,12 +1,12 @@
 //! The operations on one key, each with its role.
 
 use crate::event::{Function, Value};
+use crate::histories::pipeline;
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger, OfKey};
 use crate::model::{ModelHints, Taken};
 use crate::operation::Operation;
-use crate::pipeline;
 
 /// A position in the order of the history: line `n` is `n + 1`, and zero is before every line.
 pub(crate) type Moment = u64;

@@ -13,9 +13,9 @@
 
 use super::key::{Act, Key, Moment};
 use crate::finding::Anomaly;
+use crate::histories::numbering::Numbering;
+use crate::histories::prose::{LabelledOperations, began, end, shorten};
 use crate::ledger::Datum;
-use crate::numbering::Numbering;
-use crate::prose::{LabelledOperations, began, end, shorten};
 
 /// The updates of one key, grouped by the value they write.
 pub(crate) struct Origins<'k, 'h> {

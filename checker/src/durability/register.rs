@@ -6,9 +6,9 @@
 use super::key::{Act, Key};
 use super::overwrites::Overwrites;
 use crate::finding::Anomaly;
+use crate::histories::prose::{LabelledOperations, shorten};
 use crate::ledger::{Datum, Ledger};
 use crate::operation::Operation;
-use crate::prose::{LabelledOperations, shorten};
 
 /// Returns an anomaly if an acknowledged write of `key` must have replaced what `copy` holds.
 pub(crate) fn lost_write<'h>(key: &Key<'h>, copy: &Act<'h>) -> Option<Anomaly> {

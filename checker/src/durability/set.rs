@@ -4,7 +4,7 @@ use super::copies::Copies;
 use super::elements::{Element, Elements};
 use super::key::Act;
 use crate::finding::Anomaly;
-use crate::prose::{LabelledOperations, count, enumerate};
+use crate::histories::prose::{LabelledOperations, count, enumerate};
 
 /// The elements of a key that each copy holds.
 pub(crate) struct Held<'c, 'h> {

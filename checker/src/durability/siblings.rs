@@ -24,9 +24,9 @@
 
 use super::key::{Act, Key, Moment, Role};
 use crate::finding::Anomaly;
+use crate::histories::numbering::Numbering;
+use crate::histories::prose::{LabelledOperations, count, shorten};
 use crate::ledger::{Datum, Entry};
-use crate::numbering::Numbering;
-use crate::prose::{LabelledOperations, count, shorten};
 
 /// The acknowledged writes of one key, for finding those that a read misses.
 pub(crate) struct RequiredWrites<'h> {

@@ -5,12 +5,12 @@
 
 use std::borrow::Cow;
 
-use super::edn::Said;
-use super::recent::Recent;
-use super::scan::Scan;
-use super::usual::{DEEPEST, FastEvent, Member, Plain, Syntax};
+use crate::format::recent::Recent;
+use crate::format::syntax::ParsedEvent;
+use crate::format::text::scan::Scan;
+use crate::format::usual::{DEEPEST, FastEvent, Member, Plain, Syntax};
+use crate::histories::pairing::Line;
 use crate::ledger::{Aside, Datum, Words};
-use crate::pairing::Line;
 
 /// Converts events to compact lines.
 #[derive(Default)]
@@ -69,28 +69,28 @@ impl EventInterner {
         })
     }
 
-    /// Converts `said` of `process`, with texts numbered in `words`. `None` if there are too many
+    /// Converts `event` of `process`, with texts numbered in `words`. `None` if there are too many
     /// functions.
     pub(super) fn any_line(
         &mut self,
         process: u32,
-        said: &Said<'_>,
+        event: &ParsedEvent<'_>,
         time: u64,
         words: &mut Words,
     ) -> Option<Line> {
-        let f = self.function(said.f.as_bytes())?;
+        let f = self.function(event.f.as_bytes())?;
         let recent = &mut self.recent;
         let mut text = |text: &Option<Cow<'_, str>>| {
             text.as_deref().and_then(|text| recent.text(words, text.as_bytes()))
         };
-        let (key, node) = (text(&said.key), text(&said.node));
-        let aside = Aside { version: text(&said.version), error: text(&said.error) };
-        let key_literal = text(&said.key_literal.as_deref().map(Cow::Borrowed));
-        let value = said.value.datum(words, recent);
+        let (key, node) = (text(&event.key), text(&event.node));
+        let aside = Aside { version: text(&event.version), error: text(&event.error) };
+        let key_literal = text(&event.key_literal.as_deref().map(Cow::Borrowed));
+        let value = event.value.datum(words, recent);
         Some(Line {
             time,
             process,
-            kind: said.kind,
+            kind: event.kind,
             f,
             key,
             key_literal,

@@ -9,15 +9,15 @@
 
 use std::collections::BTreeSet;
 
-use super::Order;
-use super::edn::Said;
-use super::event_interner::EventInterner;
-use super::tuples::{Independent, Tuples};
-use super::usual::{FastEvent, Field, Syntax};
 use crate::event::{Event, Function, Kind, Process, Value};
 use crate::fault;
+use crate::format::event_interner::EventInterner;
+use crate::format::options::Order;
+use crate::format::syntax::ParsedEvent;
+use crate::format::tuples::{Independent, Tuples};
+use crate::format::usual::{FastEvent, Field, Syntax};
+use crate::histories::pairing::{Line, Pairing, UNTIMED};
 use crate::history::{History, HistoryError};
-use crate::pairing::{Line, Pairing, UNTIMED};
 
 /// The most events that are buffered until it is known whether values are tuples.
 const PATIENCE: usize = 1 << 16;
@@ -31,7 +31,7 @@ pub(super) struct HistoryImporter {
     pairing: Pairing,
     tuples: Tuples,
     /// Events buffered until it is known whether values are tuples.
-    waiting: Vec<Said<'static>>,
+    waiting: Vec<ParsedEvent<'static>>,
     interner: EventInterner,
     /// Maps the function indexes of `interner` to those of the ledger.
     functions: Vec<u16>,
@@ -63,16 +63,16 @@ impl HistoryImporter {
     }
 
     /// Adds the next event of a file.
-    pub(super) fn take(&mut self, said: Said<'_>) -> Result<(), HistoryError> {
-        let is_known = self.tuples.learn(&said);
+    pub(super) fn take(&mut self, event: ParsedEvent<'_>) -> Result<(), HistoryError> {
+        let is_known = self.tuples.learn(&event);
         if self.order == Order::Times {
-            self.waiting.push(said.into_owned());
+            self.waiting.push(event.into_owned());
             return Ok(());
         }
         if is_known && self.waiting.is_empty() {
-            return self.write(said);
+            return self.write(event);
         }
-        self.waiting.push(said.into_owned());
+        self.waiting.push(event.into_owned());
         if !is_known && self.waiting.len() < PATIENCE {
             return Ok(());
         }
@@ -134,7 +134,7 @@ impl HistoryImporter {
     fn catch_up(&mut self) -> Result<(), HistoryError> {
         self.tuples.settle();
         let waiting = std::mem::take(&mut self.waiting);
-        waiting.into_iter().try_for_each(|said| self.write(said))
+        waiting.into_iter().try_for_each(|event| self.write(event))
     }
 
     /// Returns the time for an event with this recorded time.
@@ -146,23 +146,23 @@ impl HistoryImporter {
         self.time
     }
 
-    fn write(&mut self, mut said: Said<'_>) -> Result<(), HistoryError> {
-        let line = said.line;
+    fn write(&mut self, mut event: ParsedEvent<'_>) -> Result<(), HistoryError> {
+        let line = event.line;
         // Jepsen writes -1 for an unknown time.
-        let time = said.time.and_then(|time| u64::try_from(time).ok());
+        let time = event.time.and_then(|time| u64::try_from(time).ok());
         let time = self.time_of(time, || line);
-        let taken = match said.process {
-            Process::Nemesis => self.pairing.nemesis(note(said, time)),
+        let taken = match event.process {
+            Process::Nemesis => self.pairing.nemesis(note(event, time)),
             Process::Client(process) => {
-                self.tuples.split(process, &mut said);
-                self.line(process, &said, time).and_then(|line| self.pairing.client(line))
+                self.tuples.split(process, &mut event);
+                self.line(process, &event, time).and_then(|line| self.pairing.client(line))
             }
         };
         taken.map_err(|message| HistoryError::Order { line, message })
     }
 
-    fn line(&mut self, process: u32, said: &Said<'_>, time: u64) -> Result<Line, String> {
-        let line = self.interner.any_line(process, said, time, self.pairing.words());
+    fn line(&mut self, process: u32, event: &ParsedEvent<'_>, time: u64) -> Result<Line, String> {
+        let line = self.interner.any_line(process, event, time, self.pairing.words());
         let line = line.ok_or("a history has at most 65 536 functions")?;
         Ok(Line { f: self.function(line.f)?, ..line })
     }
@@ -181,12 +181,14 @@ impl HistoryImporter {
 
 /// Returns events in the order of their times. Where an operation ended at the time at which another
 /// process began one, they overlap, because nothing tells which was first.
-fn sorted(mut events: Vec<Said<'static>>) -> Result<Vec<Said<'static>>, HistoryError> {
-    if let Some(untimed) = events.iter().find(|said| said.time.is_none()) {
+fn sorted(
+    mut events: Vec<ParsedEvent<'static>>,
+) -> Result<Vec<ParsedEvent<'static>>, HistoryError> {
+    if let Some(untimed) = events.iter().find(|event| event.time.is_none()) {
         let message = "events cannot be sorted by time, because this one has none".to_owned();
         return Err(HistoryError::Order { line: untimed.line, message });
     }
-    events.sort_by_key(|said| said.time);
+    events.sort_by_key(|event| event.time);
     let mut all = Vec::with_capacity(events.len());
     let mut rest = events.into_iter().peekable();
     while let Some(first) = rest.next() {
@@ -194,10 +196,10 @@ fn sorted(mut events: Vec<Said<'static>>) -> Result<Vec<Said<'static>>, HistoryE
         let (mut begun, mut others) = (Vec::new(), Vec::new());
         let mut completed = BTreeSet::new();
         let mut at_once = Some(first);
-        while let Some(said) = at_once {
-            let begins = said.kind == Kind::Invoke && !completed.contains(&said.process);
-            completed.extend((!begins).then_some(said.process));
-            if begins { &mut begun } else { &mut others }.push(said);
+        while let Some(event) = at_once {
+            let begins = event.kind == Kind::Invoke && !completed.contains(&event.process);
+            completed.extend((!begins).then_some(event.process));
+            if begins { &mut begun } else { &mut others }.push(event);
             at_once = rest.next_if(|next| next.time == time);
         }
         all.append(&mut begun);
@@ -212,21 +214,21 @@ pub(super) fn cut_short(line: usize) -> String {
 }
 
 /// Converts an event of the nemesis to a note.
-pub(super) fn note(said: Said<'_>, time: u64) -> Event {
-    let value = said.value.value();
-    let is_ours = matches!(value, Value::Note(_)) && OURS.contains(&said.f.as_ref());
-    let is_free =
-        !OURS.contains(&said.f.as_ref()) && matches!(Function::named(&said.f), Function::Other(_));
+pub(super) fn note(event: ParsedEvent<'_>, time: u64) -> Event {
+    let value = event.value.value();
+    let is_ours = matches!(value, Value::Note(_)) && OURS.contains(&event.f.as_ref());
+    let is_free = !OURS.contains(&event.f.as_ref())
+        && matches!(Function::named(&event.f), Function::Other(_));
     let mut event = Event {
         time,
         process: Process::Nemesis,
-        kind: said.kind,
-        f: Function::Other(said.f.into()),
-        key: said.key.map(Into::into),
+        kind: event.kind,
+        f: Function::Other(event.f.into()),
+        key: event.key.map(Into::into),
         value,
-        node: said.node.map(Into::into),
-        version: said.version.map(Into::into),
-        error: said.error.map(Into::into),
+        node: event.node.map(Into::into),
+        version: event.version.map(Into::into),
+        error: event.error.map(Into::into),
         waited: 0,
     };
     if !(is_free || is_ours) || fault::well_formed(&event).is_err() {

@@ -17,10 +17,11 @@ use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read};
 use std::ops::Bound;
 
-use super::edn::{Form, Said, first_form, forms, kind_of, written};
-use super::history_importer::HistoryImporter;
-use super::{EVENT_BYTES_MAX, Independent, NOT_UTF8, too_long};
 use crate::event::{Kind, Process};
+use crate::format::history_importer::HistoryImporter;
+use crate::format::syntax::{Form, ParsedEvent, first_form, forms, kind_of, written};
+use crate::format::text::limits::{EVENT_BYTES_MAX, NOT_UTF8, too_long};
+use crate::format::tuples::Independent;
 use crate::history::{History, HistoryError};
 
 /// The first byte of an escape sequence.
@@ -158,7 +159,7 @@ impl<'t> Parts<'t> {
     }
 }
 
-fn event(text: &str, line: usize) -> Result<Option<Said<'_>>, HistoryError> {
+fn event(text: &str, line: usize) -> Result<Option<ParsedEvent<'_>>, HistoryError> {
     let Some(parts) = Parts::of(text) else { return Ok(None) };
     let wrong = |at: usize, message| HistoryError::Syntax { line, column: at + 1, message };
     let (place, who) = parts.who;
@@ -167,7 +168,7 @@ fn event(text: &str, line: usize) -> Result<Option<Said<'_>>, HistoryError> {
     })?;
     let (value, error) = told(parts.kind, process, parts.rest)
         .ok_or_else(|| wrong(parts.rest_at, format!("no value: {:.80}", parts.rest)))?;
-    Ok(Some(Said {
+    Ok(Some(ParsedEvent {
         line,
         time: None,
         process,

@@ -18,84 +18,30 @@
 //! their bytes, and `event_interner` converts them to compact lines. All others are left to the
 //! slower parser of the format, which also reports errors.
 
-mod blocks;
 mod edn;
 mod event_interner;
 mod history_importer;
-mod input;
 mod json;
 mod jsonl;
 mod log;
-mod parts;
+mod options;
 mod plume;
 mod recent;
 mod recognise;
-mod scan;
+mod syntax;
+mod text;
 mod tuples;
 mod usual;
 
 use std::io::{BufRead, ErrorKind, Read};
 
 pub use edn::{Keys, write_edn, write_subhistory};
+pub use options::{Format, Options, Order};
 pub use recognise::recognise;
 pub use tuples::Independent;
 
-use self::input::Input;
+use self::text::input::Input;
 use crate::history::{History, HistoryError};
-
-/// The error for text in an unknown encoding, with a remedy.
-const NOT_UTF8: &str = "bytes that are not UTF-8: the file is in a code page, which it does not name; save it as UTF-8 \
-                        (such as: iconv -f WINDOWS-1252 -t UTF-8)";
-
-/// The longest line or event that is accepted. Checking one takes up to a hundred times its size in memory.
-const EVENT_BYTES_MAX: usize = 16 << 20;
-
-/// Returns the error for a line or an event beyond [`EVENT_BYTES_MAX`].
-fn too_long() -> std::io::Error {
-    std::io::Error::other(format!(
-        "an event is longer than the limit of {} MiB",
-        EVENT_BYTES_MAX >> 20
-    ))
-}
-
-/// A format of histories.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Format {
-    /// JSON: one event a line, as schism writes them, or in any other layout.
-    JsonLines,
-    /// Maps or records of Clojure, as Jepsen stores them.
-    Edn,
-    /// Lines of a Jepsen log.
-    Log,
-    /// The text format of Plume: one step of a transaction a line.
-    Plume,
-}
-
-/// Options for parsing a file.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Options<'n> {
-    /// The format; detected if `None`.
-    pub format: Option<Format>,
-    /// The name of the file, used if its first bytes do not determine the format.
-    pub name: Option<&'n str>,
-    /// Whether the values of clients are `[key value]` tuples. With `Auto`, schism's own JSON lines
-    /// never have tuples.
-    pub independent: Independent,
-    /// The order in which the events happened.
-    pub order: Order,
-}
-
-/// The order in which the events of a file happened.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Order {
-    /// That of the lines. In schism's own JSON lines, a time that goes back is an error.
-    #[default]
-    Recorded,
-    /// That of the lines, whatever their times say.
-    Lines,
-    /// That of their times, for the joined logs of several clients.
-    Times,
-}
 
 impl History {
     /// Parses JSON lines as `schism run` writes them. A truncated last line is an error here.

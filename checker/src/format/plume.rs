@@ -12,11 +12,11 @@ use std::io::Read;
 
 use hashbrown::HashMap;
 
-use super::blocks::Blocks;
 use crate::event::{Function, Kind, Value};
+use crate::format::text::blocks::Blocks;
+use crate::histories::pairing::{Line, Pairing, UNTIMED};
 use crate::history::{History, HistoryError};
 use crate::ledger::{Aside, Datum, PackedStep};
-use crate::pairing::{Line, Pairing, UNTIMED};
 
 const ABORTED: i64 = -1;
 

@@ -1,6 +1,7 @@
 //! Detects the format of a text from its first bytes; the file name decides only if they do not.
 
-use super::{Format, log, plume};
+use crate::format::options::Format;
+use crate::format::{log, plume};
 
 /// The supported formats, for error messages.
 const KNOWN: &str = "a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), or a log of \

@@ -20,9 +20,9 @@ use std::mem;
 
 use hashbrown::HashMap;
 
-use super::edn::{Form, Said, written};
-use super::usual::{FastEvent, Plain, Syntax};
 use crate::event::{FINAL, Function, Kind, Process};
+use crate::format::syntax::{Form, ParsedEvent, written};
+use crate::format::usual::{FastEvent, Plain, Syntax};
 
 /// Whether the values of clients are `[key value]` tuples.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -63,11 +63,11 @@ impl Tuples {
     }
 
     /// Learns from an event. Returns whether it is now known if values are tuples.
-    pub(super) fn learn(&mut self, said: &Said<'_>) -> bool {
-        let is_asked = said.kind == Kind::Invoke && said.process != Process::Nemesis;
+    pub(super) fn learn(&mut self, event: &ParsedEvent<'_>) -> bool {
+        let is_asked = event.kind == Kind::Invoke && event.process != Process::Nemesis;
         if self.are.is_none() && is_asked {
-            self.are = tells(said);
-            self.otherwise |= Function::named(&said.f) == Function::Write;
+            self.are = tells(event);
+            self.otherwise |= Function::named(&event.f) == Function::Write;
         }
         self.are_known()
     }
@@ -78,40 +78,40 @@ impl Tuples {
     }
 
     /// Moves the key out of the value of an event by `process`, if the value is a tuple.
-    pub(super) fn split(&mut self, process: u32, said: &mut Said<'_>) {
+    pub(super) fn split(&mut self, process: u32, event: &mut ParsedEvent<'_>) {
         if self.are != Some(true) {
             return;
         }
-        if said.key.is_some() {
+        if event.key.is_some() {
             self.ask(process, None);
             return;
         }
-        if said.kind == Kind::Invoke {
-            match unpacked(&said.f, mem::take(&mut said.value)) {
+        if event.kind == Kind::Invoke {
+            match unpacked(&event.f, mem::take(&mut event.value)) {
                 Ok((key, value)) => {
-                    said.key_literal = key.literal();
-                    (said.key, said.value) = (Some(key_of(key)), value);
+                    event.key_literal = key.literal();
+                    (event.key, event.value) = (Some(key_of(key)), value);
                 }
-                Err(value) => said.value = value,
+                Err(value) => event.value = value,
             }
-            self.ask(process, said.key.as_deref());
+            self.ask(process, event.key.as_deref());
             return;
         }
         // A completion may have lost its value, but it still belongs to the key of its invocation.
         let Some(key) = self.asked(process) else { return };
-        let is_tuple = match &said.value {
+        let is_tuple = match &event.value {
             Form::List(members) => {
-                let is_cas = Function::named(&said.f) == Function::Cas;
+                let is_cas = Function::named(&event.f) == Function::Cas;
                 members.len() == if is_cas && members.len() == 3 { 3 } else { 2 }
                     && members[0].is_written(key)
             }
             Form::Tuple(pair) => pair.0.is_written(key),
             _ => false,
         };
-        if is_tuple && let Ok((found, value)) = unpacked(&said.f, mem::take(&mut said.value)) {
-            (said.key, said.value) = (Some(key_of(found)), value);
+        if is_tuple && let Ok((found, value)) = unpacked(&event.f, mem::take(&mut event.value)) {
+            (event.key, event.value) = (Some(key_of(found)), value);
         } else {
-            said.key = Some(key.to_owned().into());
+            event.key = Some(key.to_owned().into());
         }
     }
 
@@ -174,19 +174,19 @@ fn key_of(form: Form<'_>) -> Cow<'_, str> {
 }
 
 /// Whether an invocation has a tuple; `None` if both interpretations are possible.
-fn tells(said: &Said<'_>) -> Option<bool> {
-    if said.key.is_some() {
+fn tells(event: &ParsedEvent<'_>) -> Option<bool> {
+    if event.key.is_some() {
         return Some(false);
     }
-    if matches!(said.value, Form::Tuple(_)) {
+    if matches!(event.value, Form::Tuple(_)) {
         return Some(true);
     }
-    let pair = said.value.pair();
-    let is_triple = matches!(&said.value, Form::List(members) if members.len() == 3);
-    if is_triple && Function::named(&said.f) == Function::Cas {
+    let pair = event.value.pair();
+    let is_triple = matches!(&event.value, Form::List(members) if members.len() == 3);
+    if is_triple && Function::named(&event.f) == Function::Cas {
         return Some(true);
     }
-    match (Function::named(said.f.trim_end_matches(FINAL)), pair) {
+    match (Function::named(event.f.trim_end_matches(FINAL)), pair) {
         (Function::Txn, Some((_, value))) => Some(value.is_transaction()),
         (Function::Transfer | Function::Other(_), _) | (_, None) => Some(false),
         (Function::Read | Function::ReadReplica, Some((_, value))) => Some(*value == Form::Nil),
@@ -208,8 +208,8 @@ fn tells(said: &Said<'_>) -> Option<bool> {
 mod tests {
     use super::*;
 
-    fn asked<'t>(f: &'t str, value: &'t str) -> Said<'t> {
-        Said {
+    fn asked<'t>(f: &'t str, value: &'t str) -> ParsedEvent<'t> {
+        ParsedEvent {
             line: 1,
             time: None,
             process: Process::Client(0),
@@ -217,7 +217,7 @@ mod tests {
             f: f.into(),
             key: None,
             key_literal: None,
-            value: super::super::edn::forms(value).expect("EDN").remove(0),
+            value: crate::format::syntax::forms(value).expect("EDN").remove(0),
             node: None,
             version: None,
             error: None,
@@ -244,7 +244,7 @@ mod tests {
         let mut write = asked("write", "[7 3]");
         tuples.split(0, &mut write);
         assert_eq!((write.key.as_deref(), write.value), (Some("7"), Form::Int(3)));
-        let mut lost = Said { kind: Kind::Info, ..asked("write", ":timed-out") };
+        let mut lost = ParsedEvent { kind: Kind::Info, ..asked("write", ":timed-out") };
         tuples.split(0, &mut lost);
         assert_eq!(
             (lost.key.as_deref(), lost.value),
@@ -256,8 +256,8 @@ mod tests {
     fn a_key_is_kept_for_the_operation_that_asked_for_it_and_for_no_other() {
         let mut tuples = Tuples::new(Independent::Yes);
         tuples.split(0, &mut asked("read", "[1 nil]"));
-        tuples.split(0, &mut Said { key: Some("2".into()), ..asked("read", "nil") });
-        let mut reply = Said { kind: Kind::Ok, ..asked("read", "5") };
+        tuples.split(0, &mut ParsedEvent { key: Some("2".into()), ..asked("read", "nil") });
+        let mut reply = ParsedEvent { kind: Kind::Ok, ..asked("read", "5") };
         tuples.split(0, &mut reply);
         assert_eq!((reply.key, reply.value), (None, Form::Int(5)));
     }
@@ -266,7 +266,7 @@ mod tests {
     fn a_set_of_two_is_no_tuple() {
         let mut tuples = Tuples::new(Independent::Yes);
         tuples.split(0, &mut asked("read", "[1 nil]"));
-        let mut reply = Said { kind: Kind::Ok, ..asked("read", "#{1 2}") };
+        let mut reply = ParsedEvent { kind: Kind::Ok, ..asked("read", "#{1 2}") };
         tuples.split(0, &mut reply);
         assert_eq!(reply.value, Form::Set(vec![Form::Int(1), Form::Int(2)]));
     }
@@ -274,10 +274,10 @@ mod tests {
     #[test]
     fn nil_is_a_key_like_any_other() {
         let mut tuples = Tuples::new(Independent::Yes);
-        let reply = Said { kind: Kind::Ok, ..asked("read", "[nil 3]") };
-        for (mut said, value) in [(asked("read", "[nil nil]"), Form::Nil), (reply, Form::Int(3))] {
-            tuples.split(0, &mut said);
-            assert_eq!((said.key.as_deref(), said.value), (Some("nil"), value));
+        let reply = ParsedEvent { kind: Kind::Ok, ..asked("read", "[nil 3]") };
+        for (mut event, value) in [(asked("read", "[nil nil]"), Form::Nil), (reply, Form::Int(3))] {
+            tuples.split(0, &mut event);
+            assert_eq!((event.key.as_deref(), event.value), (Some("nil"), value));
         }
     }
 }

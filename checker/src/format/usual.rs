@@ -11,8 +11,8 @@
 //! `quick` parsers or `EventInterner` return `None`. Then the slow path parses the event, and it
 //! alone defines what an event is and reports errors.
 
-use super::scan::Scan;
 use crate::event::Kind;
+use crate::format::text::scan::Scan;
 
 /// The deepest nesting that the fast path supports.
 pub(super) const DEEPEST: usize = 8;

@@ -11,6 +11,8 @@
 //! Source: Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental Observations",
 //! VLDB 2020; Adya, "Weak Consistency", 1999.
 
+pub(crate) mod amount;
+pub(crate) mod bank_setup;
 mod components;
 mod cycle;
 mod evidence;
@@ -37,8 +39,8 @@ use self::table::Txn;
 pub(crate) use self::table::{Access, Key, Table, Unwritten};
 use self::violation::Violation;
 use crate::finding::{Anomaly, LevelVerdict, Verdict};
+use crate::histories::prose::count;
 use crate::level::{ClientOrder, Isolation, Level};
-use crate::prose::count;
 use crate::search::Budget;
 
 /// How many anomalies of one name are explained.

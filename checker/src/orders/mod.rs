@@ -23,34 +23,23 @@
 //! and `telling` explains them. To save time, graphs are built only for `stretches` of the order
 //! that can contain a cycle. `interleaving` searches for one order of all operations.
 //!
-//! `versions` checks the session guarantees. It first narrows the history down to steps that can be
-//! part of a violation (`suspects`) and those needed to explain it (`scene`). Then it computes what
-//! the server of each read must hold (`database`, and `way` explains why), which write must come
-//! before which (`arrows`, `holdings`), and which guarantees a contradiction breaks (`blame`).
+//! `sessions` checks the session guarantees.
 //!
 //! Source: Bouajjani, Enea, Guerraoui and Hamza, "On Verifying Causal Consistency", POPL 2017.
 
-mod arrows;
-mod blame;
 mod causality;
 mod clocks;
-mod database;
 mod graph;
-mod holdings;
 mod interleaving;
 mod past;
 pub(crate) mod patterns;
-pub(crate) mod promises;
 pub(crate) mod registers;
 pub(crate) mod ruling;
-mod scene;
 pub(crate) mod sequence;
+pub(crate) mod sessions;
 mod sorting;
 mod stretches;
-mod suspects;
 mod telling;
-pub(crate) mod versions;
-mod way;
 mod writers;
 
 use crate::keyspace::Keyspace;

@@ -120,7 +120,7 @@ fn thin_air_read(registers: &Registers<'_>, read: u32) -> Anomaly {
     let asked = ledger.entry(read);
     let pair = ledger.words().members(asked.argument);
     let found = pair.and_then(|pair| pair.first().copied()).unwrap_or(asked.reply);
-    let value = crate::prose::shorten(&ledger.value(found));
+    let value = crate::histories::prose::shorten(&ledger.value(found));
     let writes = |entry: &Entry| {
         let pair = ledger.words().members(entry.argument);
         let swaps = *ledger.function(entry) == Function::Cas;

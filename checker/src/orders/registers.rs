@@ -20,9 +20,9 @@
 use hashbrown::HashMap;
 
 use crate::event::Function;
+use crate::histories::numbering::Numbering;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger, OfKey, Text};
-use crate::numbering::Numbering;
 
 /// An operation that took effect, as far as the history shows.
 #[derive(Clone, Copy, Debug)]

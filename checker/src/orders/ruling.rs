@@ -2,9 +2,9 @@
 //! in order.
 
 use crate::finding::{Anomaly, Finding, Verdict};
+use crate::histories::prose::{count, of_key};
 use crate::keyspace::Keyspace;
 use crate::orders::registers::Registers;
-use crate::prose::{count, of_key};
 
 /// A summary gives at most this many reasons, and counts the others.
 const NAMED: usize = 3;

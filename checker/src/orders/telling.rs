@@ -8,9 +8,9 @@ use std::collections::VecDeque;
 use hashbrown::HashSet;
 
 use crate::finding::Anomaly;
+use crate::histories::prose::{LabelledOperations, enumerate, shorten};
 use crate::operation::Operation;
 use crate::orders::registers::{Registers, Source};
-use crate::prose::{LabelledOperations, enumerate, shorten};
 
 /// The steps of one proof, with their labels.
 pub(crate) struct Telling<'t, 'l> {

@@ -9,8 +9,11 @@
 //! Only requests to coordinators count. A rate depends on the load, which the history does not
 //! contain: clients that wait for answers send less when answers are slow.
 
+pub(crate) mod cut;
 mod outage;
 mod recovery;
+pub(crate) mod refusal;
+pub(crate) mod sides;
 mod stretch;
 
 use crate::durability::{Act, Key};

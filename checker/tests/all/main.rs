@@ -9,6 +9,8 @@ mod certificates;
 #[cfg(test)]
 mod corpus;
 #[cfg(test)]
+mod custom;
+#[cfg(test)]
 mod foreign;
 #[cfg(test)]
 mod formats;

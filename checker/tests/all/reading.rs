@@ -178,15 +178,10 @@ fn a_process_may_go_on_after_a_failure() {
 }
 
 #[test]
-fn a_client_says_values_and_no_maps() {
-    let read = r#"{"time":1,"process":0,"type":"invoke","f":"read","key":"s:1"}"#;
-    let found = r#"{"time":2,"process":0,"type":"ok","f":"read","key":"s:1","value":{"a":1}}"#;
-    let all = [WRITE.replace(":4}", ":{\"a\":1}}"), format!("{read}\n{found}\n")];
-    let refused: Vec<String> = all.iter().map(|text| refusal(text)).collect();
-    insta::assert_snapshot!(refused.join("\n"), @r#"
-    line 1: write asks with a value, not with a map: {"a":1}
-    line 2: read replies with a value, not with a map: {"a":1}
-    "#);
+fn a_map_is_read_as_pairs_unless_it_holds_a_fraction() {
+    let history = parse(&WRITE.replace(":4}", r#":[{"a":{"b":1}}]}"#)).unwrap();
+    assert_eq!(history.operations()[0].argument.to_string(), r#"[[["a" [["b" 1]]]]]"#);
+    assert!(refusal(&WRITE.replace(":4}", r#":{"a":1.5}}"#)).contains("not all integers"));
 }
 
 #[test]

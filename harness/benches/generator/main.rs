@@ -28,7 +28,8 @@ fn main() -> Result<()> {
     for rate in ["closed-loop", "200000"] {
         let options = format!("--connections 8 --pipeline 16 --rates {rate}");
         let rates = (0..3).map(|_| Ok(ours(echo, &options)?.ok_per_second));
-        println!("echo, {options}: {:.0}/s", median(rates.collect::<Result<_>>()?));
+        let rate = results::median(rates.collect::<Result<Vec<_>>>()?).unwrap_or(f64::NAN);
+        println!("echo, {options}: {rate:.0}/s");
     }
     let address = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
     let mut redis = Command::new("redis-server");
@@ -59,7 +60,7 @@ fn beside_redis_benchmark(server: SocketAddr) -> Result<()> {
             rates.push(rate);
             ratios.push(rate / theirs(server, &format!("-t {command} -P {depth} -n {rate:.0}"))?);
         }
-        let (rate, ratio) = (median(rates), median(ratios));
+        let [rate, ratio] = [rates, ratios].map(|it| results::median(it).unwrap_or(f64::NAN));
         println!("redis, {command}, {depth} in flight: {rate:.0}/s, {ratio:.2} of redis-benchmark");
     }
     Ok(())
@@ -92,9 +93,4 @@ fn output(command: &mut Command) -> Result<String> {
     let output = command.output().context("failed to start taskset (Debian: util-linux)")?;
     ensure!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
     Ok(String::from_utf8(output.stdout)?)
-}
-
-fn median(mut values: Vec<f64>) -> f64 {
-    values.sort_unstable_by(f64::total_cmp);
-    values[values.len() / 2]
 }

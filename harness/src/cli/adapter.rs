@@ -1,12 +1,15 @@
 //! `schism adapter check`: tests a client of one's own against a running server, before a suite uses it.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use checker::{Function, Value};
 use clap::{Args, Subcommand};
-use workloads::{BrokenClient, Client, Completion, Invocation, Speaks, WorkloadSpec};
+use workloads::{
+    BrokenClient, Client, Completion, Connector, Invocation, Speaks, WorkloadOptions as _,
+};
 
 use super::{Failure, say};
 
@@ -69,7 +72,8 @@ async fn check(arguments: &CheckArguments) -> Result<usize, Failure> {
         })
     };
     let key = format!("register:check-{}", std::process::id());
-    let mut one = match connect(arguments).await {
+    let connector = connector(arguments);
+    let mut one = match connector.connect(arguments.node, TIMEOUT).await {
         Ok(client) => client,
         Err(error) if BrokenClient::of(&error).is_some() => {
             tell("starts, and answers `init`", Err(error.into()))?;
@@ -88,7 +92,7 @@ async fn check(arguments: &CheckArguments) -> Result<usize, Failure> {
     let own = expect(&mut *one, &read, &key, Value::Nil, &Value::Int(7)).await;
     tell("reads what it wrote, as a number", own)?;
     let other = async {
-        let mut other = connect(arguments).await?;
+        let mut other = connector.connect(arguments.node, TIMEOUT).await?;
         expect(&mut *other, &read, &key, Value::Nil, &Value::Int(7)).await
     };
     tell("reads it through a second client", other.await)?;
@@ -99,11 +103,11 @@ async fn check(arguments: &CheckArguments) -> Result<usize, Failure> {
     Ok(failed)
 }
 
-async fn connect(arguments: &CheckArguments) -> std::io::Result<Box<dyn Client>> {
-    let register = WorkloadSpec::Register(workloads::RegisterOptions::default()).build();
-    let connector = register.connector_to(&Speaks::Command(arguments.command.clone()), &[]);
-    let connector = connector.expect("a client of the user takes every kind of data");
-    connector.connect(arguments.node, TIMEOUT).await
+fn connector(arguments: &CheckArguments) -> Arc<dyn Connector> {
+    let register = workloads::RegisterOptions::default().build();
+    let connector =
+        workloads::connector(&*register, &Speaks::Command(arguments.command.clone()), &[]);
+    connector.expect("a subprocess client supports registers")
 }
 
 async fn invoke(

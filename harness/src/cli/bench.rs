@@ -2,25 +2,23 @@
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, ToSocketAddrs as _};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::mpsc;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use checker::Verdict;
 use clap::Args;
 use results::bench::{Bench, Check, Recording, Step};
 use results::{RunDirectory, RunInfo};
 use workloads::bench::Protocol;
 
-use super::run::{seed, until_signal};
-use super::{
-    Failure, command_line, exit_code, ground, print_error, say, settings, style, text_file,
-};
+use super::input::{seed, suite_text};
+use super::run::until_signal;
+use super::{Failure, command_line, exit_code, ground, print_error, say, style};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::plan::bench::{Benchmark, Intervals, Options};
 use crate::plan::seed::Seed;
-use crate::plan::suite::Embedded;
 use crate::run::bench::Session;
 
 const EXAMPLES: &str = "\
@@ -61,7 +59,7 @@ pub(crate) struct BenchArguments {
 
 /// Runs a benchmark, writes its reports, and prints the result.
 pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
-    let text = read(&arguments.suite).map_err(Failure::usage)?;
+    let text = suite_text(&arguments.suite).map_err(Failure::usage)?;
     let benchmark =
         Benchmark::parse(&arguments.suite, &text, &arguments.options).map_err(Failure::usage)?;
     let plan = Plan::resolve(benchmark.suite.clone(), seed(arguments.seed)?);
@@ -88,15 +86,6 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     checks.map(|_| exit_code(bench.verdict)).map_err(Failure::harness)
 }
 
-/// Returns the text of an embedded suite or of a file.
-pub(super) fn read(name: &str) -> Result<String> {
-    match Embedded::named(name) {
-        Some(embedded) => Ok(embedded.text.to_owned()),
-        None => text_file::read(Path::new(name))
-            .with_context(|| format!("failed to read {name} (a file, or one of `schism suites`)")),
-    }
-}
-
 /// Sums up a benchmark. Without `checks` it did not reach its end.
 fn result(info: RunInfo, checks: Option<&[Check]>, recordings: &[Recording]) -> Bench {
     let worst =
@@ -115,11 +104,10 @@ fn info(arguments: &BenchArguments, benchmark: &Benchmark, plan: &Plan) -> RunIn
     let mut nodes = arguments.address.iter().map(ToString::to_string).collect::<Vec<_>>();
     if nodes.is_empty() {
         nodes = plan.suite.member_names();
-        let store = || {
-            let keyspace = &settings::configuration(plan)[&benchmark.keyspace];
-            format!("{keyspace}, sync {}", plan.suite.cluster.sync)
-        };
-        let target = plan.suite.cluster.definition().map_or_else(store, |it| it.name);
+        let cluster = &plan.suite.cluster;
+        let keyspace = cluster.database().settings(plan).remove(&benchmark.keyspace);
+        let target = keyspace
+            .map_or_else(|| cluster.target_name(), |it| format!("{it}, sync {}", cluster.sync));
         configuration.insert("target".to_owned(), target);
     }
     let seed = arguments.seed.is_none().then(|| format!(" --seed {}", plan.seed));

@@ -3,21 +3,34 @@
 use std::path::PathBuf;
 
 use anyhow::anyhow;
+use checker::Verdict;
 use clap::Args;
+use itertools::chain;
 
-use super::{Failure, print_error, say};
-use crate::trials::bisect::{Bisect, first_bad};
+use super::execution::{Execution, conclude};
+use super::input::{load_suite, read_plan};
+use super::{Failure, exit_code, print_error, say};
+use crate::cluster::tier::Tier;
+use crate::trials::bisect::{BuildResult, first_bad};
+use crate::trials::executor::Stop;
+use crate::trials::subject::{Document, Subject};
+use crate::trials::{Seeds, home};
 
 const EXAMPLES: &str = "\
+A build is the `program` of the suite's target; for the bundled store it is a schism binary. It is
+bad if any run is invalid, and good if all runs complete and most are valid. Others are skipped.
+
 Examples:
-  schism bisect smoke --seed 7 --good builds/v1 --bad builds/v4 builds/v2 builds/v3
+  schism bisect etcd-single --good 3.4.23/etcd --bad 3.4.3/etcd 3.4.16/etcd
   schism bisect smallest.yaml --good old/schism --bad new/schism
 
-A build is bad if any of its runs is invalid.";
+Exit codes: 0 the first bad build was found, 2 builds without a verdict or the time limit leave it
+open, 254 wrong usage, or --good is bad or --bad is good, 255 one of those two cannot be run.";
 
 /// Arguments of `schism bisect`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("2")))]
+#[command(mut_arg("seeds", |it| it.conflicts_with("seed")))]
 pub(crate) struct BisectArguments {
     /// Suite (file or name of an embedded one), or a plan to replay
     what: String,
@@ -32,37 +45,81 @@ pub(crate) struct BisectArguments {
     /// Random seed, if a suite is run
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Runs of each build
+    /// Runs of each build with each seed
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
     times: u8,
+    #[command(flatten)]
+    execution: Execution,
+    /// Keep the runs below this directory; if omitted, they are removed
+    #[arg(long, value_name = "DIR")]
+    runs: Option<PathBuf>,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long, value_enum, default_value_t)]
+    tier: Tier,
 }
 
 /// Finds and prints the first bad build.
 pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
-    let scratch = std::env::temp_dir().join(format!("schism-bisect-{}", std::process::id()));
-    let words = if super::run::read_plan(arguments.what.as_ref()).is_ok() {
-        vec!["replay".to_owned(), arguments.what.clone()]
-    } else {
-        let seed = arguments.seed.to_string();
-        ["run", &arguments.what, "--seed", &seed].map(str::to_owned).to_vec()
+    let document = match read_plan(arguments.what.as_ref()) {
+        Ok(_) if arguments.execution.seeds.is_some() => {
+            return Err(Failure::usage(anyhow!(
+                "a plan has its own seed: use --times, not --seeds"
+            )));
+        }
+        Ok(plan) => Document::Plan(plan),
+        Err(_) => Document::Suite(load_suite(&arguments.what)?),
     };
-    let times = usize::from(arguments.times);
-    let bisect = Bisect { words, times: (times, times.min(2)), scratch };
-    let is_bad = |build: &PathBuf| -> Result<bool, Failure> {
-        let invalid = bisect.count(build).map_err(Failure::harness)?;
-        print_error(&format!("{}: invalid in {invalid} of {times} runs", build.display()));
-        Ok(invalid > 0)
+    match search(&Subject::new(&arguments.what, document), arguments) {
+        Err(failure) if failure.error.is::<Stop>() => {
+            conclude(Verdict::Unknown, Err(failure.error))
+        }
+        result => result,
+    }
+}
+
+fn search(subject: &Subject, arguments: &BisectArguments) -> Result<u8, Failure> {
+    let BisectArguments { good, between, bad, execution, times, .. } = arguments;
+    let builds: Vec<_> = chain!([good], between, [bad]).collect();
+    let (executor, last) = (execution.executor(arguments.tier)?, builds.len() - 1);
+    let (seeds, kept) = (
+        execution.seeds.unwrap_or(Seeds::only(arguments.seed)),
+        arguments.runs.as_deref().map(home),
+    );
+    let test = |index: usize| {
+        let scratch = tempfile::TempDir::with_prefix("schism-bisect-").map_err(Failure::harness)?;
+        let home = kept.as_deref().unwrap_or(scratch.path()).join(format!("build-{}", index + 1));
+        let build =
+            subject.with_build(builds[index], home.join("build.yaml")).map_err(Failure::usage)?;
+        let result =
+            BuildResult::of(&build, seeds, *times, &executor, &home).map_err(Failure::harness)?;
+        print_error(&format!("{}: {result}", builds[index].display()));
+        Ok(result)
     };
-    if is_bad(&arguments.good)? {
-        let message = anyhow!("{} is not good: it shows a violation", arguments.good.display());
-        return Err(Failure::usage(message));
+    for (index, expected) in [(0, Verdict::Valid), (last, Verdict::Invalid)] {
+        let (result, build) = (test(index)?, builds[index].display());
+        return Err(match result.verdict() {
+            verdict if verdict == expected => continue,
+            Verdict::Invalid => {
+                Failure::usage(anyhow!("{build} is not good: it shows a violation"))
+            }
+            Verdict::Valid => {
+                Failure::usage(anyhow!("{build} is not bad in these runs; raise --times"))
+            }
+            Verdict::Unknown if result.errors.is_empty() => Failure {
+                code: exit_code(Verdict::Unknown),
+                error: anyhow!("{build} is neither good nor bad; --runs DIR keeps its reports"),
+            },
+            Verdict::Unknown => {
+                Failure::harness(anyhow!("{build} cannot be run; --runs DIR keeps its logs"))
+            }
+        });
     }
-    if !is_bad(&arguments.bad)? {
-        let message = anyhow!("{} is not bad in {times} runs; try more", arguments.bad.display());
-        return Err(Failure::usage(message));
+    match &builds[first_bad(last, |index| test(index).map(|result| result.verdict()))?] {
+        [first] => say(&format!("{} is the first bad build", first.display())).map(|()| 0),
+        candidates => {
+            say("Builds without a verdict were skipped. The first bad build is one of:")?;
+            candidates.iter().try_for_each(|build| say(&format!("  {}", build.display())))?;
+            Ok(exit_code(Verdict::Unknown))
+        }
     }
-    let builds: Vec<&PathBuf> = arguments.between.iter().chain([&arguments.bad]).collect();
-    let first = first_bad(builds.len(), |place| is_bad(builds[place]))?;
-    say(&format!("{} is the first bad build", builds[first].display()))?;
-    Ok(0)
 }

@@ -3,13 +3,20 @@
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
+use anyhow::anyhow;
+use checker::Verdict;
 use clap::Args;
+use results::align_columns;
 
-use super::{Failure, bench, print_error, run, say};
+use super::execution::{Execution, conclude};
+use super::input::{load_suite, suite_text};
+use super::{Failure, exit_code, print_error, say};
 use crate::cluster::tier::Tier;
 use crate::plan::bench::{Benchmark, Options};
 use crate::trials;
 use crate::trials::compare::{Change, Comparison, FigureChange, PromiseChange, Quantity, Turns};
+use crate::trials::executor::Stop;
+use crate::trials::subject::{Document, Subject};
 
 const EXAMPLES: &str = "\
 Two suites are run alternately, so that both see the machine in the same state. A difference is
@@ -18,27 +25,31 @@ confidence, and need at least three runs on each side.
 
 Examples:
   schism compare runs/monday/smoke runs/tuesday/smoke
-  schism compare old.yaml new.yaml --rounds 20     two builds of a server, or two configurations
+  schism compare old.yaml new.yaml --seeds 20      two configurations
+  schism compare old/etcd new/etcd --suite etcd    two builds of a server
   schism compare monday/sweep/latest runs/sweep/latest
 
 Exit codes: 0 no difference found, or only better; 1 the second side breaks promises more often
-or is slower; 2 it broke a promise more often, which may be chance; 254 wrong usage,
-255 the harness failed.";
+or is slower; 2 it broke a promise more often, which may be chance, half of its runs are unknown,
+or the time limit was reached; 254 wrong usage, 255 the harness failed.";
 
 /// Arguments of `schism compare`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("1")))]
+#[command(mut_arg("seeds", |it| it.default_value("10").visible_alias("rounds")))]
 pub(crate) struct CompareArguments {
     /// Baseline: the directory of a run, of several, of a benchmark or of a sweep; or a suite or benchmark to run now
     before: String,
     /// What to compare with it, of the same kind
     after: String,
-    /// How often each suite is run
-    #[arg(long, value_name = "COUNT", default_value_t = 10, value_parser = clap::value_parser!(u64).range(3..=1000))]
-    rounds: u64,
-    /// Random seed of the first round; the next rounds count up from it
-    #[arg(long, value_name = "SEED", default_value_t = 1)]
-    first_seed: u64,
+    /// Run this suite or benchmark, with BEFORE and AFTER as two builds of its server: the target's `program`
+    #[arg(long)]
+    suite: Option<String>,
+    #[command(flatten)]
+    execution: Execution,
+    /// First seed, if --seeds is a count [default: 1]
+    #[arg(long, value_name = "SEED")]
+    first_seed: Option<u64>,
     /// Directory for the runs of suites
     #[arg(long, value_name = "DIR", default_value = "runs/compare")]
     runs: PathBuf,
@@ -50,86 +61,105 @@ pub(crate) struct CompareArguments {
 /// Compares two sides, and prints what differs.
 pub(crate) fn compare(arguments: &CompareArguments) -> Result<u8, Failure> {
     super::profile::warn_about_measurements();
-    let names = [&arguments.before, &arguments.after];
-    let [before, after] = match [command(names[0])?, command(names[1])?] {
-        [None, None] => names.map(PathBuf::from),
-        [Some(one), Some(other)] if one == other => run_both(one, arguments)?,
+    let (before, after) = (Path::new(&arguments.before), Path::new(&arguments.after));
+    let runs = trials::home(&arguments.runs);
+    if let Some(suite) = &arguments.suite {
+        let subject = load(suite)?;
+        let with = |build, copy| subject.with_build(build, runs.join(copy)).map_err(Failure::usage);
+        return run_both(
+            [with(before, "before.yaml")?, with(after, "after.yaml")?],
+            runs,
+            arguments,
+        );
+    }
+    let side = |name: &str| (!Path::new(name).is_dir()).then(|| load(name)).transpose();
+    match [side(&arguments.before)?, side(&arguments.after)?] {
+        [None, None] => report(before, after).map(exit_code),
+        [Some(one), Some(other)] if one.command() == other.command() => {
+            run_both([one, other], runs, arguments)
+        }
         [Some(_), Some(_)] => {
-            return Err(Failure::usage(anyhow::anyhow!(
-                "only one side is a benchmark, with the key `bench`"
-            )));
+            Err(Failure::usage(anyhow!("only one side is a benchmark, with the key `bench`")))
         }
-        _ => {
-            let message = "one side has runs already, and the other is a suite: run the suite first, or name two suites";
-            return Err(Failure::usage(anyhow::anyhow!(message)));
-        }
-    };
-    let comparison = Comparison::of_directories(&before, &after).map_err(Failure::usage)?;
+        _ => Err(Failure::usage(anyhow!(
+            "one side has runs already, and the other is a suite: run the suite first, or name two suites"
+        ))),
+    }
+}
+
+/// Prints what differs between two directories. The verdict is `Invalid` if the second is worse.
+fn report(before: &Path, after: &Path) -> Result<Verdict, Failure> {
+    let comparison = Comparison::of_directories(before, after).map_err(Failure::usage)?;
     say(text(&comparison).trim_end())?;
     Ok(match comparison.worst() {
-        Change::None | Change::Better => 0,
-        Change::Worse => 1,
-        Change::Unclear => 2,
+        Change::None | Change::Better => Verdict::Valid,
+        Change::Worse => Verdict::Invalid,
+        Change::Unclear => Verdict::Unknown,
     })
 }
 
-/// Validates a side. Returns the command that runs it, or `None` if it is a directory with results.
-fn command(name: &str) -> Result<Option<&'static str>, Failure> {
-    if Path::new(name).is_dir() {
-        return Ok(None);
-    }
-    let Some(text) = bench::read(name).ok().filter(|text| Benchmark::is_in(text)) else {
-        return run::load_suite(name).map(|_| Some("run"));
+/// Loads a suite or a benchmark.
+fn load(name: &str) -> Result<Subject, Failure> {
+    let Some(text) = suite_text(name).ok().filter(|text| Benchmark::is_in(text)) else {
+        return Ok(Subject::new(name, Document::Suite(load_suite(name)?)));
     };
-    Benchmark::parse(name, &text, &Options::default())
-        .map(|_| Some("bench"))
-        .map_err(Failure::usage)
+    let benchmark = Benchmark::parse(name, &text, &Options::default()).map_err(Failure::usage)?;
+    let file = serde_yaml::from_str(&text).map_err(Failure::usage)?;
+    Ok(Subject::new(name, Document::Benchmark(benchmark.suite, file)))
 }
 
-/// Runs both suites alternately. Returns the directory of each.
-fn run_both(command: &'static str, arguments: &CompareArguments) -> Result<[PathBuf; 2], Failure> {
-    let turns = Turns {
-        command,
-        suites: [&arguments.before, &arguments.after].map(Clone::clone),
-        rounds: arguments.rounds,
-        first_seed: arguments.first_seed,
-        words: arguments.tier.words().split_whitespace().map(str::to_owned).collect(),
-        runs: trials::home(&arguments.runs),
-    };
-    print_error(&format!("the runs are in {}", turns.runs.display()));
-    let told = |round| print_error(&format!("round {round} of {} done", arguments.rounds));
+/// Runs both sides alternately below `runs`, and compares them.
+fn run_both(
+    subjects: [Subject; 2],
+    runs: PathBuf,
+    arguments: &CompareArguments,
+) -> Result<u8, Failure> {
+    let seeds = arguments.execution.seeds_from(arguments.first_seed)?;
+    let (mut done, rounds) = (0, seeds.count());
+    if !(3..=1000).contains(&rounds) {
+        return Err(Failure::usage(anyhow!("a comparison needs 3 to 1000 seeds, not {rounds}")));
+    }
+    print_error(&format!("the runs are in {}", runs.display()));
+    let turns =
+        Turns { subjects, seeds, executor: arguments.execution.executor(arguments.tier)?, runs };
+    let result = turns.execute(|| {
+        done += 1;
+        print_error(&format!("round {done} of {rounds} done"));
+    });
     let [before, after] = turns.sides();
-    turns.carry_out(told).map_err(|error| {
+    let has_failed = result.as_ref().is_err_and(|it| it.downcast_ref() != Some(&Stop::TimeLimit));
+    if has_failed && done > 0 {
         let (before, after) = (before.display(), after.display());
         print_error(&format!("compare the finished rounds: schism compare {before} {after}"));
-        Failure::harness(error)
-    })?;
-    Ok([before, after])
+    }
+    conclude(
+        if has_failed || done == 0 { Verdict::Unknown } else { report(&before, &after)? },
+        result,
+    )
 }
 
 /// Formats a comparison: its result in a sentence, then each promise that was broken, and each figure.
 fn text(comparison: &Comparison) -> String {
-    let promises = comparison.promises.iter().map(|it| it.promise.chars().count());
-    let figures = comparison.figures.iter().map(|it| it.figure.of.chars().count() + " ok/s".len());
-    let (wide, narrow) = (promises.fold(44, usize::max), figures.fold(32, usize::max));
     let mut text = format!("{}\n", headline(comparison));
     if !comparison.promises.is_empty() {
-        write!(text, "\n{:wide$}  {:>10}  {:>10}\n", "broken promise", "before", "after")
-            .expect(IN_MEMORY);
-    }
-    for PromiseChange { promise, broken, runs, example, change } in &comparison.promises {
-        let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));
-        let line = format!("{promise:wide$}  {before:>10}  {after:>10}  {}", of_promise(*change));
-        writeln!(text, "{}", line.trim_end()).expect(IN_MEMORY);
-        writeln!(text, "  such as {}", example.display()).expect(IN_MEMORY);
+        let head = ["broken promise", "before", "after", ""].map(str::to_owned);
+        let rows: Vec<_> =
+            [head].into_iter().chain(comparison.promises.iter().map(promise_row)).collect();
+        let examples =
+            comparison.promises.iter().map(|it| format!("  such as {}\n", it.example.display()));
+        text.push('\n');
+        for (line, example) in
+            align_columns("", &rows, 1..3).lines().zip([String::new()].into_iter().chain(examples))
+        {
+            text.extend([line, "\n", &example]);
+        }
     }
     if !comparison.figures.is_empty() {
-        let head = ["median of the runs", "before", "after", "ratio (interval)"];
-        writeln!(text, "\n{:narrow$}  {:>10}  {:>10}  {}", head[0], head[1], head[2], head[3])
-            .expect(IN_MEMORY);
-    }
-    for figure in &comparison.figures {
-        writeln!(text, "{}", of_figure(figure, narrow)).expect(IN_MEMORY);
+        let head =
+            ["median of the runs", "before", "after", "ratio (interval)", ""].map(str::to_owned);
+        let rows: Vec<_> =
+            [head].into_iter().chain(comparison.figures.iter().map(figure_row)).collect();
+        text.extend(["\n", &align_columns("", &rows, 1..3)]);
     }
     text
 }
@@ -142,6 +172,9 @@ pub(super) fn headline(comparison: &Comparison) -> String {
         Change::None => "No difference found",
         Change::Better => "Better",
         Change::Worse => "Worse",
+        Change::Unclear if comparison.lacks_verdicts() => {
+            "Unclear: half or more of the second side's runs are unknown"
+        }
         Change::Unclear => {
             "Unclear: a promise was broken more often, which may be chance; compare more runs"
         }
@@ -166,13 +199,15 @@ pub(super) fn headline(comparison: &Comparison) -> String {
     text
 }
 
-fn of_promise(change: Change) -> &'static str {
-    match change {
+fn promise_row(PromiseChange { promise, broken, runs, change, .. }: &PromiseChange) -> [String; 4] {
+    let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));
+    let change = match change {
         Change::None => "",
         Change::Better => "kept more often",
         Change::Unclear => "maybe chance",
         Change::Worse => "broken more often",
-    }
+    };
+    [promise.replace('\n', " "), before, after, change.to_owned()]
 }
 
 /// Formats the name of a figure, and its medians before and after.
@@ -186,15 +221,15 @@ pub(super) fn figure_cells(of: &FigureChange) -> [String; 3] {
     [name, before, after]
 }
 
-fn of_figure(of: &FigureChange, width: usize) -> String {
+fn figure_row(of: &FigureChange) -> [String; 5] {
     let [name, before, after] = figure_cells(of);
     let ratio = of.ratio.map_or_else(String::new, |ratio| {
         format!("{:.2} ({:.2} to {:.2})", ratio.value, ratio.low, ratio.high)
     });
     let change = match of.change {
-        Change::Worse => "  worse",
-        Change::Better => "  better",
+        Change::Worse => "worse",
+        Change::Better => "better",
         Change::None | Change::Unclear => "",
     };
-    format!("{name:width$}  {before:>10}  {after:>10}  {ratio}{change}").trim_end().to_owned()
+    [name, before, after, ratio, change.to_owned()]
 }

@@ -2,50 +2,52 @@
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::Context;
+use clap::Args;
 use clap::builder::{PossibleValuesParser, RangedU64ValueParser};
-use clap::{Args, value_parser};
 
-use super::run::{command_name, load_suite, seed};
-use super::{Failure, exit_code, print_error, say, style};
+use super::execution::Execution;
+use super::input::{load_suite, seed};
+use super::{Failure, command_name, exit_code, print_error, say, style};
 use crate::cluster::tier::Tier;
 use crate::plan::explore::{Space, fault_kinds};
 use crate::plan::suite::NODES_MAX;
-use crate::plan::words::duration;
 use crate::trials::explore::{Explorer, State, lock};
 use crate::trials::home;
 
 /// A drawn cluster may have a spare node besides these.
 const NODES: std::ops::RangeInclusive<u64> = 1..=NODES_MAX as u64 - 1;
 
+const SEEDS_HELP: &str = "Make only these of the runs that --seed draws: a count such as 20, or a range such as 101..120";
+
 const EXAMPLES: &str = "\
 Each run is short and drawn at random, often like an earlier one that reached a rare coverage mark.
 Each bug is repeated, shrunk and reported once. A suite keeps its servers, keyspaces and promises.
 
 Examples:
-  schism explore --for 1h                          the bundled store: 1 to 7 nodes, any N, R and W
-  schism explore --bug ack-one-short --for 2m      see a planted bug found
+  schism explore --time-limit 1h                   the bundled store: 1 to 7 nodes, any N, R and W
+  schism explore --bug ack-one-short --fail-fast   see a planted bug found
   schism explore etcd --nodes 3,5                  the faults of a suite, in other combinations
   schism explore mine.yaml --fault kill,power-loss
-  schism explore --resume runs/explore/latest --for 30m
+  schism explore --resume runs/explore/latest --time-limit 30m
 
 Exit codes: 0 no bug, 1 a bug, 2 undecided (incomplete runs, few verdicts, or no fault took effect),
 254 wrong usage, 255 the harness failed or was interrupted before a bug was found.";
 
 /// Arguments of `schism explore`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("auto")))]
+#[command(mut_arg("seeds", |it| it.help(SEEDS_HELP)))]
+#[command(mut_arg("time_limit", |it| it.default_value("10m").visible_alias("for")))]
 pub(crate) struct ExploreArguments {
     /// Suites to vary: files, or names of embedded ones; if omitted, the bundled store in any configuration
     #[arg(value_name = "SUITE")]
     suites: Vec<String>,
-    /// Time after which to stop; with --resume, the time to add
-    #[arg(long = "for", value_name = "DURATION", default_value = "10m", value_parser = duration)]
-    duration: Duration,
+    #[command(flatten)]
+    execution: Execution,
     /// Go on with the exploration in this directory; relative paths in its suites start at the working directory
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["suites", "seed", "nodes", "fault", "bug", "runs"])]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["suites", "seed", "seeds", "nodes", "fault", "bug", "runs"])]
     resume: Option<PathBuf>,
     /// Random seed; generated if omitted, and always printed
     #[arg(long)]
@@ -62,9 +64,6 @@ pub(crate) struct ExploreArguments {
     /// Stop at the first new bug, without shrinking it
     #[arg(long)]
     fail_fast: bool,
-    /// Runs at the same time, besides three that repeat or shrink a bug [default: by CPU load]
-    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(1..))]
-    jobs: Option<u8>,
     /// Directory for explorations; each gets a directory of its own below it
     #[arg(long, value_name = "DIR", default_value = "runs/explore")]
     runs: PathBuf,
@@ -82,14 +81,10 @@ pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
     let page = home.join("report.html");
     let explorer = Explorer {
         home,
-        duration: arguments.duration,
-        jobs: arguments.jobs.map(usize::from),
+        seeds: arguments.execution.seeds,
         fail_fast: arguments.fail_fast,
-        program: std::env::current_exe()
-            .context("failed to find the schism binary")
-            .map_err(Failure::harness)?,
         command: command_name(),
-        words: arguments.tier.words().split_whitespace().map(str::to_owned).collect(),
+        executor: arguments.execution.executor(arguments.tier)?,
         report: print_error,
     };
     state.results.resume = explorer.command_for("explore --resume", &explorer.home);
@@ -99,7 +94,7 @@ pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
         state.results.seed,
         page.display()
     ));
-    let ended = explorer.carry_out(&mut state);
+    let ended = explorer.execute(&mut state);
     let results = state.results;
     say(&format!(
         "\n{}\nReport  {}\nResume  {}",

@@ -3,7 +3,8 @@
 use clap::Args;
 
 use super::{Failure, say, style};
-use crate::plan::fault::{Entry, Parameter, catalogue};
+use crate::faults::registry;
+use crate::plan::fault::{Entry, Parameter};
 
 /// Width of the column of names.
 const INDENT: usize = 17;
@@ -18,6 +19,23 @@ same. How each of them is produced is described in [isolation.md](isolation.md);
 
 A run is `Unknown`, never `Valid`, if half or more of the faults that one entry of a suite asked for, or the only one, left no \
 evidence.
+";
+
+/// The end of the page `docs/faults.md`.
+const CUSTOM: &str = "
+## Faults of your own
+
+A Rust program that depends on schism implements `harness::faults::CustomFault`, whose documentation has an example, and calls \
+`harness::faults::register::<MyFault>()` at the start of `main`.
+
+| you write | schism provides |
+|---|---|
+| a struct with the options, which derives `Deserialize` | the keys of the schedule, `nodes` and `at-once`; errors with line numbers |
+| `inject` and `heal` | the chosen nodes, their client addresses, and the `Cluster` |
+| the `Evidence` that they return | the history, the report, and `Unknown` if the fault had no effect |
+
+The options are written to the plan, so that program can replay, shrink and explore such runs. The plain `schism` command \
+cannot read their plans.
 ";
 
 /// The parameters that every fault has, which follow the list.
@@ -42,6 +60,17 @@ pub(crate) struct FaultsArguments {
     markdown: bool,
 }
 
+fn catalogue() -> impl Iterator<Item = &'static Entry> {
+    registry::all().map(|fault| &fault.entry)
+}
+
+/// Returns what the fault needs of a target, as a sentence.
+fn requirements(entry: &Entry) -> Option<String> {
+    let needs: Vec<_> =
+        registry::named(entry.kind)?.requires.iter().map(|it| it.description()).collect();
+    (!needs.is_empty()).then(|| format!("Needs a target with {}.", needs.join(" and ")))
+}
+
 /// Prints every fault, or one.
 pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
     if arguments.markdown {
@@ -49,9 +78,9 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
         return Ok(0);
     }
     let is_asked = |entry: &&Entry| arguments.kind.as_ref().is_none_or(|kind| kind == entry.kind);
-    let entries: Vec<&Entry> = catalogue().iter().filter(is_asked).collect();
+    let entries: Vec<&Entry> = catalogue().filter(is_asked).collect();
     if let (Some(kind), []) = (&arguments.kind, entries.as_slice()) {
-        let known: Vec<&str> = catalogue().iter().map(|entry| entry.kind).collect();
+        let known: Vec<&str> = catalogue().map(|entry| entry.kind).collect();
         let known = known.join(", ");
         return Err(Failure::usage(anyhow::anyhow!(
             "there is no fault `{kind}`; there are: {known}"
@@ -72,15 +101,20 @@ pub(crate) fn summary() -> String {
         let first = entry.what.split('.').next().unwrap_or(entry.what);
         style().wrap(&format!("  {:<INDENT$}", entry.kind), first)
     };
-    let lines: String = catalogue().iter().map(line).collect();
+    let lines: String = catalogue().map(line).collect();
     format!("Faults that a suite can inject (`schism faults` describes their parameters):\n{lines}")
 }
 
 fn described(entry: &Entry) -> String {
     let mut text = paragraph(entry.kind, entry.what);
+    text.extend(requirements(entry).map(|it| paragraph("", &it)));
     for parameter in entry.parameters {
-        let told = format!("{} ({}): {}", parameter.name, parameter.takes, parameter.means);
-        text += &paragraph("", &told);
+        let line = format!("{} ({}): {}", parameter.name, parameter.takes, parameter.means);
+        text += &paragraph("", &line);
+    }
+    // A custom fault has only a description.
+    if entry.example.is_empty() {
+        return text;
     }
     text += &paragraph("", &format!("evidence: {}", entry.evidence));
     text + &format!("{:INDENT$}- {}\n", "", entry.example)
@@ -93,11 +127,12 @@ fn paragraph(head: &str, text: &str) -> String {
 
 /// Returns the page `docs/faults.md`.
 fn markdown() -> String {
-    catalogue().iter().fold(PREFACE.to_owned(), |page, entry| page + &section(entry))
+    catalogue().fold(PREFACE.to_owned(), |page, entry| page + &section(entry)) + CUSTOM
 }
 
 fn section(entry: &Entry) -> String {
     let Entry { kind, what, parameters, evidence, example } = entry;
+    let what = requirements(entry).map_or((*what).to_owned(), |it| format!("{what} {it}"));
     let row = |it: &Parameter| format!("| `{}` | {} | {} |\n", it.name, it.takes, it.means);
     let rows: String = parameters.iter().map(row).collect();
     let table = match &rows[..] {

@@ -11,15 +11,16 @@ use checker::Verdict;
 use results::batch::{Report, Run, Status};
 use results::{Annotation, Severity};
 
-use super::{Failure, print_error, print_error_verbatim};
+use super::{Failure, print_error};
 use crate::plan::suite::{Embedded, SuiteError};
-use crate::trials;
+use crate::run::status_line;
+use crate::trials::executor::{is_child, read_results};
 
 /// GitHub drops the whole summary of a step if it is larger.
 const SUMMARY_BYTES_MAX: u64 = 1024 * 1024;
 
 fn is_active() -> bool {
-    std::env::var_os("GITHUB_ACTIONS").is_some_and(|it| it == "true") && !trials::is_child()
+    std::env::var_os("GITHUB_ACTIONS").is_some_and(|it| it == "true") && !is_child()
 }
 
 /// Reports a batch.
@@ -28,14 +29,14 @@ pub(super) fn publish_batch(report: &Report) {
         report
             .annotations()
             .iter()
-            .for_each(|annotation| print_error_verbatim(&annotation.to_string()));
+            .for_each(|annotation| status_line::print_above(&annotation.to_string()));
         add_to_summary(&report.markdown(), &report.headline());
     }
 }
 
 /// Reports the run in `directory`, if it was judged. `source` is its suite or plan, as the user named it.
 pub(super) fn publish_run(directory: &Path, source: &str) {
-    let judgement = is_active().then(|| trials::batch::judgement(directory)).flatten();
+    let judgement = is_active().then(|| read_results(directory)).flatten();
     let Some((summary, findings)) = judgement else { return };
     let info = &summary.run;
     let status = match summary.verdict {
@@ -48,7 +49,7 @@ pub(super) fn publish_run(directory: &Path, source: &str) {
     (run.file, run.directory) = (suite_file(source), Some(directory.to_owned()));
     if status != Status::Valid {
         run.explain(&summary, &findings);
-        print_error_verbatim(&run.annotation().to_string());
+        status_line::print_above(&run.annotation().to_string());
     }
     let headline = format!("{}: {}.", run.title(), status.word());
     add_to_summary(&results::markdown(&summary, &findings), &headline);
@@ -63,7 +64,7 @@ pub(super) fn publish_failure(failure: &Failure) {
     if let Some(mistake) = failure.error.downcast_ref::<SuiteError>() {
         (annotation.file, annotation.line) = (suite_file(mistake.file()), mistake.line());
     }
-    print_error_verbatim(&annotation.to_string());
+    status_line::print_above(&annotation.to_string());
     add_to_summary(&annotation.markdown(), "schism failed.");
 }
 

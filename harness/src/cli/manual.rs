@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::Context;
-use clap::{Args, CommandFactory};
+use clap::{Args, Command};
 use clap_complete::Shell;
 
-use super::{Arguments, Failure, say_verbatim};
+use super::{Failure, say_verbatim};
 
 /// Arguments of `schism completions`
 #[derive(Debug, Args)]
@@ -31,9 +31,12 @@ pub(crate) struct ManArguments {
 }
 
 /// Prints the completion script for a shell.
-pub(crate) fn completions(arguments: &CompletionsArguments) -> Result<u8, Failure> {
+pub(crate) fn completions(
+    arguments: &CompletionsArguments,
+    mut command: Command,
+) -> Result<u8, Failure> {
     let mut text = Vec::new();
-    clap_complete::generate(arguments.shell, &mut Arguments::command(), "schism", &mut text);
+    clap_complete::generate(arguments.shell, &mut command, "schism", &mut text);
     say_verbatim(&String::from_utf8_lossy(&text))?;
     Ok(0)
 }
@@ -56,10 +59,10 @@ fn keep_tables(directory: &Path) -> io::Result<()> {
 }
 
 /// Writes the man pages.
-pub(crate) fn man(arguments: &ManArguments) -> Result<u8, Failure> {
+pub(crate) fn man(arguments: &ManArguments, command: Command) -> Result<u8, Failure> {
     let directory = &arguments.directory;
     let written = fs::create_dir_all(directory)
-        .and_then(|()| clap_mangen::generate_to(Arguments::command(), directory))
+        .and_then(|()| clap_mangen::generate_to(command, directory))
         .and_then(|()| keep_tables(directory));
     written
         .with_context(|| format!("failed to write man pages to {}", directory.display()))

@@ -7,10 +7,11 @@ use anyhow::Context;
 use checker::Verdict;
 use clap::Args;
 
-use super::{Failure, exit_code, print_error, say, text_file};
+use super::execution::{Execution, conclude, duration_or_seconds};
+use super::{Failure, print_error, say, text_file};
 use crate::cluster::tier::Tier;
 use crate::trials::home;
-use crate::trials::matrix::{Cell, EMBEDDED, Matrix, Patience, Survey, Tally, grid};
+use crate::trials::matrix::{Cell, EMBEDDED, Matrix, Survey, Tally, grid};
 
 const EXAMPLES: &str = "\
 Rows are configurations, columns are faults. Each cell predicts which promises hold and which are
@@ -21,12 +22,13 @@ Examples:
   schism matrix --row abd --seeds 20               a row that must never show a violation
   schism matrix --row lww --column clock --print   print the suite of one cell for `schism run`
 
-Exit codes: 0 every cell is as predicted, 1 some are not, 2 runs could not decide,
-255 the harness failed.";
+Exit codes: 0 every cell is as predicted, 1 some are not, 2 runs could not decide or the time
+limit was reached, 255 the harness failed.";
 
 /// Arguments of `schism matrix`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("2")))]
+#[command(mut_arg("seeds", |it| it.default_value("3")))]
 pub(crate) struct MatrixArguments {
     /// File with predictions of your own; if omitted, the built-in ci/suites/matrix.yaml
     file: Option<PathBuf>,
@@ -39,18 +41,14 @@ pub(crate) struct MatrixArguments {
     /// Print the suites of the cells, and run nothing
     #[arg(long)]
     print: bool,
-    /// Runs of each cell to test a promise that should hold
-    #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..))]
-    seeds: u64,
-    /// First seed of each cell
-    #[arg(long, value_name = "SEED", default_value_t = 1)]
-    first_seed: u64,
-    /// Seconds to repeat runs until a predicted violation appears
-    #[arg(long, value_name = "SECONDS", default_value_t = 60)]
-    patience: u64,
-    /// Runs at the same time; too many delay the nodes, which can change verdicts
-    #[arg(long, value_name = "COUNT", default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..))]
-    jobs: u8,
+    #[command(flatten)]
+    execution: Execution,
+    /// First seed, if --seeds is a count [default: 1]
+    #[arg(long, value_name = "SEED")]
+    first_seed: Option<u64>,
+    /// Time to repeat runs until a predicted violation appears; a number alone is seconds
+    #[arg(long, visible_alias = "patience", value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
+    timeout: Duration,
     /// Directory for runs of cells that differ from their prediction
     #[arg(long, value_name = "DIR", default_value = "runs/matrix")]
     runs: PathBuf,
@@ -78,26 +76,25 @@ pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
         return Ok(0);
     }
     let begun = Instant::now();
-    let hunt = Duration::from_secs(arguments.patience);
     let survey = Survey {
-        first_seed: arguments.first_seed,
-        patience: Patience { runs: arguments.seeds, hunt },
-        jobs: arguments.jobs.into(),
+        seeds: arguments.execution.seeds_from(arguments.first_seed)?,
+        timeout: arguments.timeout,
         runs: home(&arguments.runs),
-        words: arguments.tier.words().split_whitespace().map(str::to_owned).collect(),
+        executor: arguments.execution.executor(arguments.tier)?,
     };
-    let tallies = survey.carry_out(&matrix, &numbers, print_error).map_err(Failure::harness)?;
+    let (tallies, result) = survey.execute(&matrix, &numbers, print_error);
     say(&grid(&matrix, &tallies))?;
     let verdict = Verdict::worst(tallies.values().map(Tally::verdict));
-    let kept = match verdict {
-        Verdict::Valid => String::new(),
-        _ => format!("; runs that differ from the prediction are in {}", survey.runs.display()),
+    let kept = if verdict == Verdict::Valid || tallies.is_empty() {
+        String::new()
+    } else {
+        format!("; runs that differ from the prediction are in {}", survey.runs.display())
     };
     let runs: u64 = tallies.values().map(|tally| tally.runs).sum();
     let plural = if tallies.len() == 1 { "" } else { "s" };
     let (cells, took) = (tallies.len(), begun.elapsed());
     print_error(&format!("\n{cells} cell{plural}, {runs} runs in {took:.0?}{kept}"));
-    Ok(exit_code(verdict))
+    conclude(verdict, result)
 }
 
 fn read(arguments: &MatrixArguments) -> Result<Matrix, Failure> {

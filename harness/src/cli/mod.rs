@@ -13,12 +13,17 @@ mod bisect;
 mod bugs;
 mod check;
 mod compare;
+mod console;
 mod contain;
 mod doctor;
+mod execution;
 mod explore;
+mod failure;
 mod faults;
 mod github;
 mod ground;
+mod input;
+mod invocation;
 mod keyspace;
 mod manual;
 mod marks;
@@ -27,13 +32,13 @@ mod members;
 mod node;
 mod profile;
 mod recover;
-mod replays;
+mod replay;
 mod run;
+mod run_options;
 mod scale;
 mod schema;
 mod selftest;
 mod serve;
-mod settings;
 mod shrink;
 mod store;
 mod sweep;
@@ -41,23 +46,16 @@ mod targets;
 mod text_file;
 mod time_budget;
 
-use std::io::{self, IsTerminal, Write};
 use std::panic::catch_unwind;
-use std::path::PathBuf;
 
-use anyhow::Context;
-use checker::Verdict;
-use clap::{Args, Parser, Subcommand};
-use itertools::Itertools as _;
-use results::{Style, printable};
+use clap::{Args, CommandFactory, Parser, Subcommand};
 
+use self::console::{print_error, say, say_verbatim, style};
+use self::failure::{Failure, exit_code, without_repeated_causes};
+pub use self::failure::{HARNESS_FAILED, WRONG_USAGE};
+use self::invocation::{command_line, command_name, default_runs};
 use crate::cluster::sandbox::container;
-use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite, SuiteError};
-
-/// Exit code for wrong usage: nothing was run.
-pub const WRONG_USAGE: u8 = 254;
-/// Exit code for a failure of the harness itself: there is no verdict.
-pub const HARNESS_FAILED: u8 = 255;
+use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
 
 /// Test a distributed store under faults, and judge the history that its clients recorded
 ///
@@ -78,7 +76,7 @@ Examples:
   schism run ci/suites/smoke.yaml --seed 7
   schism run a.yaml b.yaml --seeds 20   run a batch, with one JUnit file and one summary
   schism demo                           show a stale read within seconds
-  schism explore etcd --for 1h          search for bugs that no suite was written for
+  schism explore etcd --time-limit 1h   search for bugs that no suite was written for
   schism sweep --fault cut              compare all R and W of N=3 during a partition
   schism bench                          find the highest rate of a cluster, with its latencies
   schism selftest --seeds 1             check that every planted bug is found
@@ -97,22 +95,23 @@ enum Command {
     /// Search for bugs with random clusters, clients and faults, and say what was never reached
     Explore(explore::ExploreArguments),
     /// The command `explore`, for one minute by default
-    #[command(mut_arg("duration", |argument| argument.default_value("1m")))]
+    #[command(mut_arg("time_limit", |argument| argument.default_value("1m")))]
     Swarm(explore::ExploreArguments),
     /// Count the coverage marks of all runs in a directory, and list those never reached
     Marks(marks::MarksArguments),
     /// Run the plan of an earlier run again, once or many times
-    Replay(run::ReplayArguments),
+    #[command(alias = "batch-run")]
+    Replay(replay::ReplayArguments),
     /// Reduce a failed run to the fewest operations and faults that still fail
     Shrink(shrink::ShrinkArguments),
-    /// Find the first of several builds in which a suite or plan fails
+    /// Find the first of several builds of a server in which a suite or plan fails
     Bisect(bisect::BisectArguments),
     /// Measure latencies and throughput at given rates, or up to saturation
     Bench(bench::BenchArguments),
     /// Run N/R/W configurations under faults, and write a page from which to choose one
     #[command(alias = "compare-configs")]
     Sweep(sweep::SweepArguments),
-    /// Say what differs between two runs, sets of runs, suites, benchmarks or sweeps
+    /// Say what differs between two runs, sets of runs, suites, builds, benchmarks or sweeps
     Compare(compare::CompareArguments),
     /// Judge recorded histories without a cluster: files or run directories
     Check(check::CheckArguments),
@@ -155,9 +154,6 @@ enum Command {
     /// Start a server in a sandbox of its own; runs do that themselves
     #[command(name = container::COMMAND, hide = true)]
     Contain(contain::ContainArguments),
-    /// Carry out one run of a batch; batches do that themselves
-    #[command(name = crate::trials::batch::COMMAND, hide = true)]
-    BatchRun(batch::ChildArguments),
 }
 
 /// Arguments of `schism suites`
@@ -166,25 +162,6 @@ enum Command {
 struct SuitesArguments {
     /// Print this suite instead of the list
     name: Option<String>,
-}
-
-/// An error, and the exit code it causes.
-#[derive(Debug)]
-pub(crate) struct Failure {
-    code: u8,
-    error: anyhow::Error,
-}
-
-impl Failure {
-    /// Returns a failure caused by wrong usage, such as an unknown name or an unreadable file.
-    pub(crate) fn usage(error: impl Into<anyhow::Error>) -> Failure {
-        Failure { code: WRONG_USAGE, error: error.into() }
-    }
-
-    /// Returns a failure of the harness itself, such as a process that cannot be started.
-    pub(crate) fn harness(error: impl Into<anyhow::Error>) -> Failure {
-        Failure { code: HARNESS_FAILED, error: error.into() }
-    }
 }
 
 /// Runs the command line, and returns the exit code.
@@ -214,7 +191,6 @@ fn run_command_line() -> u8 {
     let done = match arguments.command {
         None => run::run(&run::RunArguments::default()),
         Some(Command::Run(arguments)) => run::run(&arguments),
-        Some(Command::BatchRun(arguments)) => batch::child(&arguments),
         Some(Command::Merge(arguments)) => {
             batch::merge(&arguments).inspect_err(github::publish_failure)
         }
@@ -224,7 +200,7 @@ fn run_command_line() -> u8 {
         }
         Some(Command::Marks(arguments)) => marks::marks(&arguments),
         Some(Command::Replay(arguments)) => {
-            run::replay(&arguments).inspect_err(github::publish_failure)
+            replay::replay(&arguments).inspect_err(github::publish_failure)
         }
         Some(Command::Shrink(arguments)) => shrink::shrink(&arguments),
         Some(Command::Bisect(arguments)) => bisect::bisect(&arguments),
@@ -246,8 +222,10 @@ fn run_command_line() -> u8 {
         Some(Command::Node(arguments)) => node::node(&arguments),
         Some(Command::Store(arguments)) => store::store(&arguments),
         Some(Command::Scale(arguments)) => scale::scale(&arguments),
-        Some(Command::Completions(arguments)) => manual::completions(&arguments),
-        Some(Command::Man(arguments)) => manual::man(&arguments),
+        Some(Command::Completions(arguments)) => {
+            manual::completions(&arguments, Arguments::command())
+        }
+        Some(Command::Man(arguments)) => manual::man(&arguments, Arguments::command()),
         Some(Command::Agent(arguments)) => agent::agent(&arguments),
         Some(Command::Contain(arguments)) => contain::contain(&arguments),
     };
@@ -255,34 +233,6 @@ fn run_command_line() -> u8 {
         print_error(&failure.to_string());
         failure.code
     })
-}
-
-impl std::fmt::Display for Failure {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self.error.downcast_ref::<SuiteError>() {
-            // A `SuiteError` renders itself with a header and the line of the mistake.
-            Some(drawn) => write!(f, "{drawn}"),
-            None => write!(f, "error: {}", without_repeated_causes(&self.error)),
-        }
-    }
-}
-
-/// Returns an error with its causes, without causes whose text the errors above already contain.
-fn without_repeated_causes(error: &anyhow::Error) -> String {
-    error.chain().map(ToString::to_string).fold(String::new(), |told, cause| match told.as_str() {
-        "" => cause,
-        told_so_far if told_so_far.contains(&cause) => told,
-        _ => format!("{told}: {cause}"),
-    })
-}
-
-/// Returns the exit code of a verdict.
-pub(crate) fn exit_code(verdict: Verdict) -> u8 {
-    match verdict {
-        Verdict::Valid => 0,
-        Verdict::Invalid => 1,
-        Verdict::Unknown => 2,
-    }
 }
 
 fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
@@ -305,67 +255,13 @@ fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
     Ok(0)
 }
 
-/// Returns the style for standard output: on a terminal as wide as it is, and coloured unless
-/// `NO_COLOR` is set; otherwise plain.
-pub(crate) fn style() -> Style {
-    if !io::stdout().is_terminal() {
-        return Style::PLAIN;
-    }
-    let columns = terminal_size::terminal_size().map(|(width, _)| usize::from(width.0));
-    let style = columns.map_or(Style::PLAIN, |columns| Style::PLAIN.within(columns));
-    if std::env::var_os("NO_COLOR").is_none() { style.coloured() } else { style }
-}
-
-/// Prints text or JSON to standard output, with escapes for what a terminal or a CI runner would execute.
-pub(crate) fn say(text: &str) -> Result<(), Failure> {
-    say_verbatim(&printable::for_log(text, io::stdout().is_terminal()))
-}
-
-/// Prints YAML or a script, whose meaning escapes would change. A closed pipe, as with `| head`, is not an error.
-fn say_verbatim(text: &str) -> Result<(), Failure> {
-    match writeln!(io::stdout().lock(), "{text}") {
-        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-        said => said.context("failed to write to standard output").map_err(Failure::harness),
-    }
-}
-
-/// Prints a line to standard error, escaped as by [`say`].
-pub(crate) fn print_error(text: &str) {
-    print_error_verbatim(&printable::for_log(text, false));
-}
-
-/// Prints a line to standard error. Errors are ignored, because there is no other place for them.
-fn print_error_verbatim(text: &str) {
-    let _ = writeln!(io::stderr().lock(), "{text}");
-}
-
-/// Returns the command that started this process, quoted for a shell.
-fn command_line() -> String {
-    let words = std::env::args_os().skip(1).map(|word| {
-        let word = word.to_string_lossy();
-        // A comma needs no quotes, and lists are easier to read without them.
-        let is_plain = word.split(',').all(|it| shlex::try_quote(it).is_ok_and(|same| same == it));
-        if is_plain {
-            word.to_string()
-        } else {
-            shlex::try_quote(&word).unwrap_or_default().into_owned()
-        }
-    });
-    [run::command_name()].into_iter().chain(words).join(" ")
-}
-
-/// Returns the default directory for runs.
-fn default_runs() -> PathBuf {
-    PathBuf::from("runs")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn a_cause_is_told_once() {
-        let full = || io::Error::other("no space");
+        let full = || std::io::Error::other("no space");
         let error = anyhow::Error::new(full()).context("write h: no space").context("it stopped");
         assert_eq!(Failure::harness(error).to_string(), "error: it stopped: write h: no space");
         let error = anyhow::Error::new(full()).context("failed to write h");

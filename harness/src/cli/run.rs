@@ -9,77 +9,27 @@ use anyhow::Context;
 use checker::Verdict;
 use clap::Args;
 use jiff::Timestamp;
-use rand::TryRng;
 use results::{RunDirectory, RunInfo, shell_word};
 
 use super::batch::{self, BatchArguments};
 use super::check::JudgeArguments;
-use super::replays::{Replays, replays};
-use super::settings::configuration;
-use super::{
-    Failure, default_runs, exit_code, faults, github, ground, print_error, say, text_file,
-};
+use super::input::seed;
+use super::invocation::{command_name, runs_option};
+use super::run_options::RunOptions;
+use super::{Failure, exit_code, faults, github, ground, print_error, say};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
-use crate::plan::bench::Benchmark;
-use crate::plan::suite::{Embedded, Suite};
 use crate::run::progress::Progress;
 use crate::run::signals::{Interrupted, interrupted};
 
 /// Arguments of `schism run`
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[command(after_help = faults::summary())]
 pub(crate) struct RunArguments {
-    /// Suite files, or names of embedded suites
-    #[arg(value_name = "SUITE", default_value = "smoke")]
-    pub(super) suites: Vec<String>,
-    /// Random seed; generated if omitted, and always printed
-    #[arg(long, value_parser = one_seed)]
-    pub(super) seed: Option<u64>,
-    /// Directory for runs; each run gets a directory of its own below it
-    #[arg(long, value_name = "DIR", default_value = "runs")]
-    pub(super) runs: PathBuf,
-    /// Leave out the bug that the suite plants; the run must then be valid
-    #[arg(long)]
-    pub(super) healthy: bool,
-    /// Print the plan, and start nothing
-    #[arg(long)]
-    pub(super) plan_only: bool,
-    /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
-    pub(super) tier: Tier,
     #[command(flatten)]
-    pub(super) judge: JudgeArguments,
+    options: RunOptions,
     #[command(flatten)]
-    pub(super) batch: BatchArguments,
-}
-
-impl RunArguments {
-    /// Loads the suite `source`, without its bug if that is asked for.
-    pub(super) fn load(&self, source: &str) -> Result<Suite, Failure> {
-        let suite = load_suite(source)?;
-        if self.healthy && suite.bug.is_none() {
-            let message =
-                anyhow::anyhow!("--healthy leaves out a planted bug, but {} has none", suite.suite);
-            return Err(Failure::usage(message));
-        }
-        Ok(if self.healthy { suite.healthy() } else { suite })
-    }
-}
-
-impl Default for RunArguments {
-    fn default() -> RunArguments {
-        RunArguments {
-            suites: vec!["smoke".to_owned()],
-            seed: None,
-            runs: default_runs(),
-            healthy: false,
-            plan_only: false,
-            tier: Tier::default(),
-            judge: JudgeArguments::default(),
-            batch: BatchArguments::default(),
-        }
-    }
+    batch: BatchArguments,
 }
 
 /// Arguments of `schism demo`
@@ -96,38 +46,17 @@ pub(crate) struct DemoArguments {
     tier: Tier,
 }
 
-/// Arguments of `schism replay`
-#[derive(Debug, Args)]
-pub(crate) struct ReplayArguments {
-    /// Run directory, or a plan such as its plan.yaml
-    plan: PathBuf,
-    /// Directory for the new runs
-    #[arg(long, value_name = "DIR", default_value = "runs")]
-    runs: PathBuf,
-    /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
-    tier: Tier,
-    /// Number of runs; with more than one, count how often each anomaly returns
-    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
-    times: u16,
-    /// Runs at the same time, with --times
-    #[arg(long, value_name = "COUNT", default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..))]
-    jobs: u8,
-    #[command(flatten)]
-    judge: JudgeArguments,
-}
-
 /// Runs a suite or a batch.
-pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
-    let done = match &arguments.suites[..] {
-        [source] if arguments.batch == BatchArguments::default() => run_one(source, arguments),
-        _ => batch::run(arguments),
+pub(crate) fn run(RunArguments { options, batch }: &RunArguments) -> Result<u8, Failure> {
+    let done = match &options.suites[..] {
+        [source] if *batch == BatchArguments::default() => run_one(source, options),
+        _ => batch::run(options, batch),
     };
     done.inspect_err(github::publish_failure)
 }
 
 /// Runs a suite, or prints its plan.
-fn run_one(source: &str, arguments: &RunArguments) -> Result<u8, Failure> {
+fn run_one(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
     let suite = arguments.load(source)?;
     ground::check(&suite, arguments.tier)?;
     let seed = seed(arguments.seed)?;
@@ -152,111 +81,14 @@ fn run_one(source: &str, arguments: &RunArguments) -> Result<u8, Failure> {
 pub(crate) fn demo(arguments: &DemoArguments) -> Result<u8, Failure> {
     say("One replica may answer alone (N=3, R=1, W=1) while n1 is cut off from n2 and n3.")?;
     say("Clients are expected to read values that were overwritten long before.\n")?;
-    run(&RunArguments {
+    let options = RunOptions {
         suites: vec!["stale-reads".to_owned()],
         seed: arguments.seed,
         runs: arguments.runs.clone(),
         tier: arguments.tier,
-        ..RunArguments::default()
-    })
-}
-
-/// Runs the plan of an earlier run again.
-pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
-    let path = if arguments.plan.is_dir() {
-        RunDirectory::open(&arguments.plan).map_err(Failure::usage)?.plan()
-    } else {
-        arguments.plan.clone()
+        ..RunOptions::default()
     };
-    let plan = read_plan(&path)?;
-    ground::check(&plan.suite, arguments.tier)?;
-    // The link `latest` will name the new run; the resolved path still names this plan.
-    let path = path.canonicalize().unwrap_or(path);
-    let (command, kept) = (command_name(), runs_option(&arguments.runs));
-    let (tier, judged) = (arguments.tier.words(), arguments.judge.words());
-    if arguments.times > 1 {
-        let words = format!("{tier}{judged}");
-        let many = Replays { times: arguments.times.into(), jobs: arguments.jobs.into(), words };
-        return replays(&path, &arguments.runs, &many);
-    }
-    let repeat = format!("{command} replay {}{kept}{tier}{judged}", shell_word(&path));
-    let (directory, started) = create_directory(&plan, &arguments.runs)?;
-    let done = carry_out(&plan, &directory, started, arguments.tier, &repeat, arguments.judge);
-    github::publish_run(directory.path(), &arguments.plan.to_string_lossy());
-    done
-}
-
-/// Reads a plan from a file.
-pub(crate) fn read_plan(path: &Path) -> Result<Plan, Failure> {
-    let shown = path.display().to_string();
-    let is_suite = || Failure::usage(anyhow::anyhow!("{shown} is a suite: `schism run {shown}`"));
-    let text = match text_file::read(path) {
-        Err(_) if Embedded::named(&shown).is_some() => return Err(is_suite()),
-        text => text.with_context(|| format!("failed to read {shown}")).map_err(Failure::usage)?,
-    };
-    Plan::parse(&shown, &text).map_err(|error| match Suite::parse(&shown, &text) {
-        Ok(_) => is_suite(),
-        Err(_) => Failure::usage(error),
-    })
-}
-
-pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
-    let embedded = Embedded::named(name).map(|embedded| embedded.text.to_owned());
-    let is_plan = |what: &str| {
-        Failure::usage(anyhow::anyhow!("{name} is a {what}, not a suite: `schism replay {name}`"))
-    };
-    if embedded.is_none() && Path::new(name).join("plan.yaml").is_file() {
-        return Err(is_plan("run directory"));
-    }
-    let text = embedded
-        .map_or_else(|| text_file::read(Path::new(name)), Ok)
-        .with_context(|| {
-            let known: Vec<&str> = crate::plan::suite::EMBEDDED.iter().map(|e| e.name).collect();
-            format!(
-                "failed to read the suite {name} (a file, or one of the embedded suites: {})",
-                known.join(", ")
-            )
-        })
-        .map_err(Failure::usage)?;
-    // No context is added, because a `SuiteError` names the file and shows the line itself.
-    if text.len() > store::yaml::BYTES_MAX / 8 {
-        // Trying a large file as a plan and as a benchmark too would delay its refusal.
-        return Suite::parse(name, &text).map_err(Failure::usage);
-    }
-    Suite::parse(name, &text).map_err(|error| match Plan::parse(name, &text) {
-        Ok(_) => is_plan("plan"),
-        Err(_) if Benchmark::is_in(&text) => {
-            Failure::usage(anyhow::anyhow!("{name} is a benchmark: `schism bench {name}`"))
-        }
-        Err(_) => Failure::usage(error),
-    })
-}
-
-fn one_seed(text: &str) -> Result<u64, &'static str> {
-    text.parse().map_err(|_| "a seed is a whole number from 0; for several say --seeds 1..20")
-}
-
-pub(super) fn seed(asked: Option<u64>) -> Result<u64, Failure> {
-    if let Some(seed) = asked {
-        return Ok(seed);
-    }
-    // 32 bits keep the seed short enough to type.
-    let drawn = rand::rngs::SysRng.try_next_u32().context("failed to draw a seed");
-    Ok(u64::from(drawn.map_err(Failure::harness)?))
-}
-
-/// Returns how the user started this program, so that printed commands can be copied.
-pub(crate) fn command_name() -> String {
-    match std::env::var_os("CARGO") {
-        Some(_) if super::profile::IS_OPTIMIZED => "cargo run --release --".to_owned(),
-        Some(_) => "cargo run --".to_owned(),
-        None => std::env::args_os().next().map_or_else(|| "schism".to_owned(), shell_word),
-    }
-}
-
-/// Returns the option `--runs` for the command that repeats a run, or nothing for the default.
-fn runs_option(runs: &Path) -> String {
-    if runs == default_runs() { String::new() } else { format!(" --runs {}", shell_word(runs)) }
+    run(&RunArguments { options, batch: BatchArguments::default() })
 }
 
 fn plan_text(plan: &Plan) -> Result<String, Failure> {
@@ -264,7 +96,10 @@ fn plan_text(plan: &Plan) -> Result<String, Failure> {
 }
 
 /// Creates the directory of a run that starts now, with its plan. Returns it and that time.
-fn create_directory(plan: &Plan, runs: &Path) -> Result<(RunDirectory, Timestamp), Failure> {
+pub(super) fn create_directory(
+    plan: &Plan,
+    runs: &Path,
+) -> Result<(RunDirectory, Timestamp), Failure> {
     let (suite, started) = (&plan.suite.suite, Timestamp::now());
     let directory = RunDirectory::create(runs, suite, started, plan.seed).map_err(|error| {
         let elsewhere = format!("{error} (--runs DIR keeps runs elsewhere)");
@@ -298,7 +133,7 @@ pub(super) fn carry_out(
         repeat: repeat.to_owned(),
         nodes: plan.suite.node_names(),
         interrupted: false,
-        configuration: configuration(plan),
+        configuration: plan.suite.cluster.database().settings(plan),
     };
     record_and_judge(plan, directory, info, judge).map(exit_code)
 }
@@ -337,9 +172,9 @@ fn record_and_judge(
             super::check::judge_and_render(&directory, &info, &plan, arguments, || progress.done())
         }
     };
-    // The signal with which a batch stops its runs must not discard a history that is being judged.
+    // The signal with which an executor stops its runs must not discard a history that is being judged.
     // The handlers stay installed, so it has no effect from here on.
-    let judged = if crate::trials::is_child() {
+    let judged = if crate::trials::executor::is_child() {
         Ok(judge())
     } else {
         until_signal(async {

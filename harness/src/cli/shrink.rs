@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use results::RunDirectory;
 
-use super::{Failure, print_error, run, say};
+use super::execution::{Execution, duration_or_seconds};
+use super::{Failure, command_name, print_error, say};
 use crate::cluster::tier::Tier;
-use crate::plan::words::duration;
 use crate::trials;
-use crate::trials::shrink::{NoViolation, Shrink, Smallest, Wanted, faults_of, told, write_plan};
+use crate::trials::shrink::{NoViolation, Shrink, Smallest, Wanted, faults_of, told};
 
 const HOW: &str = "\
 Each candidate is run several times, and must show the same anomaly in most of these runs. The
@@ -27,11 +27,11 @@ pub(crate) struct ShrinkArguments {
     #[arg(long, value_name = "NAME")]
     checker: Option<String>,
     /// Time after which to stop, such as 90s or 10m; a number alone is seconds
-    #[arg(long, value_name = "DURATION", default_value = "120", value_parser = budget)]
-    budget: Duration,
+    #[arg(long, visible_alias = "budget", value_name = "DURATION", default_value = "120", value_parser = budget)]
+    time_limit: Duration,
     /// Runs of each candidate; more than half must show the anomaly
-    #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
-    tries: u8,
+    #[arg(long, visible_alias = "tries", value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
+    times: u8,
     /// File for the resulting plan, saved whenever a smaller one is found; if omitted, `smallest.yaml` in the run directory
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
@@ -43,7 +43,7 @@ pub(crate) struct ShrinkArguments {
 /// Parses the time for the search: a duration, or a number of seconds. A week is the longest.
 fn budget(text: &str) -> Result<Duration, String> {
     const LONGEST: Duration = Duration::from_hours(7 * 24);
-    let budget = text.parse().map(Duration::from_secs).or_else(|_| duration(text))?;
+    let budget = duration_or_seconds(text)?;
     if budget > LONGEST { Err("at most a week, 604800s".to_owned()) } else { Ok(budget) }
 }
 
@@ -55,22 +55,22 @@ pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
     let directory = RunDirectory::open(&path).map_err(Failure::usage)?;
     let out = arguments.out.clone().unwrap_or_else(|| directory.path().join("smallest.yaml"));
     let how = Shrink {
-        tries: arguments.tries.into(),
-        deadline: begun + arguments.budget,
+        tries: arguments.times.into(),
+        deadline: begun + arguments.time_limit,
         scratch: trials::home(&out.with_file_name("shrinking")),
         out: out.clone(),
-        words: arguments.tier.words().split_whitespace().map(str::to_owned).collect(),
+        executor: Execution::default().executor(arguments.tier)?,
     };
     let wanted = Wanted { checker: arguments.checker.as_deref(), anomaly: None };
     let smallest = how.carry_out(&directory, wanted, &print_error);
     let Smallest { plan, kind } = smallest.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;
-    write_plan(&plan, &out).map_err(Failure::usage)?;
+    trials::write_yaml(&plan, &out).map_err(Failure::usage)?;
     let (told, faults) = (told(&plan), faults_of(&plan));
     say(&format!("{kind}: {told}, {faults}, in {:.0?}", begun.elapsed()))?;
     say(&format!("Plan    {}", out.display()))?;
-    let (command, tier) = (run::command_name(), arguments.tier.words());
+    let (command, tier) = (command_name(), arguments.tier.words());
     say(&format!("Repeat  {command} replay {}{tier}", results::shell_word(&out)))?;
     Ok(0)
 }

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use checker::Verdict;
-use clap::{Args, value_parser};
+use clap::Args;
 use results::sweep::Sweep;
 
-use super::{Failure, command_line, exit_code, print_error, say, style, text_file};
+use super::execution::{Execution, conclude};
+use super::{Failure, command_line, print_error, say, style, text_file};
 use crate::cluster::tier::Tier;
 use crate::plan::words::duration;
 use crate::trials::home;
@@ -25,11 +26,12 @@ Examples:
   schism sweep --r 2 --w 2 --print > mine.yaml            a table to edit, for `schism sweep mine.yaml`
 
 Exit codes: 0 the page is written, 1 a promise was broken that theory guarantees, 2 a promise is
-undecided, 254 wrong usage, 255 the harness failed or was interrupted.";
+undecided or the time limit was reached, 254 wrong usage, 255 the harness failed or was interrupted.";
 
 /// Arguments of `schism sweep`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("1")))]
+#[command(mut_arg("seeds", |it| it.default_value("3")))]
 pub(crate) struct SweepArguments {
     /// Table with configurations and faults of your own; if omitted, the options below are combined
     #[arg(conflicts_with = "Axes")]
@@ -40,15 +42,11 @@ pub(crate) struct SweepArguments {
     /// How long each of these faults lasts [default: 2.5s; for other servers 6s]
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     lasting: Option<Duration>,
-    /// Runs of each configuration under each fault
-    #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = value_parser!(u64).range(1..=1000))]
-    seeds: u64,
-    /// Random seed of the first of these runs; the others count up from it
-    #[arg(long, value_name = "SEED", default_value_t = 1)]
-    first_seed: u64,
-    /// Runs at the same time; with more than one they disturb each other's latencies
-    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = value_parser!(u8).range(1..))]
-    jobs: u8,
+    #[command(flatten)]
+    execution: Execution,
+    /// First seed, if --seeds is a count [default: 1]
+    #[arg(long, value_name = "SEED")]
+    first_seed: Option<u64>,
     /// Print the configurations as a table file, and run nothing
     #[arg(long, conflicts_with_all = ["file", "fault", "lasting"])]
     print: bool,
@@ -73,22 +71,20 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Result<u8, Failure> {
     }
     super::profile::warn_about_measurements();
     let runner = Runner {
-        seeds: (0..arguments.seeds).map(|it| arguments.first_seed.wrapping_add(it)).collect(),
-        jobs: arguments.jobs.into(),
+        seeds: arguments.execution.seeds_from(arguments.first_seed)?,
         home: home(&arguments.runs),
-        words: arguments.tier.words().split_whitespace().map(str::to_owned).collect(),
+        executor: arguments.execution.executor(arguments.tier)?,
         repeat: command_line(),
     };
     print_error(&format!("the runs are in {}", runner.home.display()));
-    let (sweep, ended) = runner.carry_out(&grid, print_error);
+    let (sweep, ended) = runner.execute(&grid, print_error);
     if sweep.runs > 0 {
         sweep.write(&runner.home).map_err(Failure::harness)?;
         results::mark_as_latest(&runner.home).map_err(Failure::harness)?;
         let page = runner.home.join("report.html");
         say(&format!("\n{}\nReport  {}", sweep.text(style()), page.display()))?;
     }
-    ended.map_err(Failure::harness)?;
-    Ok(exit_code(verdict(&sweep)))
+    conclude(verdict(&sweep), ended)
 }
 
 fn table(arguments: &SweepArguments) -> Result<Table> {

@@ -15,9 +15,9 @@ use tokio::sync::{Mutex, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::cluster::control;
 use crate::cluster::leadership;
-use crate::cluster::probe::{Other, Probe};
+use crate::cluster::probe::Probe;
+use crate::plan::targets::Capability;
 
 /// How long a node may take to report its state, and the interval between two questions.
 const ANSWER: Duration = Duration::from_millis(250);
@@ -44,7 +44,7 @@ pub(crate) fn behind(node: &str, replicas: u64) -> String {
 /// Asks all of `nodes` at the same time.
 pub(crate) async fn ask(nodes: &BTreeMap<String, Probe>) -> Standings {
     let asked = nodes.iter().map(|(name, node)| async move {
-        let standing = node.catching_up(ANSWER).await;
+        let standing = node.status(ANSWER).await.map(|it| it.catching_up);
         (name.clone(), standing.map_err(|error| format!("{error:#}")))
     });
     join_all(asked).await.into_iter().collect()
@@ -120,14 +120,14 @@ impl Watch {
                 .await;
             let answered = start.elapsed();
             if must_catch_up {
-                join_all(started.iter().map(async |(name, node, poller)| match node {
-                    Probe::Bundled(client) if recovery == Recovery::Reconnected => {
-                        while control::healthy(*client, nodes.len() - 1, ANSWER).await.is_err() {
+                join_all(started.iter().map(async |(name, node, poller)| {
+                    if recovery == Recovery::Reconnected {
+                        while node.check_health(nodes.len() - 1, ANSWER).await.is_err() {
                             sleep(ASK_AGAIN).await;
                         }
                     }
-                    Probe::Bundled(_) => poller.until(node, start, |behind| behind == 0).await,
-                    Probe::Other(server) => until_abreast(name, server, &nodes).await,
+                    poller.until(node, start, |behind| behind == 0).await;
+                    until_abreast(name, node, &nodes).await;
                 }))
                 .await;
             }
@@ -167,7 +167,7 @@ impl Poller {
                 return;
             }
             let asked = Instant::now();
-            *last = node.catching_up(ANSWER).await.ok().map(|replicas| (asked, replicas));
+            *last = node.status(ANSWER).await.ok().map(|it| (asked, it.catching_up));
             if last.is_some_and(suffices) {
                 return;
             }
@@ -186,10 +186,7 @@ pub(crate) async fn until_healthy(
     let others = nodes.len() - 1;
     let ailment = || async {
         let asked = nodes.iter().map(async |(node, probe)| {
-            let health = match probe {
-                Probe::Bundled(client) => control::healthy(*client, others, ANSWER).await,
-                Probe::Other(_) => probe.answers(ANSWER).await,
-            };
+            let health = probe.check_health(others, ANSWER).await;
             health.map_err(|why| format!("{node} is not healthy: {why:#}"))
         });
         join_all(asked).await.into_iter().find_map(Result::err)
@@ -198,7 +195,7 @@ pub(crate) async fn until_healthy(
         waits_for.send_replace(why);
         sleep(ASK_AGAIN).await;
     }
-    if let Some(Probe::Other(server)) = nodes.get(name) {
+    if let Some(server) = nodes.get(name) {
         waits_for.send_replace(format!("{name} has yet to catch up"));
         until_abreast(name, server, nodes).await;
     }
@@ -206,16 +203,18 @@ pub(crate) async fn until_healthy(
 
 /// Waits until the server `name` has received all that another one had when it first answered. A
 /// server whose protocol does not tell has caught up when it answers.
-async fn until_abreast(name: &str, server: &Other, nodes: &BTreeMap<String, Probe>) {
+async fn until_abreast(name: &str, server: &Probe, nodes: &BTreeMap<String, Probe>) {
+    if nodes.len() == 1 || !server.target.supports(Capability::Leader) {
+        return;
+    }
     let mut goal = None;
     loop {
         let standings = leadership::ask(nodes.clone()).await;
         if let Some(own) = standings.get(name) {
             goal = goal.or_else(|| most_received(name, &own.group, &standings));
             if let Some(goal) = goal.filter(|goal| own.received >= *goal)
-                && let Ok(replica) =
-                    server.speaks.replica_standing(server.client, server.request_timeout()).await
-                && replica.is_none_or(|replica| replica.received >= goal)
+                && let Ok(replica) = server.replica_state(server.request_timeout()).await
+                && replica.position.is_none_or(|position| position >= goal)
             {
                 return;
             }
@@ -239,11 +238,12 @@ mod tests {
     use workloads::Standing;
 
     use super::*;
+    use crate::targets::bundled::Bundled;
 
     /// Starts a node that is at rest. Returns it, and the number of questions it has got.
     async fn node_at_rest() -> (BTreeMap<String, Probe>, Arc<AtomicUsize>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let probe = Probe::Bundled(listener.local_addr().unwrap());
+        let probe = Probe::at(Arc::new(Bundled), listener.local_addr().unwrap());
         let questions = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&questions);
         tokio::spawn(async move {
@@ -280,8 +280,10 @@ mod tests {
     #[tokio::test]
     async fn a_silent_node_gets_one_question_at_a_time() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let nodes =
-            BTreeMap::from([("n1".to_owned(), Probe::Bundled(listener.local_addr().unwrap()))]);
+        let nodes = BTreeMap::from([(
+            "n1".to_owned(),
+            Probe::at(Arc::new(Bundled), listener.local_addr().unwrap()),
+        )]);
         let mut watch = Watch::default();
         for fault in 0..50 {
             watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), Recovery::Answers);
@@ -335,7 +337,7 @@ mod tests {
     #[tokio::test]
     async fn a_wait_in_vain_says_what_it_saw() {
         // Port 1 of this host accepts no connections.
-        let nowhere = Probe::Bundled(([127, 0, 0, 1], 1).into());
+        let nowhere = Probe::at(Arc::new(Bundled), ([127, 0, 0, 1], 1).into());
         let nodes = BTreeMap::from([("n1".to_owned(), nowhere)]);
         let why = wait(&nodes, Duration::ZERO).await.expect_err("no node listens there");
         assert!(why.contains("n1 does not answer"), "{why}");

@@ -4,11 +4,12 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail};
 use store::client::resp::Reply;
 use workloads::connection::Connection;
 
 use crate::cluster::skew::{Reading, true_micros};
+use crate::plan::targets::interface::Status;
 
 /// Returns an error unless the node answers its clients.
 pub async fn ping(node: SocketAddr, timeout: Duration) -> Result<()> {
@@ -46,19 +47,31 @@ impl BackgroundWork {
             catching_up: field(info, "catching_up")?,
         })
     }
+
+    /// Describes the first kind of work that is pending, to follow the node's name.
+    pub(crate) fn pending(&self) -> Option<String> {
+        let kinds = [
+            ("has", self.hints_pending, "hints to hand over"),
+            ("waits for", self.late_tasks, "late answers"),
+            ("believes", self.nodes_down, "nodes down"),
+            ("has yet to compare its copies with", self.catching_up, "replicas"),
+        ];
+        let (verb, count, noun) = kinds.into_iter().find(|(_, count, _)| *count > 0)?;
+        Some(format!("{verb} {count} {noun}"))
+    }
 }
 
-/// Returns an error with the reason unless a node has caught up, is connected to all `others`, and keeps
-/// no hints for them.
-pub(crate) async fn healthy(node: SocketAddr, others: usize, timeout: Duration) -> Result<()> {
+/// Returns the health of a node.
+pub(crate) async fn status(node: SocketAddr, timeout: Duration) -> Result<Status> {
     let info = info(node, timeout).await?;
-    let BackgroundWork { hints_pending, nodes_down, catching_up, .. } = BackgroundWork::of(&info)?;
-    let connected = field(&info, "nodes_connected")?;
-    ensure!(connected == others as u64, "it is connected to {connected} of {others} nodes");
-    ensure!(nodes_down == 0, "it believes {nodes_down} nodes to be down");
-    ensure!(catching_up == 0, "it has yet to compare its copies with {catching_up} replicas");
-    ensure!(hints_pending == 0, "it keeps {hints_pending} hints");
-    Ok(())
+    // A healthy node under load always waits for some replies.
+    let work = BackgroundWork { late_tasks: 0, ..BackgroundWork::of(&info)? };
+    Ok(Status {
+        catching_up: work.catching_up,
+        peers: field(&info, "nodes_connected").ok().map(|count| count as usize),
+        degraded: work.pending(),
+        tombstones_reaped: field(&info, "tombstones_reaped").ok(),
+    })
 }
 
 /// Returns how many tombstones a node has removed since it was started.

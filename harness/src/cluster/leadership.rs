@@ -1,5 +1,4 @@
-//! Finds out which node leads a cluster of a server other than the bundled store, appoints another,
-//! and fences earlier leaders.
+//! Finds out which node leads a cluster, appoints another, and fences earlier leaders.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -9,7 +8,7 @@ use futures_util::future::join_all;
 use workloads::Standing;
 
 use super::Cluster;
-use crate::cluster::probe::{Other, Probe};
+use crate::cluster::probe::Probe;
 use crate::plan::grudge::Grudge;
 
 /// How long a node may take to say whether it leads. It is short, because a paused node uses all of it.
@@ -27,15 +26,14 @@ pub(crate) async fn ask(nodes: BTreeMap<String, Probe>) -> Standings {
     if standings.len() > nodes.len() / 2 {
         standings
     } else {
-        ask_within(nodes, Other::request_timeout).await
+        ask_within(nodes, Probe::request_timeout).await
     }
 }
 
-async fn ask_within(nodes: BTreeMap<String, Probe>, timeout: fn(&Other) -> Duration) -> Standings {
-    let asked = nodes.into_iter().map(|(name, probe)| async move {
-        let Probe::Other(other) = probe else { return None };
-        Some((name, other.standing(timeout(&other)).await.ok()?))
-    });
+async fn ask_within(nodes: BTreeMap<String, Probe>, timeout: fn(&Probe) -> Duration) -> Standings {
+    let asked = nodes
+        .into_iter()
+        .map(|(name, probe)| async move { Some((name, probe.role(timeout(&probe)).await.ok()?)) });
     join_all(asked).await.into_iter().flatten().collect()
 }
 
@@ -82,8 +80,7 @@ impl Cluster {
         name: &str,
         patience: Duration,
     ) -> Result<impl Future<Output = Result<()>> + use<>> {
-        let node = self.node(name)?;
-        let (machine, words) = (node.runner.machine(), node.promote.clone());
-        Ok(async move { machine.run(&words, patience).await })
+        let probe = self.node(name)?.probe.clone();
+        Ok(async move { probe.promote(patience).await })
     }
 }

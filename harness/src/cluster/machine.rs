@@ -4,11 +4,13 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::Result;
+use workloads::BoxFuture;
 
 use crate::cluster::control;
 use crate::cluster::hosts::{Agent, NodeCall};
 use crate::cluster::process::command;
 use crate::cluster::skew::Reading;
+use crate::plan::targets::Shell;
 
 /// The machine on which a node runs.
 #[derive(Clone, Debug)]
@@ -19,18 +21,18 @@ pub(crate) enum Machine {
     Host(Agent),
 }
 
-impl Machine {
-    /// Runs a command of a target, which may use the node's files. *Errors*: it does not end with exit
-    /// code 0 within `patience`.
-    pub(crate) async fn run(&self, words: &[String], patience: Duration) -> Result<()> {
+impl Shell for Machine {
+    fn run<'a>(&'a self, words: &'a [String], timeout: Duration) -> BoxFuture<'a, Result<()>> {
         match self {
-            Machine::Local => command::run(words, patience).await,
+            Machine::Local => Box::pin(command::run(words, timeout)),
             Machine::Host(agent) => {
-                agent.ask(NodeCall::Run { words: words.to_vec(), patience }).await
+                Box::pin(agent.ask(NodeCall::Run { words: words.to_vec(), patience: timeout }))
             }
         }
     }
+}
 
+impl Machine {
     /// Returns how far the time of the server at `client` is from that of this machine. Compared with
     /// another machine, a clock that is right would seem wrong.
     pub(super) async fn read_clock(

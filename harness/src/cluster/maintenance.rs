@@ -13,11 +13,13 @@ use tokio::time::{Instant, sleep};
 
 use super::Cluster;
 use super::instance::Request;
-use super::node::{Node, Server};
-use crate::cluster::probe::Probe;
+use super::node::Node;
 use crate::cluster::process::ExitEvidence;
 use crate::plan::configuration::Configuration;
+use crate::plan::targets::Capability;
 
+/// The configuration of a node of the bundled store, in its directory.
+pub(crate) const CONFIG_FILE: &str = "node.yaml";
 /// How long a node may take to accept or refuse a disk. After that the run continues without the
 /// answer.
 const START_DEADLINE: Duration = Duration::from_secs(3);
@@ -53,7 +55,7 @@ impl Cluster {
     /// Lets a stopped node run another `schism` from its next start on; `None`: the one of this run.
     pub(crate) fn set_program(&mut self, name: &str, program: Option<&str>) -> Result<()> {
         let node = self.node(name)?;
-        if let Probe::Bundled(_) = node.probe {
+        if node.probe.target.supports(Capability::Upgrade) {
             return node.runner.ask(Request::SetProgram(program.map(str::to_owned)));
         }
         Ok(())
@@ -153,7 +155,7 @@ pub(super) fn is_refusal(exit: ExitEvidence) -> bool {
 }
 
 pub(super) fn read_config(node: &Node) -> Result<store::Config> {
-    let path = node.directory.join(Server::CONFIG);
+    let path = node.directory.join(CONFIG_FILE);
     let text =
         fs::read_to_string(&path).with_context(|| format!("failed to read {}", path.display()))?;
     store::yaml::parse(&text).with_context(|| format!("failed to parse {}", path.display()))
@@ -162,7 +164,7 @@ pub(super) fn read_config(node: &Node) -> Result<store::Config> {
 pub(super) fn write_config(node: &mut Node, config: &store::Config) -> Result<()> {
     let text =
         serde_yaml::to_string(config).context("failed to write a node's configuration as YAML")?;
-    node.write(Server::CONFIG, text)
+    node.write(CONFIG_FILE, text)
 }
 
 fn rename(from: &Path, to: &Path) -> Result<()> {

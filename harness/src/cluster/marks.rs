@@ -18,9 +18,9 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::cluster::Cluster;
-use crate::cluster::probe::{Probe, get};
+use crate::cluster::http::get;
 use crate::plan::suite::Suite;
-use crate::plan::targets::Sign;
+use crate::plan::targets::{Capability, Sign};
 
 /// Names the file for the marks of a node. A node of an earlier release ignores it, and would refuse an option.
 pub(crate) const VARIABLE: &str = "SCHISM_MARKS";
@@ -29,7 +29,7 @@ const SCRAPE_EVERY: Duration = Duration::from_secs(1);
 const METRICS_BYTES_MAX: u64 = 16 << 20;
 
 /// Returns the environment in which a node of the bundled store records marks in its directory `home`.
-pub(super) fn environment(home: &Path) -> BTreeMap<String, String> {
+pub(crate) fn environment(home: &Path) -> BTreeMap<String, String> {
     BTreeMap::from([(VARIABLE.to_owned(), home.join(FILE).display().to_string())])
 }
 
@@ -43,18 +43,15 @@ pub(crate) struct Scrapers {
 impl Scrapers {
     /// Starts a task for each node, if marks depend on metrics.
     pub(crate) fn start(suite: &Suite, cluster: &Cluster) -> Scrapers {
-        let target = suite.cluster.definition();
-        let signs = target.iter().flat_map(|target| target.marks().values());
-        let names = signs.filter_map(|sign| match sign {
+        let signs = suite.cluster.database().marks();
+        let names = signs.values().filter_map(|sign| match sign {
             Sign::Metric(name) => Some(name),
             Sign::Log(_) => None,
         });
         let counters: Vec<Counter> = names.unique().map(|name| Counter::named(name)).collect();
         let (mut tasks, running) = (JoinSet::new(), watch::Sender::new(()));
-        for probe in cluster.probes().values().filter(|_| !counters.is_empty()) {
-            if let Probe::Other(server) = probe
-                && let Some(url) = &server.metrics
-            {
+        for node in cluster.nodes.values().filter(|_| !counters.is_empty()) {
+            if let Some(url) = &node.launch.metrics {
                 tasks.spawn(scrape(url.clone(), counters.clone(), running.subscribe()));
             }
         }
@@ -120,14 +117,15 @@ pub(crate) fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -
         let files: Vec<Vec<u8>> = suite.node_names().iter().filter_map(read).collect();
         String::from_utf8_lossy(&files.join(&b'\n')).into_owned()
     };
-    let Some(target) = suite.cluster.definition() else {
+    let target = suite.cluster.database();
+    if target.supports(Capability::Instrumented) {
         let text = of_all_nodes(FILE);
         let hits = |mark: Mark| Hits { about: mark.about().to_owned(), hits: hits_in(&text, mark) };
         return Ok(Mark::ALL.iter().map(|&mark| (mark.name().to_owned(), hits(mark))).collect());
-    };
+    }
     let log = std::cell::LazyCell::new(|| of_all_nodes("node.log"));
-    let marks = target.marks().iter().map(|(name, sign)| {
-        let hits = match sign {
+    let marks = target.marks().into_iter().map(|(name, sign)| {
+        let hits = match &sign {
             Sign::Log(pattern) => {
                 let pattern = Regex::new(pattern)?;
                 log.lines().filter(|line| pattern.is_match(line)).count() as u64
@@ -136,7 +134,7 @@ pub(crate) fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -
                 counters.iter().filter(|it| it.name == *name).map(|it| it.total).sum()
             }
         };
-        Ok((name.clone(), Hits { about: sign.to_string(), hits }))
+        Ok((name, Hits { about: sign.to_string(), hits }))
     });
     marks.collect()
 }

@@ -14,7 +14,7 @@ use anyhow::{Context, Result, anyhow, bail};
 use futures_util::future::join_all;
 use store::client::command::ChangeOfMembers;
 use store::client::resp::Reply;
-use store::cluster::map::ClusterMap;
+pub(crate) use store::cluster::map::ClusterMap;
 use store::cluster::ring::Site;
 use workloads::Trouble;
 use workloads::connection::Connection;
@@ -75,8 +75,9 @@ impl Cluster {
     pub(crate) fn membership(&mut self, held: BTreeSet<String>) -> Result<Membership> {
         let Configuration { keyspaces, weights, .. } = self.configuration()?;
         let replicas = keyspaces.values().map(|keyspace| keyspace.n).max().unwrap_or(1);
-        let sites = self.sites.clone();
-        let mut now = Membership { replicas, sites, busy: held, ..Membership::default() };
+        let datacentres =
+            self.sites.iter().map(|(node, it)| (node.clone(), it.datacentre.clone())).collect();
+        let mut now = Membership { replicas, datacentres, busy: held, ..Membership::default() };
         for (name, node) in &mut self.nodes {
             node.update_role()?;
             if let Role::Spare(_) = node.role {

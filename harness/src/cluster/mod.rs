@@ -11,6 +11,7 @@ pub mod disk;
 mod disks;
 pub mod doctor;
 pub mod hosts;
+pub(crate) mod http;
 mod instance;
 pub(crate) mod leadership;
 mod machine;
@@ -22,7 +23,6 @@ mod node;
 pub(crate) mod probe;
 pub mod process;
 pub mod sandbox;
-mod setup;
 pub mod skew;
 pub(crate) mod stall_watch;
 mod startup;
@@ -56,7 +56,8 @@ use crate::plan::grudge::Grudge;
 use crate::plan::seed::Seed;
 use crate::plan::skew::Skew;
 use crate::plan::suite::Timeouts;
-pub(crate) use maintenance::FirstSteps;
+use crate::plan::targets::Capability;
+pub(crate) use maintenance::{CONFIG_FILE, FirstSteps};
 use node::{Excuse, Node};
 
 /// How long a node may take to answer a request for its time.
@@ -180,11 +181,13 @@ impl Cluster {
         self.node(name)?.runner.ask(Request::Skew(skew.cloned()))
     }
 
-    /// Returns how often a server other than the bundled store was shown a wrong time. `None` for
-    /// the bundled store, which can be asked for its time.
+    /// Returns how often a server has read a skewed clock. `None` for an instrumented server,
+    /// which can be asked for its time.
     pub(crate) fn times_wrong(&mut self, name: &str) -> Result<Option<u64>> {
         let node = self.node(name)?;
-        let Probe::Other(_) = node.probe else { return Ok(None) };
+        if node.probe.target.supports(Capability::Instrumented) {
+            return Ok(None);
+        }
         node.runner.ask(Request::TimesWrong)
     }
 
@@ -203,8 +206,8 @@ impl Cluster {
 
     /// Ends the cut of `fault`. Links that other faults cut stay cut.
     pub fn mend(&mut self, fault: u64) -> Result<()> {
-        self.network_faults.cuts.remove(&fault);
-        self.apply_cuts()
+        // Hosts have no firewall in a run without cuts.
+        self.network_faults.cuts.remove(&fault).map_or(Ok(()), |_| self.apply_cuts())
     }
 
     fn apply_cuts(&mut self) -> Result<()> {

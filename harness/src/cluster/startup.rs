@@ -1,7 +1,8 @@
 //! Starts a cluster: builds its network, prepares and starts its nodes, and waits for their answers.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
@@ -9,21 +10,19 @@ use results::RunDirectory;
 use tokio::time::{Instant, sleep};
 
 use super::hosts::NodeCall;
-use super::instance::{Instance, LOG, own_program, write_file};
+use super::instance::{Instance, LOG, disk_of, own_program, write_file};
 use super::machine::Machine;
 use super::members::Role;
 use super::network::Network;
 use super::network::network_faults::NetworkFaults;
-use super::node::{Node, Place, Runner, Server};
+use super::node::{Node, Runner, instance_setup};
 use super::probe::Probe;
 use super::{Cluster, GREETING_PATIENCE, catch_up};
 use crate::plan::Plan;
 use crate::plan::seed::Seed;
 use crate::plan::suite::Timeouts;
+use crate::plan::targets::{NodeContext, Peer};
 
-/// How long an external server may take to its first answer. PostgreSQL first creates and fsyncs a
-/// thousand files, which is slow on a busy disk.
-const EXTERNAL_FIRST_START: Duration = Duration::from_mins(2);
 /// How much longer than `timeouts.startup` a new cluster may take to catch up, for each pair of nodes.
 const CATCH_UP_PAIR: Duration = Duration::from_millis(40);
 
@@ -54,7 +53,10 @@ impl Cluster {
                 bail!("node {name} did not start: {why} (see {})", log.display());
             }
         }
-        cluster.set_up(&plan.suite).await.context("`setup` did not make a cluster of the nodes")?;
+        let nodes: Vec<_> =
+            members.iter().map(|it| (*cluster.nodes[it].probe.node).clone()).collect();
+        let setup = plan.suite.cluster.database().setup(&plan.suite, &nodes).await;
+        setup.context("`setup` did not make a cluster of the nodes")?;
         Ok(cluster)
     }
 
@@ -72,47 +74,67 @@ impl Cluster {
 
     /// Writes the files of a node, without starting it.
     async fn prepare(&self, plan: &Plan, name: &str, directory: PathBuf) -> Result<Node> {
-        let Network::Hosts(hosts) = &self.network else {
-            return self.prepare_locally(plan, name, directory);
-        };
-        let (agent, (home, program)) = (hosts.agent(name).clone(), hosts.paths(name));
-        let machine = Machine::Host(agent.clone());
-        let place = Place { machine, home: home.to_owned(), program: program.to_owned() };
-        let server = self.server(plan, name, place)?;
-        let mut files = server.instance.files.iter();
-        files.try_for_each(|(file, text)| write_file(&directory.join(file), text))?;
-        agent.ask::<()>(NodeCall::Create(Box::new(server.instance.clone()))).await?;
-        Ok(Node::new(server, Runner::Remote(agent), directory))
-    }
-
-    fn prepare_locally(&self, plan: &Plan, name: &str, directory: PathBuf) -> Result<Node> {
-        let (home, program) = (directory.clone(), own_program()?);
-        let server = self.server(plan, name, Place { machine: Machine::Local, home, program })?;
-        let network = self.network.namespace(name).map(|it| it.try_clone_to_owned()).transpose()?;
-        let instance = Instance::create(server.instance.clone(), network)?;
-        Ok(Node::new(server, Runner::Local(Box::new(instance)), directory))
-    }
-
-    fn server(&self, plan: &Plan, name: &str, place: Place) -> Result<Server> {
-        let (names, members) = (plan.suite.node_names(), plan.suite.member_names());
-        if let Some(target) = plan.suite.cluster.definition() {
-            let addresses = names.iter().map(|it| (it.clone(), self.network.ip(it)));
-            return Server::of_target(plan, name, &target, &addresses.collect(), place);
+        let probe = self.probe(plan, name, &directory)?;
+        let failed = || format!("failed to prepare node {name}");
+        let mut launch = probe.target.launch(plan, &probe.node).with_context(failed)?;
+        // A target that names no `program` starts its server directly.
+        if let (Some(build), None, Some(first)) =
+            (plan.suite.cluster.program(), &launch.program, launch.command.first_mut())
+        {
+            build.clone_into(first);
         }
-        // A spare node may ask any other when it joins.
-        let known = if members.iter().any(|it| it == name) { &members } else { &names };
-        let known = known.iter().map(|it| self.member(it, name, plan.suite.weight(it)));
-        Server::bundled(plan, name, known.collect(), self.network.client(name), place)
+        let setup = instance_setup(plan, &probe, launch.clone()).with_context(failed)?;
+        let runner = if let Network::Hosts(hosts) = &self.network {
+            setup
+                .files
+                .iter()
+                .try_for_each(|(file, text)| write_file(&directory.join(file), text))?;
+            hosts.agent(name).ask::<()>(NodeCall::Create(Box::new(setup))).await?;
+            Runner::Remote(hosts.agent(name).clone())
+        } else {
+            let network =
+                self.network.namespace(name).map(|it| it.try_clone_to_owned()).transpose()?;
+            Runner::Local(Box::new(Instance::create(setup, network)?))
+        };
+        Ok(Node::new(probe, launch, runner, directory))
+    }
+
+    fn probe(&self, plan: &Plan, name: &str, directory: &Path) -> Result<Probe> {
+        let (machine, home, schism) = if let Network::Hosts(hosts) = &self.network {
+            let (home, schism) = hosts.paths(name);
+            (Machine::Host(hosts.agent(name).clone()), home.to_owned(), schism.to_owned())
+        } else {
+            let home =
+                std::path::absolute(directory).context("failed to find the working directory")?;
+            (Machine::Local, home, own_program()?)
+        };
+        let target = plan.suite.cluster.database();
+        let address = |node: &str| match self.network {
+            Network::Relays(_) => self.network.client(node),
+            _ => (self.network.ip(node), target.ports()[0]).into(),
+        };
+        let peer = |it: String| Peer {
+            address: address(&it),
+            link: self.network.peer(&it, name),
+            name: it,
+        };
+        let node = NodeContext {
+            name: name.to_owned(),
+            address: address(name),
+            data: disk_of(&home),
+            home,
+            nodes: plan.suite.node_names().into_iter().map(peer).collect(),
+            schism,
+            timeouts: self.timeouts,
+            machine: Arc::new(machine),
+        };
+        Ok(Probe { target, node: Arc::new(node) })
     }
 }
 
 /// Waits for the first answer of a node. Returns `None` when it came, else why it did not.
 async fn await_answer(node: &mut Node, timeouts: &Timeouts) -> Result<Option<String>> {
-    let patience = if matches!(node.probe, Probe::Other(_)) {
-        timeouts.startup.unwrap_or(EXTERNAL_FIRST_START)
-    } else {
-        timeouts.startup()
-    };
+    let patience = timeouts.startup.unwrap_or(node.launch.startup);
     let deadline = Instant::now() + patience;
     loop {
         if let Some(exit) = node.ended()? {

@@ -17,7 +17,10 @@ use std::time::Duration;
 
 use jiff::fmt::friendly::SpanPrinter;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use crate::plan::schema::values::DurationText;
 
 /// The largest delay that is accepted. A longer one is most likely a typing error.
 const DELAY_MAX: Duration = Duration::from_mins(1);
@@ -26,26 +29,32 @@ const DELAY_MAX: Duration = Duration::from_mins(1);
 const RATE_MIN: u64 = 1_000;
 
 /// Impairment of the packets of one directed link. The default changes nothing.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Impairment {
     /// Delay of every packet.
     #[serde(with = "duration", skip_serializing_if = "Duration::is_zero")]
+    #[schemars(with = "DurationText")]
     pub delay: Duration,
     /// Variation of the delay, uniformly distributed from `delay - jitter` to `delay + jitter`.
     #[serde(with = "duration", skip_serializing_if = "Duration::is_zero")]
+    #[schemars(with = "DurationText")]
     pub jitter: Duration,
     /// Share of packets that are lost, from 0 to 1.
     #[serde(skip_serializing_if = "is_never")]
+    #[schemars(range(min = 0, max = 1))]
     pub loss: f64,
     /// Share of packets that arrive twice.
     #[serde(skip_serializing_if = "is_never")]
+    #[schemars(range(min = 0, max = 1))]
     pub duplicate: f64,
     /// Share of packets that are sent without the delay, and so overtake delayed ones.
     #[serde(skip_serializing_if = "is_never")]
+    #[schemars(range(min = 0, max = 1))]
     pub reorder: f64,
     /// Share of packets that arrive with one bit flipped.
     #[serde(skip_serializing_if = "is_never")]
+    #[schemars(range(min = 0, max = 1))]
     pub corrupt: f64,
     /// Bandwidth of the link in bits a second, headers included. `None`: unlimited. Packets queue
     /// for at most 200 ms, and are dropped beyond that.

@@ -33,7 +33,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::promises::promises;
 
-use crate::plan::fault::Act;
+use crate::plan::fault::Tag;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::script::Line;
 use crate::plan::seed::Seed;
@@ -126,7 +126,7 @@ impl Plan {
 
     /// Returns whether links may be cut: by a fault, or to fence a primary that is replaced.
     pub(crate) fn cuts_links(&self) -> bool {
-        let cuts = |fault: &PlannedFault| matches!(fault.act, Act::Partition(_) | Act::Remove(_));
+        let cuts = |fault: &PlannedFault| fault.act.has(Tag::CutsLinks);
         self.suite.cluster.is_appointed() || self.faults.iter().any(cuts)
     }
 

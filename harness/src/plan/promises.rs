@@ -2,25 +2,21 @@
 
 use checker::{Budget, Checker};
 
-use super::configuration::Configuration;
 use super::suite::Suite;
+use super::targets::Capability;
 
 /// Returns the checkers for what `suite` promises. Only these may report a violation.
 pub(crate) fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> {
     let mut checkers: Vec<Box<dyn Checker>> = Vec::new();
-    let configuration = Configuration::initial(suite);
-    let of_target = suite.cluster.definition().map(|it| it.client.replicas(suite.cluster.nodes));
+    let target = suite.cluster.database();
     for load in &suite.workloads {
-        let keyspace = load.workload.keyspace();
-        let of_keyspace = || {
-            let keyspace = suite.cluster.keyspaces.get(keyspace);
-            keyspace.map_or(1, |it| configuration.replicas(it.n).iter().sum())
-        };
-        let replicas = of_target.unwrap_or_else(of_keyspace);
-        checkers.extend(load.workload.build().checkers(replicas, budget));
+        let replicas = target.replicas(suite, load.workload.keyspace());
+        let workload = load.workload.build();
+        checkers.extend(workload.checkers(replicas, budget));
+        checkers.extend(workload.checker_command().map(|it| Box::new(it) as Box<dyn Checker>));
     }
     checkers.push(Box::new(checker::Crashes));
-    if of_target.is_some() {
+    if !target.supports(Capability::Instrumented) {
         checkers.push(Box::<checker::Assertions>::default());
     }
     if suite.must_recover {

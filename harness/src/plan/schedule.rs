@@ -9,8 +9,8 @@
 //! factor. Many kinds of faults at once hide each other's effects, so different subsets find
 //! different bugs. Source: Groce et al., "Swarm Testing", ISSTA 2012.
 //!
-//! What a fault does in its window of time, and to which nodes, is drawn by its family
-//! ([`crate::plan::fault`]). That no two disks are lost at once is ensured at run time, not here,
+//! What a fault does in its window of time, and to which nodes, is drawn by its module in
+//! `faults`. That no two disks are lost at once is ensured at run time, not here,
 //! because the time a node needs to catch up is not known in advance.
 
 use std::ops::Range;
@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 
-use crate::plan::fault::{Act, FaultSpec, Scene, Stroke};
+use crate::plan::fault::{Act, Scene, Tag, TimedAct};
 use crate::plan::seed::Seed;
 use crate::plan::suite::Suite;
 
@@ -75,9 +75,7 @@ pub(crate) fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>)
     let mut chosen = chosen(suite, seed);
     // These are drawn first, because partitions depend on which nodes hold a key at that time, and which
     // data centres there are.
-    let is_first =
-        |it: &FaultSpec| matches!(it, FaultSpec::Reconfigure(_) | FaultSpec::LoseDatacentre(_));
-    chosen.sort_by_key(|(spec, _)| !is_first(&suite.faults[*spec]));
+    chosen.sort_by_key(|(spec, _)| !suite.faults[*spec].has(Tag::ChangesPlacement));
     for (spec, haste) in chosen {
         let mut rng = seed.stream(&format!("fault/{spec}"));
         // Draws again only if all nodes were taken.
@@ -102,17 +100,17 @@ fn draw_entry(
     (spec, haste): (usize, f64),
     rng: &mut ChaCha8Rng,
 ) -> Vec<PlannedFault> {
-    let family = suite.faults[spec].family();
-    let follows_leader = suite.faults[spec].follows_leader();
+    let fault = &suite.faults[spec];
+    let follows_leader = fault.follows_leader();
     let mut drawn = Vec::new();
-    for window in family.pace().hastened(haste).windows(&suite.phases, rng) {
-        let strokes = family.draw(&Scene { suite, planned, window }, rng);
-        let place = |Stroke { after, lasting, act }| {
+    for window in fault.pace().hastened(haste).windows(&suite.phases, rng) {
+        let acts = fault.draw(&Scene { suite, planned, window }, rng);
+        let place = |TimedAct { after, lasting, act }| {
             let (at, after_operations) = (window.at + after, window.after_operations);
             let leader = follows_leader.then(|| act.foremost()).flatten();
             PlannedFault { fault: 0, spec, at, after_operations, lasting, leader, act }
         };
-        drawn.extend(strokes.into_iter().map(place));
+        drawn.extend(acts.into_iter().map(place));
     }
     drawn
 }

@@ -57,11 +57,13 @@ impl Script {
         }
         let (clients, copies) = (plan.clients.len(), plan.copies as usize);
         let mut lines = vec![VecDeque::new(); clients * copies];
+        let workloads: Vec<_> = plan.suite.workloads.iter().map(|it| it.workload.build()).collect();
         for copy in 0..copies {
             for Line { client, f, key, value, .. } in &plan.script {
                 let key = if copy == 0 { key.clone() } else { format!("{key}.{copy}") };
                 let invocation = Invocation { f: f.clone(), key, value: value.clone() };
-                lines[copy * clients + *client as usize].push_back(invocation);
+                let workload = &workloads[plan.clients[*client as usize].workload];
+                lines[copy * clients + *client as usize].push_back(workload.restore(invocation));
             }
         }
         Some(Script { lines, ended: (0..copies).map(|_| Arc::default()).collect() })

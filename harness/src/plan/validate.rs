@@ -8,10 +8,8 @@ use std::time::Duration;
 
 use super::Plan;
 use crate::plan::configuration;
-use crate::plan::configuration::validate_weights;
-use crate::plan::fault::Act;
 use crate::plan::schedule::PlannedFault;
-use crate::plan::suite::{Mistake, known_keyspace, known_nodes, possible_fault, steps};
+use crate::plan::suite::{Mistake, known_nodes, possible_fault, steps};
 
 /// Limits the number of connections, because each copy has its own.
 const COPIES_MAX: u32 = 1000;
@@ -27,32 +25,18 @@ pub(super) fn validate(plan: &Plan) -> Result<(), Mistake> {
             return Err(Mistake::at(steps!["faults", index, "fault"], message));
         }
         possible_fault(&plan.suite, fault.act.kind(), steps!["faults", index, "act"])?;
-        whom(plan, index, fault)?;
+        fault.act.validate(&plan.suite, steps!["faults", index, "act"])?;
         when(plan, index, fault)?;
     }
     reconfigurations(plan)?;
     script(plan)
 }
 
-/// Checks that each reconfiguration names all nodes, and leads to a configuration that nodes
-/// accept.
+/// Checks that each reconfiguration leads to a configuration that nodes accept.
 fn reconfigurations(plan: &Plan) -> Result<(), Mistake> {
-    for (index, fault) in plan.faults.iter().enumerate() {
-        let Act::Reconfigure(change) = &fault.act else { continue };
-        let at = steps!["faults", index, "act", "reconfigure"];
-        let below = |name: &str| [&at[..], &[name.into()]].concat();
-        let all = plan.suite.node_names();
-        if all.iter().any(|node| !change.nodes.contains(node)) {
-            return Err(Mistake::at(&below("nodes"), "must name every node of the cluster"));
-        }
-        for name in change.keyspaces.keys() {
-            known_keyspace(&plan.suite, name, &below("keyspaces"))?;
-        }
-        validate_weights(&plan.suite, &change.weights, &below("weights"))?;
-    }
     let sequence = configuration::sequence(&plan.suite, &plan.faults);
     sequence.map(drop).map_err(|(index, why)| {
-        why.below(steps!["faults", index, "act", "reconfigure", "keyspaces"])
+        why.below(steps!["faults", index, "act", plan.faults[index].act.kind(), "keyspaces"])
     })
 }
 
@@ -105,17 +89,6 @@ fn clients(plan: &Plan) -> Result<(), Mistake> {
     Ok(())
 }
 
-fn whom(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(), Mistake> {
-    let at = steps!["faults", index, "act", fault.act.kind()];
-    if let Act::Partition(grudge) = &fault.act
-        && grudge.is_empty()
-    {
-        return Err(Mistake::at(at, "cuts nothing"));
-    }
-    // The nodes of a fault are not listed in a fixed order, so the error points at the fault.
-    known_nodes(&plan.suite, &fault.act.nodes(), at).map_err(|mistake| mistake.up_to(at))
-}
-
 /// Checks that each fault begins and ends within the faults phase, so that all are healed
 /// afterwards.
 fn when(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(), Mistake> {
@@ -136,6 +109,7 @@ fn when(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(), Mistake> 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::fault::Act;
     use crate::plan::suite::{EMBEDDED, Suite};
 
     /// Returns why the plan of the smoke suite is refused after `edit`.

@@ -5,12 +5,14 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, ensure};
 use checker::{History, Value};
 use futures_util::future::join_all;
 use itertools::Itertools as _;
-use tokio::time::{Instant, sleep, timeout};
-use workloads::{BrokenClient, Client, Completion, Connector, Invocation, Speaks, Workload};
+use tokio::time::{Instant, sleep};
+use workloads::{
+    BrokenClient, Client, Completion, Connector, Driver, Invocation, Speaks, Workload,
+};
 
 use super::{GLANCE, owned};
 use crate::plan::Plan;
@@ -20,8 +22,8 @@ pub(super) struct Clients {
     /// Address of each node.
     pub(super) nodes: BTreeMap<String, SocketAddr>,
     pub(super) workloads: Vec<Arc<dyn Workload>>,
-    /// The protocol of the nodes.
-    speaks: Speaks,
+    driver: Arc<dyn Driver>,
+    protocol: Option<Speaks>,
     /// The timeout of clients that the harness opens for itself.
     pub(super) timeout: Duration,
     /// The longest time that the first client of a workload took to start and connect.
@@ -31,15 +33,24 @@ pub(super) struct Clients {
 
 impl Clients {
     pub(super) fn new(plan: &Plan, nodes: BTreeMap<String, SocketAddr>) -> Clients {
-        let speaks = plan.suite.cluster.definition().map_or(Speaks::Schism, |it| it.client);
+        let target = plan.suite.cluster.database();
+        let (driver, protocol) = (target.driver(), target.protocol());
         let workloads = plan.suite.workloads.iter().map(|load| load.workload.build()).collect();
         let (timeout, startup) = (plan.suite.connect_timeout(), plan.suite.timeouts.startup());
-        Clients { nodes, workloads, speaks, timeout, connect_time: Duration::ZERO, startup }
+        Clients {
+            nodes,
+            workloads,
+            driver,
+            protocol,
+            timeout,
+            connect_time: Duration::ZERO,
+            startup,
+        }
     }
 
     /// Whether clients are programs of the user.
     pub(super) fn are_programs(&self) -> bool {
-        matches!(self.speaks, Speaks::Command(_))
+        matches!(self.protocol, Some(Speaks::Command(_)))
     }
 
     /// Returns the addresses in the order of the node numbers: n10 after n2.
@@ -52,44 +63,20 @@ impl Clients {
     /// Returns the connector for the clients of a workload.
     pub(super) fn connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
         let nodes = self.addresses();
-        let connector = workload.connector_to(&self.speaks, &nodes);
+        let connector = workloads::connector(workload, &*self.driver, &nodes);
         connector.expect("the suite was checked for what its target cannot do")
     }
 
     /// Returns the connector for the final reads of a workload.
     pub(super) fn final_connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
         let nodes = self.addresses();
-        let connector = workload.final_connector_to(&self.speaks, &nodes);
+        let connector = workloads::final_connector(workload, &*self.driver, &nodes);
         connector.expect("the suite was checked for what its target cannot do")
-    }
-
-    /// Prepares the servers for clients, once they can be.
-    pub(super) async fn prepare_servers(&self) -> Result<()> {
-        let deadline = Instant::now() + self.startup;
-        for (name, &address) in self.nodes.iter().cycle() {
-            let prepared = self.speaks.prepare(address, self.nodes.len());
-            match timeout(self.timeout, prepared).await {
-                Ok(Ok(())) => break,
-                Ok(Err(error)) if Instant::now() > deadline => {
-                    return Err(error).with_context(|| {
-                        format!("{name} takes no clients within `timeouts.startup`")
-                    });
-                }
-                Err(_) if Instant::now() > deadline => {
-                    bail!("{name} does not answer clients within `timeouts.connect`")
-                }
-                _ => sleep(GLANCE).await,
-            }
-        }
-        Ok(())
     }
 
     /// Waits until a client of each workload can connect, so that a client that never can is an
     /// error and no run without operations.
     pub(super) async fn can_connect(&mut self) -> Result<()> {
-        if self.speaks == Speaks::Schism {
-            return Ok(());
-        }
         let deadline = Instant::now() + self.startup;
         for workload in &self.workloads {
             let connector = self.connector(&**workload);

@@ -5,7 +5,8 @@ use std::io::BufReader;
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use checker::{Budget, Finding, History};
+use checker::{Budget, Checker as _, Finding, History};
+use workloads::CheckerCommand;
 
 use crate::plan::Plan;
 use crate::plan::configuration;
@@ -19,6 +20,8 @@ pub fn read_history(path: &Path) -> Result<History> {
 }
 
 /// Judges the history of a run by what its plan promises. `budget` limits the search for each key.
+///
+/// This starts no program, because the plan may be another person's: checker commands are unknown.
 pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding> {
     let last = configuration::at_end(plan, history);
     let mut checkers = promises(&last.applied_to(&plan.suite), budget);
@@ -37,6 +40,27 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
         checkers.push(Box::new(checker::Scaling));
     }
     checker::check_all(history, &checkers)
+}
+
+/// Returns the checker commands that `plan` names.
+pub(crate) fn commands(plan: &Plan) -> Vec<CheckerCommand> {
+    plan.suite.workloads.iter().filter_map(|it| it.workload.build().checker_command()).collect()
+}
+
+/// Checks a run whose plan the user trusts, with its checker commands. `file` holds `history`.
+pub(crate) fn check_with_commands(
+    plan: &Plan,
+    history: &History,
+    file: &Path,
+    budget: &Budget,
+) -> Vec<Finding> {
+    let mut findings = judge_run(plan, history, budget);
+    for command in commands(plan) {
+        let not_run = command.check(history);
+        let finding = findings.iter_mut().find(|it| **it == not_run);
+        *finding.expect("`promises` includes each command") = command.run(history, file);
+    }
+    findings
 }
 
 #[cfg(test)]

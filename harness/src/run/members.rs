@@ -11,6 +11,7 @@ use super::{Conductor, GLANCE};
 use crate::cluster::members::settled;
 use crate::plan::fault::FaultSpec;
 use crate::plan::schedule::PlannedFault;
+use crate::plan::targets::Capability;
 
 impl Conductor<'_> {
     /// Carries on with the changes that the nemesis has begun. Returns `None` as soon as they are complete.
@@ -57,7 +58,7 @@ impl Conductor<'_> {
         now: Duration,
     ) -> Result<PlannedFault> {
         let spec = self.plan.suite.faults.get(fault.spec);
-        if self.plan.suite.cluster.definition().is_some()
+        if !self.plan.suite.cluster.supports(Capability::Membership)
             || !spec.is_some_and(FaultSpec::affects_any)
         {
             return Ok(fault.clone());

@@ -34,6 +34,7 @@ mod scaling;
 pub mod seat;
 mod service_probe;
 pub(crate) mod signals;
+pub(crate) mod status_line;
 pub mod worker;
 mod workers;
 
@@ -51,6 +52,7 @@ use crate::cluster::starvation::Starvation;
 use crate::cluster::{Cluster, disk, marks};
 use crate::plan::Plan;
 use crate::plan::seed::Seed;
+use crate::plan::targets::Capability;
 use crate::plan::timeline::{Step, Timeline};
 use crate::run::clients::Clients;
 use crate::run::clock::Clock;
@@ -148,9 +150,8 @@ async fn conduct(
 async fn await_service(plan: &Plan, cluster: &Cluster) -> Result<Clients> {
     cluster.ready().await?;
     let clients = Clients::new(plan, cluster.addresses());
-    if plan.suite.cluster.definition().is_some() {
-        clients.prepare_servers().await?;
-        // Servers answer before their replicas have found each other.
+    if plan.suite.cluster.supports(Capability::Leader) {
+        // Servers answer before their replicas have found the leader.
         let joined =
             quiesce(&cluster.probes(), plan.suite.timeouts.startup(), Duration::ZERO).await;
         joined.map_err(|why| {
@@ -340,12 +341,9 @@ impl Conductor<'_> {
             return Ok(());
         }
         let mut reaped = BTreeMap::new();
-        for (name, address) in self.members() {
-            if let Ok(count) =
-                crate::cluster::control::tombstones_reaped(address, self.clients.timeout).await
-            {
-                reaped.insert(name, count);
-            }
+        for (name, probe) in self.cluster.probes() {
+            let status = probe.status(self.clients.timeout).await.unwrap_or_default();
+            reaped.extend(status.tombstones_reaped.map(|count| (name, count)));
         }
         self.nemesis.reaped(&reaped)
     }

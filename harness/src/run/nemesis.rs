@@ -2,7 +2,7 @@
 //!
 //! Each fault is recorded as four events: begin requested, in force, end requested, ended. The last
 //! one has the evidence. A fault without an effect is recorded as such, and `checker::Faults`
-//! judges what that means. How a fault is injected and measured is defined in `run::fault`; this
+//! judges what that means. How a fault is injected and measured is defined in `faults`; this
 //! module keeps track of which faults are in force.
 //!
 //! If a node ends by itself or does not come back after a kill, the store is responsible: the run
@@ -14,6 +14,7 @@
 //! wait begins late, and is called off if it must wait until its planned end.
 
 mod changes;
+mod disk_loss;
 mod notes;
 mod run_events;
 mod scaling;
@@ -27,13 +28,14 @@ use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
+use self::disk_loss::hindrance;
 use self::notes::{describe, given_up};
 use crate::cluster::Cluster;
 use crate::cluster::catch_up::{self, Back, Recovery, Standings, Watch};
 use crate::cluster::leadership;
-use crate::plan::fault::Act;
+use crate::plan::fault::Tag;
 use crate::plan::schedule::PlannedFault;
-use crate::run::fault::{self, Evidence, FaultAction, Healed, Target, hindrance, millis};
+use crate::run::fault::{Evidence, FaultAction, FaultContext, Healed, millis};
 use crate::run::recorder::Recorder;
 
 /// Interval between two checks whether the nodes that are waited for still run.
@@ -81,10 +83,13 @@ impl InForce {
         self.fault.act.changes_members()
     }
 
-    /// Returns the action, and the target it works on.
-    fn on<'a>(&'a mut self, cluster: &'a mut Cluster) -> (&'a mut dyn FaultAction, Target<'a>) {
+    /// Returns the action, and the context it works on.
+    fn on<'a>(
+        &'a mut self,
+        cluster: &'a mut Cluster,
+    ) -> (&'a mut dyn FaultAction, FaultContext<'a>) {
         let InForce { fault, action, evidence, .. } = self;
-        (&mut **action, Target { fault: fault.fault, cluster, evidence })
+        (&mut **action, FaultContext { fault: fault.fault, cluster, evidence })
     }
 }
 
@@ -162,7 +167,7 @@ impl Nemesis {
             Some(why) => Err(why),
         };
         match aimed {
-            Ok(aimed) => self.strike(cluster, &aimed).await,
+            Ok(aimed) => self.inject(cluster, &aimed).await,
             Err(why) => {
                 self.held_back.insert(fault.fault, (fault, why));
                 Ok(())
@@ -201,8 +206,8 @@ impl Nemesis {
     /// begins the first fault that was held back, if that is now allowed.
     pub async fn look(&mut self, cluster: &mut Cluster) -> Result<()> {
         for state in self.in_force.values_mut() {
-            let (action, target) = state.on(cluster);
-            action.poll(target).await?;
+            let (action, context) = state.on(cluster);
+            action.poll(context).await?;
         }
         while let Some(back) = self.watch.seen() {
             self.back(cluster, &back).await?;
@@ -220,12 +225,12 @@ impl Nemesis {
         }
         let Some(mut state) = self.in_force.remove(&fault) else { return Ok(()) };
         self.record(Kind::Invoke, "end", describe(&state.fault))?;
-        let (action, target) = state.on(cluster);
-        match action.heal(target).await? {
+        let (action, context) = state.on(cluster);
+        match action.heal(context).await? {
             Healed::Over => self.ended(&state),
             Healed::Started(nodes) => {
                 let recovery = match &state.fault.act {
-                    Act::Rollback(_) => Recovery::Reconnected,
+                    act if act.has(Tag::RestoresOldData) => Recovery::Reconnected,
                     act if act.moves_keys() => Recovery::CaughtUp,
                     _ => Recovery::Answers,
                 };
@@ -306,24 +311,24 @@ impl Nemesis {
         hindrance([], &answers.expect("the task that asks the nodes does not panic"))
     }
 
-    async fn strike(&mut self, cluster: &mut Cluster, fault: &PlannedFault) -> Result<()> {
-        let (action, evidence) = (fault::action(&fault.act), Evidence::default());
+    async fn inject(&mut self, cluster: &mut Cluster, fault: &PlannedFault) -> Result<()> {
+        let (action, evidence) = (fault.act.action(), Evidence::default());
         let mut state = InForce { fault: fault.clone(), action, evidence, started: Vec::new() };
-        let (action, target) = state.on(cluster);
-        let struck = action.inject(target).await;
+        let (action, context) = state.on(cluster);
+        let result = action.inject(context).await;
         let mut note = describe(fault);
         note.insert("evidence".to_owned(), json!(state.evidence.notes()));
         // Inserted even after an error, because a fault that was injected in part must be healed as
         // well.
         self.in_force.insert(fault.fault, state);
-        struck?;
+        result?;
         self.record(Kind::Info, "begin", note)
     }
 
     async fn back(&mut self, cluster: &mut Cluster, back: &Back) -> Result<()> {
         let Some(mut state) = self.behind.remove(&back.fault) else { return Ok(()) };
-        let (action, target) = state.on(cluster);
-        action.measure(target).await?;
+        let (action, context) = state.on(cluster);
+        action.measure(context).await?;
         state.evidence.note("ms until it answered", millis(back.answered));
         if let Some(took) = back.caught_up {
             state.evidence.note("ms until it had caught up", millis(took));

@@ -1,22 +1,17 @@
 //! Shows the progress of a run: phase, elapsed time, operations a second, and injected faults.
-//!
-//! On a terminal it is one line that is rewritten; elsewhere, such as in a CI log, a new line every
-//! few seconds and at each phase. It goes to standard error, so that standard output has only the
-//! verdict.
 
-use std::io::{IsTerminal, Write};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::run::recorder::{Recorder, RecorderError, Tally};
+use crate::run::status_line;
 
-/// Interval between updates on a terminal, and elsewhere.
-const REWRITE: Duration = Duration::from_millis(200);
-const REPEAT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// Interval between two lines in a log, which also gets one at each phase.
+const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Shows the progress of a run to the user.
 pub struct Progress {
-    terminal: bool,
     start: Instant,
     planned_faults: usize,
     state: Mutex<State>,
@@ -33,27 +28,21 @@ struct State {
 impl Progress {
     /// Creates the display for a run with `planned_faults` faults.
     pub fn new(planned_faults: usize) -> Arc<Progress> {
-        Arc::new(Progress {
-            terminal: std::io::stderr().is_terminal(),
-            start: Instant::now(),
-            planned_faults,
-            state: Mutex::default(),
-        })
+        Arc::new(Progress { start: Instant::now(), planned_faults, state: Mutex::default() })
     }
 
     /// Updates the line regularly, until the task is aborted.
     pub async fn show(self: Arc<Progress>) {
-        let pause = if self.terminal { REWRITE } else { REPEAT };
         loop {
-            tokio::time::sleep(pause).await;
-            self.write_line();
+            tokio::time::sleep(POLL_INTERVAL).await;
+            self.update(LOG_INTERVAL);
         }
     }
 
     /// Shows the begin of a phase.
     pub fn phase(&self, name: &str) {
         name.clone_into(&mut self.lock().phase);
-        self.write_line();
+        self.update(Duration::ZERO);
     }
 
     /// Counts an injected fault.
@@ -76,22 +65,16 @@ impl Progress {
     /// Prints a note for the user above the progress line.
     pub fn note(&self, text: &str) {
         let text = results::printable::for_log(text, false);
-        write(&format!("{}note: {text}\n", self.clear()));
+        status_line::print_above(&format!("note: {text}"));
     }
 
     /// Clears the progress line.
     pub fn done(&self) {
-        write(self.clear());
+        status_line::clear();
     }
 
-    fn write_line(&self) {
-        let line = self.lock().line(self.start, self.planned_faults);
-        let end = if self.terminal { "" } else { "\n" };
-        write(&format!("{}{line}{end}", self.clear()));
-    }
-
-    fn clear(&self) -> &'static str {
-        if self.terminal { "\r\x1b[2K" } else { "" }
+    fn update(&self, silence: Duration) {
+        status_line::update(silence, || self.lock().line(self.start, self.planned_faults));
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, State> {
@@ -102,11 +85,6 @@ impl Progress {
 /// Returns the number of operations that have ended, whatever the result.
 fn completed(tally: &Tally) -> u64 {
     tally.ok + tally.fail + tally.info
-}
-
-/// Writes to standard error. An error is ignored, because the run can continue without the display.
-fn write(text: &str) {
-    let _ = std::io::stderr().lock().write_all(text.as_bytes());
 }
 
 impl State {

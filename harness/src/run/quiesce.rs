@@ -1,8 +1,7 @@
 //! Waits until the replicas are at rest, by asking the nodes instead of sleeping for a fixed time.
 //!
-//! At rest means: every node answers; no node has hints to deliver, waits for late replies (which
-//! may lead to hints or repairs), believes another to be down, or has yet to catch up; and all
-//! members of a replica set have the same Merkle root. This must hold at two times, because a write
+//! At rest means: every node answers, none reports background work such as hints to deliver, and all
+//! replicas of a shard have the same digest. This must hold at two times, because a write
 //! that is being sent from one node to another is not visible to a single check. Only then are
 //! final reads conclusive. A cluster that never comes to rest is read too, but then the run is not
 //! `Valid`.
@@ -12,34 +11,22 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::catch_up::behind;
-use crate::cluster::control::BackgroundWork;
 use crate::cluster::probe::Probe;
+use crate::plan::targets::interface::ReplicaState;
 
 /// The state of one node, or why it did not answer.
-pub(crate) type Answer = Result<(BackgroundWork, Vec<(String, String)>), String>;
+pub(crate) type Answer = Result<ReplicaState, String>;
 
 /// Returns why the cluster is not at rest, or `None` if it is.
 pub(crate) fn unrest(answers: &BTreeMap<String, Answer>) -> Option<String> {
     let mut roots = BTreeMap::<&str, BTreeSet<&str>>::new();
     for (node, answer) in answers {
-        let (quiet, own) = match answer {
-            Ok(answer) => answer,
+        let digests = match answer {
+            Ok(ReplicaState { busy: None, digests, .. }) => digests,
+            Ok(ReplicaState { busy: Some(work), .. }) => return Some(format!("{node} {work}")),
             Err(why) => return Some(format!("{node} does not answer: {why}")),
         };
-        if quiet.hints_pending > 0 {
-            return Some(format!("{node} has {} hints to hand over", quiet.hints_pending));
-        }
-        if quiet.late_tasks > 0 {
-            return Some(format!("{node} waits for {} late answers", quiet.late_tasks));
-        }
-        if quiet.nodes_down > 0 {
-            return Some(format!("{node} believes {} nodes down", quiet.nodes_down));
-        }
-        if quiet.catching_up > 0 {
-            return Some(behind(node, quiet.catching_up));
-        }
-        for (set, root) in own {
+        for (set, root) in digests {
             roots.entry(set).or_default().insert(root);
         }
     }
@@ -79,18 +66,21 @@ pub(crate) async fn quiesce(
 }
 
 async fn ask(node: &Probe) -> Answer {
-    node.state(Duration::from_secs(1)).await.map_err(|error| format!("{error:#}"))
+    node.replica_state(Duration::from_secs(1)).await.map_err(|error| format!("{error:#}"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cluster::control::BackgroundWork;
 
-    type Said = (BackgroundWork, Vec<(String, String)>);
-
-    fn answer([hints_pending, late_tasks, nodes_down, catching_up]: [u64; 4], root: &str) -> Said {
+    fn answer(
+        [hints_pending, late_tasks, nodes_down, catching_up]: [u64; 4],
+        root: &str,
+    ) -> ReplicaState {
         let quiet = BackgroundWork { hints_pending, late_tasks, nodes_down, catching_up };
-        (quiet, vec![("set/n1,n2".to_owned(), root.to_owned())])
+        let digests = vec![("set/n1,n2".to_owned(), root.to_owned())];
+        ReplicaState { busy: quiet.pending(), digests, position: None }
     }
 
     fn of(answers: [Answer; 2]) -> BTreeMap<String, Answer> {

@@ -14,6 +14,7 @@ use tokio::time::{Instant, sleep};
 use super::quiesce::quiesce;
 use super::{Conductor, GLANCE};
 use crate::cluster::starvation::longest_wait;
+use crate::plan::targets::Capability;
 
 /// How long the replicas must be at rest before the final reads.
 const SETTLE: Duration = Duration::from_millis(500);
@@ -28,7 +29,7 @@ impl Conductor<'_> {
         }
         self.nemesis.abandon_changes(&mut self.cluster).await?;
         let start = Instant::now();
-        let has_compared = AtomicBool::new(!self.clients.are_programs());
+        let has_compared = AtomicBool::new(self.plan.suite.cluster.supports(Capability::Digests));
         let wait = async |this: &mut Self, limit| this.await_rest(limit, &has_compared).await;
         let unrest = self.within_phase(wait).await?;
         if let Some(why) = &unrest {
@@ -83,7 +84,7 @@ impl Conductor<'_> {
         if unrest.is_none() {
             unrest = quiesce(&self.cluster.probes(), patience, SETTLE).await.err();
         }
-        if unrest.is_none() && self.clients.are_programs() {
+        if unrest.is_none() && !self.plan.suite.cluster.supports(Capability::Digests) {
             let history = super::judge::read_history(&self.directory.history())?;
             let result = self.clients.await_equal_copies(&history, patience).await;
             has_compared.store(result == Ok(true), Ordering::Relaxed);

@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep};
 use workloads::{Completion, Connector, Invocation};
 
 use super::{Conductor, GLANCE};
+use crate::plan::targets::Capability;
 
 /// Keys of each workload that are read through each node, so that several sets of replicas take part.
 const KEYS: usize = 8;
@@ -20,7 +21,7 @@ const KEYS: usize = 8;
 impl Conductor<'_> {
     /// Reads some keys through each node, and records the first node that keeps refusing.
     pub(super) async fn probe_service(&self) -> Result<()> {
-        if self.plan.suite.cluster.definition().is_some_and(|it| it.client.needs_primary()) {
+        if !self.plan.suite.cluster.supports(Capability::ReplicaReads) {
             return self
                 .nemesis
                 .not_checked("whether every node serves clients again: only the primary does");
@@ -33,6 +34,7 @@ impl Conductor<'_> {
                 reads.filter(|it| it.key.starts_with(&prefix)).unique_by(|it| it.key.clone());
             let connector = self.clients.connector(&**workload);
             for (asked, (node, address)) in reads.take(KEYS).cartesian_product(self.members()) {
+                let asked = workload.restore(asked);
                 let deadline = Instant::now() + self.plan.suite.phases.quiesce;
                 while let Err(error) =
                     read(&*connector, address, &asked, self.clients.timeout).await

@@ -1,73 +1,145 @@
 //! Finds the first of several builds that shows a violation.
 //!
-//! The builds are in order. The first is known to be good, and the last to be bad. A build is bad
-//! if any of its runs is invalid. Each build is run several times, because a violation may show in
-//! only one run of ten.
+//! Each build is run several times, because a violation may show in only one run of ten. A build that is neither good
+//! nor bad is skipped, as by `git bisect skip`.
 
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
+use std::fmt;
+use std::ops::RangeInclusive;
+use std::path::Path;
 
 use anyhow::Result;
 use checker::Verdict;
+use itertools::{Itertools as _, iproduct};
 
-use crate::trials;
+use super::executor::{Executor, Exit};
+use super::subject::Subject;
+use super::{Kind, Seeds, kinds};
 
-/// How each build is tried.
-#[derive(Clone, Debug)]
-pub(crate) struct Bisect {
-    /// Arguments of each run, such as `run SUITE --seed 7`.
-    pub(crate) words: Vec<String>,
-    /// Number of runs, and how many of them at once.
-    pub(crate) times: (usize, usize),
-    /// Directory for runs, which is removed afterwards.
-    pub(crate) scratch: PathBuf,
+/// The results of the runs of one build.
+#[derive(Default)]
+pub(crate) struct BuildResult {
+    verdicts: Vec<Verdict>,
+    anomalies: BTreeSet<Kind>,
+    /// The error of each run that gave no verdict.
+    pub(crate) errors: Vec<anyhow::Error>,
 }
 
-impl Bisect {
-    /// Returns in how many runs `build` was invalid.
-    pub(crate) fn count(&self, build: &Path) -> Result<usize> {
-        let mut invalid = 0;
-        let done = trials::repeat(build, &self.words, &self.scratch, self.times, |outcome| {
-            invalid += usize::from(outcome.verdict == Verdict::Invalid);
-        });
-        let _ = std::fs::remove_dir_all(&self.scratch);
-        done.map(|()| invalid)
+impl BuildResult {
+    /// Runs `build` so many `times` with each seed, below `home`. Fails only if `executor` stops.
+    pub(crate) fn of(
+        build: &Subject,
+        seeds: Seeds,
+        times: u8,
+        executor: &Executor,
+        home: &Path,
+    ) -> Result<BuildResult> {
+        let mut result = BuildResult::default();
+        let jobs = iproduct!(1..=times, seeds.iter())
+            .map(|(time, seed)| build.job(seed, home.join(format!("seed-{seed}-{time}"))));
+        let work = |job: &_| Ok(executor.run(job).and_then(Exit::outcome));
+        executor.for_each(jobs, work, |_, outcome| {
+            match outcome {
+                Ok(outcome) => {
+                    result.verdicts.push(outcome.verdict);
+                    result.anomalies.extend(kinds(&outcome.findings));
+                }
+                Err(error) => result.errors.push(error),
+            }
+            Ok(())
+        })?;
+        Ok(result)
     }
-}
 
-/// Returns the index of the first bad one of `count` builds, by binary search. The last is known to
-/// be bad.
-///
-/// *Requires* that all builds after a bad one are bad.
-pub(crate) fn first_bad<E>(
-    count: usize,
-    mut is_bad: impl FnMut(usize) -> Result<bool, E>,
-) -> Result<usize, E> {
-    let (mut good, mut bad) = (0, count - 1);
-    while good < bad {
-        let middle = good + (bad - good) / 2;
-        if is_bad(middle)? {
-            bad = middle;
+    /// Returns `Invalid` if any run was, and `Valid` only if all runs completed and most were valid.
+    pub(crate) fn verdict(&self) -> Verdict {
+        if self.count(Verdict::Invalid) > 0 {
+            Verdict::Invalid
+        } else if self.errors.is_empty()
+            && self.count(Verdict::Valid) > self.count(Verdict::Unknown)
+        {
+            Verdict::Valid
         } else {
-            good = middle + 1;
+            Verdict::Unknown
         }
     }
-    Ok(bad)
+
+    fn count(&self, verdict: Verdict) -> usize {
+        self.verdicts.iter().filter(|it| **it == verdict).count()
+    }
+}
+
+impl fmt::Display for BuildResult {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let runs = self.verdicts.len() + self.errors.len();
+        write!(f, "invalid in {} of {runs} runs", self.count(Verdict::Invalid))?;
+        if let unknown @ 1.. = self.count(Verdict::Unknown) {
+            write!(f, ", unknown in {unknown}")?;
+        }
+        if let Some(error) = self.errors.first() {
+            write!(f, ", no verdict in {}\n  {error:#}", self.errors.len())?;
+        }
+        self.anomalies.iter().try_for_each(|kind| write!(f, "\n  {kind}"))
+    }
+}
+
+/// Returns the indices of the builds that may be the first bad one: a bad build, and the skipped ones before it.
+///
+/// *Requires* that build 0 is good, that build `bad` is bad, and that all builds after a bad one are bad.
+pub(crate) fn first_bad<E>(
+    mut bad: usize,
+    mut test: impl FnMut(usize) -> Result<Verdict, E>,
+) -> Result<RangeInclusive<usize>, E> {
+    let (mut good, mut untested) = (0, (1..bad).collect_vec());
+    while !untested.is_empty() {
+        let middle = untested.remove(untested.len() / 2);
+        match test(middle)? {
+            Verdict::Valid => good = middle,
+            Verdict::Invalid => bad = middle,
+            Verdict::Unknown => {}
+        }
+        untested.retain(|build| (good..bad).contains(build));
+    }
+    Ok(good + 1..=bad)
 }
 
 #[cfg(test)]
 mod tests {
+    use Verdict::{Invalid, Unknown, Valid};
+
     use super::*;
 
     #[test]
-    fn the_first_bad_one_is_found_with_few_questions() {
-        for first in 0..100 {
-            let mut asked = 0;
-            let found = first_bad(100, |place| {
-                asked += 1;
-                Ok::<_, ()>(place >= first)
+    fn the_first_bad_build_is_found_with_few_tests() {
+        for first in 1..=100 {
+            let mut tests = 0;
+            let found = first_bad(100, |build| {
+                tests += 1;
+                Ok::<_, ()>(if build >= first { Invalid } else { Valid })
             });
-            assert_eq!(found, Ok(first));
-            assert!(asked <= 7, "{asked} questions");
+            assert_eq!(found, Ok(first..=first));
+            assert!(tests <= 7, "{tests} tests");
         }
+    }
+
+    #[test]
+    fn a_skipped_build_is_a_candidate_unless_its_neighbours_rule_it_out() {
+        let search = |builds: [Verdict; 3]| first_bad(4, |build| Ok::<_, ()>(builds[build - 1]));
+        assert_eq!(search([Valid, Unknown, Invalid]), Ok(2..=3));
+        assert_eq!(search([Invalid, Unknown, Invalid]), Ok(1..=1));
+        assert_eq!(search([Valid, Unknown, Valid]), Ok(4..=4));
+        assert_eq!(search([Unknown; 3]), Ok(1..=4));
+    }
+
+    #[test]
+    fn a_good_build_completes_all_runs_and_most_are_valid() {
+        let verdict = |verdicts: &[Verdict], errors: usize| {
+            let errors = (0..errors).map(|_| anyhow::anyhow!("failed")).collect();
+            BuildResult { verdicts: verdicts.to_vec(), errors, ..BuildResult::default() }.verdict()
+        };
+        assert_eq!(verdict(&[Valid, Unknown, Valid], 0), Valid);
+        assert_eq!(verdict(&[Valid, Unknown], 0), Unknown);
+        assert_eq!(verdict(&[Valid, Valid], 1), Unknown);
+        assert_eq!(verdict(&[Valid, Valid, Invalid], 1), Invalid);
     }
 }

@@ -103,7 +103,7 @@ fn every_option_is_still_there() {
         let help = here.schism(&format!("{} --help", command.trim_start_matches("top")), 0).out;
         for option in options {
             assert!(
-                help.split([' ', ',', '\n']).contains(&option),
+                help.split([' ', ',', ']', '\n']).contains(&option),
                 "`schism {command}` has no {option}"
             );
         }

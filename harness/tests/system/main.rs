@@ -14,6 +14,7 @@ extern crate test_macro;
 mod built_in_targets;
 mod commands;
 mod compat;
+mod custom_workloads;
 mod docker;
 mod faults;
 mod hosts;
@@ -40,6 +41,9 @@ fn main() -> ExitCode {
     }
     if let Some(directory) = env::var_os(faults::disk::engine::WRITER) {
         faults::disk::engine::write_forever(directory.as_ref());
+    }
+    if env::var_os(faults::custom::AS_SCHISM).is_some() {
+        return faults::custom::main();
     }
     runner::main()
 }

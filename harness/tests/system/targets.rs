@@ -372,6 +372,18 @@ fn redis_is_invalid_despite_wait() {
 
 #[test]
 #[ignore = "slow tier"]
+fn compare_and_set_is_linearizable_on_etcd() {
+    assert_verdict("etcd", "etcd-cas", 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn compare_and_set_is_not_linearizable_on_redis_with_sentinel() {
+    assert_invalid_after_failover("redis-server", "redis-cas");
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn redis_cluster_is_invalid() {
     assert_invalid_after_failover("redis-server", "redis-cluster");
 }

@@ -1,7 +1,7 @@
 //! Selects the annotations of a batch on GitHub: one for the whole, and one for each of the first failed runs.
 
 use super::{Conclusion, Report, Run, Status};
-use crate::annotation::{Annotation, Severity};
+use crate::report::annotation::{Annotation, Severity};
 
 /// GitHub shows ten errors of a step, and drops the others without a word.
 const ANNOTATIONS_MAX: usize = 10;

@@ -10,9 +10,9 @@ use std::time::Duration;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 
 use super::{FAILURES_BYTES, NAME_CHARS, Report, Run, Status, Totals, abridged, fitting};
-use crate::junit::{JunitError, encode};
-use crate::plain::shorten;
-use crate::quantity::counted;
+use crate::report::junit::{JunitError, encode};
+use crate::text::plain::shorten;
+use crate::text::quantity::counted;
 
 /// The name of the test suite for the batch as a whole. No suite has it, because of the space.
 const WHOLE: &str = "schism batch";

@@ -4,7 +4,7 @@
 //! line each. Each ends with the command that repeats it.
 
 use super::{FAILURES_BYTES, Report, Run, fitting, left_out};
-use crate::markdown::{escape, fenced, fenced_as};
+use crate::report::markdown::{escape, fenced, fenced_as};
 
 /// Largest number of failed runs that are shown with their witnesses, and of those that get a line.
 const IN_FULL_MAX: usize = 10;

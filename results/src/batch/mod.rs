@@ -25,11 +25,11 @@ use serde::Serialize;
 pub use run::{Run, Status};
 pub use totals::Totals;
 
-use crate::directory::write_atomically;
-use crate::plain::shorten;
-use crate::quantity::{count, counted};
-use crate::render::RenderError;
-use crate::table::Table;
+use crate::report::render::RenderError;
+use crate::run::directory::write_atomically;
+use crate::text::plain::shorten;
+use crate::text::quantity::{count, counted};
+use crate::text::table::Table;
 
 /// Size of the failed runs in a file. With the most suites and remarks, a file stays below 1 MiB, the limit of a job
 /// summary on GitHub.

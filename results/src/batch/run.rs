@@ -6,10 +6,10 @@ use checker::{Finding, Verdict};
 use serde::{Deserialize, Serialize};
 
 use super::{MESSAGE_CHARS, NAME_CHARS};
-use crate::plain::{Style, shorten};
-use crate::summary::Summary;
-use crate::verdict_text::findings_text;
-use crate::{quantity, wording};
+use crate::report::verdict_text::findings_text;
+use crate::run::summary::Summary;
+use crate::text::plain::{Style, shorten};
+use crate::text::{quantity, wording};
 
 /// Largest number of characters of the findings and witnesses of a run.
 const DETAILS_CHARS: usize = 8_000;
@@ -162,6 +162,6 @@ impl Run {
         let repeat = format!("Repeat  {}", self.repeat);
         let lines = [Some(self.short_message()), details, files, output, Some(repeat)];
         let text = lines.into_iter().flatten().collect::<Vec<_>>().join("\n");
-        crate::plain::replace_control_characters(&text)
+        crate::text::plain::replace_control_characters(&text)
     }
 }

@@ -15,7 +15,7 @@
 use checker::Verdict;
 
 use super::{Conclusion, Report, left_out};
-use crate::plain::{Style, replace_control_characters};
+use crate::text::plain::{Style, replace_control_characters};
 
 /// Largest number of failed runs that are shown. Only the first has its witnesses.
 const FAILURES_MAX: usize = 10;

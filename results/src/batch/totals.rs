@@ -6,7 +6,7 @@ use itertools::Itertools as _;
 use serde::{Serialize, Serializer};
 
 use super::Status;
-use crate::quantity::{count, counted};
+use crate::text::quantity::{count, counted};
 
 /// Numbers of runs by status. In JSON it is a map with every status.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

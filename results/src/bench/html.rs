@@ -4,8 +4,8 @@ use askama::Template;
 
 use super::{Bench, Step};
 use crate::chart::{Axis, Curve, curves};
-use crate::percentiles::{Percentile, Percentiles};
-use crate::quantity::{latency, rate};
+use crate::latency::percentiles::{Percentile, Percentiles};
+use crate::text::quantity::{latency, rate};
 
 #[derive(Template)]
 #[template(path = "bench.html")]

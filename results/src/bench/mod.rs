@@ -17,12 +17,13 @@ use checker::Verdict;
 use serde::{Deserialize, Serialize};
 
 pub use self::recording::{Interval, Recording};
-use crate::directory::{RunDirectory, write_atomically};
-use crate::percentile_distribution::percentile_distribution;
-use crate::percentiles::{Latencies, Percentiles};
-use crate::render::{RenderError, json};
-use crate::run_info::RunInfo;
-use crate::{latency_log, load};
+use crate::latency::percentile_distribution::percentile_distribution;
+use crate::latency::percentiles::{Latencies, Percentiles};
+use crate::report::latency_log;
+use crate::report::render::{RenderError, json};
+use crate::run::directory::{RunDirectory, write_atomically};
+use crate::run::load;
+use crate::run::run_info::RunInfo;
 
 /// A step is saturated if less than this share of what was due was answered meanwhile, less a few operations that are
 /// always under way.

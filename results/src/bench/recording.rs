@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::Troubles;
-use crate::percentiles::Latencies;
+use crate::latency::percentiles::Latencies;
 
 /// The measurements of one step, without its warm-up.
 #[derive(Clone, Debug, Default)]

@@ -4,11 +4,11 @@ use checker::Verdict;
 use itertools::Itertools as _;
 
 use super::{Bench, Step};
-use crate::markdown::{escape, fenced};
-use crate::percentiles::{Percentile, Percentiles};
-use crate::plain::Style;
-use crate::quantity::{count, counted, latency, rate};
-use crate::table::Table;
+use crate::latency::percentiles::{Percentile, Percentiles};
+use crate::report::markdown::{escape, fenced};
+use crate::text::plain::Style;
+use crate::text::quantity::{count, counted, latency, rate};
+use crate::text::table::Table;
 
 const PERCENTILES: [&str; 5] = ["p50", "p90", "p99", "p99.9", "max"];
 

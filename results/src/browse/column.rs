@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 use super::run::{Figures, ListedRun};
-use crate::quantity;
+use crate::text::quantity;
 
 /// A column of the list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,8 +5,8 @@ use askama::Template;
 use super::column::Column;
 use super::query_of;
 use super::run::ListedRun;
-use crate::render::RenderError;
-use crate::table::Table;
+use crate::report::render::RenderError;
+use crate::text::table::Table;
 
 /// The difference of two runs, as texts.
 #[derive(Debug)]

@@ -3,8 +3,8 @@
 use askama::Template;
 
 use super::{directory_url, escaped};
-use crate::quantity;
-use crate::render::RenderError;
+use crate::report::render::RenderError;
+use crate::text::quantity;
 
 /// An entry of a directory. Directories are ordered before files.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -12,8 +12,8 @@ use super::column::Column;
 use super::query::Query;
 use super::run::ListedRun;
 use super::{directory_url, query_of};
-use crate::quantity;
-use crate::render::RenderError;
+use crate::report::render::RenderError;
+use crate::text::quantity;
 
 /// The number of runs on a page.
 const ON_A_PAGE: usize = 100;

@@ -3,7 +3,7 @@
 use checker::Verdict;
 use jiff::Timestamp;
 
-use crate::summary::{Counts, Summary};
+use crate::run::summary::{Counts, Summary};
 
 /// The verdict of a run, or why it has none. Ordered by how much attention it needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -5,9 +5,9 @@ use checker::FaultWindow;
 use super::frame::{BELOW, Frame, Run};
 use super::svg::{Anchor, Rect, Svg};
 use super::{LEFT, RIGHT, WIDTH};
-use crate::evidence::Evidence;
-use crate::quantity;
-use crate::windows::in_force;
+use crate::report::evidence::Evidence;
+use crate::run::windows::in_force;
+use crate::text::quantity;
 
 /// Space above the lanes, for the names of phases. The numbers of faults are in the bars.
 const ABOVE: f64 = 34.0;

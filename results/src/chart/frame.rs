@@ -17,7 +17,7 @@ use super::label_row::LabelRow;
 use super::scale::{Linear, label, nice};
 use super::svg::{Anchor, Rect, Svg};
 use super::{LEFT, RIGHT, WIDTH};
-use crate::windows::{Phase, in_force};
+use crate::run::windows::{Phase, in_force};
 
 /// Space above a plot, for the names of phases and the numbers of faults.
 pub(super) const ABOVE: f64 = 40.0;

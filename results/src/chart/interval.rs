@@ -10,10 +10,11 @@ use checker::{Function, Operation, Outcome};
 use super::frame::Run;
 use super::svg::{Anchor, Rect, Svg};
 use super::{LEFT, WIDTH};
-use crate::quantity;
-use crate::windows::in_force;
-use crate::witness::{Layout, Row};
-use crate::{transaction, wording};
+use crate::counterexample::transaction;
+use crate::counterexample::witness::{Layout, Row};
+use crate::run::windows::in_force;
+use crate::text::quantity;
+use crate::text::wording;
 
 const RIGHT_EDGE: f64 = WIDTH - 16.0;
 const TOP: f64 = 26.0;

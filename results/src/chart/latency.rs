@@ -5,8 +5,8 @@ use super::LEFT;
 use super::frame::{ABOVE, BELOW, Frame, Run, draw_grid};
 use super::scale::{Log, label};
 use super::svg::{Anchor, Svg, polyline};
-use crate::quantity;
-use crate::series::{BucketLatency, Series};
+use crate::run::series::{BucketLatency, Series};
+use crate::text::quantity;
 
 const HEIGHT: f64 = 220.0;
 type Pick = fn(BucketLatency) -> u64;

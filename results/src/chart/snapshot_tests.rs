@@ -4,9 +4,9 @@ use checker::{Anomaly, History};
 
 use super::frame::Run;
 use super::*;
-use crate::series::Series;
-use crate::windows;
-use crate::witness::Layout;
+use crate::counterexample::witness::Layout;
+use crate::run::series::Series;
+use crate::run::windows;
 
 /// A history with a stale read, a partition and three phases, one second long.
 const RECORDED: &str = include_str!("../../testdata/stale-read.invalid.jsonl");

@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 
 use super::WIDTH;
-use crate::plain::shorten;
-use crate::printable::is_unprintable;
+use crate::text::plain::shorten;
+use crate::text::printable::is_unprintable;
 
 /// Largest number of characters of a label, a tooltip or a description.
 const TEXT_CHARS: usize = 2_000;

@@ -4,8 +4,8 @@ use super::frame::{ABOVE, BELOW, Frame, Run, draw_grid, headroom};
 use super::scale::{Linear, label};
 use super::svg::{Anchor, Rect, Svg};
 use super::{LEFT, RIGHT, WIDTH};
-use crate::quantity;
-use crate::series::{Bucket, Series};
+use crate::run::series::{Bucket, Series};
+use crate::text::quantity;
 
 const HEIGHT: f64 = 200.0;
 const TICKS: usize = 5;

@@ -5,7 +5,7 @@ use itertools::Itertools as _;
 
 use super::{Bug, Exploration, Replays};
 use crate::Style;
-use crate::quantity::{count, counted, duration};
+use crate::text::quantity::{count, counted, duration};
 
 impl Exploration {
     /// Returns one line on how far it has got.

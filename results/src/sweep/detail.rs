@@ -4,8 +4,8 @@ use checker::Verdict;
 
 use super::{Cell, Expected, Promise, Staleness};
 use crate::chart::{Axis, Curve, curves};
-use crate::quantity::{self, percent};
-use crate::table::Table;
+use crate::text::quantity::{self, percent};
+use crate::text::table::Table;
 
 pub(super) struct Detail<'s> {
     pub(super) index: usize,

@@ -5,7 +5,8 @@
 use std::collections::BTreeSet;
 
 use super::{Cell, Promise, Service, Side, Sweep};
-use crate::quantity::percent;
+use crate::latency::quantiles::median;
+use crate::text::quantity::percent;
 
 /// A latency of so many times the lowest is drawn darkest.
 const SLOWEST: f64 = 300.0;
@@ -78,11 +79,7 @@ fn calm(cells: &[(usize, &Cell)], line: usize) -> [Option<u64>; 2] {
     let services = || cells.iter().filter_map(|(_, cell)| service(cell, Side::NoFault, line));
     let p50: Vec<u64> = services().filter_map(|it| it.latency_us.p50).collect();
     let p99: Vec<u64> = services().filter_map(|it| it.latency_us.p99).collect();
-    [p50, p99].map(|mut values| {
-        values.sort_unstable();
-        let upper = *values.get(values.len() / 2)?;
-        Some(upper.midpoint(values[(values.len() - 1) / 2]))
-    })
+    [p50, p99].map(|values| Some(median(values.into_iter().map(|it| it as f64))? as u64))
 }
 
 fn service(cell: &Cell, side: Side, line: usize) -> Option<&Service> {

@@ -5,7 +5,7 @@ use askama::Template;
 use super::Sweep;
 use super::detail::Detail;
 use super::heat_map::HeatMap;
-use crate::quantity;
+use crate::text::quantity;
 
 #[derive(Template)]
 #[template(path = "sweep.html")]

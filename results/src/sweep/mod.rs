@@ -24,9 +24,9 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 pub use self::samples::Samples;
-use crate::directory::write_atomically;
-use crate::percentiles::Percentiles;
-use crate::render::{RenderError, json};
+use crate::latency::percentiles::Percentiles;
+use crate::report::render::{RenderError, json};
+use crate::run::directory::write_atomically;
 
 /// The content of `sweep.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

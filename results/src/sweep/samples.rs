@@ -18,9 +18,11 @@ use checker::pbs::PartialQuorum;
 use checker::{Distribution, FaultWindow, Function, History};
 
 use super::{Clients, Service, Side, Staleness};
-use crate::measured::{due, latency};
-use crate::percentiles::Latencies;
-use crate::{load, transaction, windows, wording};
+use crate::counterexample::transaction;
+use crate::latency::percentiles::Latencies;
+use crate::run::measured::{due, latency};
+use crate::run::{load, windows};
+use crate::text::wording;
 
 /// Clients connect in the first third of the time without a fault, but for no more than so many nanoseconds.
 const CONNECTING: u64 = 2_000_000_000;

@@ -4,10 +4,10 @@ use checker::Verdict;
 use itertools::Itertools as _;
 
 use super::{Cell, Expected, Promise, Service, Side, Sweep};
-use crate::markdown::{escape, fenced};
-use crate::plain::Style;
-use crate::quantity::{self, latency, percent};
-use crate::table::Table;
+use crate::report::markdown::{escape, fenced};
+use crate::text::plain::Style;
+use crate::text::quantity::{self, latency, percent};
+use crate::text::table::Table;
 
 const MARKS: &str = "✓ kept, ~ kept in these runs but not guaranteed, ✗ broken, ! broken although theory \
                      guarantees it, ? undecided.";

@@ -14,7 +14,7 @@ use super::sample::Window;
 use super::tile::Tile;
 use super::witnesses::Roles;
 use crate::chart::kind_class;
-use crate::quantity;
+use crate::text::quantity;
 
 /// Rows of an event of the nemesis, and of the margins into which operations from outside the window reach.
 const TALL: usize = 2;

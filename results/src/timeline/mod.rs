@@ -25,10 +25,10 @@ pub use self::view::View;
 use self::grid::{Grid, Source};
 use self::sample::{BUDGET, Window};
 use self::witnesses::{Listed, Witnesses};
-use crate::plain::shorten;
-use crate::render::RenderError;
-use crate::summary::Counts;
-use crate::{quantity, wording};
+use crate::report::render::RenderError;
+use crate::run::summary::Counts;
+use crate::text::plain::shorten;
+use crate::text::{quantity, wording};
 
 /// The number of operations in a window that a reader asks for.
 const ON_REQUEST: usize = 500;
@@ -113,7 +113,7 @@ pub fn timeline(
         more_anomalies: &witnesses.more,
         parts: excerpt.parts(),
     };
-    Ok(crate::printable::lines(&page.render()?))
+    Ok(crate::text::printable::lines(&page.render()?))
 }
 
 /// Returns the window that begins at `start`, or the last one if no operation begins so late.

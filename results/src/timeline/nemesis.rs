@@ -3,7 +3,7 @@
 use checker::{FaultWindow, History, Value};
 
 use crate::chart::kind_class;
-use crate::plain::shorten;
+use crate::text::plain::shorten;
 
 /// Largest number of characters of a label.
 const LABEL_MAX: usize = 120;

@@ -2,7 +2,8 @@
 
 use checker::Operation;
 
-use crate::{transaction, wording};
+use crate::counterexample::transaction;
+use crate::text::wording;
 
 /// A part of a history. The default is what `timeline.html` shows.
 #[derive(Clone, Debug, Default, PartialEq)]

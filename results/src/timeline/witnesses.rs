@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use checker::{FaultWindow, Finding, Operation};
 
-use crate::anomalies::{ON_A_PAGE, Selection};
-use crate::witness::Layout;
-use crate::wording;
+use crate::counterexample::anomalies::{ON_A_PAGE, Selection};
+use crate::counterexample::witness::Layout;
+use crate::text::wording;
 
 /// The part of an operation in the first anomaly that has it in its witness.
 pub(super) struct Role {

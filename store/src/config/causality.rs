@@ -6,6 +6,7 @@
 //! lessons: { policy: siblings, n: 3, r: 2, w: 2, causality: server-vector, vector-limit: 10 }
 //! ```
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Keyspace, Policy};
@@ -15,7 +16,7 @@ use super::{Keyspace, Policy};
 const MAX_SIBLINGS: usize = 100;
 
 /// How a `siblings` keyspace tells a later write from a concurrent one.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Causality {
     /// By dots: a write supersedes the values that its client had read, and no others.

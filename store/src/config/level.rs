@@ -28,7 +28,7 @@ pub enum Level {
 }
 
 /// All levels that have a name.
-const NAMES: [(Level, &str); 7] = [
+pub(super) const NAMES: [(Level, &str); 7] = [
     (Level::One, "ONE"),
     (Level::Quorum, "QUORUM"),
     (Level::All, "ALL"),

@@ -52,7 +52,7 @@ impl Protocol {
             Speaks::Etcd => Protocol::Etcd(Reads::Linearizable),
             Speaks::EtcdSerializable => Protocol::Etcd(Reads::Serializable),
             Speaks::Postgres => Protocol::Postgres,
-            other => Protocol::Registers(other.connector(Datatype::Register)?),
+            other => Protocol::Registers(other.key_connector(Datatype::Register)?),
         })
     }
 

@@ -14,6 +14,8 @@ use super::messages::{
 const GREATER: i32 = 1;
 /// The target "revision of the last change" of a condition.
 const MOD_REVISION: i32 = 2;
+/// The target "value" of a condition.
+const VALUE: i32 = 3;
 
 /// A connection to one member. Clones share it.
 #[derive(Clone)]
@@ -138,6 +140,23 @@ impl EtcdClient {
             return Ok(());
         }
         Err(CallError::Garbled("a condition did not hold that always does".to_owned()))
+    }
+
+    /// Writes `to` if the key holds `from`, and returns whether it did.
+    pub(crate) async fn compare_and_set(
+        &mut self,
+        key: Bytes,
+        [from, to]: [Bytes; 2],
+    ) -> Result<bool, CallError> {
+        let holds =
+            Compare { target: VALUE, key: key.clone(), value: Some(from), ..Compare::default() };
+        let put = Request { kind: Some(RequestKind::Put(PutRequest { key, value: to })) };
+        let txn = TxnRequest { compare: vec![holds], success: vec![put] };
+        let answer: TxnResponse = self.0.call("/etcdserverpb.KV/Txn", &txn).await?;
+        answer
+            .header
+            .map(|_| answer.succeeded)
+            .ok_or_else(|| CallError::Garbled("no header".into()))
     }
 
     /// Deletes a key.

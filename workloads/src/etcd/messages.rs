@@ -62,7 +62,7 @@ pub(super) struct Compare {
     /// 0: equal, 1: greater.
     #[prost(int32, tag = "1")]
     pub(super) result: i32,
-    /// 0: `version` is compared, 2: `mod_revision`.
+    /// 0: `version` is compared, 2: `mod_revision`, 3: `value`, which a missing key never matches.
     #[prost(int32, tag = "2")]
     pub(super) target: i32,
     #[prost(bytes = "bytes", tag = "3")]
@@ -71,6 +71,8 @@ pub(super) struct Compare {
     pub(super) version: Option<i64>,
     #[prost(int64, optional, tag = "6")]
     pub(super) mod_revision: Option<i64>,
+    #[prost(bytes = "bytes", optional, tag = "7")]
+    pub(super) value: Option<Bytes>,
 }
 
 #[derive(Clone, PartialEq, Message)]

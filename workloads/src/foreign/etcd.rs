@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | `read` | range of one key | range of the keys below it |
 //! | `write`, `add` | put | put of `KEY/ELEMENT` |
+//! | `cas` | a transaction that compares the value | |
 //! | `delete` | delete | |
 //! | `read-replica` | as `read`, from the member's own copy | the same |
 
@@ -87,6 +88,10 @@ impl KeyClient {
     async fn ask(&mut self, invocation: &Invocation) -> Result<(Value, Option<String>), CallError> {
         let Invocation { f, key, value } = invocation;
         let name = Bytes::copy_from_slice(key.as_bytes());
+        if let Some(pair) = invocation.cas() {
+            let pair = pair.map(|it| it.to_string().into());
+            return Ok((invocation.cas_result(self.etcd.compare_and_set(name, pair).await?), None));
+        }
         match (f, value) {
             (Function::Read, _) => Ok((self.read(&name, self.reads).await?.0, None)),
             (Function::ReadReplica, _) => {

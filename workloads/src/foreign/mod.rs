@@ -1,7 +1,7 @@
 //! Clients for servers other than the bundled store.
 //!
 //! ```text
-//! Server (suite) + Datatype (workload) -connector-> Connector -connect-> Client
+//! Speaks (suite) + Operations (workload) -connector-> Connector -connect-> Client
 //! ```
 //!
 //! Each speaks the protocol of its server, and has a table of definite errors in `definite.rs`.
@@ -9,29 +9,26 @@
 
 pub mod command;
 mod definite;
+mod driver;
 mod etcd;
 mod nats;
 pub(crate) mod postgres;
 mod redis;
 mod redis_cluster;
-pub(crate) mod transactions;
+mod transactions;
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
-
-use crate::client::Connector;
-use crate::etcd::Reads;
-use crate::promise::Datatype;
 
 /// The first word of the error that tells checkers that a node has no replica of a key.
 const NOT_REPLICA: &str = "NOTREPLICA";
 
 /// The clients of a server: the protocol they speak, and what they wait for.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(
     rename_all = "kebab-case",
     expecting = "the name of a client, such as redis, or { command: [python3, client.py] }"
@@ -146,12 +143,6 @@ impl Speaks {
         )
     }
 
-    /// Whether these clients can run transactions over any keys. Those of Redis Cluster are limited
-    /// to one hash slot.
-    pub(crate) fn has_transactions(&self) -> bool {
-        !matches!(self, Speaks::Schism | Speaks::RedisCluster | Speaks::Nats)
-    }
-
     /// Returns an error unless a server accepts clients.
     pub async fn greet(&self, server: SocketAddr) -> std::io::Result<()> {
         match self {
@@ -176,36 +167,5 @@ impl Speaks {
             Speaks::Nats => nats::prepare(server, self.replicas(nodes)).await,
             _ => Ok(()),
         }
-    }
-
-    /// Returns the connector for keys that hold data of this type, or `None` if these clients
-    /// cannot work with it.
-    pub(crate) fn connector(&self, datatype: Datatype) -> Option<Arc<dyn Connector>> {
-        let has_sets = match datatype {
-            Datatype::Register => false,
-            Datatype::Set => true,
-            Datatype::Siblings | Datatype::Transactional => return None,
-        };
-        let etcd = |reads, conditions| -> Arc<dyn Connector> {
-            Arc::new(etcd::EtcdConnector { has_sets, reads, conditions })
-        };
-        Some(match self {
-            Speaks::Schism => return None,
-            Speaks::Redis => Arc::new(redis::RedisConnector { has_sets, waits: false }),
-            Speaks::RedisWait => Arc::new(redis::RedisConnector { has_sets, waits: true }),
-            Speaks::RedisCluster => Arc::new(redis_cluster::ClusterConnector { has_sets }),
-            Speaks::Nats if !has_sets => return None,
-            Speaks::Nats => Arc::new(nats::NatsConnector),
-            Speaks::Etcd => etcd(Reads::Linearizable, 0),
-            Speaks::EtcdSerializable => etcd(Reads::Serializable, 0),
-            Speaks::EtcdTransactions => etcd(Reads::Linearizable, etcd::CONDITIONS),
-            Speaks::Postgres => {
-                Arc::new(postgres::PostgresConnector { has_sets, is_impatient: false })
-            }
-            Speaks::PostgresImpatient => {
-                Arc::new(postgres::PostgresConnector { has_sets, is_impatient: true })
-            }
-            Speaks::Command(words) => Arc::new(command::CommandConnector { words: words.clone() }),
-        })
     }
 }

@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | `read` | `SELECT` of one row | `SELECT` of all elements |
 //! | `write`, `add` | `INSERT … ON CONFLICT` | the same |
+//! | `cas` | `UPDATE … WHERE value =` | |
 //! | `delete` | `DELETE` | |
 //! | `read-replica` | as `read`, of the server's own copy | the same |
 //!
@@ -157,6 +158,13 @@ impl PostgresClient {
         if !self.is_primary && *f != Function::ReadReplica {
             self.next = Next::Elsewhere;
             return Err(Lack::Unsent(REPLICA.to_owned()));
+        }
+        if let Some([from, to]) = &invocation.cas() {
+            let text = "UPDATE register SET value = $3 WHERE key = $1 AND value = $2 RETURNING 1";
+            let rows = self
+                .query(text, &[(key, Type::TEXT), (from, Type::INT8), (to, Type::INT8)], false)
+                .await?;
+            return Ok((invocation.cas_result(!rows.is_empty()), None));
         }
         let number = if let Value::Int(number) = value { *number } else { 0 };
         let table = if self.kind.has_sets { "element" } else { "register" };

@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | `read` | `GET` | `SMEMBERS` |
 //! | `write`, `add` | `SET` | `SADD` |
+//! | `cas` | `EVAL` | |
 //! | `delete` | `DEL` | |
 //! | `read-replica` | as `read`, of the node's own copy | the same |
 //!
@@ -32,6 +33,10 @@ pub(super) const REPLICA: &str = "READONLY it is a replica";
 pub(super) const UNCONFIRMED: &str = "no replica has confirmed the write";
 /// Errors of a server that will take no writes, or none of this key, for some time.
 pub(super) const ELSEWHERE: [&str; 4] = ["READONLY", "MOVED", "LOADING", "MASTERDOWN"];
+
+/// The write is its last command, so a definite error of either command is one of the script.
+const CAS_SCRIPT: &str = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end \
+    redis.call('SET', KEYS[1], ARGV[2]) return 1";
 
 /// Opens clients of Redis.
 pub(super) struct RedisConnector {
@@ -101,7 +106,14 @@ impl RedisClient {
             return Err(Trouble::Refused(REPLICA.to_owned()));
         }
         if invocation.f != Function::Read {
-            return carry_out(&mut self.connection, invocation, self.has_sets).await;
+            let answer = carry_out(&mut self.connection, invocation, self.has_sets).await?;
+            // A mismatch only reads, so a demoted primary answers it.
+            if answer.0 == Value::Bool(false)
+                && !is_primary(&self.connection.request(&["ROLE"]).await?)
+            {
+                return Err(Trouble::Refused(REPLICA.to_owned()));
+            }
+            return Ok(answer);
         }
         let requests = [read_request(&invocation.key, self.has_sets), vec!["ROLE".to_owned()]];
         let replies = self.connection.pipeline(&requests).await?;
@@ -138,6 +150,12 @@ pub(super) async fn carry_out(
     has_sets: bool,
 ) -> Result<Answer, Trouble> {
     let Invocation { f, key, value } = invocation;
+    if let Some([from, to]) = invocation.cas().map(|pair| pair.map(|it| it.to_string())) {
+        return match connection.request(&["EVAL", CAS_SCRIPT, "1", key, &from, &to]).await? {
+            Reply::Integer(count @ (0 | 1)) => Ok((invocation.cas_result(count == 1), None)),
+            other => Err(garbled(&other)),
+        };
+    }
     let number = if let Value::Int(number) = value { number.to_string() } else { String::new() };
     let reply = match (f, value) {
         (Function::Read | Function::ReadReplica, _) => {

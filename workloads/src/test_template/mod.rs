@@ -28,15 +28,18 @@ use std::sync::Arc;
 use checker::{Budget, Checker, Commands, Event, Function, History, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::runner::last_line;
 use self::runner::{Runners, Shared};
 use crate::antithesis::Assertions;
 use crate::client::Connector;
-use crate::foreign::Speaks;
 use crate::generator::{Generator, Invocation};
 use crate::options::OptionsError;
 use crate::promise::Datatype;
+use crate::registry::WorkloadOptions;
+use crate::variation::Variation;
 use crate::workload::Workload;
 
 /// The keyspace of the operations, of which each is the run of a program.
@@ -50,13 +53,14 @@ const ANYTIME: &str = "anytime_";
 const LAST: [&str; 2] = ["eventually_", "finally_"];
 
 /// Options of the `test-template` workload.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct TestTemplateOptions {
     /// The directory with the programs.
     pub directory: PathBuf,
     /// How long a program may take, in seconds.
     #[serde(default = "one_minute")]
+    #[schemars(range(min = 1, max = 86_400))]
     pub seconds: u64,
 }
 
@@ -116,6 +120,25 @@ fn programs(directory: &Path) -> io::Result<Vec<String>> {
     Ok(names)
 }
 
+impl WorkloadOptions for TestTemplateOptions {
+    const NAME: &str = "test-template";
+    const SUMMARY: &str =
+        "Programs of your own that test the servers and check the answers themselves.";
+    const EXAMPLE: &str = r#"{"directory": "template"}"#;
+
+    fn build(&self) -> Arc<dyn Workload> {
+        Arc::new(TestTemplate::new(self.clone()))
+    }
+
+    fn validate(&self) -> Result<(), OptionsError> {
+        TestTemplateOptions::validate(self)
+    }
+
+    fn vary(&mut self, variation: &mut Variation<'_>) {
+        variation.keeps_clients = true;
+    }
+}
+
 /// The `test-template` workload.
 pub(crate) struct TestTemplate(Arc<Shared>);
 
@@ -138,7 +161,7 @@ fn run_of(name: &str) -> Invocation {
 
 impl Workload for TestTemplate {
     fn name(&self) -> &'static str {
-        "test-template"
+        TestTemplateOptions::NAME
     }
 
     fn keyspace(&self) -> &str {
@@ -164,11 +187,7 @@ impl Workload for TestTemplate {
         Datatype::Register
     }
 
-    fn connector(&self) -> Arc<dyn Connector> {
-        Arc::new(Runners::new(&self.0, &[]))
-    }
-
-    fn connector_to(&self, _: &Speaks, nodes: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
+    fn own_connector(&self, nodes: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
         Some(Arc::new(Runners::new(&self.0, nodes)))
     }
 
@@ -209,10 +228,6 @@ impl Workload for TestTemplate {
 
     fn last(&self) -> Vec<Invocation> {
         LAST.iter().flat_map(|prefix| self.with_prefix(prefix)).collect()
-    }
-
-    fn final_reads(&self, _: &[String]) -> Vec<Invocation> {
-        Vec::new()
     }
 
     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {

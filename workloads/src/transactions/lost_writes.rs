@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 use checker::{Anomaly, Checker, Finding, History, Operation, Value, Verdict};
 
 use super::micro_op::{self, Action, MicroOp};
-use crate::promise::Promise;
 
 /// A step of a committed transaction.
 type Step<'h> = (&'h Operation, MicroOp);
@@ -28,7 +27,7 @@ struct Key<'h> {
 
 impl Checker for LostWrites {
     fn name(&self) -> &'static str {
-        Promise::LostWrites.name()
+        checker::Promise::LostWrites.name()
     }
 
     fn check(&self, history: &History) -> Finding {

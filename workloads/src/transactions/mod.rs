@@ -23,10 +23,8 @@ mod random;
 mod write_skew;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
-use std::sync::Arc;
 
-use checker::{Activity, Budget, Checker, History, Value};
+use checker::{Activity, Budget, Checker, Function, History, Value};
 use rand::rngs::ChaCha8Rng;
 
 pub(crate) use self::bank::{Accounts, Transfer};
@@ -35,9 +33,7 @@ pub use self::options::{
     AppendOptions, BankOptions, LongForkOptions, RwRegisterOptions, SqlIsolation, WriteSkewOptions,
 };
 pub use self::promise::TransactionPromise;
-use crate::client::Connector;
-use crate::foreign::Speaks;
-use crate::foreign::transactions::TransactionConnector;
+use crate::driver::ClientOptions;
 use crate::generator::{Generator, Invocation};
 use crate::promise::Datatype;
 use crate::workload::Workload;
@@ -82,11 +78,6 @@ impl Pattern {
 }
 
 impl TransactionWorkload {
-    fn connector_for(&self, server: &Speaks, replica_reads: bool) -> Arc<dyn Connector> {
-        let TransactionWorkload { pattern, isolation, .. } = *self;
-        Arc::new(TransactionConnector { server: server.clone(), pattern, isolation, replica_reads })
-    }
-
     fn promises(&self) -> Vec<TransactionPromise> {
         let level = TransactionPromise::of(self.isolation, self.replica_reads);
         self.promises.clone().unwrap_or_else(|| match self.pattern {
@@ -140,25 +131,27 @@ impl Workload for TransactionWorkload {
         Datatype::Transactional
     }
 
-    /// The bundled store has no transactions, so these clients never connect.
-    fn connector(&self) -> Arc<dyn Connector> {
-        self.connector_for(&Speaks::Schism, false)
+    fn operations(&self) -> Vec<Function> {
+        match self.pattern {
+            Pattern::Bank { .. } => vec![Function::Read, Function::Transfer],
+            _ => vec![Function::Txn],
+        }
     }
 
-    fn connector_to(&self, server: &Speaks, _: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
-        server.has_transactions().then(|| self.connector_for(server, self.replica_reads))
-    }
-
-    fn final_connector_to(&self, server: &Speaks, _: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
-        server.has_transactions().then(|| self.connector_for(server, true))
+    fn client_options(&self) -> ClientOptions {
+        let (has_lists, accounts) = (self.pattern.has_lists(), self.pattern.accounts());
+        let batches_reads = matches!(self.pattern, Pattern::LongFork { .. });
+        ClientOptions {
+            batches_reads,
+            isolation: self.isolation,
+            has_lists,
+            accounts,
+            ..ClientOptions::default()
+        }
     }
 
     fn reads_from_replicas(&self) -> bool {
         self.replica_reads
-    }
-
-    fn final_reads(&self, _: &[String]) -> Vec<Invocation> {
-        Vec::new()
     }
 
     fn final_transactions(&self, history: &History) -> Vec<Invocation> {

@@ -1,11 +1,15 @@
 //! The options of the workloads of transactions, with their defaults and limits.
 
+use std::sync::Arc;
+
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::micro_op::Action;
 use super::random::Mix;
 use super::{Accounts, Pattern, TransactionPromise, TransactionWorkload};
 use crate::options::{self, OptionsError};
+use crate::{Variation, Workload, WorkloadOptions};
 
 /// The most keys in one transaction. By default etcd takes 128 operations in one.
 const KEYS_MAX: u64 = 100;
@@ -13,7 +17,7 @@ const KEYS_MAX: u64 = 100;
 const AMOUNT_MAX: u64 = 1_000_000_000;
 
 /// An isolation level of SQL, which clients ask their server for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum SqlIsolation {
     /// Each statement sees what was committed before it began.
@@ -27,20 +31,20 @@ pub enum SqlIsolation {
 /// Defines the options of one workload: those that all have, and its own with their defaults.
 /// `serde(flatten)` would lose the position and the list of known names in the error for a misspelt option.
 macro_rules! workload_options {
-    ($options:ident, $name:literal, { $($(#[$doc:meta])* $field:ident: $type:ty = $default:expr,)* }) => {
+    ($options:ident, $name:literal, $summary:literal, { $($(#[$($attribute:tt)*])* $field:ident: $type:ty = $default:expr,)* }) => {
         #[doc = concat!("Options of the `", $name, "` workload.")]
-        #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+        #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
         #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
         pub struct $options {
             /// The keyspace of its database.
             pub keyspace: String,
-            $($(#[$doc])* pub $field: $type,)*
-            /// The isolation level that SQL clients ask for. `None`: the strongest of the server.
+            $($(#[$($attribute)*])* pub $field: $type,)*
+            /// The isolation level that SQL clients ask for. Absent: the strongest of the server.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub isolation: Option<SqlIsolation>,
             /// Whether clients of replicas stay there, and run read-only transactions.
             pub replica_reads: bool,
-            /// The promises to check. `None`: what follows from the other options.
+            /// The properties to check. Absent: what follows from the other options.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub checkers: Option<Vec<TransactionPromise>>,
         }
@@ -57,8 +61,28 @@ macro_rules! workload_options {
             }
         }
 
+        impl WorkloadOptions for $options {
+            const NAME: &str = $name;
+            const SUMMARY: &str = $summary;
+
+            fn build(&self) -> Arc<dyn Workload> {
+                Arc::new(self.workload())
+            }
+
+            fn validate(&self) -> Result<(), OptionsError> {
+                self.workload().validate()
+            }
+
+            fn vary(&mut self, variation: &mut Variation<'_>) {
+                self.vary_pattern(variation);
+                if let Some(checkers) = &mut self.checkers {
+                    checkers.retain(|it| !it.is_deadline());
+                }
+            }
+        }
+
         impl $options {
-            pub(crate) fn workload(&self) -> TransactionWorkload {
+            fn workload(&self) -> TransactionWorkload {
                 TransactionWorkload {
                     name: $name,
                     keyspace: self.keyspace.clone(),
@@ -74,15 +98,19 @@ macro_rules! workload_options {
 
 /// Defines the options of a workload of random transactions, whose writes are `$write`.
 macro_rules! random_options {
-    ($options:ident, $name:literal, $write:expr) => {
-        workload_options!($options, $name, {
+    ($options:ident, $name:literal, $write:expr, $summary:literal) => {
+        workload_options!($options, $name, $summary, {
             /// How many keys are in use at a time.
+            #[schemars(range(min = 1, max = 1_000_000))]
             keys: u64 = 8,
             /// Writes of a key before a new one replaces it.
+            #[schemars(range(min = 1, max = 1000))]
             writes_per_key: u64 = 32,
             /// The most steps in one transaction.
+            #[schemars(range(min = 1, max = KEYS_MAX))]
             max_length: u64 = 4,
             /// The share of reads among all steps, from 0 to 1.
+            #[schemars(range(min = 0, max = 1))]
             read_ratio: f64 = 0.5,
         });
 
@@ -91,47 +119,85 @@ macro_rules! random_options {
                 let $options { keys, writes_per_key, max_length, read_ratio, .. } = *self;
                 Pattern::Random(Mix { write: $write, keys, writes_per_key, max_length, read_ratio })
             }
+
+            fn vary_pattern(&mut self, variation: &mut Variation<'_>) {
+                self.keys = variation.one_of("keys of transactions", [2, 8, 40]);
+                self.max_length = variation.one_of("length of transactions", [2, 4, 10]);
+                self.read_ratio = variation.read_ratio();
+            }
         }
     };
 }
 
-random_options!(AppendOptions, "append", Action::Append);
-random_options!(RwRegisterOptions, "rw-register", Action::Write);
+random_options!(
+    AppendOptions,
+    "append",
+    Action::Append,
+    "Transactions that read lists and append to them."
+);
+random_options!(
+    RwRegisterOptions,
+    "rw-register",
+    Action::Write,
+    "Transactions that read and write registers."
+);
 
-workload_options!(LongForkOptions, "long-fork", {
+workload_options!(LongForkOptions, "long-fork", "Single writes, and reads that must agree on their order.", {
     /// How many of the latest keys a read takes.
+    #[schemars(range(min = 2, max = KEYS_MAX))]
     keys: u64 = 8,
     /// The share of reads among the transactions of a client that can write, from 0 to 1.
+    #[schemars(range(min = 0, max = 1))]
     read_ratio: f64 = 0.5,
 });
 
 impl LongForkOptions {
+    fn vary_pattern(&mut self, variation: &mut Variation<'_>) {
+        self.read_ratio = variation.read_ratio();
+    }
+
     fn pattern(&self) -> Pattern {
         Pattern::LongFork { keys: self.keys, read_ratio: self.read_ratio }
     }
 }
 
-workload_options!(WriteSkewOptions, "write-skew", {});
+workload_options!(
+    WriteSkewOptions,
+    "write-skew",
+    "Pairs of transactions that read the same two keys, and write one each.",
+    {}
+);
 
+#[expect(clippy::unused_self, reason = "the macro calls these alike for all options")]
 impl WriteSkewOptions {
-    #[expect(clippy::unused_self, reason = "the macro calls it alike for all options")]
+    fn vary_pattern(&mut self, _: &mut Variation<'_>) {}
+
     fn pattern(&self) -> Pattern {
         Pattern::WriteSkew
     }
 }
 
-workload_options!(BankOptions, "bank", {
+workload_options!(BankOptions, "bank", "Transfers between accounts, whose total must not change.", {
     /// The number of accounts.
+    #[schemars(range(min = 2, max = KEYS_MAX))]
     accounts: u32 = 8,
     /// The balance of each account at the start.
+    #[schemars(range(min = 1, max = AMOUNT_MAX))]
     initial_balance: u32 = 100,
     /// The largest amount of a transfer.
+    #[schemars(range(min = 1, max = AMOUNT_MAX))]
     max_transfer: u64 = 20,
     /// The share of reads among all operations, from 0 to 1.
+    #[schemars(range(min = 0, max = 1))]
     read_ratio: f64 = 0.5,
 });
 
 impl BankOptions {
+    fn vary_pattern(&mut self, variation: &mut Variation<'_>) {
+        self.accounts = variation.one_of("accounts", [2, 8, 40]);
+        self.read_ratio = variation.read_ratio();
+    }
+
     fn pattern(&self) -> Pattern {
         let BankOptions { accounts, initial_balance, max_transfer, read_ratio, .. } = *self;
         let accounts = Accounts { count: accounts.into(), initial_balance: initial_balance.into() };
@@ -145,15 +211,16 @@ impl TransactionWorkload {
         options::keyspace(&self.keyspace)?;
         self.pattern.validate()?;
         let Some(promises) = &self.promises else { return Ok(()) };
-        options::refuse_unless(!promises.is_empty(), "checkers", "one promise at least", "none")?;
         let is_bank = self.pattern.accounts().is_some();
-        let applies = |it: &TransactionPromise| {
-            it.is_deadline() || (*it == TransactionPromise::Bank) == is_bank
+        let applies = |it: &TransactionPromise| match it {
+            TransactionPromise::Bank | TransactionPromise::ConstantSum => is_bank,
+            TransactionPromise::Level(_) | TransactionPromise::LostWrites => !is_bank,
+            _ => true,
         };
-        let known: Vec<&str> = TransactionPromise::all().filter(applies).map(Into::into).collect();
-        let other = promises.iter().find(|it| !applies(it)).map_or("", |it| it.name());
-        let expected = format!("any of {}", known.join(", "));
-        options::refuse_unless(other.is_empty(), "checkers", &expected, other)
+        options::properties(
+            promises,
+            &TransactionPromise::all().filter(applies).collect::<Vec<_>>(),
+        )
     }
 }
 

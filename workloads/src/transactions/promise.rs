@@ -1,11 +1,11 @@
 //! The promises that a workload of transactions can be checked against, named like their checkers.
 
-use checker::{Bank, Budget, Checker, Isolation, Level, Liveness, Transactions, Uninterrupted};
+use checker::{Bank, Budget, Checker, Isolation, Level, Overdrafts, Promise as Property, Terms};
 use serde::{Deserialize, Serialize};
 
 use super::SqlIsolation;
 use super::lost_writes::LostWrites;
-use crate::promise::{OUTAGE_MAX, PROGRESS_WITHIN, Promise};
+use crate::promise;
 
 /// A promise about transactions. In YAML it has the name of its checker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,12 +15,16 @@ pub enum TransactionPromise {
     Level(Level),
     /// Every read of a bank sums to its total, and no balance is negative.
     Bank,
-    /// See [`Promise::Liveness`].
+    /// See [`Property::Liveness`].
     Liveness,
-    /// See [`Promise::Uninterrupted`].
+    /// See [`Property::Uninterrupted`].
     Uninterrupted,
     /// The final reads show every committed write.
     LostWrites,
+    /// Every read of a bank sums to its total.
+    ConstantSum,
+    /// See [`Property::Service`].
+    Service,
 }
 
 impl TransactionPromise {
@@ -31,6 +35,8 @@ impl TransactionPromise {
             Self::LostWrites,
             Self::Liveness,
             Self::Uninterrupted,
+            Self::ConstantSum,
+            Self::Service,
         ])
     }
 
@@ -47,31 +53,48 @@ impl TransactionPromise {
 
     /// Whether it promises answers within a time, and nothing about their content.
     pub fn is_deadline(self) -> bool {
-        matches!(self, Self::Liveness | Self::Uninterrupted)
+        Property::from(self).is_deadline()
     }
 
     /// Returns the promise's name in YAML.
     pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::Level(level) => level.name(),
-            Self::Bank => "bank",
-            Self::LostWrites => Promise::LostWrites.name(),
-            Self::Liveness => Promise::Liveness.name(),
-            Self::Uninterrupted => Promise::Uninterrupted.name(),
-        }
+        Property::from(self).name()
     }
 
     /// Returns its checker for `keyspace`. `total` is the sum of all balances of a bank.
     pub(super) fn judge(self, keyspace: &str, total: i64, budget: &Budget) -> Box<dyn Checker> {
+        let bank = Bank::new(keyspace).with_total(total);
+        let terms = Terms { budget: budget.clone(), ..Terms::default() };
         match self {
-            Self::Level(level) => {
-                Box::new(Transactions::new(keyspace, level).within(budget.clone()))
-            }
-            Self::Bank => Box::new(Bank::new(keyspace).with_total(total)),
+            Self::Bank => Box::new(bank),
+            Self::ConstantSum => Box::new(bank.where_overdrafts_are(Overdrafts::Allowed)),
             Self::LostWrites => Box::new(LostWrites { keyspace: keyspace.to_owned() }),
-            Self::Liveness => Box::new(Liveness::new(keyspace, PROGRESS_WITHIN)),
-            Self::Uninterrupted => Box::new(Uninterrupted::new(keyspace, OUTAGE_MAX)),
+            _ => promise::checker(self, keyspace, 0, &terms),
         }
+    }
+}
+
+impl From<TransactionPromise> for Property {
+    fn from(promise: TransactionPromise) -> Property {
+        match promise {
+            TransactionPromise::Level(level) => Property::Isolation(level),
+            TransactionPromise::Bank => Property::Bank,
+            TransactionPromise::ConstantSum => Property::ConstantSum,
+            TransactionPromise::LostWrites => Property::LostWrites,
+            TransactionPromise::Liveness => Property::Liveness,
+            TransactionPromise::Uninterrupted => Property::Uninterrupted,
+            TransactionPromise::Service => Property::Service,
+        }
+    }
+}
+
+impl schemars::JsonSchema for TransactionPromise {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "TransactionProperty".into()
+    }
+
+    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        promise::schema(&Self::all().collect::<Vec<_>>())
     }
 }
 
@@ -89,10 +112,15 @@ impl TryFrom<String> for TransactionPromise {
             return Err(nearest);
         }
         let level = name.parse().ok().map(Self::Level);
-        level.or_else(|| Self::all().find(|it| it.name() == name)).ok_or_else(|| {
-            let known: Vec<&str> = Self::all().map(Self::name).collect();
-            format!("no checker of transactions is called `{name}`; there are {}", known.join(", "))
-        })
+        level.or_else(|| promise::parse(&name, &Self::all().collect::<Vec<_>>()).ok()).ok_or_else(
+            || {
+                let known: Vec<&str> = Self::all().map(Self::name).collect();
+                format!(
+                    "no checker of transactions is called `{name}`; there are {}",
+                    known.join(", ")
+                )
+            },
+        )
     }
 }
 

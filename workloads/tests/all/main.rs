@@ -2,8 +2,12 @@
 
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
+mod cas_register;
 mod clients;
+mod custom;
 mod external;
 mod fake;
 mod generators;
+mod multiplexing;
+mod registry;
 mod transactions;

@@ -4,8 +4,9 @@ use proptest::prelude::*;
 use test_size::quick_or_full;
 
 use crate::format::history_importer::HistoryImporter;
-use crate::format::scan::Scan;
-use crate::format::{Format, Independent, Options};
+use crate::format::options::{Format, Options};
+use crate::format::text::scan::Scan;
+use crate::format::tuples::Independent;
 use crate::history::{History, HistoryError};
 
 fn read(text: &[u8], independent: Independent) -> Result<History, HistoryError> {

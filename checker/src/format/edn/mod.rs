@@ -1,35 +1,30 @@
 //! Parses histories in Jepsen's format: `history.edn`, with one map a line, or one vector of maps.
 //!
 //! ```text
-//! file -Source-> text, one part at a time -quick (fast path)-> HistoryImporter -> ledger
-//!                                         -Said (slow path)--> HistoryImporter
+//! file -Source-> text, one part at a time -quick (fast path)--> HistoryImporter -> ledger
+//!                                         -syntax (slow path)-> HistoryImporter
 //! ```
 
 #[cfg(test)]
 mod agreement;
-mod atom;
-mod event;
-mod form;
-mod lexer;
 mod quick;
 mod subhistory;
 mod write;
 
 use std::io::Read;
 
-pub(crate) use event::{Fields, Said, kind, kind_of, process, time, written};
-pub(crate) use form::Form;
-pub(crate) use lexer::Fault;
 pub use subhistory::write_subhistory;
 pub use write::{Keys, write_edn};
 
-use lexer::{Lexer, Shape, Token};
 use quick::Edn;
 
-use super::history_importer::HistoryImporter;
-use super::parts::{PART, Parts};
-use super::scan::Scan;
-use super::{Independent, Order};
+use crate::format::history_importer::HistoryImporter;
+use crate::format::options::Order;
+use crate::format::syntax::lexer::{self, Lexer, Shape, Token};
+use crate::format::syntax::{Fault, ParsedEvent};
+use crate::format::text::parts::{PART, Parts};
+use crate::format::text::scan::Scan;
+use crate::format::tuples::Independent;
 use crate::history::{History, HistoryError};
 
 /// Parses a history in EDN.
@@ -44,24 +39,6 @@ pub(crate) fn read(
     importer.finish()
 }
 
-/// Parses every form of `text`; `None` if it is not valid EDN.
-pub(crate) fn forms(text: &str) -> Option<Vec<Form<'_>>> {
-    let mut lexer = Lexer::new(text.as_bytes(), 0, true);
-    let mut forms = Vec::new();
-    while lexer.peek().ok()? != Token::End {
-        forms.push(Form::read(&mut lexer).ok()?);
-    }
-    Some(forms)
-}
-
-/// Parses the first form of `text` and returns it with the text that follows; `None` if there is no
-/// valid form.
-pub(crate) fn first_form(text: &str) -> Option<(Form<'_>, &str)> {
-    let mut lexer = Lexer::new(text.as_bytes(), 0, true);
-    let form = Form::read(&mut lexer).ok()?;
-    Some((form, text.get(lexer.at..)?.trim()))
-}
-
 /// A file, and the state of the bracket around its events.
 struct Source<R> {
     parts: Parts<R>,
@@ -72,7 +49,7 @@ struct Source<R> {
 /// The result of one step through the text.
 #[expect(clippy::large_enum_variant, reason = "nearly every step is an event, and none is stored")]
 enum Step<'t> {
-    Event(Said<'t>),
+    Event(ParsedEvent<'t>),
     Enter(u8),
     Leave,
     End,
@@ -120,10 +97,10 @@ impl<R: Read> Source<R> {
                         Step::End => return Ok(false),
                         Step::Enter(close) => self.inside = Some(close),
                         Step::Leave => self.inside = None,
-                        Step::Event(mut said) => {
+                        Step::Event(mut event) => {
                             parts.at = lexer.at;
-                            said.line = parts.place.line;
-                            return importer.take(said).map(|()| true);
+                            event.line = parts.place.line;
+                            return importer.take(event).map(|()| true);
                         }
                     }
                     parts.at = lexer.at;
@@ -175,8 +152,9 @@ fn step<'t>(lexer: &mut Lexer<'t>, inside: Option<u8>) -> Result<(usize, Step<'t
             }
             Token::Tag(_) => named = true,
             Token::Open(Shape::Map, _) => {
-                let said = Said::read(lexer, begin).map_err(|fault| lexer.cut_short(fault))?;
-                return Ok((begin, Step::Event(said)));
+                let event =
+                    ParsedEvent::read(lexer, begin).map_err(|fault| lexer.cut_short(fault))?;
+                return Ok((begin, Step::Event(event)));
             }
             Token::Open(Shape::List, close) if inside.is_none() && !named => {
                 return Ok((begin, Step::Enter(close)));

@@ -1,12 +1,12 @@
 //! Fast path for EDN: parses the common form of a client event directly from its bytes, without
 //! allocation.
 //!
-//! Invariant: the result is the same as that of [`Said`](super::Said), or `None`, and then that
+//! Invariant: the result is the same as that of [`ParsedEvent`](super::ParsedEvent), or `None`, and then that
 //! slow path parses the event. The property tests of `agreement` compare the two.
 
-use super::lexer::ends_atom;
 use crate::event::Kind;
-use crate::format::scan::Scan;
+use crate::format::syntax::lexer::ends_atom;
+use crate::format::text::scan::Scan;
 use crate::format::usual::{DEEPEST, FastEvent, Field, Member, Plain, Seen, Syntax};
 
 /// The names of the known fields; others are skipped.

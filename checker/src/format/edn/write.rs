@@ -11,8 +11,8 @@
 use std::io::{self, Write};
 
 use crate::event::{Event, FINAL, Function, Kind, Process, Value};
+use crate::histories::number::may_round;
 use crate::history::History;
-use crate::number::may_round;
 
 /// Where the key of an operation is written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use crate::event::{Kind, Process};
-use crate::format::edn::{Form, Said};
 use crate::format::history_importer::HistoryImporter;
+use crate::format::syntax::{Form, ParsedEvent};
 use crate::history::HistoryError;
 
 /// The client of an operation, with the times of its invocation and completion.
@@ -55,7 +55,7 @@ impl KeyOperations {
         for (line, (time, kind, number)) in (1..).zip(moments) {
             let deed = &self.0[number];
             let value = if kind == Kind::Invoke { &deed.argument } else { &deed.reply };
-            importer.take(Said {
+            importer.take(ParsedEvent {
                 line,
                 time: i64::try_from(time).ok(),
                 process: Process::Client(processes.at(number, deed.when.client, kind)),

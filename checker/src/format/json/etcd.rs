@@ -6,7 +6,7 @@
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use crate::format::edn::Form;
+use crate::format::syntax::Form;
 
 /// For values of this length or more, etcd's tests store only a hash.
 const HASHED: usize = 20;

@@ -3,8 +3,8 @@
 use serde::Deserialize;
 
 use super::form::{parse_exact, with_exact_numbers};
-use crate::format::edn;
-use crate::format::edn::{Fields, Form, Said};
+use crate::format::syntax;
+use crate::format::syntax::{Fields, Form, ParsedEvent};
 
 /// The fields of an event; unknown ones are ignored.
 #[derive(Deserialize)]
@@ -35,23 +35,26 @@ struct Raw<'t> {
 }
 
 /// Parses the object that begins on `line`. An error has its offset in the object, and a message.
-pub(in crate::format) fn said(text: &[u8], line: usize) -> Result<Said<'_>, (usize, String)> {
+pub(in crate::format) fn parse_event(
+    text: &[u8],
+    line: usize,
+) -> Result<ParsedEvent<'_>, (usize, String)> {
     match with_exact_numbers(text) {
-        Some(exact) => convert(parse_exact(text, Some(&exact))?, line).map(Said::into_owned),
+        Some(exact) => convert(parse_exact(text, Some(&exact))?, line).map(ParsedEvent::into_owned),
         None => convert(parse_exact(text, None)?, line),
     }
 }
 
-fn convert(raw: Raw<'_>, line: usize) -> Result<Said<'_>, (usize, String)> {
-    let fields = || -> Result<Said<'_>, edn::Fault> {
+fn convert(raw: Raw<'_>, line: usize) -> Result<ParsedEvent<'_>, (usize, String)> {
+    let fields = || -> Result<ParsedEvent<'_>, syntax::Fault> {
         let Raw { time, process, client, kind, f, key, value, node, version, error, is_final } =
             raw;
         let is_said = |form: &Form<'_>| *form != Form::Nil;
         let process = if is_said(&process) { process } else { client };
         let fields = Fields {
-            time: edn::time(&time, 0)?,
-            process: is_said(&process).then(|| edn::process(&process, 0)).transpose()?,
-            kind: is_said(&kind).then(|| edn::kind(&kind, 0)).transpose()?,
+            time: syntax::time(&time, 0)?,
+            process: is_said(&process).then(|| syntax::process(&process, 0)).transpose()?,
+            kind: is_said(&kind).then(|| syntax::kind(&kind, 0)).transpose()?,
             f,
             key,
             value,
@@ -64,7 +67,7 @@ fn convert(raw: Raw<'_>, line: usize) -> Result<Said<'_>, (usize, String)> {
     };
     // In EDN, names begin with a colon.
     let told =
-        |fault: edn::Fault| fault.message.unwrap_or_default().replace("without :", "without ");
-    let said = fields().map_err(|fault| (0, told(fault)))?;
-    Ok(Said { line, ..said })
+        |fault: syntax::Fault| fault.message.unwrap_or_default().replace("without :", "without ");
+    let event = fields().map_err(|fault| (0, told(fault)))?;
+    Ok(ParsedEvent { line, ..event })
 }

@@ -6,9 +6,9 @@ use std::fmt;
 use serde::de::{Deserialize, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
 use super::objects::string_length;
-use crate::format::NOT_UTF8;
-use crate::format::edn::Form;
-use crate::number::may_round;
+use crate::format::syntax::Form;
+use crate::format::text::limits::NOT_UTF8;
+use crate::histories::number::may_round;
 
 impl<'de: 't, 't> Deserialize<'de> for Form<'t> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Form<'t>, D::Error> {

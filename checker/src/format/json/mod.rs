@@ -17,17 +17,19 @@ mod event;
 mod form;
 mod objects;
 mod porcupine;
+pub(super) mod quick;
 mod spans;
 
 use std::io::Read;
 
-pub(super) use self::event::said;
+pub(super) use self::event::parse_event;
 use self::objects::Objects;
-use super::history_importer::HistoryImporter;
-use super::jsonl::quick::{self, Json};
-use super::scan::Scan;
-use super::{Independent, Order};
+use self::quick::Json;
 use crate::event::{Event, Function, Process, Value};
+use crate::format::history_importer::HistoryImporter;
+use crate::format::options::Order;
+use crate::format::text::scan::Scan;
+use crate::format::tuples::Independent;
 use crate::history::{History, HistoryError};
 
 /// The kind of objects in a file.
@@ -97,9 +99,9 @@ pub(super) fn read(
     loop {
         import_fast(&mut objects, &mut importer)?;
         let Some(line) = objects.next(&mut importer)? else { return importer.finish() };
-        let said = said(objects.text(), line);
-        let said = said.map_err(|(at, message)| objects.mistake(at, message))?;
-        importer.take(said)?;
+        let event = parse_event(objects.text(), line);
+        let event = event.map_err(|(at, message)| objects.mistake(at, message))?;
+        importer.take(event)?;
     }
 }
 

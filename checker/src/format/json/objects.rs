@@ -4,7 +4,7 @@
 use std::io::Read;
 
 use crate::format::history_importer::HistoryImporter;
-use crate::format::parts::Parts;
+use crate::format::text::parts::Parts;
 use crate::history::HistoryError;
 
 /// The objects of a file.

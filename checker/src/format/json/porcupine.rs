@@ -20,8 +20,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use super::deeds::{KeyOperations, When};
 use super::etcd::{Found, Operation, Put, Range, Results, Transaction};
 use super::form::mistake;
-use crate::format::edn::Form;
 use crate::format::history_importer::HistoryImporter;
+use crate::format::syntax::Form;
 use crate::history::HistoryError;
 
 /// The operations of a file.

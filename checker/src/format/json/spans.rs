@@ -14,10 +14,10 @@ use serde::Deserialize;
 
 use super::deeds::{KeyOperations, When};
 use super::form::{parse_exact, with_exact_numbers};
-use crate::format::edn::Form;
 use crate::format::history_importer::HistoryImporter;
+use crate::format::syntax::Form;
+use crate::histories::key_types::KeyTypes;
 use crate::history::HistoryError;
-use crate::key_types::KeyTypes;
 use crate::ledger::Words;
 
 /// The key of operations that name none.

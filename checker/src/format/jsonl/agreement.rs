@@ -4,10 +4,10 @@ use proptest::prelude::*;
 use test_size::quick_or_full;
 
 use super::block::{Parsed, event as event_of, is_blank};
-use super::quick::{Json, line as line_of};
 use crate::event::Event;
 use crate::format::event_interner::EventInterner;
-use crate::format::scan::Scan;
+use crate::format::json::quick::{Json, line as line_of};
+use crate::format::text::scan::Scan;
 use crate::history::{History, HistoryError};
 use crate::ledger::Words;
 
@@ -203,10 +203,10 @@ fn blocks_are_numbered_as_if_one_thread_had_read_them() {
     let mut whole = Parsed::default();
     whole.read(text.as_bytes(), true);
     let history = History::parse(text.as_bytes()).unwrap();
-    let (ledger, lines) = (history.ledger(), whole.said.len());
+    let (ledger, lines) = (history.ledger(), whole.events.len());
     assert_eq!(lines, ledger.entries().len());
-    for (said, entry) in whole.said.iter().zip(ledger.entries()) {
-        let super::block::Said::Client(line) = said else { panic!("expected a client") };
+    for (parsed, entry) in whole.events.iter().zip(ledger.entries()) {
+        let super::block::ParsedLine::Client(line) = parsed else { panic!("expected a client") };
         assert_eq!((line.key, line.value), (entry.key, entry.argument));
     }
 }

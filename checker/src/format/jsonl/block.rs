@@ -5,18 +5,19 @@
 
 use serde::Deserialize;
 
-use super::quick::{self, Json};
 use crate::event::{Event, Function, Kind, Process, Value};
 use crate::format::event_interner::EventInterner;
 use crate::format::history_importer::note;
-use crate::format::scan::Scan;
-use crate::format::{NOT_UTF8, json};
+use crate::format::json;
+use crate::format::json::quick::{self, Json};
+use crate::format::text::limits::NOT_UTF8;
+use crate::format::text::scan::Scan;
+use crate::histories::pairing::{Line, UNTIMED};
 use crate::history::HistoryError;
 use crate::ledger::Words;
-use crate::pairing::{Line, UNTIMED};
 
 /// A parsed line.
-pub(super) enum Said {
+pub(super) enum ParsedLine {
     Client(Line),
     Nemesis(Box<Event>),
 }
@@ -27,7 +28,7 @@ pub(super) struct Parsed {
     pub(super) words: Words,
     /// The functions that `f` of the lines refers to.
     pub(super) functions: Vec<Function>,
-    pub(super) said: Vec<Said>,
+    pub(super) events: Vec<ParsedLine>,
     /// For each empty line, how many events come before it.
     empty: Vec<u32>,
     /// The error on the line after the last event, if there is one.
@@ -62,10 +63,10 @@ impl Parsed {
     pub(super) fn read(&mut self, text: &[u8], is_strict: bool) {
         let mut interner = EventInterner::default();
         (self.words, self.mistake) = (Words::default(), None);
-        self.said.clear();
+        self.events.clear();
         self.empty.clear();
         // A typical line has at least eighty bytes. With shorter lines the table grows.
-        self.said.reserve(text.len() / 80);
+        self.events.reserve(text.len() / 80);
         let mut rest = text;
         while !rest.is_empty() && self.mistake.is_none() {
             rest = self.take(rest, &mut interner, is_strict);
@@ -80,7 +81,7 @@ impl Parsed {
 
     /// Whether the block has neither events nor an error.
     pub(super) fn is_empty(&self) -> bool {
-        self.said.is_empty() && self.mistake.is_none()
+        self.events.is_empty() && self.mistake.is_none()
     }
 
     /// Returns the line of the event at `index`, from one.
@@ -90,7 +91,7 @@ impl Parsed {
 
     /// Returns how many lines were parsed.
     pub(super) fn lines(&self) -> usize {
-        self.said.len() + self.empty.len()
+        self.events.len() + self.empty.len()
     }
 
     /// Parses the first line of `text` and returns the text after it.
@@ -104,15 +105,15 @@ impl Parsed {
         let mut scan = Scan::new(text);
         let usual = quick::line(&mut scan);
         if let Some(line) = usual.and_then(|usual| interner.line::<Json>(&usual, &mut self.words)) {
-            self.said.push(Said::Client(line));
+            self.events.push(ParsedLine::Client(line));
             return scan.rest();
         }
         let end = memchr::memchr(b'\n', text).map_or(text.len(), |at| at + 1);
         let (line, following) = text.split_at(end);
         let number = self.lines() + 1;
         match slow(number, line, &mut self.words, interner, is_strict) {
-            Ok(Some(said)) => self.said.push(said),
-            Ok(None) => self.empty.push(self.said.len() as u32),
+            Ok(Some(parsed)) => self.events.push(parsed),
+            Ok(None) => self.empty.push(self.events.len() as u32),
             Err(mut mistake) => {
                 mistake.is_cut &= following.iter().copied().all(is_blank);
                 self.mistake = Some(mistake);
@@ -135,7 +136,7 @@ fn slow(
     words: &mut Words,
     interner: &mut EventInterner,
     is_strict: bool,
-) -> Result<Option<Said>, Mistake> {
+) -> Result<Option<ParsedLine>, Mistake> {
     let is_whole = text.ends_with(b"\n");
     // An error after the end of the line would have no column.
     let blanks = text.iter().rev().take_while(|byte| is_blank(**byte)).count();
@@ -146,19 +147,19 @@ fn slow(
     let event = event(text, line);
     if !is_strict
         && needs_any_layout(&event, text)
-        && let Some(said) = in_any_layout(text, line, words, interner)
+        && let Some(parsed) = in_any_layout(text, line, words, interner)
     {
-        return Ok(Some(said));
+        return Ok(Some(parsed));
     }
     let event = event.map_err(|error| mistake(line, text, is_whole, &error))?;
     let Process::Client(process) = event.process else {
-        return Ok(Some(Said::Nemesis(Box::new(event))));
+        return Ok(Some(ParsedLine::Nemesis(Box::new(event))));
     };
     let order =
         |message: String| Mistake { error: HistoryError::Order { line, message }, is_cut: false };
     let many = || order("a block of lines has at most 65 536 functions".to_owned());
     let f = interner.function(event.f.name().as_bytes()).ok_or_else(many)?;
-    Line::of(process, &event, f, words).map(|line| Some(Said::Client(line))).map_err(order)
+    Line::of(process, &event, f, words).map(|line| Some(ParsedLine::Client(line))).map_err(order)
 }
 
 /// Whether a line has something that schism never writes: a map or a fraction as a value, or a
@@ -181,15 +182,15 @@ fn in_any_layout(
     line: usize,
     words: &mut Words,
     interner: &mut EventInterner,
-) -> Option<Said> {
-    let said = json::said(text, line).ok()?;
-    let time = said.time.and_then(|time| u64::try_from(time).ok());
+) -> Option<ParsedLine> {
+    let parsed = json::parse_event(text, line).ok()?;
+    let time = parsed.time.and_then(|time| u64::try_from(time).ok());
     let time = time.map_or(UNTIMED | line as u64, |time| time & !UNTIMED);
-    match said.process {
+    match parsed.process {
         Process::Client(process) => {
-            interner.any_line(process, &said, time, words).map(Said::Client)
+            interner.any_line(process, &parsed, time, words).map(ParsedLine::Client)
         }
-        Process::Nemesis => Some(Said::Nemesis(Box::new(note(said, time)))),
+        Process::Nemesis => Some(ParsedLine::Nemesis(Box::new(note(parsed, time)))),
     }
 }
 
@@ -230,7 +231,7 @@ fn mistake(line: usize, text: &[u8], is_whole: bool, error: &serde_json::Error) 
     }
     let (column, message) = match std::str::from_utf8(text) {
         Err(wrong) => (wrong.valid_up_to() + 1, NOT_UTF8.to_owned()),
-        Ok(said) if !said.trim_start().starts_with('{') => (1, not_an_event(said)),
+        Ok(text) if !text.trim_start().starts_with('{') => (1, not_an_event(text)),
         Ok(_) => (error.column().max(1), without_place(error)),
     };
     let is_cut = error.is_eof();

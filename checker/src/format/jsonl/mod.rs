@@ -10,22 +10,21 @@
 //! and at most three rounds in memory. Lines are paired in order, so the first error of the file is
 //! the one reported.
 //!
-//! [`quick`] is the fast path for common lines. All others are parsed by `serde_json`, which alone
+//! `json::quick` is the fast path for common lines. All others are parsed by `serde_json`, which alone
 //! defines what an event is and reports errors.
 
 #[cfg(test)]
 mod agreement;
 mod block;
-pub(super) mod quick;
 
 use std::io::Read;
 
-use self::block::{Parsed, Said};
-use super::blocks::Blocks;
-use super::history_importer::cut_short;
+use self::block::{Parsed, ParsedLine};
 use crate::event::Event;
+use crate::format::history_importer::cut_short;
+use crate::format::text::blocks::Blocks;
+use crate::histories::pairing::{Line, Pairing, UNTIMED};
 use crate::history::{History, HistoryError};
-use crate::pairing::{Line, Pairing, UNTIMED};
 
 /// How many blocks a thread parses in a round: enough that all threads finish at about the same
 /// time.
@@ -87,17 +86,17 @@ impl Joined {
             pairing.count_events();
         }
         let lines = block.lines();
-        let mut take = |said: Said| match said {
-            Said::Client(line) => {
+        let mut take = |parsed: ParsedLine| match parsed {
+            ParsedLine::Client(line) => {
                 let line = line.translated(&translation, &functions);
                 pairing.client(Line { time: below(begin, line.time), ..line })
             }
-            Said::Nemesis(event) => {
+            ParsedLine::Nemesis(event) => {
                 pairing.nemesis(Event { time: below(begin, event.time), ..*event })
             }
         };
-        let refused = block.said.drain(..).enumerate().find_map(|(index, said)| {
-            let message = take(said).err()?;
+        let refused = block.events.drain(..).enumerate().find_map(|(index, parsed)| {
+            let message = take(parsed).err()?;
             Some((index, message))
         });
         if let Some((index, message)) = refused {

@@ -6,13 +6,13 @@ use super::edges::in_order;
 use super::{Witness, bare_name, key_name, tell_cycle};
 use crate::event::Value;
 use crate::finding::{Anomaly, Dependency, DependencyKind};
+use crate::histories::prose::{count, enumerate};
 use crate::isolation::proof::{Fact, Ground, assumptions};
 use crate::isolation::refutation::Refutation;
 use crate::isolation::table::Table;
 use crate::isolation::versions::Basis;
 use crate::level::{Isolation, Level};
 use crate::operation::{Operation, Outcome};
-use crate::prose::{count, enumerate};
 
 /// How many cases are put into words.
 const CASES_SHOWN: usize = 12;

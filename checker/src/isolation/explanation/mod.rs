@@ -12,10 +12,10 @@ use super::graph::Link;
 use super::table::{Key, Table, Txn};
 use super::violation::Violation;
 use crate::finding::{Anomaly, Dependency};
+use crate::histories::prose::LabelledOperations;
+use crate::histories::prose::steps::{self, shown};
 use crate::ledger::Datum;
 use crate::operation::Operation;
-use crate::prose::LabelledOperations;
-use crate::prose::steps::{self, shown};
 
 /// The transactions of a witness, with their labels.
 struct Witness<'a> {

@@ -5,10 +5,10 @@
 
 use super::scope::Scope;
 use super::{Access, Key, Table, Txn, Unwritten, initial, unknown_writes};
+use crate::histories::prose::count;
 use crate::isolation::step::{Action, Step, StepParser};
 use crate::keyspace::Keyspace;
 use crate::ledger::{Entry, Ledger};
-use crate::prose::count;
 
 const KEYS_PER_BUFFER: usize = 64;
 const STEPS_PER_BUFFER: usize = 1 << 10;

@@ -12,8 +12,8 @@ use hashbrown::HashMap;
 use rayon::prelude::*;
 
 use super::{Access, Key, Table, Unwritten};
+use crate::histories::prose::steps::shown;
 use crate::ledger::Datum;
-use crate::prose::steps::shown;
 
 /// Sets the initial values of the registers of `table` that are not known to begin with the given one.
 pub(super) fn infer(table: &mut Table<'_>) {

@@ -4,10 +4,10 @@ use hashbrown::HashMap;
 
 use super::KeyId;
 use crate::event::Function;
+use crate::histories::prose::steps;
 use crate::isolation::step::StepParser;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Ledger, OfKey};
-use crate::prose::steps;
 
 /// The operations that matter to a check of transactions, by their numbers in the ledger.
 #[derive(Default)]

@@ -11,11 +11,11 @@ use hashbrown::HashSet;
 
 use super::writes::{Write, Writes};
 use super::{Basis, Succession, Version, Versions};
+use crate::histories::prose::steps::shown;
 use crate::isolation::misread::{Misread, MisreadKind};
 use crate::isolation::step::Action;
 use crate::isolation::table::{Access, Key, Table, Unwritten};
 use crate::ledger::Datum;
-use crate::prose::steps::shown;
 
 /// A read of the list.
 struct Read<'a> {

@@ -15,9 +15,9 @@ use smallvec::SmallVec;
 
 use super::misread::{Misread, MisreadKind};
 use super::table::{Access, Key, Table, Txn};
+use crate::histories::prose::steps::shown;
 use crate::ledger::Datum;
 use crate::level::ClientOrder;
-use crate::prose::steps::shown;
 
 /// One state of a key.
 #[derive(Clone, Debug)]

@@ -35,9 +35,8 @@ impl Figures {
 
     /// Returns the median of each figure separately, or `None` without any rounds.
     pub(crate) fn median(rounds: &[Figures]) -> Option<Figures> {
-        let of = |figure: fn(&Figures) -> Option<f64>| {
-            median(rounds.iter().filter_map(figure).collect())
-        };
+        let of =
+            |figure: fn(&Figures) -> Option<f64>| results::median(rounds.iter().filter_map(figure));
         Some(Figures {
             rate: of(|figures| Some(figures.rate))?,
             p50: of(|figures| Some(figures.p50))?,
@@ -47,14 +46,6 @@ impl Figures {
             client_micros: of(|figures| figures.client_micros),
         })
     }
-}
-
-/// Returns the median, which for an even count is the mean of the middle two.
-fn median(mut numbers: Vec<f64>) -> Option<f64> {
-    numbers.sort_by(f64::total_cmp);
-    let upper = numbers.get(numbers.len() / 2)?;
-    let lower = numbers[(numbers.len() - 1) / 2];
-    Some(f64::midpoint(lower, *upper))
 }
 
 #[cfg(test)]
@@ -76,14 +67,6 @@ impl Figures {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_median_is_in_the_middle() {
-        assert_eq!(median(vec![]), None);
-        assert_eq!(median(vec![3.0]), Some(3.0));
-        assert_eq!(median(vec![9.0, 1.0, 3.0]), Some(3.0));
-        assert_eq!(median(vec![4.0, 1.0, 9.0, 2.0]), Some(3.0));
-    }
 
     #[test]
     fn each_figure_has_a_median_of_its_own() {

@@ -6,22 +6,16 @@
 use std::net::SocketAddr;
 
 use anyhow::{Context, Result, bail, ensure};
-use bytes::{Bytes, BytesMut};
-use store::client::resp::{Reply, ReplyDecoder, encode_request};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
-use tokio_util::codec::Decoder as _;
+use bytes::Bytes;
+use store::client::resp::Reply;
+use workloads::RespStream;
 
 /// Timeout of `WAIT` in milliseconds. A write that reaches it has failed.
 const WAIT_MILLIS: &str = "10000";
-const READ_BYTES: usize = 16 << 10;
 
 /// A connection.
 pub(crate) struct RespClient {
-    stream: TcpStream,
-    decoder: ReplyDecoder,
-    request: BytesMut,
-    unread: BytesMut,
+    stream: RespStream,
     /// How many replicas must have a write. With 0, `WAIT` is not used.
     replicas: u8,
 }
@@ -30,67 +24,44 @@ impl RespClient {
     /// Connects. Each write waits for this number of replicas, as Redis counts them.
     pub(crate) async fn connect(address: SocketAddr, replicas: u8) -> Result<RespClient> {
         let failed = || format!("failed to connect to {address}");
-        let stream = TcpStream::connect(address).await.with_context(failed)?;
-        stream.set_nodelay(true).with_context(failed)?;
-        let (request, unread) = (BytesMut::new(), BytesMut::with_capacity(READ_BYTES));
-        Ok(RespClient { stream, decoder: ReplyDecoder::default(), request, unread, replicas })
+        let stream = RespStream::connect(address).await.with_context(failed)?;
+        Ok(RespClient { stream, replicas })
     }
 
     pub(crate) async fn get(&mut self, key: &Bytes) -> Result<Option<Bytes>> {
-        encode_request(&[b"GET", &key[..]], &mut self.request);
-        self.send().await?;
+        self.stream.queue(&[b"GET", &key[..]]);
         found(self.receive().await?)
     }
 
     pub(crate) async fn set(&mut self, key: &Bytes, value: &Bytes) -> Result<()> {
-        encode_request(&[b"SET", &key[..], value], &mut self.request);
+        self.stream.queue(&[b"SET", &key[..], value]);
         if self.replicas == 0 {
-            self.send().await?;
             return acknowledged(&self.receive().await?);
         }
         let replicas = self.replicas.to_string();
-        encode_request(&["WAIT", &replicas, WAIT_MILLIS], &mut self.request);
-        self.send().await?;
+        self.stream.queue(&["WAIT", &replicas, WAIT_MILLIS]);
         acknowledged(&self.receive().await?)?;
         replicated(&self.receive().await?, self.replicas)
     }
 
     /// Returns the reply to any request.
     pub(crate) async fn ask(&mut self, request: &[&str]) -> Result<Reply> {
-        encode_request(request, &mut self.request);
-        self.send().await?;
+        self.stream.queue(request);
         self.receive().await
     }
 
     pub(crate) async fn fill(&mut self, pairs: &[(Bytes, Bytes)]) -> Result<()> {
         for (key, value) in pairs {
-            encode_request(&[b"SET", &key[..], value], &mut self.request);
+            self.stream.queue(&[b"SET", &key[..], value]);
         }
-        self.send().await?;
         for _ in pairs {
             acknowledged(&self.receive().await?)?;
         }
         Ok(())
     }
 
-    async fn send(&mut self) -> Result<()> {
-        let sent = self.stream.write_all(&self.request).await;
-        self.request.clear();
-        sent.context("failed to send a request")
-    }
-
     async fn receive(&mut self) -> Result<Reply> {
-        loop {
-            if let Some(reply) = self.decoder.decode(&mut self.unread)? {
-                return Ok(reply);
-            }
-            self.unread.reserve(READ_BYTES);
-            let read = self.stream.read_buf(&mut self.unread).await;
-            ensure!(
-                read.context("failed to receive a reply")? > 0,
-                "the server closed the connection"
-            );
-        }
+        self.stream.reply().await.context("failed to receive a reply")
     }
 }
 

@@ -7,10 +7,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
 
-use super::new_directory;
 use super::output::Output;
 use crate::cli::{Failure, default_runs, text_file, without_repeated_causes};
-use crate::trials::batch::{Record, records};
+use crate::trials::batch::{Record, claim, records};
 
 const EXAMPLES: &str = "\
 If a suite and seed were run more than once, the worst verdict stands. Run directories stay where they are.
@@ -53,8 +52,8 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
             whole.unread.join("\n")
         )));
     }
-    let (directory, _lock) =
-        new_directory(arguments.results.as_deref(), &default_runs(), [].into_iter())?;
+    let (directory, _lock) = claim(arguments.results.as_deref(), &default_runs(), [].into_iter())
+        .map_err(Failure::usage)?;
     let report = whole.save(&directory).map_err(Failure::harness)?;
     report.runs.iter().for_each(|run| arguments.output.run_ended(run));
     arguments.output.conclude(&report, &directory)

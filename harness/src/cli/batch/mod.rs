@@ -1,46 +1,34 @@
 //! `schism run` with several suites or seeds, and `schism merge`: batches of runs with one set of reports.
 
-mod child;
 mod merge;
 mod output;
-mod progress;
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::path::PathBuf;
 
-use anyhow::{Context, anyhow};
+use anyhow::anyhow;
 use clap::Args;
+use results::batch::Status;
 
-pub(super) use self::child::{ChildArguments, child};
 pub(super) use self::merge::{MergeArguments, merge};
 use self::output::Output;
-use self::progress::Progress;
-use super::run::{RunArguments, command_name, seed};
-use super::{Failure, github, ground, print_error};
-use crate::plan::words::duration;
-use crate::trials::batch::{Batch, Keep, Member, Seeds, Selection, Shard, claim};
-use crate::trials::home;
-
-/// The time that a stopped run has to stop its nodes and write its reports, besides the time budget of its checkers.
-const GRACE: Duration = Duration::from_secs(30);
+use super::execution::Execution;
+use super::input::seed;
+use super::run_options::RunOptions;
+use super::{Failure, command_name, github, ground, print_error};
+use crate::trials::Seeds;
+use crate::trials::batch::{Batch, Event, Keep, Member, Selection, Shard, claim};
 
 /// The options of `schism run` that make a batch.
 #[derive(Debug, Default, PartialEq, Args)]
 #[command(next_help_heading = "Batches (several suites, or any of these options)")]
 pub(super) struct BatchArguments {
-    /// Run each suite with these seeds: a range such as 101..120, both ends included, or a count such as 20 for 1..20
-    #[arg(long, value_name = "SEEDS", conflicts_with = "seed")]
-    seeds: Option<Seeds>,
-    /// Runs at the same time [default: as many as the machine bears]
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..))]
-    jobs: Option<u16>,
+    #[command(flatten)]
+    execution: Execution,
     /// Do only this part of the runs, such as 2/4; `schism merge` joins the parts
     #[arg(long, value_name = "M/N")]
     shard: Option<Shard>,
-    /// Stop after this time; runs under way judge what they have recorded. Runs left undone give exit code 2
-    #[arg(long, value_name = "DURATION", value_parser = duration)]
-    time_limit: Option<Duration>,
     /// Stop at the first run that is invalid, or in which the harness fails
     #[arg(long)]
     fail_fast: bool,
@@ -56,43 +44,57 @@ pub(super) struct BatchArguments {
 }
 
 /// Runs a batch, and prints its result.
-pub(super) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
-    let options = &arguments.batch;
+pub(super) fn run(arguments: &RunOptions, options: &BatchArguments) -> Result<u8, Failure> {
     let suites = members(arguments)?;
-    let selection = selection(arguments, &suites)?;
-    let program = std::env::current_exe().context("failed to find this program");
-    let program = program.map_err(Failure::harness)?;
+    let selection = selection(arguments, options, &suites)?;
     let names = suites.keys().map(String::as_str);
-    let (directory, _lock) = new_directory(options.results.as_deref(), &arguments.runs, names)?;
-    for Member { suite, .. } in suites.values() {
+    let (directory, _lock) =
+        claim(options.results.as_deref(), &arguments.runs, names).map_err(Failure::usage)?;
+    let mut executor = options.execution.graceful_executor(arguments.tier, arguments.judge)?;
+    for Member { suite, .. } in suites.values().filter(|it| !it.suite.cluster.hosts.is_empty()) {
         ground::announce(suite, suite.may_cut_links());
+        // A host carries one node at a time.
+        executor.jobs = Some(1);
     }
-    let batch = Batch {
-        suites,
-        selection,
-        directory,
-        jobs: options.jobs.map(usize::from),
-        time_limit: options.time_limit,
-        grace: arguments.judge.time_budget().saturating_add(GRACE),
-        fail_fast: options.fail_fast,
-        keep: options.keep.unwrap_or_default(),
-        program,
-        words: shared_options(arguments).split_whitespace().map(str::to_owned).collect(),
-    };
-    let (output, mut progress) = (options.output.unwrap_or_default(), Progress::new(&batch));
-    let report = batch.carry_out(&mut |event| {
-        progress.show(&event);
+    let (fail_fast, keep) = (options.fail_fast, options.keep.unwrap_or_default());
+    let batch = Batch { suites, selection, directory, executor, fail_fast, keep };
+    let (output, ended) = (options.output.unwrap_or_default(), Cell::new(0));
+    let report = batch.execute(&|event| {
+        print_progress(&batch, &event, &ended);
         output.event(&batch, &event);
     });
-    progress.clear();
     output.conclude(&report.map_err(Failure::harness)?, &batch.directory)
 }
 
+/// Prints what the batch will do, and then a line for each run that ends.
+fn print_progress(batch: &Batch, event: &Event<'_>, ended: &Cell<usize>) {
+    let Selection { suites, seeds, shard } = &batch.selection;
+    match *event {
+        Event::Started(runs) => {
+            let shard =
+                if *shard == Shard::WHOLE { String::new() } else { format!(" in shard {shard}") };
+            print_error(&format!("suites   {}\nseeds    {seeds}", itertools::join(suites, ", ")));
+            print_error(&format!("runs     {runs}{shard}\nresults  {}", batch.directory.display()));
+        }
+        Event::RunStarted(_) => {}
+        Event::RunEnded(run) => {
+            ended.update(|count| count + 1);
+            let planned = batch.selection.runs().count().to_string();
+            let width = planned.len();
+            print_error(&format!("[{:>width$}/{planned}] {}", ended.get(), run.line()));
+            if run.status != Status::Valid {
+                run.account(false).lines().for_each(|line| print_error(&format!("    {line}")));
+            }
+        }
+    }
+}
+
 fn selection(
-    arguments: &RunArguments,
+    arguments: &RunOptions,
+    options: &BatchArguments,
     suites: &BTreeMap<String, Member>,
 ) -> Result<Selection, Failure> {
-    let BatchArguments { seeds, shard, .. } = arguments.batch;
+    let (seeds, shard) = (options.execution.seeds, options.shard);
     if arguments.plan_only {
         return Err(Failure::usage(anyhow!(
             "--plan-only takes one suite, and no option of a batch"
@@ -113,7 +115,7 @@ fn selection(
 }
 
 /// Loads all suites. Prints every mistake but the last, which it returns.
-fn members(arguments: &RunArguments) -> Result<BTreeMap<String, Member>, Failure> {
+fn members(arguments: &RunOptions) -> Result<BTreeMap<String, Member>, Failure> {
     let (mut members, mut sources) = (BTreeMap::<String, Member>::new(), BTreeMap::new());
     let mut failures = Vec::new();
     for source in &arguments.suites {
@@ -140,30 +142,12 @@ fn members(arguments: &RunArguments) -> Result<BTreeMap<String, Member>, Failure
     last.map_or(Ok(members), Err)
 }
 
-fn member(source: &str, arguments: &RunArguments) -> Result<Member, Failure> {
+fn member(source: &str, arguments: &RunOptions) -> Result<Member, Failure> {
     let suite = arguments.load(source)?;
     ground::check(&suite, arguments.tier)?;
     let quoted = results::shell_word(source);
     let healthy = if arguments.healthy { " --healthy" } else { "" };
-    let command = format!("{} run {quoted}{healthy}{}", command_name(), shared_options(arguments));
+    let (tier, judge) = (arguments.tier.words(), arguments.judge.words());
+    let command = format!("{} run {quoted}{healthy}{tier}{judge}", command_name());
     Ok(Member { suite, file: github::suite_file(source), command })
-}
-
-/// Returns the options that every run gets, each after a space.
-fn shared_options(arguments: &RunArguments) -> String {
-    format!("{}{}", arguments.tier.words(), arguments.judge.words())
-}
-
-/// Claims the directory that was `named`, or a new one below `runs`. Returns it with its lock.
-fn new_directory<'s>(
-    named: Option<&Path>,
-    runs: &Path,
-    suites: impl Iterator<Item = &'s str>,
-) -> Result<(PathBuf, std::fs::File), Failure> {
-    let directory = named.map_or_else(|| home(&runs.join("batch")), Path::to_owned);
-    let lock = claim(&directory, suites).map_err(Failure::usage)?;
-    if named.is_none() {
-        results::mark_as_latest(&directory).map_err(Failure::usage)?;
-    }
-    Ok((directory, lock))
 }

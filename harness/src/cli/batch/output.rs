@@ -56,7 +56,6 @@ impl Output {
                 self.line(&Line::RunStarted { suite: &run.suite, seed: run.seed });
             }
             Event::RunEnded(run) => self.run_ended(run),
-            Event::Stopping(_) | Event::Tick => {}
         }
     }
 

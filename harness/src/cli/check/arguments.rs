@@ -14,6 +14,7 @@ use super::names::{FormatName, Tuples, models, promises};
 /// Arguments of `schism check`
 #[derive(Debug, Args)]
 #[command(after_help = CHECK_EXAMPLES)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags of the command line")]
 pub(crate) struct CheckArguments {
     /// Histories: JSON, EDN or logs of Jepsen, compressed or not; `-` for standard input; or the directory of a run of
     /// schism, Jepsen or etcd's robustness tests
@@ -33,10 +34,13 @@ pub(crate) struct CheckArguments {
     /// A failed compare-and-set proves that the register held another value; by default it proves nothing
     #[arg(long)]
     pub(super) failed_cas_observes: bool,
-    /// Sum of all balances of a bank; if omitted, the one that most reads have
+    /// Execute the checker commands of a run directory that you trust
+    #[arg(long, conflicts_with_all = ["promises", "verify"])]
+    pub(super) run_checkers: bool,
+    /// Sum of a bank's balances; if omitted, that of most reads
     #[arg(long, value_name = "AMOUNT", conflicts_with = "verify", allow_negative_numbers = true)]
     total: Option<Amount>,
-    /// Accounts of a bank: their number, such as 8 for 0 to 7, or their names, such as a,b,c
+    /// A bank's accounts: a count (8 for 0 to 7), or names (a,b,c)
     #[arg(long, value_parser = accounts, conflicts_with = "verify")]
     accounts: Option<BTreeSet<String>>,
     /// Quorums of the store, such as 3/1/2, to print the expected staleness beside the measured one
@@ -48,14 +52,14 @@ pub(crate) struct CheckArguments {
     /// Whether values are `[key value]` tuples, as written by jepsen.independent: yes, no or auto
     #[arg(long, value_enum, default_value_t = Tuples::Auto, hide_possible_values = true)]
     pub(super) tuples: Tuples,
-    /// Print a JSON array with the path, verdict and findings of each history
+    /// Print a JSON array with each history's path, verdict and findings
     #[arg(long)]
     pub(super) json: bool,
     /// Write a certificate that proves the verdict on one promise (-p; if omitted, linearizability, or for
     /// transactions strict-serializable), for --verify
     #[arg(long, value_name = "FILE")]
     pub(super) certificate: Option<PathBuf>,
-    /// Verify this certificate against the history, instead of judging the history
+    /// Verify this certificate against the history, and do nothing else
     #[arg(long, value_name = "CERTIFICATE", conflicts_with_all = [
         "certificate", "promises", "json", "model", "initial", "failed_cas_observes", "export", "pictures", "stats",
         "time_budget",
@@ -86,12 +90,16 @@ Promises:
   sessions         read your writes, monotonic reads, monotonic writes, writes follow reads
   set              acknowledged elements stay in the set (Jepsen's set-full)
   eventual         final reads return every acknowledged add to a counter or a set
+  stale-reads      a read returns what was acknowledged before it began, or something newer
+  false-siblings   values that are returned together were written concurrently
   lost-writes      acknowledged writes are still there at the end (needs replica reads)
   resurrection     deleted values do not come back
   convergence      all replicas are equal at the end (needs replica reads)
   staleness        measures how many versions and milliseconds reads were behind
   service          measures operations per second under each fault, and the longest outage
   liveness         operations are answered again within 5 s after the last fault has healed
+  uninterrupted    clients are never without an answer for longer than 2 s
+  majority-availability, total-availability: in a partition only the majority answers, or all do
   bank             transfers keep the total and overdraw no account; constant-sum may overdraw
 
 Promises about transactions, and the anomalies that each forbids besides those above it:

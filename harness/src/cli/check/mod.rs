@@ -75,6 +75,9 @@ impl JudgeArguments {
 pub(crate) struct ReportArguments {
     /// Run directory
     directory: PathBuf,
+    /// Execute the checker commands that the run's plan names; only for a run directory that you trust
+    #[arg(long)]
+    run_checkers: bool,
     #[command(flatten)]
     judge: JudgeArguments,
 }
@@ -225,7 +228,15 @@ fn findings(
         return Ok(findings);
     }
     if let Some(directory) = run {
-        let plan = super::run::read_plan(&directory.plan())?;
+        let plan = super::input::read_plan(&directory.plan())?;
+        if arguments.run_checkers {
+            return Ok(judge::check_with_commands(
+                &plan,
+                history,
+                &directory.history(),
+                &terms.budget,
+            ));
+        }
         return Ok(judge::judge_run(&plan, history, &terms.budget));
     }
     let checkers = checker::for_history(history, terms);
@@ -246,6 +257,10 @@ fn keep(
         exporting::export(history, path).map_err(Failure::usage)?;
     }
     if let Some(path) = &arguments.certificate {
+        if findings.iter().any(Finding::uses_custom_model) {
+            let error = anyhow::anyhow!("no certificate exists for a run with a custom model");
+            return Err(Failure::usage(error));
+        }
         let promise = arguments.certified().map_err(Failure::usage)?;
         let promise = promise.unwrap_or_else(|| checker::usual_promise(history));
         keeping::certify(history, promise.applied_to(history), terms, path)
@@ -282,7 +297,13 @@ fn peak_memory() -> Option<u64> {
 /// Judges a finished run again, and rewrites its reports.
 pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
     let directory = RunDirectory::open(&arguments.directory).map_err(Failure::usage)?;
-    let plan = super::run::read_plan(&directory.plan())?;
+    let plan = super::input::read_plan(&directory.plan())?;
+    if let Some(command) = judge::commands(&plan).first().filter(|_| !arguments.run_checkers) {
+        let command = one_line(&command.to_string(), MESSAGE_CHARS);
+        return Err(Failure::usage(anyhow::anyhow!(
+            "this run is checked by the command {command}; add --run-checkers if you trust it"
+        )));
+    }
     let info = results::load_info(&directory)
         .with_context(|| {
             let path = arguments.directory.display();
@@ -294,6 +315,7 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
 }
 
 /// Judges the history of a run, writes the reports, and prints the verdict. Calls `before_printing` before printing.
+/// This executes the plan's checker commands.
 pub(crate) fn judge_and_render(
     directory: &RunDirectory,
     info: &RunInfo,
@@ -302,7 +324,12 @@ pub(crate) fn judge_and_render(
     before_printing: impl FnOnce(),
 ) -> Result<Verdict, Failure> {
     let history = judge::read_history(&directory.history()).map_err(Failure::harness)?;
-    let findings = judge::judge_run(plan, &history, arguments.start().budget());
+    let findings = judge::check_with_commands(
+        plan,
+        &history,
+        &directory.history(),
+        arguments.start().budget(),
+    );
     let summary = results::render_all(directory, info, &history, &findings)
         .context("failed to write the report")
         .map_err(Failure::harness)?;
@@ -311,10 +338,16 @@ pub(crate) fn judge_and_render(
     Ok(summary.verdict)
 }
 
-/// Returns whether the history of a run can be read and has a violation. Writes and prints nothing.
+/// Returns whether the history of a run can be read and has a violation. Writes and prints nothing, but
+/// executes the plan's checker commands.
 pub(crate) fn is_invalid(directory: &RunDirectory, plan: &Plan, arguments: JudgeArguments) -> bool {
     judge::read_history(&directory.history()).is_ok_and(|history| {
-        let findings = judge::judge_run(plan, &history, arguments.start().budget());
+        let findings = judge::check_with_commands(
+            plan,
+            &history,
+            &directory.history(),
+            arguments.start().budget(),
+        );
         findings.iter().any(|finding| finding.verdict == Verdict::Invalid)
     })
 }

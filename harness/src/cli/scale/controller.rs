@@ -17,7 +17,7 @@ use crate::cli::Failure;
 use crate::cluster::members::Unconfirmed;
 use crate::cluster::{members, survey};
 use crate::plan::scale::{Action, Meter, Scaler, Survey};
-use crate::plan::targets::Definition;
+use crate::targets::yaml::Definition;
 
 /// How long a member may take to have a change decided. It gives up by itself before that.
 const DECISION: Duration = Duration::from_secs(8);

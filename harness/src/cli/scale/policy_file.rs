@@ -11,7 +11,8 @@ use serde::Deserialize;
 use crate::cli::{Failure, text_file};
 use crate::plan::scale::Policy;
 use crate::plan::suite::{Mistake, SuiteError, steps};
-use crate::plan::targets::{Addresses, Definition, Description, Member, Seat};
+use crate::plan::targets::Description;
+use crate::targets::yaml::{Addresses, Definition, Member, Variables};
 
 /// The name of the file with the configuration of a node.
 const CONFIGURATION: &str = "node.yaml";
@@ -69,8 +70,7 @@ impl PolicyFile {
     /// Returns how nodes are started.
     pub(super) fn definition(&self) -> Result<Definition, Mistake> {
         let program = std::env::current_exe().unwrap_or_else(|_| "schism".into());
-        let definition = self.target.joining(&program.display().to_string());
-        definition.map_err(|(field, why)| Mistake::at(steps!["target", field], why))
+        self.target.joining(&program.display().to_string())
     }
 }
 
@@ -82,11 +82,10 @@ fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), 
     let addresses =
         Some(Addresses { client: SocketAddr::new(ip, 1), peer: SocketAddr::new(ip, 2) });
     let member = Member { node: "member".to_owned(), ip, addresses };
-    let seat = seat(node, 1, client, Path::new("/nodes"), vec![member]);
-    let launch = definition.at_port(client.port()).launch(&seat);
-    let launch = launch.map_err(|(field, why)| Mistake::at(steps!["target", field], why))?;
+    let variables = variables(node, 1, client, Path::new("/nodes"), vec![member]);
+    let launch = definition.templates(variables).launch()?;
     let Some(text) = launch.files.get(CONFIGURATION) else {
-        if launch.words.iter().any(|word| word.ends_with(CONFIGURATION)) {
+        if launch.command.iter().any(|word| word.ends_with(CONFIGURATION)) {
             return Err(Mistake::at(steps!["target"], "has no configuration for the nodes")
                 .help("add files: { node.yaml: … }, as docs/scaling.md shows"));
         }
@@ -112,16 +111,24 @@ fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), 
 }
 
 /// Returns the values for the templates of a node.
-pub(super) fn seat(
+pub(super) fn variables(
     node: &str,
     number: usize,
     client: SocketAddr,
     directory: &Path,
     members: Vec<Member>,
-) -> Seat {
+) -> Variables {
     let home = directory.join(node);
     let data = home.join("data");
-    Seat { node: node.to_owned(), number, ip: client.ip(), home, data, members }
+    Variables {
+        node: node.to_owned(),
+        number,
+        ip: client.ip(),
+        port: client.port(),
+        home,
+        data,
+        members,
+    }
 }
 
 #[cfg(test)]

@@ -12,12 +12,13 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, bail};
 use store::cluster::map::ClusterMap;
 use tokio::process::{Child, Command};
 
-use super::policy_file::seat;
-use crate::plan::targets::{Addresses, Definition, Launch, Member};
+use super::policy_file::variables;
+use crate::targets::Launch;
+use crate::targets::yaml::{Addresses, Definition, Member};
 
 /// How long a connection may take that shows that an address is in use.
 const GREETING: Duration = Duration::from_millis(500);
@@ -46,17 +47,17 @@ pub(super) fn start(
     }
     let directory =
         std::path::absolute(directory).context("failed to find the working directory")?;
-    let seat = seat(node, number, client, &directory, members(map));
-    let launch = definition.at_port(client.port()).launch(&seat);
-    let Launch { words, environment, files, .. } = launch.map_err(|(_, why)| anyhow!(why))?;
-    set_aside(&seat.home)?;
+    let variables = variables(node, number, client, &directory, members(map));
+    let Launch { command, environment, files, .. } =
+        definition.templates(variables.clone()).launch()?;
+    set_aside(&variables.home)?;
     for (name, text) in files {
-        let path = seat.home.join(name);
+        let path = variables.home.join(name);
         write(&path, &text).with_context(|| format!("failed to write {}", path.display()))?;
     }
-    let log = seat.home.join("node.log");
+    let log = variables.home.join("node.log");
     let output = append(&log).with_context(|| format!("failed to open {}", log.display()))?;
-    let [program, arguments @ ..] = &words[..] else { bail!("`start` has no program") };
+    let [program, arguments @ ..] = &command[..] else { bail!("`start` has no program") };
     let child = Command::new(program)
         .args(arguments)
         .envs(environment)

@@ -20,11 +20,11 @@ use crate::cluster::network::fabric::{Carried, Fabric};
 use crate::cluster::network::relays::Relays;
 use crate::cluster::sandbox;
 use crate::plan::Plan;
-use crate::plan::fault::Act;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::seed::Seed;
 use crate::plan::suite::Suite;
+use crate::plan::targets::Capability;
 
 /// Number of packets dropped so far, by directed pair.
 pub type Dropped = BTreeMap<(String, String), u64>;
@@ -32,13 +32,12 @@ pub type Dropped = BTreeMap<(String, String), u64>;
 pub(crate) type Carriage = BTreeMap<(String, String), Carried>;
 
 /// Ports on which nodes with an address of their own listen for clients, and for other nodes.
-const CLIENT_PORT: u16 = 7000;
-const PEER_PORT: u16 = 7001;
+pub(crate) const CLIENT_PORT: u16 = 7000;
+pub(crate) const PEER_PORT: u16 = 7001;
 
 /// Returns the ports on which a node with an address of its own listens, that for clients first.
 pub(crate) fn ports(suite: &Suite) -> Vec<u16> {
-    let target = suite.cluster.definition();
-    target.map_or_else(|| vec![CLIENT_PORT, PEER_PORT], |target| target.ports())
+    suite.cluster.database().ports()
 }
 
 /// The network between the nodes of a run.
@@ -78,7 +77,7 @@ impl Network {
         if sandbox::inside().is_some() {
             return Ok(Network::Namespaces(Fabric::build(&nodes, seed).await?));
         }
-        if plan.suite.cluster.definition().is_some() {
+        if !plan.suite.cluster.supports(Capability::Instrumented) {
             bail!(
                 "servers other than the bundled store need network namespaces, because each has an address of its \
                  own; `schism doctor` says what is missing"
@@ -89,8 +88,8 @@ impl Network {
             visible.context("cluster.wan cannot be had with relays")?;
         }
         for fault in &plan.faults {
-            if let Act::Impair(impaired) = &fault.act {
-                let visible = relays::require_visible(&impaired.how);
+            if let Some(how) = fault.act.impairment() {
+                let visible = relays::require_visible(how);
                 visible.with_context(|| format!("fault {} would have no effect", fault.fault))?;
             }
         }

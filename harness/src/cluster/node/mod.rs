@@ -16,8 +16,9 @@ use crate::cluster::marks;
 use crate::cluster::members::Role;
 use crate::cluster::probe::Probe;
 use crate::cluster::process::ExitEvidence;
+use crate::plan::targets::{Capability, Launch};
 pub(super) use runner::Runner;
-pub(super) use server::{Place, Server};
+pub(super) use server::instance_setup;
 
 /// How much of a log an error shows.
 const LOG_END_CHARS: usize = 400;
@@ -29,10 +30,7 @@ pub(super) struct Node {
     pub(super) runner: Runner,
     pub(super) client: SocketAddr,
     pub(super) probe: Probe,
-    /// The command that makes one cluster of all nodes, once they are ready.
-    pub(super) setup: Vec<String>,
-    /// The command that makes the node the primary, if the harness appoints it.
-    pub(super) promote: Vec<String>,
+    pub(super) launch: Launch,
     /// Whether the disk was damaged and not yet replaced.
     pub(super) has_damaged_disk: bool,
     /// Whether its data was replaced with an old copy, and it has not caught up since.
@@ -56,16 +54,14 @@ pub(super) enum Excuse {
 }
 
 impl Node {
-    /// Returns a node that runs `server`, and has not been started.
-    pub(super) fn new(server: Server, runner: Runner, directory: PathBuf) -> Node {
-        let Server { client, probe, setup, promote, .. } = server;
+    /// Returns a node that has not been started.
+    pub(super) fn new(probe: Probe, launch: Launch, runner: Runner, directory: PathBuf) -> Node {
         Node {
             directory,
             runner,
-            client,
+            client: probe.node.address,
             probe,
-            setup,
-            promote,
+            launch,
             has_damaged_disk: false,
             is_rolled_back: false,
             exit_on_old_copy: None,
@@ -153,9 +149,9 @@ impl Node {
         if is_killed && self.hits()?.crashes > self.hits_before.crashes {
             return Ok(Some(Excuse::ReachedPoint));
         }
-        // The bundled store refuses with an error. Other servers, such as etcd, panic instead.
-        let is_refusal =
-            matches!(self.probe, Probe::Other(_)) || matches!(exit.code, Some(254 | 255));
+        // Some servers, such as etcd, refuse an old copy by a panic.
+        let is_refusal = !self.probe.target.supports(Capability::DiskIdentity)
+            || matches!(exit.code, Some(254 | 255));
         if self.is_rolled_back && is_refusal {
             self.exit_on_old_copy = Some(exit);
             return Ok(Some(Excuse::BadDisk));
@@ -225,10 +221,12 @@ impl Node {
 mod tests {
     use std::collections::BTreeMap;
     use std::path::Path;
+    use std::sync::Arc;
 
     use super::*;
     use crate::cluster::instance::{Controls, Instance, Setup};
     use crate::cluster::process::Start;
+    use crate::targets::bundled::Bundled;
 
     const KILLED: ExitEvidence = ExitEvidence { code: None, signal: Some(Signal::SIGKILL as i32) };
     const PANICKED: ExitEvidence = ExitEvidence { code: Some(101), signal: None };
@@ -246,11 +244,9 @@ mod tests {
             has_clock_faults: false,
             has_disk_faults: true,
         };
-        let runner = Runner::Local(Box::new(Instance::create(instance.clone(), None).unwrap()));
-        let client = SocketAddr::from(([127, 0, 0, 1], 1));
-        let (probe, setup, promote) = (Probe::Bundled(client), Vec::new(), Vec::new());
-        let server = Server { instance, client, probe, setup, promote };
-        let mut node = Node::new(server, runner, home.to_owned());
+        let runner = Runner::Local(Box::new(Instance::create(instance, None).unwrap()));
+        let probe = Probe::at(Arc::new(Bundled), ([127, 0, 0, 1], 1).into());
+        let mut node = Node::new(probe, Launch::new(["sh"]), runner, home.to_owned());
         node.start().await.unwrap();
         node
     }

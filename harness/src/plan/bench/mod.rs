@@ -26,6 +26,7 @@ use crate::plan::suite::{
     ClusterSpec, DURATION_MAX, Mistake, Phases, Step, Suite, SuiteError, Timeouts, known_keyspace,
     steps, validate_cluster,
 };
+use crate::plan::targets::Capability;
 
 /// The generator visits every connection in each of its turns.
 const CONNECTIONS_MAX: u32 = 1000;
@@ -99,7 +100,7 @@ impl Benchmark {
         within("warm-up", self.warm_up, Duration::ZERO, DURATION_MAX)?;
         within("duration", self.duration, SHORTEST, DURATION_MAX)?;
         within("timeout", self.timeout, SHORTEST, DURATION_MAX)?;
-        if self.speaks == Speaks::Schism {
+        if self.suite.cluster.supports(Capability::Keyspaces) {
             known_keyspace(&self.suite, &self.keyspace, steps!["bench", "keyspace"])?;
         }
         let is_simple = matches!(self.protocol, Protocol::Registers(_));
@@ -138,7 +139,12 @@ impl Document {
     fn resolve(&self, asked: &Options) -> Result<Benchmark, Mistake> {
         let suite = self.suite();
         validate_cluster(&suite)?;
-        let speaks = suite.cluster.definition().map_or(Speaks::Schism, |target| target.client);
+        let speaks = suite.cluster.database().protocol().ok_or_else(|| {
+            Mistake::at(
+                steps!["cluster", "target"],
+                "a benchmark needs a built-in or subprocess client",
+            )
+        })?;
         let no_keys =
             || Mistake::at(steps!["cluster", "target"], "has no keys with values to measure");
         let usable = self.cluster.keyspaces.iter().min_by_key(|(_, it)| has_siblings(it));

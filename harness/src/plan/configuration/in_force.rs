@@ -6,7 +6,6 @@ use checker::History;
 
 use super::{Configuration, InvalidConfiguration, Reconfiguration};
 use crate::plan::Plan;
-use crate::plan::fault::Act;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::Suite;
 
@@ -21,7 +20,8 @@ pub(crate) fn sequence(
     faults: &[PlannedFault],
 ) -> Result<Vec<(Duration, Configuration)>, (usize, InvalidConfiguration)> {
     let changes = faults.iter().enumerate();
-    let changes = changes.filter_map(|(index, fault)| Some((fault.at, index, change(fault)?)));
+    let changes =
+        changes.filter_map(|(index, fault)| Some((fault.at, index, fault.act.reconfiguration()?)));
     let mut changes: Vec<(Duration, usize, &Reconfiguration)> = changes.collect();
     changes.sort_by_key(|(at, index, _)| (*at, *index));
     let mut last = Configuration::initial(suite);
@@ -48,15 +48,12 @@ pub(crate) fn at_end(plan: &Plan, history: &History) -> Configuration {
         faults.iter().filter_map(|fault| Some((fault.begin?, fault.fault))).collect();
     begun.sort_unstable();
     let planned = |number| plan.faults.iter().find(|fault| fault.fault == number);
-    let changes = begun.into_iter().filter_map(|(_, number)| change(planned(number)?));
+    let changes =
+        begun.into_iter().filter_map(|(_, number)| planned(number)?.act.reconfiguration());
     changes.fold(Configuration::initial(&plan.suite), |last, change| {
         // An impossible change is skipped at run time as well.
         last.after(change).unwrap_or(last)
     })
-}
-
-fn change(fault: &PlannedFault) -> Option<&Reconfiguration> {
-    if let Act::Reconfigure(change) = &fault.act { Some(change) } else { None }
 }
 
 #[cfg(test)]

@@ -18,6 +18,7 @@ mod in_force;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use store::cluster::ring::{NodeId, Ring, Sites, Token, TokenSeeds};
 use store::config::may_hold_all_copies;
@@ -34,11 +35,12 @@ pub(crate) use in_force::{at, at_end, sequence};
 pub type Weights = BTreeMap<String, u32>;
 
 /// New quorums of a keyspace. Absent fields keep their values.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct QuorumChange {
     /// Replicas of each key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
     pub n: Option<usize>,
     /// Replies a read waits for.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -11,7 +11,7 @@ use workloads::Promise::{
 
 use super::faults::{self, Offer};
 use super::{Choices, Space, chain, clients, conditions, parsed};
-use crate::plan::fault::FaultSpec;
+use crate::plan::fault::{FaultSpec, Tag};
 use crate::plan::suite::Suite;
 
 /// Small clusters are cheaper, and have fewer replicas to hide what one of them does wrong.
@@ -272,22 +272,23 @@ fn other_n(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option<Offer> {
 
 /// Returns how much more often than usual `fault` is drawn, because it is what the cluster was configured for.
 fn emphasis(quorums: Quorums, fault: &FaultSpec) -> usize {
-    let needs_stand_ins = matches!(fault, FaultSpec::Partition(_) | FaultSpec::Pause(_));
-    if quorums.is_sloppy && needs_stand_ins { 3 } else { 1 }
+    if quorums.is_sloppy && fault.has(Tag::CausesTimeouts) { 3 } else { 1 }
 }
 
 /// Whether a correct store keeps the promises of `suite` under `fault`.
 fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
     let cluster = &suite.cluster;
     let (is_synced, has_two_copies) = (cluster.sync == Sync::Always, quorums.w != Level::from(1));
-    match fault {
-        FaultSpec::Clock(_) => cluster.keyspaces.values().all(|it| it.policy != Policy::Lww),
-        FaultSpec::PowerLoss(_) | FaultSpec::Disk(_) | FaultSpec::CrashAt(_) => is_synced,
-        FaultSpec::Wipe(_) | FaultSpec::Rollback(_) => has_two_copies,
-        FaultSpec::Damage(_) => has_two_copies && cluster.memtable_bytes.is_some(),
-        FaultSpec::SwapDisks(_) | FaultSpec::Reconfigure(_) => cluster.spares == 0,
-        // The member is cut off, not dead: on its own it answers reads with R=1 from a copy that gets no more writes.
-        FaultSpec::Remove(_) if quorums.overlap && quorums.r == Level::from(1) => false,
-        other => cluster.spares > 0 || !other.changes_members(),
-    }
+    // An isolated member answers reads with R=1 from a copy that gets no more writes.
+    let reads_stale_copy =
+        fault.has(Tag::CutsLinks) && quorums.overlap && quorums.r == Level::from(1);
+    let conditions = [
+        (Tag::SkewsClock, cluster.keyspaces.values().all(|it| it.policy != Policy::Lww)),
+        (Tag::InterceptsDisk, is_synced),
+        (Tag::LosesDisk, has_two_copies),
+        (Tag::CorruptsFiles, cluster.memtable_bytes.is_some()),
+        (Tag::AssumesFixedMembers, cluster.spares == 0),
+        (Tag::ChangesMembers, cluster.spares > 0 && !reads_stale_copy),
+    ];
+    conditions.into_iter().all(|(tag, is_met)| is_met || !fault.has(tag))
 }

@@ -11,11 +11,9 @@
 
 use std::time::Duration;
 
-use serde_json::json;
-
+use super::Choices;
 use super::faults::{self, Offer};
-use super::{Choices, parsed};
-use crate::plan::fault::{AtOnce, FaultSpec, Shape};
+use crate::plan::fault::FaultSpec;
 use crate::plan::suite::Suite;
 
 /// When the first fault begins, so that nodes have data by then.
@@ -27,7 +25,9 @@ const REPAIR: Duration = Duration::from_millis(150);
 
 /// Whether a chain can be drawn. Changes of members take longer than a whole chain.
 pub(super) fn is_possible(suite: &Suite, offers: &[Offer]) -> bool {
-    suite.cluster.nodes > 1 && suite.cluster.spares == 0 && offers.iter().any(is_outage)
+    suite.cluster.nodes > 1
+        && suite.cluster.spares == 0
+        && offers.iter().any(|it| it.spec.is_outage())
 }
 
 /// Adds a chain that begins at `victim`, and ends the faults phase with it. *Requires* [`is_possible`].
@@ -35,20 +35,12 @@ pub(super) fn add(suite: &mut Suite, offers: &[Offer], victim: &str, choices: &m
     suite.phases.faults = BEGIN;
     for slot in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
         let (fault, lasting) = draw_fault(slot, offers, choices);
-        let fault = aimed(fault, || draw_nodes(slot, suite, victim, choices));
+        let fault = fault.aimed(|| draw_nodes(slot, suite, victim, choices));
         let timed = begins(suite)
             .into_iter()
             .map(|(label, at)| (label, faults::at_pace(&fault, faults::once(at, lasting))))
             .filter(|(_, fault)| faults::has_room(&faults::with(suite, fault.clone())));
         *suite = faults::with(suite, choices.labelled(&format!("begin in a chain#{slot}"), timed));
-    }
-}
-
-/// Whether some nodes go on while others miss their writes.
-fn is_outage(offer: &Offer) -> bool {
-    match &offer.spec {
-        FaultSpec::Kill(spec) | FaultSpec::Pause(spec) => spec.at_once != AtOnce::All,
-        other => matches!(other, FaultSpec::Partition(_)),
     }
 }
 
@@ -59,13 +51,13 @@ fn draw_fault<'o>(
     choices: &mut Choices,
 ) -> (&'o FaultSpec, Duration) {
     if slot.is_multiple_of(2) {
-        let outage = faults::choose(slot, offers.iter().filter(|it| is_outage(it)), choices);
+        let outage = faults::choose(slot, offers.iter().filter(|it| it.spec.is_outage()), choices);
         let lasting_ms = choices.one_of(&format!("milliseconds of an outage#{slot}"), OUTAGES_MS);
         return (&outage.spec, Duration::from_millis(lasting_ms));
     }
-    let repeatable = offers.iter().filter(|it| it.spec.family().pace().every.is_some());
+    let repeatable = offers.iter().filter(|it| it.spec.pace().every.is_some());
     let fault = &faults::choose(slot, repeatable, choices).spec;
-    (fault, fault.family().pace().lasting)
+    (fault, fault.pace().lasting)
 }
 
 /// Returns all nodes in a circle that begins at the victim, or at one of its neighbours.
@@ -80,7 +72,7 @@ fn draw_nodes(slot: usize, suite: &Suite, victim: &str, choices: &mut Choices) -
 
 /// Returns the times at which the next fault may begin. At the last of them all nodes are free.
 fn begins(suite: &Suite) -> Vec<(&'static str, Duration)> {
-    let Some(last) = suite.faults.last().map(|it| it.family().pace()) else {
+    let Some(last) = suite.faults.last().map(FaultSpec::pace) else {
         return vec![("first", BEGIN)];
     };
     let (begun, healed) = (last.at.unwrap_or_default(), suite.phases.faults);
@@ -89,26 +81,4 @@ fn begins(suite: &Suite) -> Vec<(&'static str, Duration)> {
         ("as all heals", healed),
         ("during the repair", healed + REPAIR),
     ]
-}
-
-/// Returns `fault` for the first of `nodes`. Faults of all nodes or of random links stay as they are.
-fn aimed(fault: &FaultSpec, nodes: impl FnOnce() -> Vec<String>) -> FaultSpec {
-    let mut entry = json!(fault);
-    let keys = &mut entry[fault.kind()];
-    match fault {
-        FaultSpec::Partition(spec) if spec.shapes.contains(&Shape::Halves) => {
-            let nodes = nodes();
-            keys["shapes"] = json!([]);
-            keys["groups"] = json!(nodes.split_at(nodes.len() / 2));
-        }
-        FaultSpec::Kill(spec) if spec.at_once == AtOnce::Majority => {
-            let nodes = nodes();
-            keys["nodes"] = json!(nodes[..=nodes.len() / 2]);
-            keys["at-once"] = json!(AtOnce::All);
-        }
-        FaultSpec::Partition(_) | FaultSpec::Impair(_) => {}
-        _ if keys.get("at-once").is_some() => {}
-        _ => keys["nodes"] = json!(nodes()[..1]),
-    }
-    parsed(entry)
 }

@@ -6,34 +6,36 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use indexmap::IndexMap;
 use itertools::Itertools as _;
-use serde::Deserialize;
 use serde_json::json;
 
 use super::{Choices, parsed};
+use crate::faults::registry;
 use crate::plan::fault::{FaultSpec, Pace};
 use crate::plan::schedule;
 use crate::plan::seed::Seed;
 use crate::plan::suite::{Suite, validate};
 
 /// A fault that a run may draw.
-#[derive(Clone, Deserialize)]
+#[derive(Clone)]
 pub(super) struct Offer {
-    #[serde(skip)]
     pub(super) label: String,
     /// How often it is drawn, relative to the others.
     pub(super) weight: usize,
-    #[serde(with = "serde_yaml::with::singleton_map_recursive")]
     pub(super) spec: FaultSpec,
 }
 
 /// Returns the faults for runs that take none from a suite.
 pub(super) fn catalogue() -> Vec<Offer> {
     static OFFERS: LazyLock<Vec<Offer>> = LazyLock::new(|| {
-        let all: IndexMap<String, Offer> =
-            serde_yaml::from_str(include_str!("faults.yaml")).expect("tests draw from this file");
-        all.into_iter().map(|(label, offer)| Offer { label, ..offer }).collect()
+        let offers = registry::all().flat_map(|fault| {
+            fault.offers.iter().map(|&(label, weight, keys)| {
+                let entry = serde_yaml::from_str(&format!("{}: {{ {keys} }}", fault.name));
+                let spec = parsed(entry.expect("tests draw every offer"));
+                Offer { label: label.to_owned(), weight, spec }
+            })
+        });
+        offers.collect()
     });
     OFFERS.clone()
 }
@@ -89,7 +91,7 @@ pub(super) fn fits(suite: &Suite, fault: &FaultSpec) -> bool {
 
 /// Returns `suite` with `fault`, and with a faults phase that is long enough for it.
 pub(super) fn with(suite: &Suite, fault: FaultSpec) -> Suite {
-    let Pace { every, at, lasting, .. } = fault.family().pace();
+    let Pace { every, at, lasting, .. } = fault.pace();
     let needed = every.map_or(at.unwrap_or_default() + lasting, |it| (it + lasting).mul_f64(1.5));
     let mut suite = suite.clone();
     suite.phases.faults = suite.phases.faults.max(needed);
@@ -99,7 +101,7 @@ pub(super) fn with(suite: &Suite, fault: FaultSpec) -> Suite {
 
 /// Returns `fault` at each pace that it can have. One that comes once stays as it is.
 fn paces(suite: &Suite, fault: &FaultSpec) -> Vec<(&'static str, FaultSpec)> {
-    let (usual, phase) = (fault.family().pace(), suite.phases.faults);
+    let (usual, phase) = (fault.pace(), suite.phases.faults);
     if usual.every.is_none() || fault.changes_members() {
         return vec![("usual", fault.clone())];
     }

@@ -1,36 +1,34 @@
-//! Faults of whoever leads when they begin.
+//! Faults that target the current leader.
 //!
 //! A plan is made before any node runs. So such a fault is drawn for a node that stands for the
 //! leader, and when it begins the two change places.
 
 use serde::{Deserialize, Deserializer};
 
-use super::{Act, BadDisk, Crash, FaultSpec, Impaired, Restart, Rot, WrongClock};
+use super::Act;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::{Mistake, Step, Suite};
+use crate::plan::targets::Capability;
 
 /// The word for whoever leads, in place of the names of nodes.
 pub(crate) const LEADER: &str = "leader";
 
 /// Returns whether `nodes` is the word for whoever leads.
-pub(super) fn is_leader(nodes: &[String]) -> bool {
+pub(crate) fn is_leader(nodes: &[String]) -> bool {
     nodes == [LEADER]
 }
 
 /// Checks that the servers of `suite` have a leader.
-pub(super) fn has_leader(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-    match suite.cluster.definition() {
-        None => Err(Mistake::at(at, "no node of the bundled store leads the others")),
-        Some(target) if !target.has_leader() => {
-            Err(Mistake::at(at, format!("nothing tells which node of {} leads", target.name))
-                .help("add to the target: leader: { command: [PROGRAM, …] }, or http, or tcp"))
-        }
-        Some(_) => Ok(()),
+pub(crate) fn has_leader(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    if suite.cluster.supports(Capability::Leader) {
+        return Ok(());
     }
+    Err(Mistake::at(at, crate::faults::registry::lacks(suite, Capability::Leader))
+        .help("a target of your own needs `leader: { command: [PROGRAM, …] }`, or http, or tcp"))
 }
 
 /// Reads a list of nodes, or `leader`.
-pub(super) fn nodes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+pub(crate) fn nodes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged, expecting = "expected a list of nodes, or `leader`")]
     enum Nodes {
@@ -43,65 +41,13 @@ pub(super) fn nodes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<St
     })
 }
 
-impl FaultSpec {
-    /// Returns whether this fault is one of whoever leads.
-    pub(crate) fn follows_leader(&self) -> bool {
-        is_leader(self.named_nodes())
-    }
-}
-
 impl Act {
     /// Returns the node that this fault affects most, to stand for the leader.
     pub(crate) fn foremost(&self) -> Option<String> {
-        let Act::Partition(grudge) = self else { return self.holds().first().cloned() };
+        let Some(grudge) = self.links() else { return self.holds().first().cloned() };
         let cuts = |node: &str| grudge.pairs().filter(|(a, b)| *a == node || *b == node).count();
         // The first of several.
         grudge.nodes().into_iter().rev().max_by_key(|node| cuts(node)).map(str::to_owned)
-    }
-
-    /// Returns this fault with two nodes in each other's place.
-    pub(super) fn swapped(&self, one: &str, other: &str) -> Act {
-        let swap = |node: &str| match node {
-            _ if node == one => other.to_owned(),
-            _ if node == other => one.to_owned(),
-            _ => node.to_owned(),
-        };
-        let all = |nodes: &[String]| {
-            let mut nodes: Vec<String> = nodes.iter().map(|node| swap(node)).collect();
-            nodes.sort_unstable();
-            nodes
-        };
-        match self {
-            Act::Partition(grudge) => Act::Partition(grudge.renamed(swap)),
-            Act::Impair(Impaired { links, how }) => {
-                Act::Impair(Impaired { links: links.renamed(swap), how: *how })
-            }
-            Act::Kill(nodes) => Act::Kill(all(nodes)),
-            Act::Restart(Restart { nodes, program }) => {
-                Act::Restart(Restart { nodes: all(nodes), program: program.clone() })
-            }
-            Act::Pause(nodes) => Act::Pause(all(nodes)),
-            Act::PowerLoss(nodes) => Act::PowerLoss(all(nodes)),
-            Act::Storm(node) => Act::Storm(swap(node)),
-            Act::SlowStart(node) => Act::SlowStart(swap(node)),
-            Act::OutOfFiles(node) => Act::OutOfFiles(swap(node)),
-            Act::Disk(disk) => Act::Disk(BadDisk { node: swap(&disk.node), ..*disk }),
-            Act::Wipe(node) => Act::Wipe(swap(node)),
-            Act::Rollback(node) => Act::Rollback(swap(node)),
-            Act::Damage(rot) => Act::Damage(Rot { node: swap(&rot.node), ..rot.clone() }),
-            Act::Clock(WrongClock { node, skew }) => {
-                Act::Clock(WrongClock { node: swap(node), skew: skew.clone() })
-            }
-            Act::CrashAt(crash) => Act::CrashAt(Crash { node: swap(&crash.node), ..crash.clone() }),
-            Act::SwapDisks(nodes) => Act::SwapDisks(all(nodes)),
-            Act::Reconfigure(_)
-            | Act::LoseDatacentre(_)
-            | Act::Join(_)
-            | Act::Leave(_)
-            | Act::Remove(_)
-            | Act::Replace(_)
-            | Act::Reweigh(_) => self.clone(),
-        }
     }
 }
 
@@ -129,6 +75,7 @@ mod tests {
 
     use super::*;
     use crate::plan::Plan;
+    use crate::plan::fault::Rot;
 
     fn suite(faults: &str) -> Result<Suite, String> {
         let text = format!(
@@ -183,12 +130,12 @@ mod tests {
     #[test]
     fn a_leader_that_nobody_knows_is_refused() {
         let fault = "  - kill: { nodes: leader, every: 2s, lasting: 1s }\n";
-        let told = crate::plan::suite::smoke_with("", &[fault.trim_start_matches("  - ").trim()]);
-        assert!(told.expect_err("a mistake").contains("no node of the bundled store leads"));
-        let told =
+        let error = crate::plan::suite::smoke_with("", &[fault.trim_start_matches("  - ").trim()]);
+        assert!(error.expect_err("a mistake").contains("needs a target with a leader"));
+        let error =
             suite("  - partition: { shapes: [swizzle], nodes: leader, at: 1s, lasting: 1s }\n");
-        assert!(told.expect_err("a mistake").contains("swizzle"));
-        let told = suite("  - kill: { nodes: 7, at: 1s, lasting: 1s }\n").expect_err("a mistake");
-        assert!(told.contains("a list of nodes, or `leader`"), "{told}");
+        assert!(error.expect_err("a mistake").contains("swizzle"));
+        let error = suite("  - kill: { nodes: 7, at: 1s, lasting: 1s }\n").expect_err("a mistake");
+        assert!(error.contains("a list of nodes, or `leader`"), "{error}");
     }
 }

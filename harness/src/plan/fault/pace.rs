@@ -22,9 +22,12 @@ const ROUND_MIN: Duration = Duration::from_millis(10);
 /// With `flatten` of serde, errors would lose their line and column.
 macro_rules! timed {
     ($(#[$about:meta])* pub struct $name:ident { $($own:tt)* }) => {
+        timed! { @open $(#[$about])* #[serde(deny_unknown_fields)] pub struct $name { $($own)* } }
+    };
+    (@open $(#[$about:meta])* pub struct $name:ident { $($own:tt)* }) => {
+        #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
+        #[serde(rename_all = "kebab-case")]
         $(#[$about])*
-        #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
-        #[serde(deny_unknown_fields, rename_all = "kebab-case")]
         pub struct $name {
             $($own)*
             /// Mean time from the end of one fault to the begin of the next.
@@ -33,6 +36,7 @@ macro_rules! timed {
                 with = "jiff::fmt::serde::unsigned_duration::friendly::compact::optional",
                 skip_serializing_if = "Option::is_none"
             )]
+            #[schemars(with = "crate::plan::schema::values::DurationText")]
             pub every: Option<std::time::Duration>,
             /// Or a fixed begin, since the beginning of the faults phase.
             #[serde(
@@ -40,12 +44,14 @@ macro_rules! timed {
                 with = "jiff::fmt::serde::unsigned_duration::friendly::compact::optional",
                 skip_serializing_if = "Option::is_none"
             )]
+            #[schemars(with = "crate::plan::schema::values::DurationText")]
             pub at: Option<std::time::Duration>,
             /// Or the number of operations of the run after which the fault begins.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub after_operations: Option<u64>,
             /// Mean duration.
             #[serde(with = "jiff::fmt::serde::unsigned_duration::friendly::compact::required")]
+            #[schemars(with = "crate::plan::schema::values::DurationText")]
             pub lasting: std::time::Duration,
         }
 
@@ -58,7 +64,7 @@ macro_rules! timed {
         }
     };
 }
-pub(super) use timed;
+pub(crate) use timed;
 
 /// When a fault begins, and how long it lasts. *Invariant*: exactly one of the first three fields
 /// is set.
@@ -117,10 +123,10 @@ impl Pace {
 
     /// Refuses times that do not fit the faults phase, because such a fault would never be
     /// injected.
-    pub(super) fn validate(self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    pub(crate) fn validate(self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
         let below = |name: &str| [at, &[name.into()]].concat();
-        let said = [self.every.is_some(), self.at.is_some(), self.after_operations.is_some()];
-        if said.into_iter().filter(|&is_said| is_said).count() != 1 {
+        let keys = [self.every.is_some(), self.at.is_some(), self.after_operations.is_some()];
+        if keys.into_iter().filter(|&is_set| is_set).count() != 1 {
             let message = "says when it comes in one of three ways: every, at, or after-operations";
             return Err(Mistake::at(at, message).help(
                 "every: 2s comes repeatedly; at: 2s comes once, 2 s after the faults phase began",

@@ -6,13 +6,15 @@
 use std::time::Duration;
 
 use rand::rngs::ChaCha8Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::leader::{has_leader, is_leader, nodes};
 use super::pace::Window;
 use super::pace::timed;
-use super::{Act, Family, FaultSpec, Pace, Scene, Stroke};
+use super::{Act, Pace, Scene, TimedAct};
 use crate::plan::schedule::PlannedFault;
+use crate::plan::schema::values::NodesOrLeader;
 use crate::plan::shuffled;
 use crate::plan::suite::{Mistake, Step, Suite, different_nodes};
 
@@ -21,6 +23,7 @@ timed! {
     pub struct ProcessSpec {
         /// Affected nodes, or `leader`. Empty: any.
         #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "NodesOrLeader")]
         pub nodes: Vec<String>,
         /// How many nodes are affected at once.
         #[serde(default, skip_serializing_if = "AtOnce::is_one")]
@@ -29,7 +32,7 @@ timed! {
 }
 
 /// How many nodes a fault affects at once.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum AtOnce {
     /// One node.
@@ -45,7 +48,7 @@ pub enum AtOnce {
 
 impl AtOnce {
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks with a reference")]
-    fn is_one(&self) -> bool {
+    pub(crate) fn is_one(&self) -> bool {
         *self == AtOnce::One
     }
 
@@ -60,54 +63,24 @@ impl AtOnce {
     }
 }
 
-impl FaultSpec {
-    /// Returns the nodes that the suite names for this fault, or `leader`; empty if it names none.
-    pub(super) fn named_nodes(&self) -> &[String] {
-        match self {
-            FaultSpec::Partition(spec) => &spec.nodes,
-            FaultSpec::Clock(spec) => &spec.nodes,
-            FaultSpec::Kill(spec)
-            | FaultSpec::Pause(spec)
-            | FaultSpec::Storm(spec)
-            | FaultSpec::SlowStart(spec)
-            | FaultSpec::OutOfFiles(spec)
-            | FaultSpec::PowerLoss(spec)
-            | FaultSpec::Rollback(spec)
-            | FaultSpec::Wipe(spec) => &spec.nodes,
-            FaultSpec::Restart(spec) => &spec.nodes,
-            FaultSpec::CrashAt(spec) => &spec.nodes,
-            FaultSpec::Disk(spec) => &spec.nodes,
-            FaultSpec::Damage(spec) => &spec.nodes,
-            FaultSpec::SwapDisks(spec) => &spec.nodes,
-            FaultSpec::Join(spec)
-            | FaultSpec::Leave(spec)
-            | FaultSpec::Remove(spec)
-            | FaultSpec::Replace(spec) => &spec.nodes,
-            FaultSpec::Reweigh(spec) => &spec.nodes,
-            FaultSpec::Impair(_) | FaultSpec::LoseDatacentre(_) | FaultSpec::Reconfigure(_) => &[],
-        }
-    }
-}
-
 impl ProcessSpec {
     /// The fault of `nodes`, or of any if none is named, that comes at this pace.
-    pub(super) fn at(pace: Pace, nodes: Vec<String>, at_once: AtOnce) -> ProcessSpec {
+    pub(crate) fn at(pace: Pace, nodes: Vec<String>, at_once: AtOnce) -> ProcessSpec {
         let Pace { every, at, after_operations, lasting } = pace;
         ProcessSpec { nodes, at_once, every, at, after_operations, lasting }
     }
 
-    pub(super) fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    pub(crate) fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
         let of_nodes = [at, &["nodes".into()]].concat();
         if is_leader(&self.nodes) {
-            has_leader(suite, &of_nodes)?;
+            has_leader(suite, &of_nodes)
         } else {
-            different_nodes(suite, &self.nodes, &of_nodes)?;
+            different_nodes(suite, &self.nodes, &of_nodes)
         }
-        self.pace().validate(suite, at)
     }
 
     /// Validates a fault that can affect only one node at a time.
-    pub(super) fn validate_one(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    pub(crate) fn validate_one(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
         if !self.at_once.is_one() {
             let at = [at, &["at-once".into()]].concat();
             return Err(Mistake::at(&at, "affects one node at a time")
@@ -116,9 +89,39 @@ impl ProcessSpec {
         self.validate(suite, at)
     }
 
+    /// Validates a fault that destroys a disk. It needs a second node to recover from.
+    pub(crate) fn validate_disk_loss(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        if suite.cluster.nodes < 2 {
+            let message = "one node alone has nobody to get back from what its disk held";
+            return Err(Mistake::at(at, message));
+        }
+        self.validate_one(suite, at)
+    }
+
+    /// Draws an act on several nodes at once.
+    pub(crate) fn draw_group(
+        &self,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+        act: impl FnOnce(Vec<String>) -> Act,
+    ) -> Vec<TimedAct> {
+        let victims = self.victims(scene, rng);
+        if victims.is_empty() { Vec::new() } else { vec![scene.whole(act(victims))] }
+    }
+
+    /// Draws an act on one node.
+    pub(crate) fn draw_one(
+        &self,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+        act: fn(String) -> Act,
+    ) -> Vec<TimedAct> {
+        self.victims(scene, rng).into_iter().map(|node| scene.whole(act(node))).collect()
+    }
+
     /// Returns as many random nodes as are asked for that no other fault of processes holds during
     /// the window, or none if fewer are free.
-    pub(super) fn victims(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
+    pub(crate) fn victims(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
         let all = scene.suite.node_names();
         let is_any = self.nodes.is_empty() || is_leader(&self.nodes);
         let candidates = if is_any { &all } else { &self.nodes };
@@ -138,51 +141,15 @@ impl ProcessSpec {
     }
 }
 
-/// A fault that can affect several nodes at once.
-pub(super) struct Several<'a>(pub &'a ProcessSpec, pub fn(Vec<String>) -> Act);
-
-impl Family for Several<'_> {
-    fn pace(&self) -> Pace {
-        self.0.pace()
-    }
-
-    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        self.0.validate(suite, at)
-    }
-
-    fn draw(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<Stroke> {
-        let victims = self.0.victims(scene, rng);
-        if victims.is_empty() { Vec::new() } else { vec![scene.whole(self.1(victims))] }
-    }
-}
-
-/// A fault that affects one node at a time.
-pub(super) struct One<'a>(pub &'a ProcessSpec, pub fn(String) -> Act);
-
-impl Family for One<'_> {
-    fn pace(&self) -> Pace {
-        self.0.pace()
-    }
-
-    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        self.0.validate_one(suite, at)
-    }
-
-    fn draw(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<Stroke> {
-        let victims = self.0.victims(scene, rng).into_iter();
-        victims.map(|node| scene.whole(self.1(node))).collect()
-    }
-}
-
 impl Scene<'_> {
     /// Returns `act` with a duration that fills the window.
-    pub(super) fn whole(&self, act: Act) -> Stroke {
-        Stroke { after: Duration::ZERO, lasting: self.window.lasting, act }
+    pub(crate) fn whole(&self, act: Act) -> TimedAct {
+        TimedAct { after: Duration::ZERO, lasting: self.window.lasting, act }
     }
 
     /// Returns whether `other` may be in force during this window. Always true if either waits for
     /// operations, because its time is not known in advance.
-    pub(super) fn meets(&self, other: &PlannedFault) -> bool {
+    pub(crate) fn meets(&self, other: &PlannedFault) -> bool {
         let Window { at, lasting, after_operations } = self.window;
         after_operations.is_some() || other.may_overlap(at..at + lasting)
     }

@@ -6,17 +6,20 @@
 use std::time::Duration;
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::load::Load;
+use crate::plan::schema::values::DurationText;
 use crate::plan::suite::{DURATION_MAX, Mistake, steps};
 
 /// The shortest interval between two looks at the cluster. Rates over shorter times are noise.
 const EVERY_MIN: Duration = Duration::from_millis(100);
 
 /// When a cluster grows and shrinks.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(rename = "ScalingPolicy")]
 pub struct Policy {
     /// The smallest number of members.
     pub min: usize,
@@ -33,17 +36,20 @@ pub struct Policy {
     pub disk_bytes: Option<Thresholds>,
     /// The interval between two looks at the cluster.
     #[serde(default = "ten_seconds", with = "duration")]
+    #[schemars(with = "DurationText")]
     pub every: Duration,
     /// How long a threshold must be crossed without interruption before members change.
     #[serde(default = "one_minute", rename = "for", with = "duration")]
+    #[schemars(with = "DurationText")]
     pub lasting: Duration,
     /// How long after a change the next one may begin.
     #[serde(default = "five_minutes", with = "duration")]
+    #[schemars(with = "DurationText")]
     pub pause: Duration,
 }
 
 /// The thresholds of a number.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Thresholds {
     /// The cluster grows above this.
@@ -53,14 +59,16 @@ pub struct Thresholds {
 }
 
 /// The thresholds of a latency.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LatencyThresholds {
     /// The cluster grows above this.
     #[serde(with = "duration")]
+    #[schemars(with = "DurationText")]
     pub grow: Duration,
     /// The cluster may shrink below this.
     #[serde(with = "duration")]
+    #[schemars(with = "DurationText")]
     pub shrink: Duration,
 }
 

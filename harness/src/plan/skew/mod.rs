@@ -14,25 +14,31 @@ use std::time::Duration;
 
 use jiff::SignedDuration;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::plan::schema::values::{DurationText, SignedDurationText};
+
 /// An error of a clock. Signed durations are ahead of the true time (`500ms`) or behind it (`-2s`).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", rename_all_fields = "kebab-case", deny_unknown_fields)]
 pub enum Skew {
     /// Wrong by a constant.
     Offset {
         /// How far the clock is ahead.
         #[serde(with = "signed")]
+        #[schemars(with = "SignedDurationText")]
         by: SignedDuration,
     },
     /// Right for a while, then wrong by a constant.
     Jump {
         /// How far the clock is ahead after the jump.
         #[serde(with = "signed")]
+        #[schemars(with = "SignedDurationText")]
         by: SignedDuration,
         /// How long the clock is right before it jumps. The default is zero.
         #[serde(default, with = "duration", skip_serializing_if = "Duration::is_zero")]
+        #[schemars(with = "DurationText")]
         after: Duration,
     },
     /// Right at first, then too fast or too slow.
@@ -46,12 +52,15 @@ pub enum Skew {
     Strobe {
         /// How far the clock is ahead in the first period and in every second one after it.
         #[serde(with = "signed")]
+        #[schemars(with = "SignedDurationText")]
         by: SignedDuration,
         /// How far the clock is ahead in the other periods. The default is zero.
         #[serde(default, with = "signed", skip_serializing_if = "SignedDuration::is_zero")]
+        #[schemars(with = "SignedDurationText")]
         back_to: SignedDuration,
         /// Length of a period.
         #[serde(with = "duration")]
+        #[schemars(with = "DurationText")]
         every: Duration,
     },
 }

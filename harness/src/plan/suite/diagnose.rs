@@ -5,6 +5,7 @@ use std::fmt;
 use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 
 use super::locate::{Step, locate};
+use super::store_options;
 use super::validate::Mistake;
 
 /// A longer line is named, but not quoted.
@@ -43,7 +44,8 @@ impl SuiteError {
     }
 
     /// Returns the error for well-formed YAML that asks for something invalid.
-    pub(crate) fn meaning(file: &str, text: &str, mistake: Mistake) -> SuiteError {
+    pub(crate) fn meaning(file: &str, text: &str, mut mistake: Mistake) -> SuiteError {
+        mistake.path = store_options::as_written(text, &mistake.path).unwrap_or(mistake.path);
         let (line, column) = nearest(text, &mistake.path);
         SuiteError {
             file: file.to_owned(),

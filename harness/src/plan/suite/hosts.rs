@@ -13,26 +13,32 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use std::str::FromStr;
 
+use schemars::JsonSchema;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Mistake, Step, Suite, known_nodes, steps};
+use crate::faults::registry::{self, Tag};
+use crate::plan::schema::values::{HostName, HostOrCommand};
 
 /// The forms of a host's name, for messages.
 const FORMS: &str = "ssh://[USER@]HOST[:PORT], docker:CONTAINER or kubectl:POD";
 
 /// A machine of the user.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(remote = "Self", deny_unknown_fields)]
+#[schemars(rename = "RemoteHost", transform = or_name)]
 pub struct Host {
     /// How it is reached.
+    #[schemars(with = "HostOrCommand")]
     pub via: Via,
     /// More options for `ssh`, `docker` or `kubectl`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub options: Vec<String>,
     /// Where clients and other nodes reach its node. `None`: where SSH reaches it, or its only address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(pattern(r"^[0-9]{1,3}(\.[0-9]{1,3}){3}$"))]
     pub address: Option<Ipv4Addr>,
     /// Whether schism runs there as root, through `sudo -n`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -130,6 +136,12 @@ impl Serialize for Host {
     }
 }
 
+/// Lets the schema of a host accept its name alone, as the parser does.
+fn or_name(map: &mut schemars::Schema) {
+    let name = HostName::json_schema(&mut schemars::SchemaGenerator::default());
+    *map = schemars::json_schema!({ "anyOf": [name, map] });
+}
+
 impl<'de> Deserialize<'de> for Host {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Host, D::Error> {
         struct NameOrMap;
@@ -202,7 +214,8 @@ fn validate_host(host: &Host, at: &[Step]) -> Result<(), Mistake> {
 
 /// Refuses a fault of this `kind` if the nodes run on hosts and it needs them on one machine.
 pub(crate) fn possible_fault(suite: &Suite, kind: &str, at: &[Step]) -> Result<(), Mistake> {
-    if suite.cluster.hosts.is_empty() || !["impair", "swap-disks"].contains(&kind) {
+    let is_local = registry::named(kind).is_some_and(|it| it.tags.contains(&Tag::NeedsOneMachine));
+    if suite.cluster.hosts.is_empty() || !is_local {
         return Ok(());
     }
     let mistake = Mistake::at(at, format!("`{kind}` needs all nodes on this machine"));

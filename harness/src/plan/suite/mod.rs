@@ -8,8 +8,10 @@
 //! suite: example
 //! cluster:
 //!   nodes: 3
-//!   keyspaces:
-//!     register: { policy: register, n: 3, r: 2, w: 2 }
+//!   target:
+//!     schism:
+//!       keyspaces:
+//!         register: { policy: register, n: 3, r: 2, w: 2 }
 //! workloads:
 //!   - workload: { register: { keyspace: register } }
 //!     clients: 6
@@ -17,8 +19,6 @@
 //! faults:
 //!   - partition: { shapes: [halves, one-way], every: 2s, lasting: 1s }
 //!   - kill: { every: 3s, lasting: 1s }
-//!   - wipe: { every: 4s, lasting: 1s }
-//!   - reconfigure: { keyspaces: { register: { r: 3 } }, at: 5s, lasting: 500ms }
 //! ```
 
 mod datacentres;
@@ -27,21 +27,26 @@ mod embedded;
 mod hosts;
 mod locate;
 mod rate;
+pub(crate) mod store_options;
 mod timeouts;
-mod validate;
+pub(crate) mod validate;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use schemars::JsonSchema;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::WorkloadSpec;
 
 use crate::plan::configuration::Weights;
-use crate::plan::fault::FaultSpec;
+use crate::plan::fault::{FaultSpec, Tag};
 use crate::plan::impairment::Impairment;
 use crate::plan::scale::Policy;
-use crate::plan::targets::{Definition, Target};
+use crate::plan::schema::values::{DurationText, NodeGroups, NodeName, NodeWeights};
+use crate::plan::targets::interface::Target;
+use crate::plan::targets::{Capability, TargetSpec};
 
 pub use datacentres::Places;
 pub(crate) use datacentres::known_datacentre;
@@ -56,6 +61,8 @@ pub(crate) use locate::Step;
 pub(crate) use locate::display;
 pub(crate) use rate::HIGHEST_OPEN;
 pub use rate::{Moment, Rate};
+pub use store_options::StoreOptions;
+use store_options::{Bug, Keyspace, Sync};
 pub use timeouts::Timeouts;
 pub(crate) use validate::{
     DURATION_MAX, Mistake, different_nodes, known_keyspace, known_nodes, steps, validate,
@@ -69,11 +76,13 @@ use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration
 /// partition would not fit into one netlink message, and cuts would not be atomic.
 pub(crate) const NODES_MAX: usize = 50;
 
-/// A parsed suite.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// A cluster, the clients that use it, and the faults that are injected meanwhile.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(title = "schism suite")]
 pub struct Suite {
     /// Name of the suite and of its run directory.
+    #[schemars(pattern("^[A-Za-z0-9_-]+$"), extend("type" = ["string", "integer", "boolean"]))]
     pub suite: String,
     /// What the suite shows, in a sentence or two.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -84,11 +93,12 @@ pub struct Suite {
     pub found_by: Option<String>,
     /// A bug planted in every node, to test that it is found.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub bug: Option<store::Bug>,
+    pub bug: Option<Bug>,
     /// Nodes and keyspaces.
     pub cluster: ClusterSpec,
     /// Groups of clients and their operations.
     #[serde(with = "singleton_map_recursive")]
+    #[schemars(with = "Vec<Load>", length(min = 1))]
     pub workloads: Vec<Load>,
     /// Duration of each phase of the run.
     pub phases: Phases,
@@ -104,14 +114,17 @@ pub struct Suite {
     pub swarm: bool,
     /// Faults injected while clients work.
     #[serde(default, with = "singleton_map_recursive")]
+    #[schemars(with = "Option<Vec<FaultSpec>>")]
     pub faults: Vec<FaultSpec>,
 }
 
 /// Nodes and keyspaces. Nodes are called `n1`, `n2`, ….
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case", remote = "Self")]
+#[schemars(rename = "Cluster")]
 pub struct ClusterSpec {
     /// Number of nodes.
+    #[schemars(range(min = 1, max = NODES_MAX))]
     pub nodes: usize,
     /// How many of them, the last ones, are no members at first. They can `join` later.
     #[serde(default, skip_serializing_if = "is_zero")]
@@ -121,19 +134,22 @@ pub struct ClusterSpec {
     pub scale: Option<Policy>,
     /// The servers to test. `None`: the bundled store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub target: Option<Target>,
+    pub target: Option<TargetSpec>,
     /// The machine of each node. Empty: all run on this one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(with = "BTreeMap<NodeName, Host>")]
     pub hosts: BTreeMap<String, Host>,
     /// When a write is durable: `always`, or with an fsync at an interval such as `100ms`.
     #[serde(default)]
-    pub sync: store::Sync,
+    pub sync: Sync,
     /// How long a node tries to reach a quorum before it reports an error.
     #[serde(default = "half_a_second", with = "duration")]
+    #[schemars(with = "DurationText")]
     pub timeout: Duration,
     /// How often nodes remove tombstones that every replica has. If it is set, a run must show that
     /// some were removed. `None`: the store's default interval, and no such requirement.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "DurationText")]
     pub reap_every: Option<Duration>,
     /// Size in bytes at which a node writes its memtable as a table and begins a new log. `None`:
     /// the store's default, which runs of a few minutes never reach.
@@ -148,20 +164,25 @@ pub struct ClusterSpec {
     pub hint_bytes: Option<usize>,
     /// The age at which a node drops a hint that it could not deliver. `None`: the store's default.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "DurationText")]
     pub hint_age: Option<Duration>,
     /// How often a node tells others whom it has heard of. `None`: the store's default.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "DurationText")]
     pub gossip_every: Option<Duration>,
     /// Shares of the ring by node. A node of weight 0 (`n4: 0`) holds no keys until a `reconfigure`
     /// fault gives it a weight. Nodes that are not named have weight 1.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(with = "NodeWeights")]
     pub weights: Weights,
     /// The nodes of each data centre. Empty: all are in one. Otherwise each keyspace has its `n`
     /// replicas in each.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(with = "NodeGroups")]
     pub datacentres: Places,
     /// The nodes of each rack. Replicas are on different racks as far as possible.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(with = "NodeGroups")]
     pub racks: Places,
     /// Impairment of all links between data centres, in force during the whole run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -169,38 +190,69 @@ pub struct ClusterSpec {
     /// Keyspaces by name, which is the prefix of a key before its first `:`. Only the bundled store
     /// has them.
     #[serde(default)]
-    pub keyspaces: BTreeMap<String, store::Keyspace>,
+    pub keyspaces: BTreeMap<String, Keyspace>,
 }
 
 impl ClusterSpec {
-    /// Returns the definition of the servers, or `None` for the bundled store.
-    ///
-    /// *Requires* a valid suite.
-    pub(crate) fn definition(&self) -> Option<Definition> {
-        self.target.as_ref()?.resolve().expect("a valid suite has a valid target")
+    /// Returns the target that `target` selects. *Requires* a valid suite.
+    pub(crate) fn database(&self) -> Arc<dyn Target> {
+        crate::targets::registry::resolve(self.target.as_ref())
+            .expect("a valid suite has a valid target")
+    }
+
+    /// Whether the target has `capability`.
+    pub(crate) fn supports(&self, capability: Capability) -> bool {
+        self.database().supports(capability)
+    }
+
+    /// Returns the target's name in messages.
+    pub(crate) fn target_name(&self) -> String {
+        self.database().name().to_owned()
+    }
+
+    /// Returns the build of the server that the suite selects with `program`, if any.
+    pub fn program(&self) -> Option<&str> {
+        let Some(TargetSpec::Described(description)) = &self.target else { return None };
+        description.program.as_deref()
     }
 
     /// Whether the harness appoints the primary, and fences the one before.
     pub(crate) fn is_appointed(&self) -> bool {
-        self.definition().is_some_and(|target| target.is_appointed())
+        self.supports(Capability::Failover)
     }
 
     /// Whether a run must show that tombstones were removed.
     pub(crate) fn must_reap(&self) -> bool {
-        self.reap_every.is_some() && self.definition().is_none()
+        self.reap_every.is_some() && self.supports(Capability::Keyspaces)
+    }
+}
+
+impl Serialize for ClusterSpec {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        ClusterSpec::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for ClusterSpec {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ClusterSpec, D::Error> {
+        let mut cluster = ClusterSpec::deserialize(deserializer)?;
+        store_options::apply(&mut cluster).map_err(serde::de::Error::custom)?;
+        Ok(cluster)
     }
 }
 
 /// A group of clients and their operations.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Load {
     /// Kind of the operations, and their keyspace.
     pub workload: WorkloadSpec,
     /// Number of clients. Each has one operation in flight.
+    #[schemars(range(min = 1, max = validate::CLIENTS_MAX))]
     pub clients: u32,
     /// The nodes that the clients use.
     #[serde(default, with = "singleton_map")]
+    #[schemars(with = "Placement")]
     pub placement: Placement,
     /// Operations a second of all these clients together, which may change with time. `None`: as fast as
     /// possible.
@@ -212,11 +264,12 @@ pub struct Load {
     pub arrivals: Option<ArrivalProcess>,
     /// How long a client waits for a reply before it records the operation as `info`.
     #[serde(default = "one_second", with = "duration")]
+    #[schemars(with = "DurationText")]
     pub timeout: Duration,
 }
 
 /// When the next operation of a group of clients begins.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ArrivalProcess {
     /// An open loop: at even intervals, whether or not earlier operations have ended.
@@ -240,7 +293,7 @@ impl Load {
 
 /// The nodes that clients use. A client talks to one node at a time; traffic between clients and
 /// nodes is never cut.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Placement {
     /// Each client starts with a random node, and moves on to the next when a node does not answer.
@@ -249,27 +302,31 @@ pub enum Placement {
     /// Clients are spread evenly over all nodes, and stay with their node.
     PerNode,
     /// Clients are spread evenly over these nodes, such as one side of a partition.
-    Nodes(Vec<String>),
+    Nodes(#[schemars(with = "Vec<NodeName>")] Vec<String>),
     /// Clients are in this data centre: each starts with a random node there, and moves on to the next
     /// one there when a node does not answer.
     Datacentre(String),
 }
 
 /// Duration of each phase of the run.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Phases {
     /// Clients work without faults.
     #[serde(with = "duration")]
+    #[schemars(with = "DurationText")]
     pub warm_up: Duration,
     /// Clients work while faults are injected. At the end everything is healed.
     #[serde(with = "duration")]
+    #[schemars(with = "DurationText")]
     pub faults: Duration,
     /// Clients work on the healed cluster.
     #[serde(with = "duration")]
+    #[schemars(with = "DurationText")]
     pub recovery: Duration,
     /// The longest time that replicas may take to agree after clients have stopped.
     #[serde(with = "duration")]
+    #[schemars(with = "DurationText")]
     pub quiesce: Duration,
 }
 
@@ -329,7 +386,7 @@ impl Suite {
 
     /// Returns whether links are cut with any seed.
     pub(crate) fn may_cut_links(&self) -> bool {
-        let cuts = |fault| matches!(fault, &FaultSpec::Partition(_) | &FaultSpec::Remove(_));
+        let cuts = |fault: &FaultSpec| fault.has(Tag::CutsLinks);
         self.cluster.is_appointed() || self.faults.iter().any(cuts)
     }
 

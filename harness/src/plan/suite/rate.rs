@@ -12,9 +12,12 @@ use std::fmt;
 use std::time::Duration;
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use schemars::JsonSchema;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::plan::schema::values::RateRamp;
 
 /// The lowest rate. Fewer operations give the checkers nothing to judge.
 const LOWEST: f64 = 0.001;
@@ -23,13 +26,13 @@ const LOWEST: f64 = 0.001;
 pub(crate) const HIGHEST_OPEN: f64 = 1e6;
 
 /// Operations a second, by the time since clients began to work.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Rate {
     /// A rate that never changes.
-    Constant(f64),
+    Constant(#[schemars(range(min = LOWEST))] f64),
     /// Rates at given times, between which the rate changes evenly.
-    Ramp(BTreeMap<Moment, f64>),
+    Ramp(#[schemars(with = "RateRamp")] BTreeMap<Moment, f64>),
 }
 
 /// A time since clients began to work.

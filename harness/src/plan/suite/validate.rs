@@ -5,28 +5,24 @@ use std::fmt;
 use std::time::Duration;
 
 use checker::Budget;
-use store::peer::gossip::GOSSIP_EVERY_MS;
-use workloads::promise::Datatype;
-use workloads::{Workload, WorkloadSpec};
+use workloads::WorkloadSpec;
 
 use super::locate::{Step, display};
 use super::rate::HIGHEST_OPEN;
 use super::{ArrivalProcess, Placement, Rate, Suite, datacentres, hosts};
-use crate::plan::configuration::{Configuration, validate_weights};
 use crate::plan::suite::{NODES_MAX, known_datacentre};
-use crate::plan::targets::Definition;
+use crate::plan::targets::Capability;
 
 /// The largest number of clients. Each has a connection, and a machine limits the open files of a
 /// process.
-const CLIENTS_MAX: u32 = 10_000;
+pub(super) const CLIENTS_MAX: u32 = 10_000;
 /// The longest duration of any part of a run. A longer one is most likely a typing error.
 pub(crate) const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
-/// The lower limit of `reap-every` and `hint-age`. Each round of reaping asks every node.
-const TIMER_MIN: Duration = Duration::from_millis(10);
 
 /// A value that a suite may not have, with its path.
 #[derive(Debug)]
-pub(crate) struct Mistake {
+#[non_exhaustive]
+pub struct Mistake {
     pub(crate) path: Vec<Step>,
     pub(crate) message: String,
     pub(crate) help: Option<String>,
@@ -38,7 +34,14 @@ impl fmt::Display for Mistake {
     }
 }
 
+impl std::error::Error for Mistake {}
+
 impl Mistake {
+    /// Returns a mistake at the suite's key `path`, such as `cluster.nodes`.
+    pub fn new(path: &str, message: impl Into<String>) -> Mistake {
+        Mistake::at(&path.split('.').map(Step::from).collect::<Vec<_>>(), message)
+    }
+
     pub(crate) fn at(path: &[Step], message: impl Into<String>) -> Mistake {
         Mistake { path: path.to_vec(), message: message.into(), help: None }
     }
@@ -96,53 +99,30 @@ fn name(name: &str) -> Result<(), Mistake> {
 
 /// Checks the target, and that everything else in the suite can be had with it.
 fn target(suite: &Suite) -> Result<(), Mistake> {
-    let Some(target) = &suite.cluster.target else { return Ok(()) };
-    let definition = target.resolve().map_err(|(field, why)| match field {
-        Some(field) => Mistake::at(steps!["cluster", "target", field], why),
-        None => Mistake::at(steps!["cluster", "target"], why),
-    })?;
-    let Some(Definition { name, client, .. }) = definition else { return Ok(()) };
-    let joining = [("spares", suite.cluster.spares > 0), ("scale", suite.cluster.scale.is_some())];
-    if let Some((key, _)) = joining.into_iter().find(|(_, is_asked)| *is_asked) {
-        let message = format!("only nodes of the bundled store can join later, not of {name}");
-        return Err(Mistake::at(steps!["cluster", key], message));
-    }
-    if suite.bug.is_some() {
-        return Err(Mistake::at(steps!["bug"], "only the bundled store has planted bugs"));
+    let target = crate::targets::registry::resolve(suite.cluster.target.as_ref())?;
+    let name = target.name();
+    let keys: [(&[Step], _, _); 3] = [
+        (steps!["cluster", "spares"], suite.cluster.spares > 0, Capability::Membership),
+        (steps!["cluster", "scale"], suite.cluster.scale.is_some(), Capability::Membership),
+        (steps!["bug"], suite.bug.is_some(), Capability::Instrumented),
+    ];
+    if let Some((path, _, needed)) =
+        keys.iter().find(|(_, is_set, it)| *is_set && !target.supports(*it))
+    {
+        return Err(Mistake::at(
+            path,
+            format!("needs a target with {}, not {name}", needed.description()),
+        ));
     }
     for (index, load) in suite.workloads.iter().enumerate() {
-        let workload = load.workload.build();
-        if workload.connector_to(&client, &[]).is_none() {
-            transactions(&*workload, &name, index)?;
-            let message =
-                format!("{name} has no data of the kind that `{}` needs", workload.name());
-            return Err(Mistake::at(steps!["workloads", index, "workload"], message)
-                .help("register and set work with every target"));
-        }
-    }
-    for (index, fault) in suite.faults.iter().enumerate() {
-        if fault.needs_bundled_store() {
-            let message = format!("`{}` needs the bundled store, not {name}", fault.kind());
-            return Err(Mistake::at(steps!["faults", index], message).help(
-                "these work with every server: partition, impair, kill, pause, storm, slow-start, out-of-files, power-loss, disk, damage, wipe, rollback, clock",
-            ));
+        if let Err(error) = workloads::connector(&*load.workload.build(), &*target.driver(), &[]) {
+            let mistake =
+                Mistake::at(steps!["workloads", index, "workload"], format!("{name}: {error}"));
+            return Err(mistake
+                .help("`schism targets --support` shows which workloads run on which target"));
         }
     }
     Ok(())
-}
-
-/// Refuses a workload of transactions, for a `server` that has none.
-fn transactions(workload: &dyn Workload, server: &str, index: usize) -> Result<(), Mistake> {
-    if workload.datatype() != Datatype::Transactional {
-        return Ok(());
-    }
-    let message = format!(
-        "`{}` needs transactions over several keys, which {server} does not have",
-        workload.name()
-    );
-    Err(Mistake::at(steps!["workloads", index, "workload"], message).help(
-        "set cluster.target to postgres, etcd or redis, or to a server with a client of your own",
-    ))
 }
 
 fn cluster(suite: &Suite) -> Result<(), Mistake> {
@@ -155,43 +135,9 @@ fn cluster(suite: &Suite) -> Result<(), Mistake> {
         let message = format!("leaves no members: the cluster has {} nodes", cluster.nodes);
         return Err(Mistake::at(steps!["cluster", "spares"], message));
     }
-    if cluster.timeout.is_zero() {
-        return Err(Mistake::at(steps!["cluster", "timeout"], "must be longer than nothing"));
-    }
-    for (key, time) in [("reap-every", cluster.reap_every), ("hint-age", cluster.hint_age)] {
-        if let Some(time) = time.filter(|it| !(TIMER_MIN..=DURATION_MAX).contains(it)) {
-            let message = format!("must be between {TIMER_MIN:?} and a week, not {time:?}");
-            return Err(Mistake::at(steps!["cluster", key], message));
-        }
-    }
-    if let Some(every) = cluster.gossip_every
-        && !GOSSIP_EVERY_MS.contains(&(every.as_millis() as u64))
-    {
-        let (least, most) = GOSSIP_EVERY_MS.into_inner();
-        let message = format!("is {least}ms to {most}ms, not {every:?}");
-        return Err(Mistake::at(steps!["cluster", "gossip-every"], message));
-    }
-    if cluster.memtable_bytes == Some(0) {
-        return Err(Mistake::at(steps!["cluster", "memtable-bytes"], "must be at least 1"));
-    }
-    validate_weights(suite, &cluster.weights, steps!["cluster", "weights"])?;
     datacentres::validate(suite)?;
     hosts::validate(suite)?;
-    for (name, keyspace) in &cluster.keyspaces {
-        let at = |field: &str| {
-            vec!["cluster".into(), "keyspaces".into(), name.as_str().into(), field.into()]
-        };
-        if name.is_empty() || name.contains(':') {
-            let message =
-                format!("a keyspace's name is a prefix of keys, without `:`, not `{name}`");
-            return Err(Mistake::at(steps!["cluster", "keyspaces"], message));
-        }
-        if let Some((field, why)) = keyspace.contradictions().into_iter().next() {
-            return Err(Mistake::at(&at(field), why));
-        }
-    }
-    let possible = Configuration::initial(suite).check();
-    possible.map_err(|why| why.below(steps!["cluster", "keyspaces"]))
+    cluster.database().validate(suite)
 }
 
 fn workloads(suite: &Suite) -> Result<(), Mistake> {
@@ -208,8 +154,7 @@ fn workloads(suite: &Suite) -> Result<(), Mistake> {
         let name = spec.build().name();
         let at = steps!["workloads", index, "workload", name];
         let has_keyspace = !matches!(spec, WorkloadSpec::TestTemplate(_));
-        if has_keyspace && suite.cluster.definition().is_none() {
-            transactions(&*spec.build(), "the bundled store", index)?;
+        if has_keyspace && suite.cluster.supports(Capability::Keyspaces) {
             known_keyspace(suite, keyspace, at)?;
         }
         if !taken.insert(keyspace) {
@@ -304,9 +249,11 @@ fn faults(suite: &Suite) -> Result<(), Mistake> {
     if suite.swarm && suite.faults.is_empty() {
         return Err(Mistake::at(steps!["swarm"], "a swarm needs faults to draw from"));
     }
-    suite.faults.iter().enumerate().try_for_each(|(index, fault)| {
-        fault.family().validate(suite, steps!["faults", index, fault.kind()])
-    })
+    suite
+        .faults
+        .iter()
+        .enumerate()
+        .try_for_each(|(index, fault)| fault.validate(suite, steps!["faults", index]))
 }
 
 /// Checks that the expected checker is one that judges this suite.

@@ -1,15 +1,15 @@
-//! Coverage marks of a server that is not the bundled store: patterns in its log, and its counters.
+//! Coverage marks of an unmodified server: patterns in its log, and its counters.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use regex_lite::Regex;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Definition;
+use super::Description;
 
 /// How a server shows that it has reached a mark.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", expecting = "{ log: PATTERN } or { metric: NAME }")]
 pub enum Sign {
     /// A line of its output matches this regular expression.
@@ -27,17 +27,11 @@ impl fmt::Display for Sign {
     }
 }
 
-impl Definition {
-    /// Returns the coverage marks by name.
-    pub(crate) fn marks(&self) -> &BTreeMap<String, Sign> {
-        &self.description.marks
-    }
-
+impl Description {
     /// Refuses marks that could never be reached.
-    pub(super) fn validate_marks(&self) -> Result<(), String> {
-        let has_metrics =
-            self.description.metrics.as_ref().is_some_and(|it| it.starts_with("http://"));
-        self.marks().iter().try_for_each(|(name, sign)| match sign {
+    pub(crate) fn validate_marks(&self) -> Result<(), String> {
+        let has_metrics = self.metrics.as_ref().is_some_and(|it| it.starts_with("http://"));
+        self.marks.iter().try_for_each(|(name, sign)| match sign {
             Sign::Log(pattern) => Regex::new(pattern).map(drop).map_err(|error| {
                 format!("the pattern of `{name}` is no regular expression: {error}")
             }),

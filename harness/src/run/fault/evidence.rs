@@ -11,16 +11,33 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 /// Recorded instead of evidence if the node was not running.
-pub(super) const NOT_RUNNING: &str = "not running";
+pub(crate) const NOT_RUNNING: &str = "not running";
 
-/// The measurements of a fault so far.
+/// The measurements of a fault. The default has none, and shows no effect.
 #[derive(Debug, Default)]
-pub(crate) struct Evidence {
+pub struct Evidence {
     notes: Note,
-    bit: bool,
+    is_effective: bool,
 }
 
 impl Evidence {
+    /// Returns a measurement that proves that the fault took effect.
+    pub fn effect(name: &str, value: impl Into<Value>) -> Evidence {
+        Evidence { is_effective: true, ..Evidence::default() }.with(name, value)
+    }
+
+    /// Adds a measurement for the report. It does not count as an effect.
+    #[must_use]
+    pub fn with(mut self, name: &str, value: impl Into<Value>) -> Evidence {
+        self.note(name, value.into());
+        self
+    }
+
+    pub(crate) fn merge(&mut self, later: Evidence) {
+        self.notes.extend(later.notes);
+        self.is_effective |= later.is_effective;
+    }
+
     /// Records a measurement. Replaces an earlier one with the same name.
     pub(crate) fn note(&mut self, name: &str, value: impl Serialize) {
         self.notes.insert(name.to_owned(), json!(value));
@@ -28,13 +45,13 @@ impl Evidence {
 
     /// Records a measurement of each node. For a single node, the value is recorded without its
     /// name.
-    pub(super) fn note_each<T: Serialize>(&mut self, name: &str, of: &BTreeMap<String, T>) {
+    pub(crate) fn note_each<T: Serialize>(&mut self, name: &str, of: &BTreeMap<String, T>) {
         let alone = if of.len() == 1 { of.values().next() } else { None };
         self.notes.insert(name.to_owned(), alone.map_or_else(|| json!(of), |it| json!(it)));
     }
 
     /// Adds a sentence to the report's list of what was not checked.
-    pub(super) fn note_unchecked(&mut self, sentence: &str) {
+    pub(crate) fn note_unchecked(&mut self, sentence: &str) {
         let list = self.notes.entry("not checked".to_owned()).or_insert_with(|| json!([]));
         if let Some(list) = list.as_array_mut().filter(|list| !list.contains(&json!(sentence))) {
             list.push(json!(sentence));
@@ -42,8 +59,8 @@ impl Evidence {
     }
 
     /// Sets whether the measurements show an effect.
-    pub(super) fn has_bitten(&mut self, bit: bool) {
-        self.bit = bit;
+    pub(crate) fn set_effective(&mut self, is_effective: bool) {
+        self.is_effective = is_effective;
     }
 
     /// Returns all measurements.
@@ -53,7 +70,7 @@ impl Evidence {
 
     /// Returns whether the measurements show an effect.
     pub(crate) fn shows_effect(&self) -> bool {
-        self.bit
+        self.is_effective
     }
 }
 

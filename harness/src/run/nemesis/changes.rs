@@ -12,8 +12,8 @@ impl Nemesis {
     /// Polls the changes that the cluster goes on with, and ends those that are complete.
     pub(crate) async fn follow_changes(&mut self, cluster: &mut Cluster) -> Result<()> {
         for state in self.behind.values_mut().filter(|state| !state.action.is_over()) {
-            let (action, target) = state.on(cluster);
-            action.poll(target).await?;
+            let (action, context) = state.on(cluster);
+            action.poll(context).await?;
         }
         let is_complete =
             |_: &u64, state: &mut InForce| state.is_change() && state.action.is_over();
@@ -30,8 +30,8 @@ impl Nemesis {
     pub(crate) async fn abandon_changes(&mut self, cluster: &mut Cluster) -> Result<()> {
         let late: Vec<_> = self.behind.extract_if(.., |_, state| state.is_change()).collect();
         for (_, mut state) in late {
-            let (action, target) = state.on(cluster);
-            action.measure(target).await?;
+            let (action, context) = state.on(cluster);
+            action.measure(context).await?;
             self.ended(&state)?;
         }
         Ok(())

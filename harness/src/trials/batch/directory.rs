@@ -22,14 +22,21 @@ pub(super) fn run_directory(batch: &Path, suite: &str, seed: u64) -> PathBuf {
     batch.join(suite).join(format!("seed-{seed}"))
 }
 
-/// Creates `directory` for a batch of these suites, and keeps others out until the result is dropped.
+/// Creates the directory that was `requested`, or a new one below `runs`, for a batch of these suites. Returns it with a
+/// lock that keeps other batches out.
 ///
 /// # Errors
 ///
 /// If the batch would replace a file. Earlier results may hold a violation that no retry shows again.
-pub(crate) fn claim<'s>(directory: &Path, suites: impl Iterator<Item = &'s str>) -> Result<File> {
+pub(crate) fn claim<'s>(
+    requested: Option<&Path>,
+    runs: &Path,
+    suites: impl Iterator<Item = &'s str>,
+) -> Result<(PathBuf, File)> {
+    let directory =
+        requested.map_or_else(|| crate::trials::home(&runs.join("batch")), Path::to_owned);
     let shown = directory.display();
-    let opened = fs::create_dir_all(directory).and_then(|()| File::open(directory));
+    let opened = fs::create_dir_all(&directory).and_then(|()| File::open(&directory));
     let lock = opened.with_context(|| format!("failed to create {shown}"))?;
     // Some network file systems have no locks, which is no reason to refuse them.
     if let Err(TryLockError::WouldBlock) = lock.try_lock() {
@@ -44,7 +51,10 @@ pub(crate) fn claim<'s>(directory: &Path, suites: impl Iterator<Item = &'s str>)
              remove it, or name another directory with --results"
         );
     }
-    Ok(lock)
+    if requested.is_none() {
+        results::mark_as_latest(&directory)?;
+    }
+    Ok((directory, lock))
 }
 
 /// Returns the files of all records in and below `path`, in the order of their names. A record that has gone from

@@ -1,41 +1,41 @@
 //! Runs a batch: several suites with several seeds, each run in a process of its own.
 //!
 //! ```text
-//! Selection -start-> Process -conclude-> Run -save-> Record -standing-> Report
+//! Selection -execute-> Exit -conclude--> Run -save-> Record -standing-> Report
 //!                              records of shards -join-^
 //! ```
 //!
 //! The record is saved before the first run starts and whenever one starts or ends, so it is true however this process
-//! ends. Unlike other commands, a batch stops its runs with SIGTERM and waits, because they may have recorded a violation.
+//! ends.
 
 mod directory;
-mod process;
 mod record;
-mod scheduler;
 mod selection;
 mod standing;
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::PathBuf;
-use std::pin::pin;
-use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::ValueEnum;
-use results::batch::{Report, Run};
+use results::batch::{Report, Run, Status};
 
 use directory::run_directory;
 pub(crate) use directory::{claim, records};
-pub(crate) use process::{COMMAND, judgement};
-pub(crate) use record::{Ending, FORMAT, Record};
-use scheduler::Scheduler;
-pub(crate) use selection::{Seeds, Selection, Shard};
+use record::{Call, Ending};
+pub(crate) use record::{FORMAT, Record};
+pub(crate) use selection::{Selection, Shard};
 
+use crate::plan::Plan;
 use crate::plan::suite::Suite;
-use crate::run::signals::interrupted;
+use crate::trials::executor::{Executor, Exit, Job, Stop};
 
-/// How often the processes, the time and the load of the machine are checked.
-const POLL: Duration = Duration::from_millis(25);
+/// The message of a run that has no verdict because it was stopped.
+const NOT_CHECKED: &str = "The run did not end, and was not judged.";
+/// So many runs of each status keep their counterexamples in the record, which is rewritten after each run.
+const DETAILED_MAX: usize = 50;
 
 /// The parameters of one call.
 pub(crate) struct Batch {
@@ -44,18 +44,10 @@ pub(crate) struct Batch {
     pub(crate) selection: Selection,
     /// A directory that was [claimed](claim).
     pub(crate) directory: PathBuf,
-    /// Runs at the same time. `None`: as many as the machine bears.
-    pub(crate) jobs: Option<usize>,
-    pub(crate) time_limit: Option<Duration>,
-    /// How long a run that was stopped may take to judge what it has recorded.
-    pub(crate) grace: Duration,
+    pub(crate) executor: Executor,
     /// Whether to stop at the first run that is invalid, or in which the harness fails.
     pub(crate) fail_fast: bool,
     pub(crate) keep: Keep,
-    /// The `schism` that carries out runs.
-    pub(crate) program: PathBuf,
-    /// Further arguments of each run.
-    pub(crate) words: Vec<String>,
 }
 
 /// A suite of a batch.
@@ -85,36 +77,114 @@ pub(crate) enum Event<'e> {
     Started(usize),
     RunStarted(&'e Run),
     RunEnded(&'e Run),
-    /// No more runs start, and those under way are asked to end.
-    Stopping(Ending),
-    /// Some milliseconds have passed.
-    Tick,
 }
 
 impl Batch {
-    /// Runs the batch until it is complete or stopped, and calls `hear` with each event.
+    /// Runs the batch until it is complete or stopped.
     ///
     /// # Errors
     ///
-    /// If the record cannot be saved. The runs under way are killed then.
-    pub(crate) fn carry_out(&self, hear: &mut dyn FnMut(Event<'_>)) -> Result<Report> {
-        // Processes are killed when the thread that started them ends, so all happens on this one.
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        runtime.context("failed to start the runtime")?.block_on(async {
-            let mut signal = pin!(interrupted());
-            // The first poll installs the handlers: without them a signal would kill this process.
-            let mut is_signalled = futures_util::FutureExt::now_or_never(&mut signal).is_some();
-            let mut scheduler = Scheduler::start(self, hear)?;
-            loop {
-                if is_signalled {
-                    signal.set(interrupted());
-                    scheduler.interrupt();
+    /// If the record cannot be saved. Active runs are stopped then.
+    pub(crate) fn execute(&self, on_event: &dyn Fn(Event<'_>)) -> Result<Report> {
+        let (started, selection) = (jiff::Timestamp::now(), self.selection.clone());
+        let call =
+            RefCell::new(Call { started, selection, ending: Ending::Unfinished, runs: Vec::new() });
+        let planned: Vec<_> = self.selection.runs().collect();
+        self.save(&call.borrow())?;
+        on_event(Event::Started(planned.len()));
+        let tasks = planned.into_iter().map(|(suite, seed)| {
+            let run = self.unfinished_run(suite, seed);
+            call.borrow_mut().runs.push(run.clone());
+            // The record then lists the run as not started. A lasting error is reported when the run ends.
+            let _ = self.save(&call.borrow());
+            on_event(Event::RunStarted(&run));
+            run
+        });
+        let result = self.executor.for_each(
+            tasks.enumerate(),
+            |(_, run)| Ok(self.run(run)),
+            |(index, _), exit| {
+                let call = &mut *call.borrow_mut();
+                conclude(&mut call.runs[index], exit);
+                self.finish_run(call, index)?;
+                on_event(Event::RunEnded(&call.runs[index]));
+                Ok(())
+            },
+        );
+        for suite in self.suites.keys() {
+            // This fails, as intended, if runs of the suite were kept.
+            let _ = fs::remove_dir(self.directory.join(suite));
+        }
+        let ending = match result.err().map(anyhow::Error::downcast).transpose()? {
+            None => Ending::Complete,
+            Some(Stop::TimeLimit) => Ending::TimeLimit,
+            Some(Stop::Failure) => Ending::FailFast,
+            Some(Stop::Signal) => Ending::Interrupted,
+        };
+        self.save(&Call { ending, ..call.into_inner() })
+    }
+
+    /// Returns the entry of a run that starts now, which stays true if this process is killed.
+    fn unfinished_run(&self, suite: &str, seed: u64) -> Run {
+        let Member { file, command, .. } = &self.suites[suite];
+        Run {
+            message: NOT_CHECKED.to_owned(),
+            file: file.clone(),
+            directory: Some(run_directory(&self.directory, suite, seed)),
+            ..Run::new(suite, seed, Status::CutShort, &format!("{command} --seed {seed}"))
+        }
+    }
+
+    fn run(&self, Run { suite, seed, repeat, .. }: &Run) -> Result<Exit> {
+        let plan = Plan::resolve(self.suites[suite].suite.clone(), *seed);
+        self.executor.run(&Job::of_plan(
+            &plan,
+            &run_directory(&self.directory, suite, *seed),
+            repeat,
+        )?)
+    }
+
+    /// Saves the result of a run, and only then removes its directory.
+    fn finish_run(&self, call: &mut Call, index: usize) -> Result<()> {
+        let status = call.runs[index].status;
+        if call.runs.iter().filter(|run| run.status == status).count() > DETAILED_MAX {
+            call.runs[index].details.clear();
+        }
+        let unwanted = call.runs[index].directory.take_if(|_| match self.keep {
+            Keep::Failed => status == Status::Valid,
+            Keep::All => false,
+            Keep::None => true,
+        });
+        self.save(call)?;
+        if let Some(directory) = unwanted {
+            // A directory that cannot be removed only takes space.
+            let _ = fs::remove_dir_all(directory);
+        }
+        if self.fail_fast && matches!(status, Status::Invalid | Status::Error) {
+            self.executor.stop(Stop::Failure);
+        }
+        Ok(())
+    }
+
+    fn save(&self, call: &Call) -> Result<Report> {
+        Record { calls: vec![call.clone()], ..Record::default() }.save(&self.directory)
+    }
+}
+
+/// Fills in `run` from what its process has left.
+fn conclude(run: &mut Run, exit: Result<Exit>) {
+    match exit {
+        Err(error) => (run.status, run.message) = (Status::Error, format!("The harness {error:#}")),
+        Ok(Exit { status, took, results, error, .. }) => {
+            (run.status, run.duration_ms) = (status, took.as_millis() as u64);
+            match (status, results) {
+                (Status::Valid, _) => run.message.clear(),
+                (Status::CutShort, None) => {}
+                (Status::Error, _) | (_, None) => {
+                    run.message = format!("The harness failed: {error}.");
                 }
-                if let Some(report) = scheduler.step()? {
-                    return Ok(report);
-                }
-                is_signalled = tokio::time::timeout(POLL, &mut signal).await.is_ok();
+                (_, Some((summary, findings))) => run.explain(&summary, &findings),
             }
-        })
+        }
     }
 }

@@ -11,17 +11,11 @@ use std::str::FromStr;
 use anyhow::{Result, ensure};
 use serde::{Deserialize, Serialize};
 
+use crate::trials::Seeds;
+
 /// Largest number of runs of all shards together. The reports are written anew after each run, in a time that grows
 /// with this number.
 const RUNS_MAX: u64 = 100_000;
-
-/// Consecutive seeds, both ends included.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
-pub(crate) struct Seeds {
-    first: u64,
-    last: u64,
-}
 
 /// One of several parts of a batch, counted from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -38,42 +32,6 @@ pub(crate) struct Selection {
     pub(crate) suites: BTreeSet<String>,
     pub(crate) seeds: Seeds,
     pub(crate) shard: Shard,
-}
-
-impl Seeds {
-    pub(crate) fn only(seed: u64) -> Seeds {
-        Seeds { first: seed, last: seed }
-    }
-
-    fn count(self) -> u64 {
-        (self.last - self.first).saturating_add(1)
-    }
-}
-
-impl FromStr for Seeds {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Seeds, String> {
-        let (first, last) =
-            text.split_once("..=").or_else(|| text.split_once("..")).unwrap_or(("1", text));
-        match (first.trim().parse(), last.trim().parse()) {
-            (Ok(first), Ok(last)) if first <= last => Ok(Seeds { first, last }),
-            (Ok(_), Ok(_)) if !text.contains("..") => {
-                Err("a bare number is a count of seeds; for the seed 0 say --seed 0".to_owned())
-            }
-            (Ok(first), Ok(last)) => Err(format!("there are no seeds from {first} to {last}")),
-            _ => {
-                Err("seeds are a range such as 101..120, or a count such as 20 for 1..20"
-                    .to_owned())
-            }
-        }
-    }
-}
-
-impl fmt::Display for Seeds {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}..{}", self.first, self.last)
-    }
 }
 
 impl Shard {

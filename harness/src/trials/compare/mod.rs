@@ -69,6 +69,8 @@ pub(crate) struct FigureChange {
 pub(crate) struct Comparison {
     /// The number of runs that were compared on each side.
     pub(crate) runs: [usize; 2],
+    /// The number of runs of the second side whose verdict is unknown.
+    pub(crate) unknown_runs: usize,
     /// Whether latencies were left out, because only one side measured them from when operations were due.
     pub(crate) lacks_latencies: bool,
     /// The number of cells that only one of two sweeps has.
@@ -110,6 +112,7 @@ impl Comparison {
     /// Compares two sides so that equal ones differ with the probability `alpha`.
     fn at(before: &Side, after: &Side, pairs: bool, alpha: f64) -> Comparison {
         let runs = [before.runs.len(), after.runs.len()];
+        let unknown_runs = after.runs.iter().filter(|run| run.is_unknown).count();
         let broken = before.runs.iter().chain(&after.runs).flat_map(|run| run.broken.clone());
         let broken = broken.collect::<BTreeSet<Promise>>();
         let level = alpha / broken.len().max(1) as f64;
@@ -118,7 +121,14 @@ impl Comparison {
             let broke = |run: &&Run| run.broken.contains(&promise);
             let example = after.runs.iter().chain(&before.runs).find(broke);
             let example = example.map(|run| run.directory.clone()).unwrap_or_default();
-            let change = change_of_promise(broken, runs, level);
+            // An improvement must hold even if every unknown run hides a violation.
+            let at_worst = [broken[0], runs[1].min(broken[1] + unknown_runs)];
+            let change = match change_of_promise(broken, runs, level) {
+                Change::Better if change_of_promise(at_worst, runs, level) != Change::Better => {
+                    Change::None
+                }
+                change => change,
+            };
             PromiseChange { promise, broken, runs, example, change }
         });
         let loops = |side: &Side| side.runs.iter().map(|run| run.workloads.clone()).collect();
@@ -133,17 +143,23 @@ impl Comparison {
             let compare = if pairs { Ratio::of_pairs } else { Ratio::of_sides };
             let ratio = compare(before, after, confidence);
             let change = ratio.map_or(Change::None, |ratio| change_of_figure(figure, ratio));
-            let medians = [median(before), median(after)];
+            let medians = [before, after].map(|it| results::median(it.clone()).unwrap_or(f64::NAN));
             FigureChange { figure: (*figure).clone(), medians, ratio, change }
         });
         let (promises, figures) = (promises.collect(), figures.collect());
-        Comparison { runs, lacks_latencies, unmatched_cells: 0, promises, figures }
+        Comparison { runs, unknown_runs, lacks_latencies, unmatched_cells: 0, promises, figures }
+    }
+
+    /// Whether half or more of the second side's runs are unknown.
+    pub(crate) fn lacks_verdicts(&self) -> bool {
+        self.unknown_runs > 0 && self.unknown_runs * 2 >= self.runs[1]
     }
 
     /// Returns the most severe change.
     pub(crate) fn worst(&self) -> Change {
         let promises = self.promises.iter().map(|it| it.change);
-        promises.chain(self.figures.iter().map(|it| it.change)).max().unwrap_or(Change::None)
+        let least = if self.lacks_verdicts() { Change::Unclear } else { Change::None };
+        promises.chain(self.figures.iter().map(|it| it.change)).fold(least, Change::max)
     }
 }
 
@@ -189,13 +205,6 @@ fn change_of_promise(broken: [usize; 2], runs: [usize; 2], level: f64) -> Change
         [_, after] if after <= SUSPICIOUS || broken[0] == 0 => Change::Unclear,
         _ => Change::None,
     }
-}
-
-fn median(values: &[f64]) -> f64 {
-    let mut sorted = values.to_vec();
-    sorted.sort_unstable_by(f64::total_cmp);
-    let half = sorted.len() / 2;
-    if sorted.len() % 2 == 1 { sorted[half] } else { f64::midpoint(sorted[half - 1], sorted[half]) }
 }
 
 #[cfg(test)]

@@ -24,6 +24,8 @@ pub(crate) type Promise = String;
 pub(crate) struct Run {
     pub(crate) directory: PathBuf,
     pub(crate) broken: BTreeSet<Promise>,
+    /// Whether the verdict on its history is unknown.
+    pub(crate) is_unknown: bool,
     pub(crate) figures: BTreeMap<Figure, f64>,
     /// Its workloads, and whether each was an open loop.
     pub(crate) workloads: BTreeMap<String, bool>,
@@ -87,7 +89,14 @@ fn read_run(directory: PathBuf) -> Result<(RunInfo, Run)> {
     let findings: Vec<Finding> = read(&files.findings())?;
     let workloads =
         summary.workloads.iter().map(|(name, it)| (name.clone(), is_open_loop(it))).collect();
-    let run = Run { directory, broken: broken(&findings), figures: figures(&summary), workloads };
+    let is_unknown = summary.verdict == Verdict::Unknown;
+    let run = Run {
+        directory,
+        is_unknown,
+        broken: broken(&findings),
+        figures: figures(&summary),
+        workloads,
+    };
     Ok((summary.run, run))
 }
 
@@ -96,7 +105,10 @@ fn read_bench(directory: PathBuf) -> Result<(RunInfo, Run)> {
     let failed = (bench.verdict == Verdict::Invalid).then(|| "thresholds".to_owned());
     let (broken, workloads) =
         (failed.into_iter().collect(), [("a benchmark".to_owned(), true)].into());
-    Ok((bench.run, Run { directory, broken, figures: of_steps(&bench.steps), workloads }))
+    Ok((
+        bench.run,
+        Run { directory, broken, is_unknown: false, figures: of_steps(&bench.steps), workloads },
+    ))
 }
 
 /// Reads a JSON file whose field `format` is at most `newest`.

@@ -68,3 +68,14 @@ fn a_broken_promise_is_worse_only_if_chance_would_hardly_spare_the_other_side() 
     assert_eq!(change([10, 10], [10, 10]), Change::None);
     assert_eq!(change([4, 5], [10, 10]), Change::None);
 }
+
+#[test]
+fn unknown_runs_are_no_evidence_for_a_side() {
+    let invalid = Run { broken: ["lost-writes".to_owned()].into(), ..Run::default() };
+    let before = Side { runs: vec![invalid; 5] };
+    let change = |unknown| {
+        let runs = (0..5).map(|run| Run { is_unknown: run < unknown, ..Run::default() }).collect();
+        Comparison::of(&before, &Side { runs }, true).worst()
+    };
+    assert_eq!([0, 2, 3].map(change), [Change::Better, Change::None, Change::Unclear]);
+}

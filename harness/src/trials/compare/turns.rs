@@ -9,22 +9,20 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 
 use super::Run;
-use crate::trials::execute;
+use crate::trials::Seeds;
+use crate::trials::executor::Executor;
+use crate::trials::subject::Subject;
 
 /// Names of the directories of both sides.
 const SIDES: [&str; 2] = ["before", "after"];
 
 /// Two suites to run alternately.
 pub(crate) struct Turns {
-    /// `run` or `bench`.
-    pub(crate) command: &'static str,
-    pub(crate) suites: [String; 2],
-    pub(crate) rounds: u64,
-    /// Seed of the first round. Both sides have the same in each round.
-    pub(crate) first_seed: u64,
-    /// Further options for each run.
-    pub(crate) words: Vec<String>,
-    /// The directory for all runs, which must not exist yet.
+    pub(crate) subjects: [Subject; 2],
+    /// The seed of each round, for both sides.
+    pub(crate) seeds: Seeds,
+    pub(crate) executor: Executor,
+    /// The directory for all runs.
     pub(crate) runs: PathBuf,
 }
 
@@ -43,28 +41,19 @@ impl Turns {
         is_side.then_some((side.parent()?, round))
     }
 
-    /// Carries out all rounds, and calls `hear` with the number of each.
-    pub(crate) fn carry_out(&self, mut hear: impl FnMut(u64)) -> Result<()> {
-        let program = std::env::current_exe()?;
-        let sides = self.sides();
-        for round in 0..self.rounds {
+    /// Runs all rounds, and calls `on_round` when one has ended.
+    pub(crate) fn execute(&self, mut on_round: impl FnMut()) -> Result<()> {
+        let work = |&(round, seed): &(usize, u64)| {
             // Each side is first in every other round, because a run may profit from the one before.
-            let first = (round % 2) as usize;
-            for side in [first, 1 - first] {
-                self.run(&program, side, round, &sides[side])?;
-            }
-            hear(round + 1);
-        }
-        Ok(())
-    }
-
-    fn run(&self, program: &Path, side: usize, round: u64, runs: &Path) -> Result<()> {
-        let seed = self.first_seed.wrapping_add(round).to_string();
-        let mut words =
-            vec![self.command.to_owned(), self.suites[side].clone(), "--seed".to_owned(), seed];
-        words.extend(self.words.iter().cloned());
-        // Numbers of equal length, so that the runs are read in this order.
-        execute(program, &words, &runs.join(format!("{:04}", round + 1)))?;
-        Ok(())
+            [round % 2, 1 - round % 2].into_iter().try_for_each(|side| {
+                // Numbers of equal length, so that the runs are read in this order.
+                let directory = self.sides()[side].join(format!("{:04}", round + 1));
+                self.executor.run(&self.subjects[side].job(seed, directory))?.require_verdict()
+            })
+        };
+        self.executor.for_each(self.seeds.iter().enumerate(), work, |_, ()| {
+            on_round();
+            Ok(())
+        })
     }
 }

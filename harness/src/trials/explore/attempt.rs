@@ -15,8 +15,7 @@ use super::symptom::{Symptom, fingerprint, recognise, symptoms};
 use super::{Explorer, State};
 use crate::plan::Plan;
 use crate::plan::explore::Choices;
-use crate::trials::shrink::write_plan;
-use crate::trials::{Outcome, carry_out, latest, read};
+use crate::trials::{Outcome, read};
 
 /// How the directory of a run that did not complete begins.
 pub(super) const ERROR: &str = "error-";
@@ -24,16 +23,11 @@ pub(super) const ERROR: &str = "error-";
 pub(super) struct Attempt {
     pub(super) plan: Plan,
     pub(super) choices: Choices,
-    /// A directory of its own.
+    /// Its run directory.
     pub(super) scratch: PathBuf,
 }
 
 impl Attempt {
-    pub(super) fn carry_out(&self, explorer: &Explorer) -> Result<Outcome> {
-        let plan = write_plan(&self.plan, &self.scratch.join("plan.yaml"))?;
-        carry_out(&explorer.program, &explorer.replay_words(&plan), &self.scratch.join("run"))
-    }
-
     /// Adds a run with a verdict to `state`.
     pub(super) fn count(
         &self,
@@ -43,7 +37,11 @@ impl Attempt {
     ) -> Result<()> {
         let summary: Summary = read(&RunDirectory::open(&outcome.directory)?.summary())?;
         self.count_coverage(&summary, state);
-        let target = self.plan.suite.cluster.definition().map(|it| it.name).unwrap_or_default();
+        // Saved explorations do not name the default target.
+        let mut target = self.plan.suite.cluster.target_name();
+        if target == crate::targets::bundled::NAME {
+            target.clear();
+        }
         let symptoms = symptoms(&target, &outcome.findings);
         let open = outcome.findings.iter().filter(|it| it.verdict != Verdict::Valid);
         let reason = open.min_by_key(|it| Undecided::is_expected(&it.checker));
@@ -126,7 +124,7 @@ impl Attempt {
             found_after_ms: state.results.duration_ms,
             runs: 1,
             directory,
-            options: Some(explorer.words.clone()),
+            options: Some(explorer.executor.options.clone()),
             repeat,
             replays: None,
             smallest: None,
@@ -147,8 +145,7 @@ impl Attempt {
             known.runs += 1;
             return Ok(());
         }
-        let run = latest(&self.scratch.join("run")).unwrap_or_else(|| self.scratch.clone());
-        keep(&run, &explorer.home.join(&directory))?;
+        keep(&self.scratch, &explorer.home.join(&directory))?;
         state.results.undecided.push(Undecided { why, runs: 1, directory });
         Ok(())
     }

@@ -7,8 +7,8 @@ use results::RunDirectory;
 use results::explore::{Bug, Replays};
 
 use super::Explorer;
-use crate::trials::shrink::{Shrink, Wanted, faults_of, told, write_plan};
-use crate::trials::{Kind, children, repeat};
+use crate::trials::shrink::{Shrink, Wanted, faults_of, told};
+use crate::trials::{Kind, read_plan, write_yaml};
 
 /// How often a plan is run, all at once, to see whether it shows the bug.
 const TRIES: usize = 3;
@@ -40,7 +40,7 @@ impl FollowUp {
         };
         match step {
             Ok(step) => Some(step),
-            Err(_) if children::are_stopped() => None,
+            Err(_) if explorer.executor.stopped().is_some() => None,
             Err(_) if bug.replays.is_none() => {
                 Some(FollowUp::NotShrunk("a replay did not complete".to_owned()))
             }
@@ -75,12 +75,8 @@ fn is_frequent(replays: Replays) -> bool {
 fn repeated(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let run = RunDirectory::open(&explorer.home.join(&bug.directory))?;
     let kind = Kind { checker: bug.checker.clone(), anomaly: bug.anomaly.clone() };
-    let (words, scratch) =
-        (explorer.replay_words(&run.plan()), explorer.scratch().join(&bug.directory));
-    let mut shown = 0;
-    repeat(&explorer.program, &words, &scratch, (TRIES, TRIES), |it| {
-        shown += usize::from(it.shows(&kind));
-    })?;
+    let (plan, scratch) = (read_plan(&run.plan())?, explorer.scratch().join(&bug.directory));
+    let shown = explorer.run_executor().count_anomaly(&plan, &kind, TRIES, &scratch)?;
     Ok(FollowUp::Repeated(Replays { shown, of: TRIES }))
 }
 
@@ -91,10 +87,10 @@ fn shrunk(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
         deadline: Instant::now() + SHRINK_BUDGET,
         out: run.path().join(SMALLEST),
         scratch: explorer.scratch().join(&bug.directory).join("shrink"),
-        words: explorer.words.clone(),
+        executor: explorer.executor.clone(),
     };
     let wanted = Wanted { checker: Some(&bug.checker), anomaly: Some(&bug.anomaly) };
     let plan = shrink.carry_out(&run, wanted, &|_| {})?.plan;
-    write_plan(&plan, &shrink.out)?;
+    write_yaml(&plan, &shrink.out)?;
     Ok(FollowUp::Shrunk(format!("to {}, {}", told(&plan), faults_of(&plan))))
 }

@@ -69,7 +69,7 @@ impl State {
 
     /// Draws the next run.
     pub(super) fn draw(&mut self) -> (Plan, Choices) {
-        self.drawn += 1;
+        self.drawn = self.drawn.wrapping_add(1);
         let mut rng = Seed(self.results.seed).stream(&format!("explore/{}", self.drawn));
         let parent = self.corpus.parent(&mut rng);
         let mut choices = Choices::new(rng, parent);

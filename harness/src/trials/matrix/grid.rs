@@ -19,7 +19,7 @@ const LEGEND: &str = "\
 /// are left out.
 pub(crate) fn grid(matrix: &Matrix, tallies: &BTreeMap<usize, Tally>) -> String {
     let columns = matrix.names(|cell| &cell.column);
-    let mut lines =
+    let mut lines: Vec<Vec<String>> =
         vec![[&["row"], &columns[..]].concat().into_iter().map(str::to_owned).collect()];
     let cells: Vec<(usize, &Cell)> = matrix.cells.iter().enumerate().collect();
     for row in cells.chunks(columns.len()) {
@@ -31,7 +31,7 @@ pub(crate) fn grid(matrix: &Matrix, tallies: &BTreeMap<usize, Tally>) -> String 
     let told = tallies.iter().flat_map(|(&number, tally)| complaints(&matrix.cells[number], tally));
     let told: Vec<String> = told.collect();
     let told = if told.is_empty() { String::new() } else { format!("\n\n{}", told.join("\n")) };
-    format!("{}\n\n{LEGEND}{told}", aligned(&lines))
+    format!("{}\n{LEGEND}{told}", results::align_columns("", &lines, 0..0))
 }
 
 fn seen(cell: &Cell, tally: Option<&Tally>) -> String {
@@ -76,17 +76,6 @@ fn complaints(cell: &Cell, tally: &Tally) -> Vec<String> {
         Some(format!("{DISAGREES} {}, {}: {told}", cell.row, cell.column))
     };
     tally.sights.iter().filter_map(told).collect()
-}
-
-fn aligned(lines: &[Vec<String>]) -> String {
-    let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max();
-    let widths: Vec<usize> =
-        (0..lines[0].len()).map(|column| width(column).unwrap_or_default()).collect();
-    let written = lines.iter().map(|line| {
-        let cells = line.iter().zip(&widths).map(|(cell, &width)| format!("{cell:<width$}"));
-        cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
-    });
-    written.collect::<Vec<_>>().join("\n")
 }
 
 #[cfg(test)]

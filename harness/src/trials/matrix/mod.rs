@@ -31,7 +31,7 @@ use crate::plan::suite::{
 pub(crate) use grid::grid;
 pub(crate) use prediction::{Fate, Prediction};
 pub(crate) use survey::Survey;
-pub(crate) use tally::{Patience, Tally};
+pub(crate) use tally::Tally;
 
 /// The table embedded in the binary.
 pub(crate) const EMBEDDED: &str = include_str!("../../../../ci/suites/matrix.yaml");

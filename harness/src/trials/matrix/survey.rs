@@ -4,63 +4,63 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
+use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use checker::Verdict;
 
 use super::tally::{Patience, Tally};
 use super::{Cell, Matrix};
-use crate::trials;
-use crate::trials::queue::work_off;
+use crate::plan::Plan;
+use crate::trials::executor::{Executor, Stop};
+use crate::trials::{Seeds, write_yaml};
 
 /// The parameters of a survey.
 #[derive(Clone, Debug)]
 pub(crate) struct Survey {
-    /// Seed of the first run of each cell. Later runs count up from it.
-    pub(crate) first_seed: u64,
-    /// How long each cell is tried.
-    pub(crate) patience: Patience,
-    /// Number of runs at the same time.
-    pub(crate) jobs: usize,
+    /// The seeds that test a property that should hold. The search for a violation continues past them.
+    pub(crate) seeds: Seeds,
+    /// How long each cell is searched for a predicted violation.
+    pub(crate) timeout: Duration,
     /// Directory for runs. Only those of cells that were not as predicted are kept.
     pub(crate) runs: PathBuf,
-    /// Further arguments of each run.
-    pub(crate) words: Vec<String>,
+    pub(crate) executor: Executor,
 }
 
 impl Survey {
-    /// Runs the cells of `matrix` with these `numbers`. Calls `tell` with a line for each.
-    pub(crate) fn carry_out(
+    /// Runs the cells of `matrix` with these `numbers`, and calls `print` with a line for each. Returns the results
+    /// so far, and whether all cells were run.
+    pub(crate) fn execute(
         &self,
         matrix: &Matrix,
         numbers: &[usize],
-        tell: impl Fn(&str),
-    ) -> Result<BTreeMap<usize, Tally>> {
-        let program = std::env::current_exe().context("failed to find the schism binary")?;
+        print: impl Fn(&str),
+    ) -> (BTreeMap<usize, Tally>, Result<()>) {
         let mut tallies = BTreeMap::new();
-        let work = |&number: &usize| self.try_out(&program, &matrix.cells[number]);
-        work_off(numbers.iter().copied(), self.jobs, work, |number, tally| {
+        let work = |&number: &usize| self.run_cell(&matrix.cells[number]);
+        let result = self.executor.for_each(numbers.iter().copied(), work, |number, tally| {
             let Cell { row, column, .. } = &matrix.cells[number];
-            tell(&format!("{}/{}  {row}, {column}: {tally}", tallies.len() + 1, numbers.len()));
+            print(&format!("{}/{}  {row}, {column}: {tally}", tallies.len() + 1, numbers.len()));
             tallies.insert(number, tally);
-        })?;
+            Ok(())
+        });
         // This fails if any runs were kept in the directory, which is intended.
         let _ = fs::remove_dir(&self.runs);
-        Ok(tallies)
+        (tallies, result)
     }
 
-    fn try_out(&self, program: &Path, cell: &Cell) -> Result<Tally> {
+    fn run_cell(&self, cell: &Cell) -> Result<Tally> {
         let home = self.runs.join(&cell.suite.suite);
-        let suite = trials::write_suite(&home, &cell.suite)?;
+        write_yaml(&cell.suite, &home.join("suite.yaml"))?;
         let mut tally = Tally::new(&cell.predictions);
-        while !tally.is_over(&self.patience) {
-            let seed = self.first_seed.wrapping_add(tally.runs);
-            let mut words = vec!["run".to_owned(), suite.display().to_string()];
-            words.extend(["--seed".to_owned(), seed.to_string()]);
-            words.extend(self.words.iter().cloned());
-            let run = home.join(seed.to_string());
-            tally.add(seed, &trials::carry_out(program, &words, &run)?);
+        while !tally.is_over(&Patience { runs: self.seeds.count(), hunt: self.timeout }) {
+            let seed = self.seeds.first.wrapping_add(tally.runs);
+            let plan = Plan::resolve(cell.suite.clone(), seed);
+            match self.executor.run_plan(&plan, &home.join(seed.to_string())) {
+                Err(error) if error.is::<Stop>() && tally.has_unexpected_violation() => break,
+                outcome => tally.add(seed, &outcome?),
+            }
         }
         if tally.verdict() == Verdict::Valid {
             // If the directory cannot be removed, it does no harm.

@@ -76,13 +76,15 @@ impl Tally {
     /// Returns whether further runs are useless: every promise that breaks was found broken or its
     /// time is up, and every promise that holds had its runs or was found broken.
     pub(super) fn is_over(&self, patience: &Patience) -> bool {
-        let any = |fate, is_broken| {
-            self.sights.iter().any(|it| it.said.fate == fate && it.broken.is_some() == is_broken)
-        };
-        let is_accused = any(Fate::Holds, true);
-        let is_missing = any(Fate::Breaks, false) && self.took < patience.hunt;
-        let is_untried = any(Fate::Holds, false) && self.runs < patience.runs;
-        self.runs > 0 && !is_missing && (is_accused || !is_untried)
+        let any = |fate| self.sights.iter().any(|it| it.said.fate == fate && it.broken.is_none());
+        let is_missing = any(Fate::Breaks) && self.took < patience.hunt;
+        let is_untried = any(Fate::Holds) && self.runs < patience.runs;
+        self.runs > 0 && !is_missing && (self.has_unexpected_violation() || !is_untried)
+    }
+
+    /// Whether a property that should hold was violated.
+    pub(super) fn has_unexpected_violation(&self) -> bool {
+        self.sights.iter().any(|it| it.said.fate == Fate::Holds && it.broken.is_some())
     }
 
     /// Formats the number of runs: `1 run`, `3 runs`, `3 runs of which 1 could not tell`.

@@ -3,7 +3,6 @@
 
 use std::fmt;
 use std::fs;
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -11,8 +10,8 @@ use checker::Verdict;
 use store::Bug;
 
 use super::Selftest;
+use crate::plan::Plan;
 use crate::plan::suite::{Embedded, Suite};
-use crate::trials;
 use crate::trials::Outcome;
 
 /// Distance between the seeds of repeated runs, so that they do not overlap with those of other
@@ -57,21 +56,21 @@ impl Report {
 }
 
 impl Hunt {
-    /// Executes the trial with `program`. Runs are kept only if the result is not as expected.
-    pub(super) fn carry_out(&self, program: &Path, how: &Selftest) -> Result<Report> {
+    /// Executes the trial. Runs are kept only if the result is not as expected.
+    pub(super) fn execute(&self, how: &Selftest) -> Result<Report> {
         let home = how.runs.join(format!("{}-{}", self.name(), self.seed));
+        let suite = if self.is_healthy { suite_of(self.bug).healthy() } else { suite_of(self.bug) };
         let run = |number: u64| {
             let seed = self.seed.wrapping_add(number * SEEDS_APART);
-            let mut words = vec!["run".to_owned(), self.bug.name().to_owned()];
-            words.extend(["--seed".to_owned(), seed.to_string()]);
-            words.extend(self.is_healthy.then(|| "--healthy".to_owned()));
-            words.extend(how.words.iter().cloned());
-            trials::carry_out(program, &words, &home.join(number.to_string()))
+            how.executor
+                .run_plan(&Plan::resolve(suite.clone(), seed), &home.join(number.to_string()))
+                // A stopped run may have been the only one.
+                .inspect_err(|_| drop(fs::remove_dir(&home)))
         };
         let report = if self.is_healthy {
             Report::Twin(run(0)?.verdict)
         } else {
-            self.until_found(how.patience, run)?
+            self.until_found(how.timeout, run)?
         };
         if report.is_as_it_should() {
             // If the directory cannot be removed, it does no harm.
@@ -82,12 +81,12 @@ impl Hunt {
 
     fn until_found(
         &self,
-        patience: Duration,
+        timeout: Duration,
         run: impl Fn(u64) -> Result<Outcome>,
     ) -> Result<Report> {
         let detector = detector(self.bug);
         let (mut took, mut operations, mut runs) = (Duration::ZERO, 0, 0);
-        while runs == 0 || took < patience {
+        while runs == 0 || took < timeout {
             let outcome = run(runs)?;
             runs += 1;
             took += outcome.took;
@@ -113,9 +112,12 @@ impl Hunt {
 
 /// Returns the checker that must find `bug`.
 pub(super) fn detector(bug: Bug) -> String {
+    suite_of(bug).found_by.expect("the embedded suite of a bug has `found-by`")
+}
+
+fn suite_of(bug: Bug) -> Suite {
     let suite = Embedded::named(bug.name()).expect("every bug has a suite");
-    let suite = Suite::parse(suite.name, suite.text).expect("embedded suites are valid");
-    suite.found_by.expect("the embedded suite of a bug has `found-by`")
+    Suite::parse(suite.name, suite.text).expect("embedded suites are valid")
 }
 
 impl fmt::Display for Hunt {

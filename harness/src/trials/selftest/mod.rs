@@ -18,12 +18,13 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use store::Bug;
 
 use hunt::Hunt;
 
-use crate::trials::queue::work_off;
+use crate::trials::Seeds;
+use crate::trials::executor::Executor;
 
 pub(crate) use row::Row;
 pub(crate) use table::table;
@@ -34,46 +35,32 @@ pub(crate) struct Selftest {
     /// The bugs to test.
     pub(crate) bugs: Vec<Bug>,
     /// The seeds to start from.
-    pub(crate) seeds: std::ops::RangeInclusive<u64>,
+    pub(crate) seeds: Seeds,
     /// How long runs are repeated for each bug and seed until the bug is found.
-    pub(crate) patience: Duration,
-    /// Number of runs at the same time.
-    pub(crate) jobs: usize,
+    pub(crate) timeout: Duration,
     /// Directory for runs. Only those with an unexpected result are kept.
     pub(crate) runs: PathBuf,
-    /// Further arguments of each run.
-    pub(crate) words: Vec<String>,
+    pub(crate) executor: Executor,
 }
 
 impl Selftest {
-    /// Executes the selftest. Calls `tell` with a line for each trial.
-    pub(crate) fn carry_out(&self, tell: impl Fn(&str)) -> Result<Vec<Row>> {
-        let program = std::env::current_exe().context("failed to find the schism binary")?;
-        fs::create_dir_all(&self.runs)
-            .with_context(|| format!("failed to create {}", self.runs.display()))?;
-        let mut rows: BTreeMap<Bug, Row> =
-            self.bugs.iter().map(|&bug| (bug, Row::new(bug))).collect();
-        let hunts = self.hunts();
-        let (mut done, all) = (0, hunts.len());
-        let work = |hunt: &Hunt| hunt.carry_out(&program, self);
-        work_off(hunts, self.jobs, work, |hunt, report| {
+    /// Executes the selftest, and calls `print` with a line for each trial. Returns the results so far, and whether
+    /// all trials were made.
+    pub(crate) fn execute(&self, print: impl Fn(&str)) -> (Vec<Row>, Result<()>) {
+        // Seed by seed, so that a selftest that stops early has tried every bug.
+        let hunts = itertools::iproduct!(self.seeds.iter(), &self.bugs, [false, true]);
+        let hunts = hunts.map(|(seed, &bug, is_healthy)| Hunt { bug, seed, is_healthy });
+        let (mut rows, mut done, all) = (BTreeMap::new(), 0, hunts.size_hint().0);
+        let work = |hunt: &Hunt| hunt.execute(self);
+        let result = self.executor.for_each(hunts, work, |hunt, report| {
             done += 1;
             let repeat = if report.is_as_it_should() { String::new() } else { hunt.repeat() };
-            tell(&format!("{done}/{all}  {hunt}: {report}{repeat}"));
+            print(&format!("{done}/{all}  {hunt}: {report}{repeat}"));
             rows.entry(hunt.bug).or_insert_with(|| Row::new(hunt.bug)).add(&report);
-        })?;
+            Ok(())
+        });
         // This fails if any runs were kept in the directory, which is intended.
         let _ = fs::remove_dir(&self.runs);
-        Ok(rows.into_values().collect())
-    }
-
-    /// Returns all trials, ordered by seed, so that a selftest which is stopped early has tried
-    /// every bug.
-    fn hunts(&self) -> Vec<Hunt> {
-        let bugs = |seed| self.bugs.iter().map(move |&bug| (bug, seed));
-        let pairs = self.seeds.clone().flat_map(bugs);
-        pairs
-            .flat_map(|(bug, seed)| [false, true].map(|is_healthy| Hunt { bug, seed, is_healthy }))
-            .collect()
+        (rows.into_values().collect(), result)
     }
 }

@@ -1,7 +1,5 @@
 //! The results of all seeds of one bug.
 
-use std::time::Duration;
-
 use checker::Verdict;
 use store::Bug;
 
@@ -37,17 +35,13 @@ impl Row {
         Verdict::worst(self.twins.iter().copied().chain([hunted]))
     }
 
-    /// Returns the time in which the bug was found for this share of the seeds.
-    pub(super) fn took(&self, share: f64) -> Option<Duration> {
-        quantile(self.found.iter().map(|found| found.took).collect(), share)
-    }
-
-    pub(super) fn operations(&self) -> Option<u64> {
-        quantile(self.found.iter().map(|found| found.operations).collect(), 0.5)
-    }
-
-    pub(super) fn witness(&self) -> Option<usize> {
-        quantile(self.found.iter().map(|found| found.witness).collect(), 0.5)
+    /// Returns a quantile of `measure` over the seeds with which the bug was found.
+    pub(super) fn quantile<T: Ord + Copy>(
+        &self,
+        measure: fn(&Found) -> T,
+        per_mille: usize,
+    ) -> Option<T> {
+        results::quantile(itertools::sorted(self.found.iter().map(measure)).as_slice(), per_mille)
     }
 
     pub(super) fn twins_that_were(&self, verdict: Verdict) -> usize {
@@ -55,24 +49,11 @@ impl Row {
     }
 }
 
-/// Returns the smallest value that is at least as large as this share of all values.
-fn quantile<T: Ord + Copy>(mut values: Vec<T>, share: f64) -> Option<T> {
-    values.sort_unstable();
-    let rank = (values.len() as f64 * share).ceil() as usize;
-    values.get(rank.saturating_sub(1)).copied()
-}
-
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use std::time::Duration;
 
-    #[test]
-    fn a_quantile_is_a_value_that_was_seen() {
-        assert_eq!(quantile(vec![3, 1, 2], 0.5), Some(2));
-        assert_eq!(quantile((1..=20).collect(), 0.95), Some(19));
-        assert_eq!(quantile(vec![7], 0.95), Some(7));
-        assert_eq!(quantile(Vec::<u8>::new(), 0.5), None);
-    }
+    use super::*;
 
     #[test]
     fn a_bug_that_was_missed_once_and_a_twin_that_was_accused_are_failures_of_the_harness() {

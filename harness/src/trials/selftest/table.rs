@@ -12,27 +12,24 @@ const HEAD: [&str; 8] =
 pub(crate) fn table(rows: &[Row]) -> String {
     let head = HEAD.map(str::to_owned);
     let lines: Vec<[String; 8]> = std::iter::once(head).chain(rows.iter().map(cells)).collect();
-    let widths: Vec<usize> = (0..HEAD.len())
-        .map(|column| lines.iter().map(|line| line[column].chars().count()).max().unwrap_or(0))
-        .collect();
-    let written = lines.iter().map(|line| {
-        let cells = line.iter().zip(&widths).map(|(cell, &width)| format!("{cell:<width$}"));
-        cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
-    });
-    written.collect::<Vec<_>>().join("\n")
+    results::align_columns("", &lines, 0..0).trim_end().to_owned()
 }
 
 fn cells(row: &Row) -> [String; 8] {
     let hunted = row.found.len() + row.missed;
     let or_none = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
-    let seconds = |share| or_none(row.took(share).map(|took| format!("{:.1}", took.as_secs_f64())));
+    let seconds = |per_mille| {
+        or_none(
+            row.quantile(|it| it.took, per_mille).map(|took| format!("{:.1}", took.as_secs_f64())),
+        )
+    };
     [
         row.bug.to_string(),
         format!("{}/{hunted}", row.found.len()),
-        seconds(0.5),
-        seconds(0.95),
-        or_none(row.operations().map(|it| it.to_string())),
-        or_none(row.witness().map(|it| it.to_string())),
+        seconds(500),
+        seconds(950),
+        or_none(row.quantile(|it| it.operations, 500).map(|it| it.to_string())),
+        or_none(row.quantile(|it| it.witness, 500).map(|it| it.to_string())),
         detector(row.bug),
         twins(row),
     ]

@@ -23,10 +23,10 @@
 mod story;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 use checker::shrink::minimal;
 use checker::{Anomaly, Finding};
 use results::RunDirectory;
@@ -36,6 +36,7 @@ use crate::plan::configuration;
 use crate::plan::schedule::PlannedFault;
 use crate::trials;
 use crate::trials::Kind;
+use crate::trials::executor::Executor;
 use story::{Story, Told, with_faults};
 
 /// The longest idle times to try, shortest first.
@@ -62,8 +63,7 @@ pub(crate) struct Shrink {
     pub(crate) out: PathBuf,
     /// Directory for the runs of candidates, which is removed afterwards.
     pub(crate) scratch: PathBuf,
-    /// Further arguments of each run.
-    pub(crate) words: Vec<String>,
+    pub(crate) executor: Executor,
 }
 
 /// Which anomaly of a run to shrink. `None` stands for any.
@@ -100,7 +100,6 @@ pub(crate) struct NoViolation(String);
 /// The state of the search.
 struct Search<'s> {
     how: &'s Shrink,
-    program: PathBuf,
     plan: Plan,
     kind: Kind,
     copies: u32,
@@ -117,9 +116,7 @@ impl Shrink {
         wanted: Wanted<'_>,
         tell: &dyn Fn(&str),
     ) -> Result<Smallest> {
-        let text = fs::read_to_string(directory.plan())
-            .with_context(|| format!("failed to read {}", directory.plan().display()))?;
-        let plan = Plan::parse(&directory.plan().display().to_string(), &text)?;
+        let plan = trials::read_plan(&directory.plan())?;
         let findings: Vec<Finding> = trials::read(&directory.findings())?;
         let kinds = trials::kinds(&findings);
         let Some(kind) = wanted.among(&kinds, plan.suite.found_by.as_deref()).cloned() else {
@@ -130,23 +127,14 @@ impl Shrink {
         };
         let anomalies = alike(&findings, &kind);
         let history = crate::run::judge::read_history(&directory.history())?;
-        let program = std::env::current_exe().context("failed to find the schism binary")?;
         tell(&format!(
             "{kind}: {} operations, {} faults",
             history.operations().len(),
             plan.faults.len()
         ));
         let story = Story::of(&plan, &history);
-        let mut search = Search {
-            how: self,
-            program,
-            plan,
-            kind,
-            copies: COPIES,
-            tell,
-            tried: 0,
-            failure: None,
-        };
+        let mut search =
+            Search { how: self, plan, kind, copies: COPIES, tell, tried: 0, failure: None };
         let smallest = search.smallest(&story, &anomalies);
         let _ = fs::remove_dir_all(&self.scratch);
         // This fails, as intended, if another search still uses the directory.
@@ -237,7 +225,7 @@ impl Search<'_> {
             Some(false) => {
                 bail!("{} did not come back: neither from its plan nor from a script", self.kind)
             }
-            None => bail!("no script showed {} in time; raise --budget", self.kind),
+            None => bail!("no script showed {} in time; raise --time-limit", self.kind),
         }
         let faults = self.fewest(&plan.faults, |search, faults| {
             search.shows(&with_faults(plan.clone(), faults))
@@ -289,7 +277,8 @@ impl Search<'_> {
             return Some(false);
         }
         self.tried += 1;
-        match self.count(plan) {
+        let scratch = self.how.scratch.join(self.tried.to_string());
+        match self.how.executor.count_anomaly(plan, &self.kind, self.how.tries, &scratch) {
             Ok(times) => {
                 let all = self.how.tries;
                 let is_there = times * 2 > all;
@@ -298,7 +287,7 @@ impl Search<'_> {
                 (self.tell)(&format!(
                     "{number:>3}  {told}, {faults}: {verdict} ({times} of {all})"
                 ));
-                if is_there && let Err(failure) = write_plan(plan, &self.how.out) {
+                if is_there && let Err(failure) = trials::write_yaml(plan, &self.how.out) {
                     self.failure = Some(failure);
                     return None;
                 }
@@ -309,20 +298,6 @@ impl Search<'_> {
                 None
             }
         }
-    }
-
-    /// Returns in how many of its runs `plan` shows the anomaly.
-    fn count(&self, plan: &Plan) -> Result<usize> {
-        let home = self.how.scratch.join(self.tried.to_string());
-        let path = write_plan(plan, &home.join("plan.yaml"))?;
-        let mut words = vec!["replay".to_owned(), path.display().to_string()];
-        words.extend(self.how.words.iter().cloned());
-        let (tries, mut shown) = (self.how.tries, 0);
-        trials::repeat(&self.program, &words, &home, (tries, tries), |outcome| {
-            shown += usize::from(outcome.shows(&self.kind));
-        })?;
-        let _ = fs::remove_dir_all(&home);
-        Ok(shown)
     }
 }
 
@@ -346,16 +321,6 @@ pub(crate) fn faults_of(plan: &Plan) -> String {
         1 => "1 fault".to_owned(),
         count => format!("{count} faults"),
     }
-}
-
-/// Writes `plan`, and creates its directory.
-pub(crate) fn write_plan(plan: &Plan, path: &Path) -> Result<PathBuf> {
-    let written = || -> Result<()> {
-        fs::create_dir_all(path.parent().unwrap_or(Path::new(".")))?;
-        Ok(fs::write(path, serde_yaml::to_string(plan)?)?)
-    };
-    written().with_context(|| format!("failed to write {}", path.display()))?;
-    Ok(path.to_owned())
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 
-use crate::plan::targets::Definition;
+use crate::targets::Capability;
 use crate::trials::matrix::Column;
 
 /// The times before, during and after the fault. Three seeds give enough operations for a 99th percentile, and those
@@ -47,21 +47,24 @@ pub(crate) struct Faults {
 impl Fault {
     pub(super) const USUAL: [Fault; 4] = [Fault::Cut, Fault::Delay, Fault::Kill, Fault::Pause];
 
-    /// Returns name and column for rows with these servers, where `None` is the bundled store.
+    /// Returns name and column for rows whose targets have these capabilities.
     pub(super) fn column(
         self,
         lasting: Option<Duration>,
-        targets: &[Option<Definition>],
+        targets: &[Vec<Capability>],
     ) -> (String, Column) {
         let value = self.to_possible_value().expect("no fault is hidden");
-        let times =
-            if targets.iter().all(Option::is_none) { TIMES_MS } else { TIMES_OF_TARGETS_MS };
+        let times = if targets.iter().all(|it| it.contains(&Capability::Keyspaces)) {
+            TIMES_MS
+        } else {
+            TIMES_OF_TARGETS_MS
+        };
         let [warm_up, usual, recovery] = times;
         let lasting = lasting.unwrap_or(Duration::from_millis(usual));
         let (about, ms) = (value.get_help().expect("each has a comment"), lasting.as_millis());
         // Most servers do not mind losing a follower, so a few seeds could miss every weakness.
         let strikes_leader = matches!(self, Fault::Cut | Fault::Kill | Fault::Pause | Fault::Wipe)
-            && targets.iter().all(|it| it.as_ref().is_some_and(Definition::has_leader));
+            && targets.iter().all(|it| it.contains(&Capability::Leader));
         let (nodes, whom) =
             if strikes_leader { ("nodes: leader,", " It strikes the leader.") } else { ("", "") };
         let fault =

@@ -17,7 +17,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use checker::History;
 use results::sweep::Sweep;
 
@@ -26,20 +26,18 @@ pub(crate) use self::faults::{Fault, Faults};
 pub(crate) use self::table::Table;
 use self::table::{Cell, Grid};
 use self::tally::Tally;
+use crate::plan::Plan;
 use crate::run::judge::read_history;
-use crate::trials::queue::work_off;
-use crate::trials::{self, Outcome};
+use crate::trials::executor::Executor;
+use crate::trials::{Outcome, Seeds, write_yaml};
 
 /// How a sweep is carried out.
 pub(crate) struct Runner {
     /// The seeds with which each cell is run.
-    pub(crate) seeds: Vec<u64>,
-    /// Number of runs at the same time.
-    pub(crate) jobs: usize,
+    pub(crate) seeds: Seeds,
     /// The directory of the sweep.
     pub(crate) home: PathBuf,
-    /// Further arguments of each run.
-    pub(crate) words: Vec<String>,
+    pub(crate) executor: Executor,
     /// The command that repeats the sweep.
     pub(crate) repeat: String,
 }
@@ -47,15 +45,14 @@ pub(crate) struct Runner {
 impl Runner {
     /// Runs all cells, and calls `report` with a line for each run. Returns the results, and whether all runs could be
     /// made: those before a failure or a signal are not lost.
-    pub(crate) fn carry_out(&self, grid: &Grid, report: impl Fn(&str)) -> (Sweep, Result<()>) {
+    pub(crate) fn execute(&self, grid: &Grid, report: impl Fn(&str)) -> (Sweep, Result<()>) {
         let (started, begun) = (jiff::Timestamp::now(), Instant::now());
         let mut tallies: Vec<Tally<'_>> = grid.cells.iter().map(Tally::new).collect();
-        let (mut runs, all) = (0, self.seeds.len() * grid.cells.len());
-        let tasks =
-            self.seeds.iter().flat_map(|&seed| (0..grid.cells.len()).map(move |at| (seed, at)));
+        let tasks = itertools::iproduct!(self.seeds.iter(), 0..grid.cells.len());
+        let (mut runs, all) = (0, tasks.size_hint().0);
         let work = |&(seed, at): &(u64, usize)| self.run(&grid.cells[at], seed);
         let ended = self.write_suites(grid).and_then(|()| {
-            work_off(tasks, self.jobs, work, |(seed, at), (outcome, history)| {
+            self.executor.for_each(tasks, work, |(seed, at), (outcome, history)| {
                 runs += 1;
                 let Cell { configuration, fault, .. } = &grid.cells[at];
                 let left = begun.elapsed().mul_f64((all - runs) as f64 / runs as f64);
@@ -64,6 +61,7 @@ impl Runner {
                     "{runs}/{all}  {configuration}, {fault}, seed {seed}: {verdict}{left}"
                 ));
                 tallies[at].add(seed, &self.link(&outcome.directory), &outcome.findings, &history);
+                Ok(())
             })
         });
         let sweep = Sweep {
@@ -71,7 +69,7 @@ impl Runner {
             repeat: self.repeat.clone(),
             started,
             duration_ms: begun.elapsed().as_millis() as u64,
-            jobs: self.jobs.min(all),
+            jobs: self.executor.peak_jobs(),
             runs,
             missing_runs: all - runs,
             configurations: grid.configurations.clone(),
@@ -88,18 +86,14 @@ impl Runner {
     fn write_suites(&self, grid: &Grid) -> Result<()> {
         grid.cells
             .iter()
-            .try_for_each(|it| trials::write_suite(&self.directory(it), &it.suite).map(drop))
+            .try_for_each(|it| write_yaml(&it.suite, &self.directory(it).join("suite.yaml")))
     }
 
     /// Makes one run. Its history is read here, so that reading does not disturb the next run.
     fn run(&self, cell: &Cell, seed: u64) -> Result<(Outcome, History)> {
-        let program = std::env::current_exe().context("failed to find the schism binary")?;
-        let directory = self.directory(cell);
-        let suite = directory.join(trials::SUITE_FILE).display().to_string();
-        let words =
-            [&["run".to_owned(), suite, "--seed".to_owned(), seed.to_string()], &self.words[..]];
+        let plan = Plan::resolve(cell.suite.clone(), seed);
         let outcome =
-            trials::carry_out(&program, &words.concat(), &directory.join(seed.to_string()))?;
+            self.executor.run_plan(&plan, &self.directory(cell).join(seed.to_string()))?;
         let files = results::RunDirectory::open(&outcome.directory)?;
         for node in cell.suite.node_names() {
             // The data of hundreds of clusters would fill the disk. If some stays, that does no harm.
@@ -110,8 +104,7 @@ impl Runner {
 
     /// Returns the path of a run relative to the sweep, so that links still work after the directory was moved.
     fn link(&self, run: &Path) -> String {
-        let home = self.home.canonicalize().unwrap_or_default();
-        run.strip_prefix(home).unwrap_or(run).display().to_string()
+        run.strip_prefix(&self.home).unwrap_or(run).display().to_string()
     }
 }
 

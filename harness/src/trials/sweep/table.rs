@@ -113,8 +113,10 @@ impl Table {
         let mut columns: IndexMap<_, _> = own.collect();
         let has_none = columns.is_empty() && faults.kinds.is_empty();
         // A mistake in a target is reported when its suite is validated.
-        let target = |row: &Row| row.cluster.target.as_ref()?.resolve().ok()?;
-        let targets: Vec<_> = self.rows.values().map(target).collect();
+        let target =
+            |row: &Row| crate::targets::registry::resolve(row.cluster.target.as_ref()).ok();
+        let targets: Vec<_> =
+            self.rows.values().filter_map(target).map(|it| it.capabilities()).collect();
         for &fault in if has_none { &Fault::USUAL[..] } else { &faults.kinds } {
             let (name, column) = fault.column(faults.lasting, &targets);
             columns.entry(name).or_insert((column, Some(fault)));

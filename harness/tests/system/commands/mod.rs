@@ -1,9 +1,11 @@
 //! Tests the messages, exit codes and effects of individual commands.
 
 mod backup;
+mod builds;
 mod check_options;
 mod cli;
 mod compare;
+mod execution;
 mod histories;
 mod limits;
 mod nodes;

@@ -1,6 +1,7 @@
 //! Tests faults on real processes.
 
 mod crashes;
+pub(crate) mod custom;
 pub(crate) mod disk;
 mod effects;
 mod external;

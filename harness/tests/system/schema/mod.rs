@@ -1,23 +1,15 @@
-//! Tests that `schism schema` and the parser of suites agree. A key or a name that only one of them knows fails here;
-//! the schema is in `harness/src/plan/schema/suite.yaml`.
+//! Tests that `schism schema` accepts the suites that the parser accepts, and refuses typical mistakes.
 
-mod places;
 mod validator;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use harness::plan::suite::Suite;
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use self::places::{places, with};
-use self::validator::{Schema, list};
-
-/// Returns the error of the parser for the form of `suite`, without the checks of its meaning.
-fn syntax_error(suite: &Value) -> Option<String> {
-    serde_yaml::from_str::<Suite>(&suite.to_string()).err().map(|error| error.to_string())
-}
+use self::validator::Schema;
 
 fn parser_accepts(suite: &Value) -> bool {
     Suite::parse("suite.yaml", &suite.to_string()).is_ok()
@@ -60,78 +52,6 @@ fn every_suite_of_the_repository_is_valid_also_as_a_plan_writes_it() {
     }
 }
 
-/// Returns the names that an error of the parser offers in the place of an unknown one.
-fn offered(error: &str) -> BTreeSet<String> {
-    let cues = ["expected one of ", "expected ", "there are ", "or one of "];
-    let names = cues.iter().find_map(|cue| Some(error.split_once(cue)?.1)).unwrap_or_default();
-    let names = names.split(" at line ").next().unwrap().split(", not ").next().unwrap();
-    let names = names.split(", ").flat_map(|it| it.split(" or "));
-    // A form such as `docker:CONTAINER` is no name.
-    names
-        .filter(|it| !it.contains([' ', ':']) && !it.is_empty())
-        .map(|it| it.replace('`', ""))
-        .collect()
-}
-
-#[test]
-fn the_schema_has_every_key_and_name_that_the_parser_knows() {
-    let schema = Schema::printed();
-    let mut known = BTreeMap::<String, BTreeSet<String>>::new();
-    let mut of_parser = known.clone();
-    for place in places(&schema) {
-        let keys = place.schema["properties"].as_object().into_iter().flat_map(|it| it.keys());
-        let names = list(&place.schema["enum"]).iter().map(|it| it.as_str().unwrap().to_owned());
-        known.entry(place.pointer.clone()).or_default().extend(keys.cloned().chain(names));
-        for unknown in [json!({ "odd": 1 }), json!("odd")] {
-            let error = syntax_error(&with(&place.suite, &place.pointer, unknown));
-            let names = error.filter(|it| it.contains("`odd`")).map(|it| offered(&it));
-            of_parser.entry(place.pointer.clone()).or_default().extend(names.unwrap_or_default());
-        }
-        let is_asked = !of_parser[&place.pointer].is_empty();
-        let has_keys = place.schema.get("properties").is_some();
-        assert!(is_asked || !has_keys, "the parser names no keys at {}", place.pointer);
-    }
-    for (pointer, names) in of_parser {
-        let missing: Vec<_> = names.difference(&known[&pointer]).collect();
-        // Faults of a single node refuse the other counts after parsing.
-        let is_narrowed = pointer.ends_with("/at-once") && known[&pointer].len() == 1;
-        assert!(missing.is_empty() || is_narrowed, "the schema lacks {missing:?} at {pointer}");
-    }
-}
-
-#[test]
-fn the_parser_reads_every_key_name_and_type_that_the_schema_allows() {
-    let schema = Schema::printed();
-    for place in places(&schema) {
-        assert!(schema.accepts(&place.suite), "{}: {}", place.pointer, place.suite);
-        assert_eq!(syntax_error(&place.suite), None, "{}", place.suite);
-        let listed = ["enum", "examples"].map(|keyword| list(&place.schema[keyword]).to_vec());
-        for value in listed.concat().into_iter().chain(odd_values()) {
-            let suite = with(&place.suite, &place.pointer, value);
-            if schema.accepts(&suite) {
-                assert_eq!(syntax_error(&suite), None, "{suite}");
-            }
-        }
-    }
-}
-
-#[test]
-fn every_key_has_a_description_and_is_required_only_if_the_parser_requires_it() {
-    let schema = Schema::printed();
-    for place in places(&schema) {
-        for (key, own) in place.schema["properties"].as_object().into_iter().flatten() {
-            let description = own.get("description").or(schema.resolved(own).get("description"));
-            assert!(description.is_some(), "{}/{key} has no description", place.pointer);
-        }
-        for key in list(&place.schema["required"]) {
-            let mut suite = place.suite.clone();
-            let map = suite.pointer_mut(&place.pointer).unwrap().as_object_mut().unwrap();
-            map.remove(key.as_str().unwrap());
-            assert!(syntax_error(&suite).is_some(), "{} needs no {key}", place.pointer);
-        }
-    }
-}
-
 /// Adds the pointers to `value` and to all values in it.
 fn add_pointers(value: &Value, at: &str, pointers: &mut Vec<String>) {
     pointers.push(at.to_owned());
@@ -153,7 +73,8 @@ fn the_schema_refuses_no_changed_suite_that_the_parser_accepts() {
         pointers.retain(|pointer| seen.insert(pointer.replace(char::is_numeric, "")));
         for pointer in pointers {
             for value in odd_values() {
-                let changed = with(&suite, &pointer, value.clone());
+                let mut changed = suite.clone();
+                *changed.pointer_mut(&pointer).unwrap() = value.clone();
                 let is_refused_wrongly = !schema.accepts(&changed) && parser_accepts(&changed);
                 assert!(!is_refused_wrongly, "{value} at {pointer} of {}", path.display());
             }
@@ -187,6 +108,12 @@ fn typical_mistakes_are_refused_by_both() {
         ("nodes: 3", "nodes: [n1, n2, n3]"),
         ("nodes: 3", "nodes: 3, target: mysql"),
         ("sync: 100ms", "sync: true"),
+        ("sync: 100ms", "weights: { n1: 1001 }"),
+        ("sync: 100ms", "hosts: { n1: db1 }"),
+        ("sync: 100ms", "target: { schism: { timeout: 5 } }"),
+        ("clients: 4", "clients: 0"),
+        ("kill: { nodes: [n1]", "impair: { how: { loss: 2 }"),
+        ("kill", "clock"),
         ("r: 2", "r: MOST"),
         ("policy: register", "policy: linearizable"),
         ("stale-reads", "stale-read"),
@@ -219,6 +146,8 @@ fn other_spellings_are_accepted_by_both() {
         ("r: 2", "r: quorum"),
         ("rate: 50", "rate: { 0s: 10, 5s: 50.5 }"),
         ("[n1]", "n1"),
+        ("sync: 100ms", "target: { schism: { timeout: 1s } }"),
+        ("sync: 100ms", "hosts: { n1: 'docker:a', n2: { via: 'docker:b' }, n3: { via: [env] } }"),
         ("suite: accounts", "suite: accounts\nabout: 2024"),
         ("{ checkers: [stale-reads] }", ""),
         ("[{ kill: { nodes: [n1], every: 4s, lasting: 1s } }]", ""),
@@ -230,7 +159,7 @@ fn other_spellings_are_accepted_by_both() {
 
 #[test]
 fn the_defaults_of_workloads_are_those_of_the_parser() {
-    let workloads = &Schema::printed().root["definitions"]["workload"]["properties"];
+    let workloads = &Schema::printed().root["definitions"]["Workload"]["properties"];
     let default = workloads::RegisterOptions::default();
     assert_eq!(workloads["register"]["properties"]["keys"]["default"], default.keys);
     assert_eq!(workloads["bank"]["properties"]["keyspace"]["default"], "bank");

@@ -38,7 +38,7 @@ impl Schema {
     }
 
     /// Returns the definition that `schema` refers to, or else `schema`.
-    pub(crate) fn resolved<'a>(&'a self, schema: &'a Value) -> &'a Value {
+    fn resolved<'a>(&'a self, schema: &'a Value) -> &'a Value {
         match schema["$ref"].as_str() {
             Some(reference) => self.root.pointer(&reference[1..]).expect(reference),
             None => schema,
@@ -60,6 +60,8 @@ impl Schema {
             _ if ANNOTATIONS.contains(&keyword) => true,
             "type" => list(rule).iter().any(|name| has_type(value, name.as_str().unwrap())),
             "enum" => list(rule).contains(value),
+            "const" => rule == value,
+            "allOf" => allowing().count() == list(rule).len(),
             "anyOf" => allowing().next().is_some(),
             "oneOf" => allowing().count() == 1,
             "minimum" => value.as_f64().is_none_or(|it| it >= rule.as_f64().unwrap()),
@@ -76,10 +78,21 @@ impl Schema {
             "properties" => {
                 members.all(|(key, it)| rule.get(key).is_none_or(|own| self.allows(own, it)))
             }
-            "additionalProperties" => members
-                .all(|(key, it)| schema["properties"].get(key).is_some() || self.allows(rule, it)),
+            "patternProperties" => members
+                .all(|(key, it)| self.by_pattern(schema, key).all(|own| self.allows(own, it))),
+            "additionalProperties" => members.all(|(key, it)| {
+                schema["properties"].get(key).is_some()
+                    || self.by_pattern(schema, key).next().is_some()
+                    || self.allows(rule, it)
+            }),
             other => panic!("the validator does not know the keyword `{other}`"),
         }
+    }
+
+    /// Returns the schemas in `patternProperties` that apply to `key`.
+    fn by_pattern<'a>(&self, schema: &'a Value, key: &str) -> impl Iterator<Item = &'a Value> {
+        let all = schema["patternProperties"].as_object().into_iter().flatten();
+        all.filter(move |(pattern, _)| self.matches(pattern, key)).map(|(_, own)| own)
     }
 
     fn matches(&self, pattern: &str, text: &str) -> bool {
@@ -90,7 +103,7 @@ impl Schema {
 }
 
 /// Returns the items of a list, nothing for null, and any other value as the only item.
-pub(crate) fn list(value: &Value) -> &[Value] {
+fn list(value: &Value) -> &[Value] {
     match value {
         Value::Array(items) => items,
         Value::Null => &[],

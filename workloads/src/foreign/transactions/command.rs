@@ -31,12 +31,12 @@ pub(super) struct CommandSession {
 impl CommandSession {
     pub(super) async fn open(
         connector: &TransactionConnector,
-        words: &[String],
+        command: &CommandConnector,
         address: SocketAddr,
         timeout: Duration,
     ) -> io::Result<CommandSession> {
-        let program = CommandConnector { words: words.to_vec() }.open(address, timeout).await?;
-        let (has_lists, isolation) = (connector.pattern.has_lists(), connector.isolation);
+        let program = command.open(address, timeout).await?;
+        let (has_lists, isolation) = (connector.options.has_lists, connector.options.isolation);
         Ok(CommandSession { program, has_lists, isolation, broken: None })
     }
 

@@ -22,12 +22,13 @@ use std::time::Duration;
 use checker::{Function, Value};
 
 use super::Speaks;
-use super::command::BrokenClient;
+use super::command::{BrokenClient, CommandConnector};
 use crate::client::{BoxFuture, Client, Completion, Connector};
+use crate::driver::ClientOptions;
 use crate::etcd::Reads;
 use crate::generator::Invocation;
+use crate::transactions::Transfer;
 use crate::transactions::micro_op::{self, Action, MicroOp};
-use crate::transactions::{Pattern, SqlIsolation, Transfer};
 
 /// The error of a transfer of more than its source account holds.
 const OVERDRAWN: &str = "insufficient funds";
@@ -35,8 +36,9 @@ const OVERDRAWN: &str = "insufficient funds";
 /// Opens clients that run transactions.
 pub(crate) struct TransactionConnector {
     pub(crate) server: Speaks,
-    pub(crate) pattern: Pattern,
-    pub(crate) isolation: Option<SqlIsolation>,
+    /// Set for a subprocess client.
+    pub(super) command: Option<CommandConnector>,
+    pub(crate) options: ClientOptions,
     /// Whether replicas answer read-only transactions.
     pub(crate) replica_reads: bool,
 }
@@ -89,7 +91,7 @@ trait Session: Send + 'static {
 
 struct TransactionClient<S> {
     session: S,
-    pattern: Pattern,
+    options: ClientOptions,
     replica_reads: bool,
     /// `None`: the session limits the time itself.
     timeout: Option<Duration>,
@@ -104,8 +106,9 @@ impl Connector for TransactionConnector {
         timeout: Duration,
     ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
         Box::pin(async move {
-            if let Speaks::Command(words) = &self.server {
-                let session = command::CommandSession::open(self, words, address, timeout).await?;
+            if let Some(command) = &self.command {
+                let session =
+                    command::CommandSession::open(self, command, address, timeout).await?;
                 return Ok(self.client(session, None));
             }
             tokio::time::timeout(timeout, self.open(address, timeout)).await?
@@ -137,11 +140,11 @@ impl TransactionConnector {
     }
 
     fn client(&self, session: impl Session, timeout: Option<Duration>) -> Box<dyn Client> {
-        let TransactionConnector { pattern, replica_reads, .. } = *self;
+        let TransactionConnector { options, replica_reads, .. } = *self;
         let (is_usable, is_elsewhere) = (true, false);
         Box::new(TransactionClient {
             session,
-            pattern,
+            options,
             replica_reads,
             timeout,
             is_usable,
@@ -200,7 +203,7 @@ impl<S: Session> TransactionClient<S> {
         }
         let Invocation { f, value, .. } = invocation;
         let unsupported = || Failure::Aborted(format!("these clients have no {f} of {value}"));
-        match (f, self.pattern.accounts()) {
+        match (f, self.options.accounts) {
             (Function::Txn, None) => {
                 let ops = micro_op::decode(value).filter(|ops| ops.iter().all(|op| self.fits(op)));
                 let mut ops = ops.ok_or_else(unsupported)?;
@@ -223,7 +226,7 @@ impl<S: Session> TransactionClient<S> {
 
     /// Whether the keys of this workload take `op`. A script that was edited by hand may have others.
     fn fits(&self, op: &MicroOp) -> bool {
-        op.is_read() || (op.action == Action::Append) == self.pattern.has_lists()
+        op.is_read() || (op.action == Action::Append) == self.options.has_lists
     }
 }
 

@@ -23,10 +23,11 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::{Error, NoTls, Row, Statement};
 
 use super::{Attempt, Failure, OVERDRAWN, Session, TransactionConnector, has_writes};
+use crate::driver::ClientOptions;
 use crate::foreign::postgres::{self, NOT_REPLICATED, SHOW_WARNINGS, told};
 use crate::foreign::{Speaks, definite};
 use crate::transactions::micro_op::MicroOp;
-use crate::transactions::{Pattern, SqlIsolation, Transfer};
+use crate::transactions::{SqlIsolation, Transfer};
 
 const READ_REGISTERS: &str = "SELECT key, value FROM txn_register WHERE db = $1 AND key = ANY($2)";
 const READ_LISTS: &str = "SELECT key, value FROM txn_list WHERE db = $1 AND key = ANY($2)";
@@ -41,7 +42,7 @@ pub(super) struct PostgresSession {
     client: tokio_postgres::Client,
     read: Statement,
     write: Statement,
-    pattern: Pattern,
+    options: ClientOptions,
     /// When the server was last seen to be a replica. `None`: it is the primary.
     replica_at: Option<Instant>,
     /// After this time an impatient client cancels its commit.
@@ -59,19 +60,19 @@ impl PostgresSession {
         let failed = |error: Error| io::Error::other(told(&error));
         let (client, is_warned) = postgres::open(address).await?;
         let is_replica = is_in_recovery(&client).await.map_err(failed)?;
-        let settings = settings(connector.isolation, is_replica, timeout);
+        let settings = settings(connector.options.isolation, is_replica, timeout);
         client.batch_execute(&settings).await.map_err(failed)?;
         // By default a deadlock stalls its transactions for a second. Only superusers may change that;
         // for others the lock timeout ends it.
         drop(client.batch_execute("SET deadlock_timeout = '10ms'").await);
-        let pattern = connector.pattern;
+        let options = connector.options;
         let (read, write) =
-            if pattern.has_lists() { (READ_LISTS, APPEND) } else { (READ_REGISTERS, WRITE) };
+            if options.has_lists { (READ_LISTS, APPEND) } else { (READ_REGISTERS, WRITE) };
         let (read, write) =
             tokio::try_join!(client.prepare(read), client.prepare(write)).map_err(failed)?;
         let replica_at = is_replica.then(Instant::now);
         let patience = (connector.server == Speaks::PostgresImpatient).then_some(timeout / 2);
-        Ok(PostgresSession { client, read, write, pattern, replica_at, patience, is_warned })
+        Ok(PostgresSession { client, read, write, options, replica_at, patience, is_warned })
     }
 
     async fn transaction(
@@ -79,7 +80,7 @@ impl PostgresSession {
         attempt: &mut Attempt<'_>,
         ops: &mut [MicroOp],
     ) -> Result<(), Error> {
-        let is_one_read = ops.len() == 1 || matches!(self.pattern, Pattern::LongFork { .. });
+        let is_one_read = ops.len() == 1 || self.options.batches_reads;
         match ops {
             _ if is_one_read && !has_writes(ops) => self.read(attempt.database, ops).await,
             [op] => self.commit(attempt, self.write(attempt.database, op)).await,
@@ -131,7 +132,7 @@ impl PostgresSession {
     }
 
     fn value(&self, row: &Row) -> Result<Value, Error> {
-        if self.pattern.has_lists() {
+        if self.options.has_lists {
             row.try_get(1).map(Value::Set)
         } else {
             row.try_get(1).map(Value::Int)

@@ -46,7 +46,7 @@ impl RedisSession {
         let role = connection.request(&["ROLE"]).await;
         let is_replica = !is_primary(&role.map_err(|error| io::Error::other(error.to_string()))?);
         let waits = (connector.server == Speaks::RedisWait).then_some(timeout / 2);
-        let (has_lists, replica_reads) = (connector.pattern.has_lists(), connector.replica_reads);
+        let (has_lists, replica_reads) = (connector.options.has_lists, connector.replica_reads);
         Ok(RedisSession { connection, has_lists, waits, is_replica, replica_reads })
     }
 

@@ -27,6 +27,7 @@ async fn connect(protocol: Speaks, workload: &str, server: SocketAddr) -> Box<dy
 async fn invoke(client: &mut dyn Client, f: Function) -> String {
     let value = match f {
         Function::Write | Function::Add => Value::Int(7),
+        Function::Cas => Value::Set(vec![7, 8]),
         Function::Txn => serde_json::from_str(r#"[["r",1,null]]"#).unwrap(),
         _ => Value::Nil,
     };

@@ -36,12 +36,15 @@ async fn a_write_fails_only_if_redis_rejected_the_command() {
 
 #[tokio::test]
 async fn a_demoted_primary_answers_no_reads() {
-    for (workload, f) in [("register", Function::Read), ("append", Function::Txn)] {
+    for (workload, f) in
+        [("register", Function::Read), ("append", Function::Txn), ("cas-register", Function::Cas)]
+    {
         let is_primary = AtomicBool::new(true);
         let server = Fake::start(move |_, words| match words[0].as_str() {
             "ROLE" if is_primary.swap(false, SeqCst) => say(PRIMARY),
             "ROLE" => say("*1\r\n$5\r\nslave\r\n"),
             "GET" => say("$-1\r\n"),
+            "EVAL" => say(":0\r\n"),
             "EXEC" => say("*1\r\n*0\r\n"),
             _ => say("+OK\r\n"),
         })

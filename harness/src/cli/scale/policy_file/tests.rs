@@ -40,10 +40,10 @@ fn the_configuration_of_a_node_lists_it_beside_the_members() {
     let address = |port| SocketAddr::from(([127, 0, 0, 1], port));
     let addresses = Some(Addresses { client: address(7000), peer: address(7001) });
     let member = Member { node: "n1".to_owned(), ip: address(0).ip(), addresses };
-    let seat = seat("n4", 1, address(7030), Path::new("/nodes"), vec![member]);
-    let definition = policy.definition().expect("no mistake").at_port(7030);
-    let launch = definition.launch(&seat).expect("no mistake");
-    assert_eq!(launch.words[1..], ["node", "--config", "/nodes/n4/node.yaml"]);
+    let variables = variables("n4", 1, address(7030), Path::new("/nodes"), vec![member]);
+    let definition = policy.definition().expect("no mistake");
+    let launch = definition.templates(variables).launch().expect("no mistake");
+    assert_eq!(launch.command[1..], ["node", "--config", "/nodes/n4/node.yaml"]);
     let config: store::Config =
         serde_yaml::from_str(&launch.files[CONFIGURATION]).expect("a configuration");
     let members: Vec<_> = config.members.iter().map(|it| (&*it.node, it.client, it.peer)).collect();

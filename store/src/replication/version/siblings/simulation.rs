@@ -184,7 +184,7 @@ fn seeds_that_lose(setting: Setting) -> Vec<u64> {
 
 #[test]
 fn no_acknowledged_addition_is_lost() {
-    assert_eq!(seeds_that_lose(HEALTHY), []);
+    assert_eq!(seeds_that_lose(HEALTHY), [0_u64; 0]);
     let kept = |seed| {
         let world = World::run(HEALTHY, seed);
         world.acknowledged.difference(&world.deleted).count()

@@ -114,7 +114,7 @@ mod tests {
         let due = |bytes: &[(usize, u64)]| {
             Targets::of(&levels(bytes), &SHAPE).due(&levels(bytes), &SHAPE)
         };
-        assert_eq!(due(&[(6, 3000), (5, 300), (4, 30)]), []);
+        assert_eq!(due(&[(6, 3000), (5, 300), (4, 30)]), [0_usize; 0]);
         assert_eq!(due(&[(6, 3000), (5, 301), (4, 60)]), [4, 5]);
         assert_eq!(due(&[(6, 3000), (5, 900), (4, 60), (0, 1), (0, 1), (0, 1)]), [5, 4]);
         assert_eq!(due(&[(0, 1), (0, 1), (0, 1), (0, 1)]), [0]);

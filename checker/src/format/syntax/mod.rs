@@ -1,0 +1,30 @@
+//! The syntax tree of an event, which the slow paths of all formats produce, and its EDN parser.
+
+mod event;
+mod form;
+pub(super) mod lexer;
+mod string;
+
+pub(crate) use event::{Fields, ParsedEvent, kind, kind_of, process, time, written};
+pub(crate) use form::Form;
+pub(crate) use lexer::Fault;
+
+use lexer::{Lexer, Token};
+
+/// Parses every form of `text`; `None` if it is not valid EDN.
+pub(crate) fn forms(text: &str) -> Option<Vec<Form<'_>>> {
+    let mut lexer = Lexer::new(text.as_bytes(), 0, true);
+    let mut forms = Vec::new();
+    while lexer.peek().ok()? != Token::End {
+        forms.push(Form::read(&mut lexer).ok()?);
+    }
+    Some(forms)
+}
+
+/// Parses the first form of `text` and returns it with the text that follows; `None` if there is no
+/// valid form.
+pub(crate) fn first_form(text: &str) -> Option<(Form<'_>, &str)> {
+    let mut lexer = Lexer::new(text.as_bytes(), 0, true);
+    let form = Form::read(&mut lexer).ok()?;
+    Some((form, text.get(lexer.at..)?.trim()))
+}

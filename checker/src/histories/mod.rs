@@ -1,0 +1,16 @@
+//! Histories in memory: events, operations, their compact table, and their descriptions.
+
+pub mod canonical;
+pub mod event;
+pub mod fault;
+pub mod history;
+pub(crate) mod key_types;
+pub mod keyspace;
+pub mod ledger;
+pub(crate) mod mixed_types;
+pub(crate) mod number;
+pub(crate) mod numbering;
+pub mod operation;
+pub(crate) mod pairing;
+pub(crate) mod pipeline;
+pub(crate) mod prose;

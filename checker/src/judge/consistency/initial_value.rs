@@ -1,0 +1,320 @@
+//! Decides whether an unknown initial value of a register can explain a violation.
+//!
+//! Histories do not contain what registers held before the first line: nil, or, as in many of
+//! Jepsen's tests, 0. If the user does not say it either, only violations that exist for every
+//! initial value are reported. A register that is invalid with nil is checked again with each value
+//! that it may have begun with. If none of them is valid, the violation stands. If one is, the
+//! verdict is unknown until the user gives the initial value.
+//!
+//! Only an operation that was invoked before any update was acknowledged can have read the initial
+//! value, because in every order the first update comes after that operation. So the values that
+//! such operations read are the only candidates.
+//!
+//! Each candidate costs a check of the whole history, so it is first tried on the counterexample alone.
+
+use hashbrown::{HashMap, HashSet};
+
+use crate::canonical;
+use crate::event::Function;
+use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::histories::prose::{count, of_key, shorten};
+use crate::history::History;
+use crate::keyspace::Keyspace;
+use crate::ledger::{Datum, Entry, Ledger, OfKey, Text};
+
+/// Wraps another checker, for registers whose initial values are unknown.
+pub(crate) struct UnknownInitial(pub(crate) Box<dyn Checker>);
+
+/// The most values that are tried for a key. Only many clients that began at the same time can
+/// produce so many.
+const GUESSES_MOST: usize = 16;
+
+/// A possible initial value of a register, with an early operation that read it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Guess {
+    pub(crate) key: Option<Text>,
+    pub(crate) value: Datum,
+    /// The line on which that operation was invoked, from zero.
+    pub(crate) read: u32,
+    /// When it was invoked, and by which process.
+    began_at: u64,
+    process: u32,
+    /// Whether no operation can have written the value by then.
+    is_unwritten: bool,
+}
+
+/// The guesses for one key, most likely first.
+struct Guesses {
+    all: Vec<Guess>,
+    /// The index of the guess that is being tried.
+    at: usize,
+}
+
+/// The value that an operation read from its register, and the value that it left there, if it
+/// happened.
+struct Deed<'l> {
+    entry: &'l Entry,
+    found: Option<Datum>,
+    left: Option<Datum>,
+}
+
+impl Deed<'_> {
+    /// Returns `None` if a register has no such operation.
+    fn of<'l>(ledger: &Ledger, entry: &'l Entry) -> Option<Deed<'l>> {
+        let pair = ledger.words().members(entry.argument);
+        let (found, left) = match ledger.function(entry) {
+            Function::Read | Function::Write | Function::Delete | Function::Cas
+                if ledger.was_declined(entry) =>
+            {
+                (None, None)
+            }
+            Function::ReadReplica => (None, None),
+            Function::Read => (entry.replied(), None),
+            Function::Write => (None, Some(entry.argument)),
+            Function::Delete => (None, Some(Datum::Nil)),
+            Function::Cas if !entry.may_have_happened() => (None, None),
+            Function::Cas => (pair?.first().copied(), pair?.get(1).copied()),
+            _ => return None,
+        };
+        let is_list = |value: Datum| matches!(value, Datum::List(_));
+        (!found.is_some_and(is_list)).then_some(Deed { entry, found, left })
+    }
+}
+
+impl Guesses {
+    /// Collects guesses for the keys in which `checker` has found `anomalies`.
+    fn all(history: &History, checker: &dyn Checker, anomalies: &[Anomaly]) -> Vec<Guesses> {
+        // Runs of schism begin with an empty store. They are recognised by their phases.
+        if !history.phases().is_empty() {
+            return Vec::new();
+        }
+        let ledger = history.ledger();
+        let keys = ledger.by_key(&Keyspace::all());
+        let broken = broken_keys(ledger, anomalies);
+        let by_key: HashMap<_, _> = anomalies.iter().map(|it| (it.key.as_deref(), it)).collect();
+        let guesses = |of: &OfKey| {
+            let anomaly = by_key.get(&of.key.map(|key| ledger.words().str(key)));
+            let useful = anomaly.and_then(|it| explaining_values(checker, ledger, of, it));
+            if useful.as_ref().is_some_and(HashSet::is_empty) {
+                return None;
+            }
+            Guesses::of(ledger, of, |value| useful.as_ref().is_none_or(|it| it.contains(value)))
+        };
+        keys.iter().filter(|of| broken.contains(&of.key)).filter_map(guesses).collect()
+    }
+
+    fn of(ledger: &Ledger, of: &OfKey, is_useful: impl Fn(&Datum) -> bool) -> Option<Guesses> {
+        let deeds = of.entries.iter().map(|number| Deed::of(ledger, ledger.entry(*number)));
+        let deeds = deeds.collect::<Option<Vec<Deed<'_>>>>()?;
+        let updates = || deeds.iter().filter(|deed| deed.left.is_some());
+        let settled = updates().filter_map(|deed| deed.entry.returned()).min();
+        let early =
+            deeds.iter().take_while(|deed| settled.is_none_or(|line| deed.entry.invoked < line));
+        let mut found: Vec<(Datum, &Entry)> = early
+            .filter_map(|deed| Some((deed.found?, deed.entry)))
+            .filter(|(value, _)| !value.is_nil() && is_useful(value))
+            .collect();
+        let mut began = HashMap::<Datum, u32>::new();
+        let last = found.iter().map(|(_, entry)| entry.completed).max()?;
+        for deed in updates().take_while(|deed| deed.entry.invoked < last) {
+            began.entry(deed.left?).or_insert(deed.entry.invoked);
+        }
+        // A value that no operation can have written by then is more likely the initial one than a
+        // value whose write had begun.
+        let may_be_written = |value: &Datum, entry: &Entry| {
+            began.get(value).is_some_and(|line| *line < entry.completed)
+        };
+        found.sort_by_key(|(value, entry)| (may_be_written(value, entry), entry.completed));
+        let mut seen = HashSet::new();
+        let all: Vec<Guess> = found
+            .into_iter()
+            .filter(|(value, _)| seen.insert(*value))
+            .take(GUESSES_MOST)
+            .map(|(value, entry)| {
+                let is_unwritten = entry.is_ok() && !may_be_written(&value, entry);
+                let Entry { invoked: read, began_at, process, .. } = *entry;
+                Guess { key: of.key, value, read, began_at, process, is_unwritten }
+            })
+            .collect();
+        (!all.is_empty()).then_some(Guesses { all, at: 0 })
+    }
+
+    fn current(&self) -> Guess {
+        self.all[self.at]
+    }
+
+    /// Moves to the next guess. Returns false if there is none.
+    fn advance(&mut self) -> bool {
+        let has_next = self.at + 1 < self.all.len();
+        self.at += usize::from(has_next);
+        has_next
+    }
+}
+
+impl Guess {
+    /// Whether `anomalies` contain the read that this guess should explain.
+    pub(crate) fn is_refuted(&self, anomalies: &[Anomaly]) -> bool {
+        let mut members = anomalies.iter().flat_map(|anomaly| &anomaly.witness);
+        members.any(|operation| operation.invoked == self.read as usize)
+    }
+
+    /// Returns `history` with the initial values of `guesses`.
+    pub(crate) fn applied(guesses: &[Guess], history: &History) -> History {
+        let initial: Vec<_> = guesses.iter().map(|guess| (guess.key, guess.value)).collect();
+        history.with_initial(&initial)
+    }
+
+    /// Describes the guesses: `possible initial value: x: line 1 found 0 before any update was
+    /// acknowledged: …`.
+    pub(crate) fn told(guesses: &[Guess], ledger: &Ledger) -> String {
+        let Some(first) = guesses.first() else { return String::new() };
+        let value = shorten(&ledger.value(first.value));
+        // Where events have no times, the number of the line stands for it.
+        let when = if ledger.is_untimed() {
+            format!("line {}", first.began_at)
+        } else {
+            format!("{}.{:03} ms", first.began_at / 1_000_000, first.began_at / 1000 % 1000)
+        };
+        let read = format!(
+            "process {} found {value} ({when}) before any update was acknowledged",
+            first.process
+        );
+        // Quotes the value for a shell, which would otherwise remove quotes that belong to the
+        // value.
+        let is_plain = value.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-');
+        let value = if is_plain { value } else { format!("'{}'", value.replace('\'', r"'\''")) };
+        let key = first.key.map_or("", |key| ledger.words().str(key));
+        let more = match guesses.len() - 1 {
+            0 => String::new(),
+            more => format!("; so of {}", count(more, "other key")),
+        };
+        format!(
+            "possible initial value: {}: if it is the initial value, say --initial {value}, and if there was \
+             none, --initial nil{more}",
+            of_key(key, &read)
+        )
+    }
+}
+
+/// Returns the only initial values of the register `of` that may explain `anomaly`, or `None` if its
+/// counterexample does not tell.
+///
+/// If the counterexample has every write of the values that it reads, then a valid order of the key is
+/// also one of the counterexample. An initial value can only help if it makes the counterexample valid,
+/// and for that it must be read there.
+fn explaining_values(
+    checker: &dyn Checker,
+    ledger: &Ledger,
+    of: &OfKey,
+    anomaly: &Anomaly,
+) -> Option<HashSet<Datum>> {
+    let is_about_order = matches!(checker.name(), "linearizability" | "sequential");
+    if !is_about_order || anomaly.witness.len() > GUESSES_MOST {
+        return None;
+    }
+    let lines: Vec<u32> = anomaly.witness.iter().map(|it| it.invoked as u32).collect();
+    let mut values = Vec::new();
+    for line in &lines {
+        let at = of.entries.binary_search_by_key(line, |it| ledger.entry(*it).invoked).ok()?;
+        let entry = ledger.entry(of.entries[at]);
+        // A failed compare-and-set may have read any value.
+        if *ledger.function(entry) == Function::Cas && ledger.was_declined(entry) {
+            return None;
+        }
+        values.extend(Deed::of(ledger, entry)?.found);
+    }
+    for entry in of.entries.iter().map(|number| ledger.entry(*number)) {
+        let is_read = Deed::of(ledger, entry)?.left.is_some_and(|it| values.contains(&it));
+        if is_read && !lines.contains(&entry.invoked) {
+            return None;
+        }
+    }
+    let alone = canonical::replay(&anomaly.witness);
+    let explains = |initial: &Datum| {
+        checker.check(&alone.clone().starting_with(&ledger.value(*initial))).verdict
+            != Verdict::Invalid
+    };
+    (!explains(&Datum::Nil)).then(|| values.into_iter().filter(explains).collect())
+}
+
+/// Returns the keys that `anomalies` are about.
+fn broken_keys(ledger: &Ledger, anomalies: &[Anomaly]) -> HashSet<Option<Text>> {
+    let keys = anomalies.iter().flat_map(|anomaly| {
+        let of_witness = anomaly.witness.iter().map(|operation| &operation.key);
+        std::iter::once(&anomaly.key).chain(of_witness)
+    });
+    keys.map(|key| key.as_deref().and_then(|key| ledger.words().find(key))).collect()
+}
+
+impl UnknownInitial {
+    /// Returns the finding for `history` with the combination of guesses that explains most keys.
+    fn try_all(&self, guesses: &mut [Guesses], history: &History) -> Finding {
+        loop {
+            let current: Vec<Guess> = guesses.iter().map(Guesses::current).collect();
+            let finding = self.0.check(&Guess::applied(&current, history));
+            let broken = broken_keys(history.ledger(), &finding.anomalies);
+            let open = guesses.iter_mut().filter(|it| broken.contains(&it.current().key));
+            // All keys move to their next guess in the same round, so that the number of rounds
+            // does not grow with the number of keys.
+            if open.filter_map(|it| it.advance().then_some(())).count() == 0 {
+                return finding;
+            }
+        }
+    }
+
+    /// Returns possible initial values of the keys that are invalid only if they began with nil.
+    pub(crate) fn excuses(&self, history: &History) -> Vec<Guess> {
+        self.judge(history).1
+    }
+
+    /// Returns the finding, and the guesses that it depends on.
+    fn judge(&self, history: &History) -> (Finding, Vec<Guess>) {
+        let strict = self.0.check(history);
+        if strict.verdict != Verdict::Invalid {
+            return (strict, Vec::new());
+        }
+        let ledger = history.ledger();
+        let mut guesses = Guesses::all(history, &*self.0, &strict.anomalies);
+        if guesses.is_empty() {
+            return (strict, Vec::new());
+        }
+        let mut again = self.try_all(&mut guesses, history);
+        // A key that no value explains is checked with its most likely guess, unless that guess
+        // itself is part of the anomaly.
+        let broken = broken_keys(ledger, &again.anomalies);
+        let stuck = guesses.iter_mut().filter(|it| broken.contains(&it.current().key) && it.at > 0);
+        if stuck.map(|it| it.at = 0).count() > 0 {
+            let current: Vec<Guess> = guesses.iter().map(Guesses::current).collect();
+            again = self.0.check(&Guess::applied(&current, history));
+        }
+        let broken = broken_keys(ledger, &again.anomalies);
+        let is_kept = |guess: &Guess| {
+            !broken.contains(&guess.key)
+                || guess.is_unwritten && !guess.is_refuted(&again.anomalies)
+        };
+        let (kept, refuted): (Vec<Guess>, Vec<Guess>) =
+            guesses.iter().map(Guesses::current).partition(is_kept);
+        // Violations that exist in any case are reported from the strict check, which names them
+        // best: as values that no operation wrote.
+        if kept.is_empty() {
+            return (strict, kept);
+        }
+        if !refuted.is_empty() {
+            again = self.0.check(&Guess::applied(&kept, history));
+        }
+        let told = Guess::told(&kept, ledger);
+        let verdict = again.verdict.max(Verdict::Unknown);
+        let summary = format!("{told}; then {}", again.summary);
+        (Finding { verdict, summary, ..again }, kept)
+    }
+}
+
+impl Checker for UnknownInitial {
+    fn name(&self) -> &'static str {
+        self.0.name()
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        self.judge(history).0
+    }
+}

@@ -1,0 +1,54 @@
+//! Checks that a generator of ids never returns one twice.
+
+use hashbrown::HashMap;
+
+use super::key::{Key, Ruling};
+use super::way::By;
+use crate::event::Function;
+use crate::finding::Anomaly;
+use crate::histories::prose::{LabelledOperations, shorten};
+use crate::ledger::{Datum, Entry};
+use crate::model::no_such;
+use crate::verdict::tally::Judgement;
+
+impl Key<'_> {
+    /// Checks a generator of ids: none may be returned twice. Every order is valid.
+    pub(super) fn judge_ids(&self) -> Ruling {
+        let mut given = HashMap::<Datum, u32>::new();
+        let mut order = Vec::new();
+        for &number in self.entries {
+            let entry = self.ledger.entry(number);
+            match (self.ledger.function(entry), entry.replied()) {
+                (Function::Generate, Some(id)) if !id.is_nil() => {
+                    order.push(number);
+                    if let Some(first) = given.insert(id, number) {
+                        return Ruling::broken(self.twice(first, number), By::Sight);
+                    }
+                }
+                (Function::Generate, None) | (Function::ReadReplica, _) => {}
+                _ => return Ruling::open(self.strange(entry)),
+            }
+        }
+        let order = self.wants_order.then_some(order);
+        Ruling { judgement: Judgement::Kept, by: By::Sight, order }
+    }
+
+    fn strange(&self, entry: &Entry) -> String {
+        let why = no_such::<()>(self.ledger, entry);
+        why.expect_err("`no_such` always returns an error")
+    }
+
+    fn twice(&self, first: u32, second: u32) -> Anomaly {
+        let told = [first, second].map(|number| self.ledger.operation(number));
+        let cast = LabelledOperations::new(&told);
+        let because = format!(
+            "{} Then {} and {} were both given {}. However an id is given once: a contradiction.",
+            cast.introduction(),
+            cast.label(&told[0]),
+            cast.label(&told[1]),
+            told[0].reply().map(shorten).unwrap_or_default(),
+        );
+        let (name, key) = ("duplicate id".to_owned(), told[0].key.clone());
+        Anomaly { name, key, witness: cast.witness(), because, cycle: Vec::new() }
+    }
+}

@@ -1,0 +1,141 @@
+//! Checks one key of a history against its model.
+
+use super::way::By;
+use crate::finding::Anomaly;
+use crate::ledger::Ledger;
+use crate::linearizability::explanation::{Explained, explain};
+use crate::linearizability::naming::{DOUBLE_DEQUEUE, lost};
+use crate::linearizability::origin;
+use crate::model::{FailedCas, Queue, Register, UnorderedQueue};
+use crate::search::{Budget, Found, observed, order, recorded, search};
+use crate::verdict::tally::Judgement;
+use crate::zones::{self, Zoned};
+
+/// The operations of one key, and the budget for checking them.
+pub(super) struct Key<'l> {
+    pub(super) ledger: &'l Ledger,
+    pub(super) entries: &'l [u32],
+    pub(super) budget: &'l Budget,
+    /// Whether to return a valid order, for certificates.
+    pub(super) wants_order: bool,
+}
+
+/// The result for one key.
+pub(super) struct Ruling {
+    pub(super) judgement: Judgement,
+    pub(super) by: By,
+    /// Numbers of the entries in a valid order, if one was requested and exists.
+    pub(super) order: Option<Vec<u32>>,
+}
+
+impl Ruling {
+    /// Returns the result for a key that cannot be checked, with the reason.
+    pub(super) fn open(why: String) -> Ruling {
+        Ruling { judgement: Judgement::Open(why), by: By::Sight, order: None }
+    }
+
+    pub(super) fn broken(anomaly: Anomaly, by: By) -> Ruling {
+        Ruling { judgement: Judgement::Broken(vec![anomaly]), by, order: None }
+    }
+}
+
+impl Key<'_> {
+    /// Checks a register by zones if they apply, otherwise by search.
+    pub(super) fn judge_register(&self, failed_cas: FailedCas) -> Ruling {
+        match zones::judge(self.ledger, self.entries, failed_cas) {
+            Err(_) => {
+                let key = self.entries.first().and_then(|number| self.ledger.entry(*number).key);
+                self.judge(&Register { failed_cas, initial: self.ledger.initial(key) })
+            }
+            Ok(Zoned::Broken(violation)) => {
+                Ruling::broken(violation.anomaly(self.ledger), By::Zones)
+            }
+            Ok(Zoned::Linearizable(zones)) => {
+                let order = self.wants_order.then(|| zones.order());
+                Ruling { judgement: Judgement::Kept, by: By::Zones, order }
+            }
+        }
+    }
+
+    /// Checks a queue whose order is unspecified. A violation for an unordered queue is also one
+    /// for a FIFO queue.
+    pub(super) fn judge_queue(&self) -> Ruling {
+        let unordered = self.judge_as(UnorderedQueue::of(self.ledger, self.entries));
+        if let Judgement::Broken(_) = unordered.judgement {
+            return unordered;
+        }
+        let ordered = self.judge_as(Queue::of(self.ledger, self.entries));
+        match (&ordered.judgement, unordered.judgement) {
+            (Judgement::Broken(anomalies), Judgement::Kept) => {
+                let name = anomalies.first().map(|anomaly| anomaly.name.as_str());
+                Ruling::open(format!(
+                    "an unordered queue allows this, a FIFO queue does not ({}): say -m unordered-queue \
+                     or -m fifo-queue",
+                    name.unwrap_or_default()
+                ))
+            }
+            (Judgement::Broken(_), open) => Ruling { judgement: open, ..ordered },
+            _ => ordered,
+        }
+    }
+
+    /// Checks a queue that is drained and may deliver a value more than once.
+    pub(super) fn judge_drained_queue(&self) -> Ruling {
+        let model = UnorderedQueue::of(self.ledger, self.entries);
+        let ruling = self.judge_as(model);
+        let Judgement::Broken(anomalies) = &ruling.judgement else { return ruling };
+        if anomalies.iter().any(|anomaly| anomaly.name != DOUBLE_DEQUEUE) {
+            return ruling;
+        }
+        let intervals = recorded(&UnorderedQueue, self.ledger, self.entries);
+        match intervals.map(|all| lost(self.ledger, &all)) {
+            Ok(Some(lost)) => Ruling::broken(lost, By::Sight),
+            _ => Ruling::open(format!(
+                "a value was delivered more than once ({DOUBLE_DEQUEUE}), and nothing was lost: say -m \
+                 unordered-queue if it had to be delivered only once"
+            )),
+        }
+    }
+
+    /// Checks the key against `model`, or returns the error if no model applies.
+    pub(super) fn judge_as<M: Explained>(&self, model: Result<M, String>) -> Ruling {
+        model.map_or_else(Ruling::open, |model| self.judge(&model))
+    }
+
+    /// Checks in this order: the origin of every value, anomalies that are visible without a
+    /// search, then the search.
+    pub(super) fn judge<M: Explained>(&self, model: &M) -> Ruling {
+        let intervals = match recorded(model, self.ledger, self.entries) {
+            Ok(intervals) => intervals,
+            Err(why) => return Ruling::open(why),
+        };
+        if let Some(fault) = origin::first_fault(model, self.ledger, self.entries, &intervals) {
+            return Ruling::broken(fault, By::Sight);
+        }
+        if let Some(fault) = model.find_without_search(self.ledger, &intervals) {
+            return Ruling::broken(fault, By::Sight);
+        }
+        if !self.wants_order && model.is_decided_without_search(&intervals) {
+            return Ruling { judgement: Judgement::Kept, by: By::Sight, order: None };
+        }
+        let calls = observed(model, intervals.clone());
+        let (found, effort) = search(model, &calls, self.budget);
+        let by = By::Search(effort);
+        match found {
+            Found::Order if self.wants_order => {
+                let order = order(model, &calls, self.budget);
+                Ruling { judgement: Judgement::Kept, by, order }
+            }
+            Found::Order => Ruling { judgement: Judgement::Kept, by, order: None },
+            Found::Spent(spent, line) => Ruling {
+                by,
+                ..Ruling::open(format!(
+                    "the search gave up {spent}; linearizable up to line {line}"
+                ))
+            },
+            Found::None(stuck) => {
+                Ruling::broken(explain(model, self.ledger, &intervals, &stuck, self.budget), by)
+            }
+        }
+    }
+}

@@ -1,0 +1,284 @@
+//! Checks that the commands of a pipeline took effect in their order.
+//!
+//! No other operation uses the keys of a pipeline, so a map is all that it takes to know each reply. A final
+//! `read-replica` must return what a pipeline without errors has left.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::event::{Function, Value};
+use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::histories::pipeline::{self, READ_KEY};
+use crate::histories::prose::count;
+use crate::history::History;
+use crate::keyspace::Keyspace;
+use crate::{Operation, Outcome};
+
+/// Checks that pipelined commands took effect in their order, and lasted.
+pub struct Pipelines {
+    keyspace: Keyspace,
+}
+
+impl Pipelines {
+    /// Stands between two commands, and between two replies.
+    pub const SEPARATOR: &str = pipeline::SEPARATOR;
+
+    /// Checks the pipelines of `keyspace`.
+    pub fn new(keyspace: impl Into<Keyspace>) -> Pipelines {
+        Pipelines { keyspace: keyspace.into() }
+    }
+
+    /// Checks that the pipelines are recorded as the replay requires. The error names the first that is not.
+    fn validate(&self, history: &History) -> Result<(), String> {
+        let mut keys = BTreeSet::new();
+        for operation in history.operations() {
+            let key = operation.key.as_deref().unwrap_or_default();
+            if operation.f == pipeline::function() && self.keyspace.covers(key) {
+                if key.is_empty() {
+                    return Err("a pipeline has no key".to_owned());
+                }
+                if !keys.insert(key) {
+                    return Err(format!("two pipelines have the key {key}; each needs its own"));
+                }
+                validate_commands(key, operation)?;
+            }
+            let is_readable = match &operation.outcome {
+                Outcome::Ok(Value::Nil) => operation.f == Function::ReadReplica,
+                Outcome::Ok(reply) => matches!(reply, Value::Text(_)),
+                _ => true,
+            };
+            if !is_readable && keys.contains(key) {
+                return Err(format!("a reply for {key} is not a text"));
+            }
+        }
+        Ok(())
+    }
+
+    fn finding(&self, verdict: Verdict, summary: String) -> Finding {
+        Finding::new(self.name(), verdict, summary).in_keyspace(&self.keyspace)
+    }
+}
+
+impl Checker for Pipelines {
+    fn name(&self) -> &'static str {
+        "pipelines"
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        if let Err(why) = self.validate(history) {
+            return self.finding(Verdict::Unknown, format!("nothing was judged: {why}"));
+        }
+        let (mut anomalies, mut complete) = (Vec::new(), BTreeMap::new());
+        for operation in history.operations() {
+            let key = operation.key.as_deref().filter(|key| self.keyspace.covers(key));
+            let (key, reply) = match (key, &operation.outcome) {
+                (Some(key), Outcome::Ok(Value::Text(reply))) => (key, reply.as_str()),
+                (Some(key), Outcome::Ok(Value::Nil)) if operation.f == Function::ReadReplica => {
+                    (key, "nil")
+                }
+                _ => continue,
+            };
+            if operation.f == Function::ReadReplica {
+                let differing = complete.get(key).filter(|(_, left)| *left != reply);
+                anomalies
+                    .extend(differing.map(|&(pipeline, left)| lost(pipeline, left, operation)));
+            } else {
+                match replay(operation, reply) {
+                    Ok(left) => complete.extend(left.map(|left| (key, (operation, left)))),
+                    Err(anomaly) => anomalies.push(anomaly),
+                }
+            }
+        }
+        let (verdict, summary) = match (anomalies.len(), complete.len()) {
+            (0, 0) => (Verdict::Unknown, "no pipeline was answered without an error".to_owned()),
+            (0, all) => {
+                (Verdict::Valid, format!("{} took effect in order", count(all, "pipeline")))
+            }
+            (wrong, _) => (Verdict::Invalid, count(wrong, "wrong result")),
+        };
+        self.finding(verdict, summary).with_anomalies(anomalies)
+    }
+}
+
+/// Checks that a [`Map`] knows all commands of the pipeline of `key`.
+fn validate_commands(key: &str, pipeline: &Operation) -> Result<(), String> {
+    let mut commands = pipeline::commands(pipeline)
+        .ok_or_else(|| format!("the commands for {key} are not a text"))?;
+    match commands.find(|it| it.contains(';') || Map::default().apply(it).is_none()) {
+        Some(unknown) => Err(format!("the command {unknown:?} for {key} is unknown")),
+        None => Ok(()),
+    }
+}
+
+/// Compares `replies` with those of a map. Returns the last value of [`READ_KEY`], if every command was answered.
+fn replay<'o>(pipeline: &'o Operation, replies: &str) -> Result<Option<&'o str>, Anomaly> {
+    let Some(commands) = pipeline::commands(pipeline) else { return Ok(None) };
+    // Surplus replies become part of the last one, which is then wrong.
+    let mut replies = replies.splitn(commands.clone().count(), Pipelines::SEPARATOR);
+    let mut map = Map::default();
+    for (command, number) in commands.zip(1..) {
+        let (Some(reply), Some(expected)) = (replies.next(), map.apply(command)) else {
+            return Ok(None);
+        };
+        if reply != expected {
+            let because = format!(
+                "Command {number}, `{command}`, returned {reply}. After the commands before it, it must return {expected}."
+            );
+            return Err(anomaly("wrong pipelined reply", &[pipeline], because));
+        }
+    }
+    Ok(Some(map.get(READ_KEY)))
+}
+
+fn lost(pipeline: &Operation, left: &str, read: &Operation) -> Anomaly {
+    let node = read.node.as_deref().unwrap_or("a replica");
+    let because = format!(
+        "Every command was acknowledged, and they leave {left} in {READ_KEY}. In the end {node} holds something else."
+    );
+    anomaly("lost acknowledged write", &[pipeline, read], because)
+}
+
+fn anomaly(name: &str, witness: &[&Operation], because: String) -> Anomaly {
+    let (name, key) = (name.to_owned(), witness[0].key.clone());
+    Anomaly {
+        name,
+        key,
+        witness: witness.iter().copied().cloned().collect(),
+        because,
+        cycle: Vec::new(),
+    }
+}
+
+/// What the keys of one pipeline hold.
+#[derive(Default)]
+struct Map<'o>(BTreeMap<&'o str, &'o str>);
+
+impl<'o> Map<'o> {
+    fn get(&self, key: &str) -> &'o str {
+        self.0.get(key).copied().unwrap_or("nil")
+    }
+
+    /// Returns the reply to a command, or `None` for an unknown one.
+    fn apply(&mut self, command: &'o str) -> Option<String> {
+        let mut words = command.split(' ');
+        Some(match words.next()? {
+            "SET" | "MSET" => {
+                while let Some(key) = words.next() {
+                    self.0.insert(key, words.next()?);
+                }
+                "OK".to_owned()
+            }
+            "GET" | "MGET" => words.map(|key| self.get(key)).collect::<Vec<_>>().join(" "),
+            "DEL" => words.filter_map(|key| self.0.remove(key)).count().to_string(),
+            "EXISTS" => words.filter(|key| self.0.contains_key(key)).count().to_string(),
+            _ => return None,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn judged(replies: &str, at_the_end: &str) -> Finding {
+        Pipelines::new("p").check(&history(replies, at_the_end))
+    }
+
+    fn history(replies: &str, at_the_end: &str) -> History {
+        let commands = "MSET a 1 b 2; DEL b c; MGET a b; SET a 3; EXISTS a b";
+        let events = [
+            ("invoke", "pipeline", commands),
+            ("ok", "pipeline", replies),
+            ("invoke", "read-replica", ""),
+            ("ok", "read-replica", at_the_end),
+        ];
+        let lines = events.map(|(kind, f, value)| {
+            let source = r#""time":1,"process":0,"key":"p:1""#;
+            format!(r#"{{{source},"type":"{kind}","f":"{f}","value":"{value}"}}"#)
+        });
+        History::parse(lines.join("\n").as_bytes()).unwrap()
+    }
+
+    #[test]
+    fn each_reply_and_the_last_value_must_be_those_of_a_map() {
+        assert_eq!(judged("OK; 1; 1 nil; OK; 1", "3").verdict, Verdict::Valid);
+        let overtaken = judged("OK; 1; 3 nil; OK; 1", "3");
+        assert!(
+            overtaken.anomalies[0].because.starts_with("Command 3, `MGET a b`, returned 3 nil")
+        );
+        assert_eq!(judged("OK; 1; 1 nil; OK; 1", "1").anomalies[0].name, "lost acknowledged write");
+    }
+
+    #[test]
+    fn pipelines_are_judged_without_a_suite() {
+        let verdict = |history: History| {
+            let checkers = crate::for_history(&history, &crate::Terms::default());
+            Verdict::worst(checkers.iter().map(|it| it.check(&history).verdict))
+        };
+        assert_eq!(verdict(half_reaped("SET a 1; DEL a", "OK; 1")), Verdict::Valid);
+        assert_eq!(verdict(history("OK; 1; 3 nil; OK; 1", "3")), Verdict::Invalid);
+    }
+
+    /// Returns a pipeline after which n1 holds a tombstone, and n2 nothing.
+    fn half_reaped(commands: &str, replies: &str) -> History {
+        let events = [
+            format!(r#""type":"invoke","f":"pipeline","value":"{commands}""#),
+            format!(r#""type":"ok","f":"pipeline","value":"{replies}""#),
+            r#""type":"invoke","f":"read-replica","node":"n1""#.to_owned(),
+            r#""type":"ok","f":"read-replica","node":"n1","version":"tag=2""#.to_owned(),
+            r#""type":"invoke","f":"read-replica","node":"n2""#.to_owned(),
+            r#""type":"ok","f":"read-replica","node":"n2","version":"""#.to_owned(),
+        ];
+        let lines = events.map(|event| format!(r#"{{"time":1,"process":0,"key":"p:1",{event}}}"#));
+        History::parse(lines.join("\n").as_bytes()).unwrap()
+    }
+
+    #[test]
+    fn a_tombstone_may_be_reaped_between_two_final_reads_only_after_a_delete() {
+        let verdicts = |history: History| {
+            [crate::Convergence::new("p").check(&history), Pipelines::new("p").check(&history)]
+                .map(|it| it.verdict)
+        };
+        assert_eq!(verdicts(half_reaped("SET a 1; DEL a", "OK; 1")), [Verdict::Valid; 2]);
+        assert_eq!(verdicts(half_reaped("DEL b a; GET a", "0; nil")), [Verdict::Valid; 2]);
+        assert_eq!(verdicts(half_reaped("DEL b; GET a", "0; nil"))[0], Verdict::Invalid);
+        assert_eq!(verdicts(half_reaped("SET a 1; GET a", "OK; 1")), [Verdict::Invalid; 2]);
+    }
+
+    #[test]
+    fn a_surplus_reply_is_wrong() {
+        assert_eq!(judged("OK; 1; 1 nil; OK; 1; 1", "3").verdict, Verdict::Invalid);
+    }
+
+    #[test]
+    fn a_history_in_another_form_is_unknown_and_says_why() {
+        let lines = |operation: serde_json::Value| {
+            let [f, key, argument, reply] = [0, 1, 2, 3].map(|index| &operation[index]);
+            [("invoke", argument), ("ok", reply)].map(|(kind, value)| {
+                json!({"time": 1, "process": 0, "type": kind, "f": f, "key": key, "value": value}).to_string()
+            })
+        };
+        let sound = lines(json!(["pipeline", "x", "SET a 1", "OK"]));
+        for (operation, why) in [
+            (json!(["pipeline", null, "GET a", "1"]), "has no key"),
+            (json!(["pipeline", "x", "GET a", "1"]), "two pipelines have the key x"),
+            (json!(["pipeline", "y", 1, "1"]), "the commands for y are not a text"),
+            (json!(["pipeline", "y", "get a", "1"]), "\"get a\" for y is unknown"),
+            (json!(["pipeline", "y", "GET a;GET b", "nil;nil"]), "for y is unknown"),
+            (json!(["pipeline", "y", "GET a", null]), "a reply for y is not a text"),
+            (json!(["read-replica", "x", null, 7]), "a reply for x is not a text"),
+        ] {
+            let text = [sound.clone(), lines(operation)].concat().join("\n");
+            let history = History::parse(text.as_bytes()).unwrap();
+            let Finding { verdict, summary, .. } = Pipelines::new(Keyspace::all()).check(&history);
+            assert!(verdict == Verdict::Unknown && summary.contains(why), "{why}: {summary}");
+        }
+    }
+
+    #[test]
+    fn only_replies_before_an_error_are_judged() {
+        assert_eq!(judged("OK; 1", "3").verdict, Verdict::Unknown);
+        assert_eq!(judged("OK; 2", "3").verdict, Verdict::Invalid);
+    }
+}

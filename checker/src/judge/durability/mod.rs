@@ -1,0 +1,8 @@
+//! Checkers of durability and convergence: which updates remain, and on which replicas.
+
+pub(super) mod convergence;
+pub(super) mod eventual;
+pub(super) mod false_siblings;
+pub(super) mod lost_writes;
+pub(super) mod resurrection;
+pub(super) mod set_full;

@@ -1,0 +1,50 @@
+//! Checks that no assertion inside a server failed.
+//!
+//! The harness records the assertions of each node that has any, by message:
+//!
+//! ```text
+//! info assertions {"node":"n1","passed":12,"failed":{"terms grow":"assertion \"terms grow\" failed"}}
+//! ```
+
+use std::collections::BTreeMap;
+
+use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::histories::prose::count;
+use crate::history::History;
+
+/// Checks that no assertion inside a server failed.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Assertions;
+
+impl Checker for Assertions {
+    fn name(&self) -> &'static str {
+        "assertions"
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let (mut passed, mut anomalies) = (0_u64, BTreeMap::new());
+        for note in history.notes("assertions") {
+            passed =
+                passed.max(note.get("passed").and_then(serde_json::Value::as_u64).unwrap_or(0));
+            let node = note.get("node").and_then(|it| it.as_str()).unwrap_or("a node");
+            for (message, text) in
+                note.get("failed").and_then(|it| it.as_object()).into_iter().flatten()
+            {
+                anomalies.entry(message).or_insert_with(|| Anomaly {
+                    name: "failed assertion".to_owned(),
+                    key: Some(message.clone()),
+                    witness: Vec::new(),
+                    because: format!("On {node}, {}", text.as_str().unwrap_or("it failed")),
+                    cycle: Vec::new(),
+                });
+            }
+        }
+        let (verdict, summary) = match anomalies.len() {
+            0 => (Verdict::Valid, format!("none failed; a node evaluated up to {passed}")),
+            failed => (Verdict::Invalid, format!("{} failed", count(failed, "assertion"))),
+        };
+        Finding::new(self.name(), verdict, summary)
+            .with_anomalies(anomalies.into_values().collect())
+    }
+}

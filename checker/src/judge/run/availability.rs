@@ -1,0 +1,489 @@
+//! Checks which sides of a partition answer their clients.
+//!
+//! A partition forces a choice between consistency and availability, and a store may promise
+//! either. A *consistent* store refuses requests where a majority of a key's replicas cannot be
+//! reached, and answers elsewhere. An *available* store answers on every side, and repairs the
+//! differences later. Each promise is checked from the history alone: the nemesis records which
+//! nodes were partitioned and when, final reads show which nodes are replicas of a key, and each
+//! operation has its node and its outcome.
+//!
+//! | | side with a majority of the key's replicas | any other side |
+//! |---|---|---|
+//! | `majority-availability` | answers | refuses; no later read shows a write that it failed |
+//! | `total-availability` | answers | answers |
+//!
+//! One answer without a majority breaks the first promise. The modules `refusal` and `sides` define
+//! when a side counts as not answering, and how many requests a verdict needs. The verdict is
+//! `Unknown` if no partition had enough requests on all of its sides. It is also `Unknown` if a
+//! side answered too little while the machine starved its nodes: a history cannot show whether a
+//! side refused on purpose, because a node also refuses at once when the node that it needs is
+//! late.
+//!
+//! Final reads show the replicas of a key since the last reconfiguration. So the first promise is
+//! not checked for earlier partitions.
+//!
+//! Source: Gilbert and Lynch, "Brewer's Conjecture", SIGACT News 2002 (availability: every request
+//! to a non-failing node is answered); Bailis et al., "Highly Available Transactions", VLDB 2013
+//! (total availability, and that of a majority).
+
+use crate::durability::{Act, Copies, Key};
+use crate::finding::{Checker, Finding, Verdict};
+use crate::histories::prose::{count, grouped};
+use crate::history::History;
+use crate::keyspace::Keyspace;
+use crate::operation::{Operation, Outcome};
+use crate::service::cut::Cut;
+use crate::service::refusal::{self, UnansweredRequests};
+use crate::service::sides::{Duty, Sides};
+
+use super::starvation::starved;
+
+/// Checks which sides of a partition answer their clients.
+pub struct Availability {
+    keyspace: Keyspace,
+    promise: Promise,
+    replicas: Option<usize>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Promise {
+    /// The side with a majority of the replicas answers, and the others refuse.
+    Majority,
+    /// Every side answers.
+    Total,
+}
+
+impl Availability {
+    /// Checks for `keyspace` that the side with a majority answers, and no other.
+    pub fn majority(keyspace: impl Into<Keyspace>) -> Availability {
+        Availability { keyspace: keyspace.into(), promise: Promise::Majority, replicas: None }
+    }
+
+    /// Checks for `keyspace` that every side answers.
+    pub fn total(keyspace: impl Into<Keyspace>) -> Availability {
+        Availability { keyspace: keyspace.into(), promise: Promise::Total, replicas: None }
+    }
+
+    /// Sets how many replicas each key has. A key of which fewer are known is not checked, because
+    /// the majority could be on any side.
+    #[must_use]
+    pub fn with_replicas(self, replicas: usize) -> Availability {
+        Availability { replicas: Some(replicas), ..self }
+    }
+
+    /// Returns whether `side` must answer or refuse requests for a key with these replicas; `None`
+    /// if that is not known.
+    fn duty(&self, side: &[String], copies: &Copies<'_>) -> Option<Duty> {
+        if self.promise == Promise::Total {
+            return Some(Duty::Answer);
+        }
+        if copies.lack(self.replicas).is_some() {
+            return None;
+        }
+        let holders = copies.held.iter().map(Act::node);
+        let here = holders.filter(|node| side.iter().any(|member| member == node)).count();
+        Some(if here * 2 > copies.held.len() { Duty::Answer } else { Duty::Refuse })
+    }
+
+    /// Whether `cut` had enough requests for a verdict on every side. For majority availability, at
+    /// least one side must have had to refuse: if no side did, the answers of a majority prove
+    /// nothing.
+    fn is_judged(&self, cut: &Cut, sides: &Sides<'_>) -> bool {
+        let enough = |place: usize, duty: Duty| sides.were_asked_enough((cut.fault, place, duty));
+        let places = 0..cut.sides.len();
+        let refused = places.clone().any(|place| enough(place, Duty::Refuse));
+        let any = |place: usize| enough(place, Duty::Answer) || enough(place, Duty::Refuse);
+        places.into_iter().all(any) && (refused || self.promise == Promise::Total)
+    }
+}
+
+impl Checker for Availability {
+    fn name(&self) -> &'static str {
+        match self.promise {
+            Promise::Majority => "majority-availability",
+            Promise::Total => "total-availability",
+        }
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let keys = Key::all(history, &self.keyspace);
+        let mut cuts = Cut::all(history);
+        if self.promise == Promise::Majority {
+            let reconfigured = last_reconfiguration(history);
+            cuts.retain(|cut| cut.began_after(reconfigured));
+        }
+        let mut sides = Sides::of(cuts);
+        for key in &keys {
+            let copies = Copies::of(key);
+            let asked = key.acts().map(|act| &history.operations()[act.number as usize]);
+            sides.assign(asked, |side| self.duty(side, &copies));
+        }
+        let mut anomalies = Vec::new();
+        anomalies.extend(refusal::answered_without_majority(&sides));
+        anomalies.extend(keys.iter().find_map(|key| refusal::refused_and_seen(key, &sides)));
+        let silence = UnansweredRequests::first(&sides);
+        let excuse = starved(history).zip(silence.as_ref());
+        let excuse = excuse.map(|(why, silence)| format!("; only {}, but {why}", silence.told()));
+        if excuse.is_none() {
+            anomalies.extend(silence.and_then(|silence| silence.anomaly()));
+        }
+        let judged = sides.cuts().iter().filter(|cut| self.is_judged(cut, &sides)).count();
+        let verdict = match (anomalies.is_empty(), judged) {
+            (false, _) => Verdict::Invalid,
+            (true, 0) => Verdict::Unknown,
+            (true, _) if excuse.is_some() => Verdict::Unknown,
+            (true, _) => Verdict::Valid,
+        };
+        Finding::new(self.name(), verdict, summary(&sides, judged) + &excuse.unwrap_or_default())
+            .in_keyspace(&self.keyspace)
+            .with_anomalies(anomalies)
+    }
+}
+
+/// Returns when the assignment of keys to nodes last changed, in nanoseconds since the run began; 0
+/// if it never did. Final reads show the replicas of a key since then, and not during earlier
+/// partitions.
+fn last_reconfiguration(history: &History) -> u64 {
+    let faults = history.faults();
+    let changes = faults.iter().filter(|fault| fault.kind == "reconfigure");
+    changes.filter_map(|change| change.end.or(change.begin)).max().unwrap_or(0)
+}
+
+/// Formats the counts: `2 of 3 clean cuts …; where an answer was owed 412 of 412 operations
+/// answered, elsewhere 0 of 97 (96 refused for certain)`.
+fn summary(sides: &Sides<'_>, judged: usize) -> String {
+    let asked = |duty| sides.count(duty, |_| true);
+    let answered = |duty| grouped(sides.count(duty, Operation::is_ok));
+    let told = format!(
+        "{judged} of {} with enough asked on every side; where an answer was owed {} of {} answered",
+        count(sides.cuts().len(), "clean cut"),
+        answered(Duty::Answer),
+        count(asked(Duty::Answer), "operation"),
+    );
+    if asked(Duty::Refuse) == 0 {
+        return told;
+    }
+    let certain = sides.count(Duty::Refuse, |operation| operation.outcome == Outcome::Fail);
+    format!(
+        "{told}, elsewhere {} of {} ({} refused for certain)",
+        answered(Duty::Refuse),
+        grouped(asked(Duty::Refuse)),
+        grouped(certain)
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Builds the lines of a history, by time in milliseconds since the run began.
+    #[derive(Clone, Default)]
+    struct Script {
+        lines: Vec<(u64, String)>,
+        processes: u32,
+    }
+
+    impl Script {
+        /// A partition into `sides`, injected at 1 s, in force at 1.1 s, recalled at 4 s, healed at
+        /// 4.1 s.
+        fn cut(sides: &str) -> Script {
+            let mut script = Script::default();
+            script.fault(1, "partition", [1000, 1100, 4000, 4100], &format!(",\"sides\":{sides}"));
+            script
+        }
+
+        fn fault(&mut self, number: u64, kind: &str, moments: [u64; 4], more: &str) {
+            let acts = [("invoke", "begin"), ("info", "begin"), ("invoke", "end"), ("info", "end")];
+            for (at, (act, f)) in moments.into_iter().zip(acts) {
+                let value = format!("{{\"fault\":{number},\"kind\":\"{kind}\"{more}}}");
+                self.line(at, "\"nemesis\"", act, f, &format!("\"value\":{value}"));
+            }
+        }
+
+        fn line(&mut self, at: u64, process: &str, kind: &str, f: &str, more: &str) {
+            let time = at * 1_000_000;
+            let line = format!(
+                "{{\"time\":{time},\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",{more}}}\n"
+            );
+            self.lines.push((at, line));
+        }
+
+        /// A write to `key` at `node`, invoked at `at`, which takes `takes` milliseconds. Its value
+        /// is the number of its process.
+        fn write(&mut self, at: u64, takes: u64, node: &str, key: &str, end: &str) {
+            let process = self.processes.to_string();
+            let more = format!(
+                "\"key\":\"{key}\",\"value\":{process},\"node\":\"{node}\",\"error\":\"x\""
+            );
+            self.line(at, &process, "invoke", "write", &more);
+            self.line(at + takes, &process, end, "write", &more);
+            self.processes += 1;
+        }
+
+        /// A read of `key` at `node` that returns nothing.
+        fn look(&mut self, at: u64, node: &str, key: &str, end: &str) {
+            let process = self.processes.to_string();
+            let more = format!("\"key\":\"{key}\",\"node\":\"{node}\"");
+            self.line(at, &process, "invoke", "read", &more);
+            self.line(at + 5, &process, end, "read", &more);
+            self.processes += 1;
+        }
+
+        /// Twenty writes and ten reads of `k:1` during the partition; writes end as `end`.
+        fn ask(&mut self, node: &str, end: &str) {
+            let looks = if end == "ok" { "ok" } else { "fail" };
+            for step in 0..20 {
+                self.write(1700 + 50 * step, 5, node, "k:1", end);
+            }
+            for step in 0..10 {
+                self.look(2800 + 50 * step, node, "k:1", looks);
+            }
+        }
+
+        /// A read that returns `value` after the partition has healed.
+        fn read(&mut self, key: &str, value: i64) {
+            let more = format!("\"key\":\"{key}\",\"node\":\"n2\"");
+            self.line(8000, "500", "invoke", "read", &more);
+            self.line(8001, "500", "ok", "read", &format!("{more},\"value\":{value}"));
+        }
+
+        /// Makes `nodes` the replicas of `key`. The content of the copies does not matter here.
+        fn replicas(&mut self, key: &str, nodes: &[&str]) {
+            for node in nodes {
+                let process = self.processes.to_string();
+                let more = format!("\"key\":\"{key}\",\"node\":\"{node}\"");
+                self.line(9000, &process, "invoke", "read-replica", &more);
+                self.line(9001, &process, "ok", "read-replica", &more);
+                self.processes += 1;
+            }
+        }
+
+        fn judge(&self, judge: &Availability) -> (Verdict, String, Vec<String>) {
+            let mut lines = self.lines.clone();
+            lines.sort_by_key(|(at, _)| *at);
+            let text: String = lines.into_iter().map(|(_, line)| line).collect();
+            let finding = judge.check(&History::parse(text.as_bytes()).unwrap());
+            let names = finding.anomalies.into_iter().map(|anomaly| anomaly.name).collect();
+            (finding.verdict, finding.summary, names)
+        }
+
+        fn majority(&self) -> (Verdict, String, Vec<String>) {
+            self.judge(&Availability::majority("k").with_replicas(3))
+        }
+
+        fn total(&self) -> (Verdict, String, Vec<String>) {
+            self.judge(&Availability::total("k").with_replicas(3))
+        }
+    }
+
+    const ONE_OFF: &str = r#"[["n1"],["n2","n3"]]"#;
+    const ALL: [&str; 3] = ["n1", "n2", "n3"];
+
+    /// n1 is partitioned and refuses, n2 answers.
+    fn consistent() -> Script {
+        let mut script = Script::cut(ONE_OFF);
+        script.ask("n1", "fail");
+        script.ask("n2", "ok");
+        script.replicas("k:1", &ALL);
+        script
+    }
+
+    /// n1 is partitioned and answers, and so does n2.
+    fn available() -> Script {
+        let mut script = Script::cut(ONE_OFF);
+        script.ask("n1", "ok");
+        script.ask("n2", "ok");
+        script.replicas("k:1", &ALL);
+        script
+    }
+
+    #[test]
+    fn who_answers_only_where_a_majority_is_keeps_the_one_promise_and_not_the_other() {
+        let (verdict, summary, names) = consistent().majority();
+        assert_eq!((verdict, names), (Verdict::Valid, vec![]), "{summary}");
+        assert_eq!(
+            summary,
+            "1 of 1 clean cut with enough asked on every side; where an answer was owed 30 of 30 \
+             operations answered, elsewhere 0 of 30 (30 refused for certain)"
+        );
+        let (verdict, _, names) = consistent().total();
+        assert_eq!(verdict, Verdict::Invalid);
+        assert_eq!(names, ["no answer where one is owed"]);
+    }
+
+    #[test]
+    fn a_store_that_answers_on_every_side_is_totally_available() {
+        assert_eq!(available().total().0, Verdict::Valid);
+        let (verdict, _, names) = available().majority();
+        assert_eq!(verdict, Verdict::Invalid);
+        assert_eq!(names, ["answer without a majority"]);
+    }
+
+    #[test]
+    fn a_single_answer_without_a_majority_is_one_too_many() {
+        let mut script = consistent();
+        script.write(3000, 5, "n1", "k:1", "ok");
+        assert_eq!(script.majority().2, ["answer without a majority"]);
+    }
+
+    #[test]
+    fn a_majority_that_refuses_too_owes_its_clients_an_answer() {
+        let mut script = Script::cut(ONE_OFF);
+        for node in ALL {
+            script.ask(node, "fail");
+        }
+        script.replicas("k:1", &ALL);
+        let (verdict, _, names) = script.majority();
+        assert_eq!(
+            (verdict, names),
+            (Verdict::Invalid, vec!["no answer where one is owed".into()])
+        );
+    }
+
+    #[test]
+    fn a_timeout_now_and_then_is_no_refusal_but_a_key_that_is_always_refused_is() {
+        let mut script = available();
+        (0..3).for_each(|step| script.write(2000 + step, 100, "n1", "k:1", "info"));
+        assert_eq!(script.total().0, Verdict::Valid);
+        let mut script = available();
+        script.ask("n1", "ok");
+        script.ask("n1", "ok");
+        (0..5).for_each(|step| script.write(2000 + step, 5, "n1", "k:2", "fail"));
+        assert_eq!(script.total().2, ["no answer where one is owed"]);
+    }
+
+    /// Records that an fsync took `ms` milliseconds.
+    fn slow_disk(mut script: Script, ms: u64) -> Script {
+        let calm = r#""of ms":1000,"nodes":{"n1":{"waited ms":90,"at a stretch ms":9}}"#;
+        let value = format!("\"value\":{{{calm},\"slowest sync ms\":{ms}}}");
+        script.line(5000, "\"nemesis\"", "info", "starved", &value);
+        script
+    }
+
+    #[test]
+    fn what_a_starved_machine_left_unanswered_tells_nothing_and_what_was_answered_does() {
+        let mut script = available();
+        (0..6).for_each(|step| script.write(2000 + step, 100, "n1", "k:1", "info"));
+        assert_eq!(script.total().2, ["no answer where one is owed"]);
+        assert_eq!(slow_disk(script.clone(), 12).total().2, ["no answer where one is owed"]);
+        let script = slow_disk(script, 700);
+        let (verdict, summary, names) = script.total();
+        assert_eq!((verdict, names), (Verdict::Unknown, vec![]), "{summary}");
+        let told = "only 30 of 36 operations were answered while fault 1 cut n1 off from n2 n3, but the disk \
+                    took 700 ms for a sync";
+        assert!(summary.ends_with(told), "{summary}");
+        assert_eq!(script.majority().2, ["answer without a majority"]);
+    }
+
+    #[test]
+    fn a_starved_machine_spoils_no_run_in_which_all_answered() {
+        assert_eq!(slow_disk(available(), 700).total().0, Verdict::Valid);
+        assert_eq!(slow_disk(consistent(), 700).majority().0, Verdict::Valid);
+    }
+
+    #[test]
+    fn what_a_starved_machine_left_unanswered_of_one_key_is_named() {
+        let mut script = available();
+        script.replicas("k:2", &ALL);
+        (0..6).for_each(|step| script.write(2000 + step, 5, "n1", "k:2", "info"));
+        let (verdict, summary, _) = slow_disk(script, 700).total();
+        assert_eq!(verdict, Verdict::Unknown);
+        assert!(summary.contains("; only 0 of 6 updates of k:2 were answered while"), "{summary}");
+    }
+
+    #[test]
+    fn what_was_refused_for_certain_and_is_seen_was_not_refused() {
+        let mut script = consistent();
+        script.read("k:1", 19);
+        let (verdict, _, names) = script.majority();
+        assert_eq!((verdict, names), (Verdict::Invalid, vec!["aborted read".to_owned()]));
+    }
+
+    #[test]
+    fn what_may_have_happened_and_is_seen_breaks_nothing() {
+        let mut script = Script::cut(ONE_OFF);
+        script.ask("n1", "info");
+        script.ask("n2", "ok");
+        script.replicas("k:1", &ALL);
+        script.read("k:1", 19);
+        let (verdict, summary, _) = script.majority();
+        assert_eq!(verdict, Verdict::Valid);
+        assert!(summary.ends_with("elsewhere 0 of 30 (10 refused for certain)"), "{summary}");
+    }
+
+    #[test]
+    fn operations_under_way_when_a_cut_begins_or_ends_do_not_count() {
+        let mut script = consistent();
+        script.write(900, 5, "n1", "k:1", "ok");
+        script.write(1050, 900, "n1", "k:1", "ok");
+        script.write(1300, 5, "n1", "k:1", "ok");
+        script.write(3900, 150, "n1", "k:1", "ok");
+        script.write(4050, 5, "n1", "k:1", "ok");
+        let (verdict, summary, _) = script.majority();
+        assert_eq!(verdict, Verdict::Valid, "{summary}");
+        assert!(summary.contains("elsewhere 0 of 30"), "{summary}");
+    }
+
+    #[test]
+    fn what_another_fault_may_have_touched_does_not_count() {
+        let mut script = available();
+        script.fault(2, "kill", [1500, 1600, 4500, 4600], "");
+        let (verdict, summary, _) = script.majority();
+        assert_eq!(verdict, Verdict::Unknown);
+        assert!(summary.starts_with("0 of 1 clean cut"), "{summary}");
+    }
+
+    #[test]
+    fn a_majority_is_not_known_of_a_cut_before_nodes_were_given_other_keys() {
+        let mut script = consistent();
+        script.fault(2, "reconfigure", [5000, 5100, 6000, 6100], "");
+        assert_eq!(script.majority().0, Verdict::Unknown);
+        let mut script = available();
+        script.fault(2, "reconfigure", [5000, 5100, 6000, 6100], "");
+        assert_eq!(
+            script.total().0,
+            Verdict::Valid,
+            "every side owes an answer, whoever holds the key"
+        );
+        let mut script = consistent();
+        script.fault(2, "reconfigure", [100, 200, 300, 400], "");
+        assert_eq!(script.majority().0, Verdict::Valid);
+    }
+
+    #[test]
+    fn sides_that_nobody_asked_prove_nothing() {
+        let mut script = Script::cut(ONE_OFF);
+        script.ask("n2", "ok");
+        script.replicas("k:1", &ALL);
+        assert_eq!(script.majority().0, Verdict::Unknown);
+        assert_eq!(script.total().0, Verdict::Unknown);
+        (0..20).for_each(|step| script.write(2000 + step, 5, "n1", "k:1", "fail"));
+        (0..4).for_each(|step| script.look(2100 + step, "n1", "k:1", "fail"));
+        assert_eq!(script.majority().0, Verdict::Unknown, "four reads are too few");
+        script.look(2500, "n1", "k:1", "fail");
+        assert_eq!(script.majority().0, Verdict::Valid);
+    }
+
+    #[test]
+    fn without_a_clean_cut_or_without_knowing_the_replicas_nothing_is_judged() {
+        let mut script = Script::cut(r#"[["n1"],["n3"]]"#);
+        script.ask("n1", "ok");
+        script.ask("n2", "ok");
+        script.replicas("k:1", &ALL);
+        assert_eq!(script.majority().0, Verdict::Unknown, "n2 is on no side");
+        let mut script = Script::cut(ONE_OFF);
+        script.ask("n1", "ok");
+        script.ask("n2", "ok");
+        script.replicas("k:1", &["n1", "n3"]);
+        assert_eq!(script.majority().0, Verdict::Unknown, "one of three replicas is unknown");
+    }
+
+    #[test]
+    fn the_majority_that_counts_is_that_of_the_keys_own_replicas() {
+        let mut script = Script::cut(r#"[["n1","n2"],["n3","n4","n5"]]"#);
+        script.ask("n1", "ok");
+        script.ask("n4", "fail");
+        script.replicas("k:1", &ALL);
+        assert_eq!(script.majority().0, Verdict::Valid, "n1 and n2 are two of three");
+    }
+}

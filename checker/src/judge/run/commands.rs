@@ -1,0 +1,106 @@
+//! Checks that every program of a test template ended well.
+//!
+//! The programs judge the store themselves. Each run of one is an operation:
+//!
+//! ```text
+//! invoke run commands:parallel_driver_transfer
+//! fail   run commands:parallel_driver_transfer   exit status: 1: the sum of all accounts is 90
+//! ```
+
+use std::collections::BTreeSet;
+
+use crate::event::Function;
+use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::histories::prose::count;
+use crate::history::History;
+use crate::operation::{Operation, Outcome};
+
+/// Checks that every program of a test template ended well.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Commands;
+
+impl Checker for Commands {
+    fn name(&self) -> &'static str {
+        "commands"
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let is_run = |operation: &&Operation| {
+            matches!(&operation.f, Function::Other(f) if f == "run")
+                && operation.key.as_deref().is_some_and(|key| key.starts_with("commands:"))
+        };
+        let runs: Vec<&Operation> = history.operations().iter().filter(is_run).collect();
+        let failed = runs.iter().filter(|run| run.outcome == Outcome::Fail);
+        let anomalies: Vec<Anomaly> = failed.map(|run| anomaly(run)).collect();
+        let ended = runs.iter().filter(|run| run.outcome != Outcome::Info).count();
+        let programs: BTreeSet<_> = runs.iter().map(|run| program(run)).collect();
+        let mut unfinished = programs.clone();
+        for run in runs.iter().filter(|run| run.outcome != Outcome::Info) {
+            unfinished.remove(program(run));
+        }
+        let (verdict, how) = match (anomalies.len(), ended) {
+            (0, 0) => (Verdict::Unknown, "none ended".to_owned()),
+            (0, _) if !unfinished.is_empty() => {
+                let names = Vec::from_iter(unfinished).join(", ");
+                (Verdict::Unknown, format!("{names} never ended within the template's `seconds`"))
+            }
+            (0, _) if ended == runs.len() => (Verdict::Valid, "all ended well".to_owned()),
+            (0, _) => (Verdict::Valid, format!("{ended} ended well, and no other in time")),
+            (failed, _) => (Verdict::Invalid, format!("{failed} failed")),
+        };
+        let (all, of) = (count(runs.len(), "run"), count(programs.len(), "program"));
+        let summary = format!("{all} of {of}: {how}");
+        Finding::new(self.name(), verdict, summary).with_anomalies(anomalies)
+    }
+}
+
+fn program(run: &Operation) -> &str {
+    run.key.as_deref().and_then(|key| key.split_once(':')).map_or("", |(_, name)| name)
+}
+
+fn anomaly(run: &Operation) -> Anomaly {
+    let name = program(run);
+    let said = run.error.as_deref().unwrap_or("it said nothing");
+    Anomaly {
+        name: "failed test command".to_owned(),
+        key: Some(name.to_owned()),
+        witness: vec![run.clone()],
+        because: format!("The program {name} ended with {said}"),
+        cycle: Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the finding on runs that ended as `ends` say.
+    fn judged(ends: &[&str]) -> Finding {
+        let run = |(process, end): (usize, &&str)| {
+            let event = |kind: &str| {
+                format!(
+                    "{{\"time\":1,\"process\":{process},\"type\":\"{kind}\",\"f\":\"run\",\
+                     \"key\":\"commands:anytime_a\",\"error\":\"exit status: 3: sum is 90\"}}\n"
+                )
+            };
+            event("invoke") + &event(end)
+        };
+        let lines: String = ends.iter().enumerate().map(run).collect();
+        Commands.check(&History::parse(lines.as_bytes()).unwrap())
+    }
+
+    #[test]
+    fn a_program_that_fails_is_a_violation_with_its_words() {
+        let found = judged(&["ok", "fail", "info"]);
+        assert_eq!(found.verdict, Verdict::Invalid);
+        assert_eq!(found.summary, "3 runs of 1 program: 1 failed");
+        assert!(found.anomalies[0].because.ends_with("exit status: 3: sum is 90"));
+    }
+
+    #[test]
+    fn programs_that_never_end_prove_nothing() {
+        assert_eq!(judged(&["info"]).verdict, Verdict::Unknown);
+        assert_eq!(judged(&[]).verdict, Verdict::Unknown);
+        assert_eq!(judged(&["ok", "info"]).verdict, Verdict::Valid);
+    }
+}

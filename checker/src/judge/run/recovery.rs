@@ -1,0 +1,100 @@
+//! Checks that the cluster recovered by itself after the last fault.
+//!
+//! [`Quiescence`](crate::Quiescence) leaves a run undecided whose replicas never came to rest. For a store that
+//! promises to recover within the time that the run waits, that is a violation, even if all copies are equal. So is a
+//! node that refuses a key although the cluster is at rest, which the nemesis records like this:
+//!
+//! ```text
+//! info unserved {"node":"n2","key":"register:7","error":"UNAVAILABLE …"}
+//! ```
+
+use super::starvation::stalled;
+use crate::event::Note;
+use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::history::History;
+
+/// A stall of the harness of this length can explain a missed deadline.
+const LONG_STALL_MS: u64 = 1000;
+
+/// Checks that the cluster came to rest after the last fault, and serves clients again.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Recovery;
+
+impl Checker for Recovery {
+    fn name(&self) -> &'static str {
+        "recovery"
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let rest = history.notes("quiesce").last();
+        let unrest = rest.filter(|note| note.get("at rest").is_some_and(|it| it == false));
+        let unserved = history.notes("unserved").map(unserved);
+        let anomalies: Vec<Anomaly> = unrest.map(restless).into_iter().chain(unserved).collect();
+        if let Some(stall) = stalled(history, LONG_STALL_MS).filter(|_| !anomalies.is_empty()) {
+            let summary = format!("the cluster missed its deadline, but {stall}");
+            return Finding::new(self.name(), Verdict::Unknown, summary);
+        }
+        let (verdict, summary) = match (rest, anomalies.is_empty()) {
+            (None, _) => (Verdict::Unknown, "not observed whether the cluster recovered"),
+            (_, true) => (Verdict::Valid, "the cluster recovered after the last fault"),
+            (_, false) => (Verdict::Invalid, "the cluster did not recover after the last fault"),
+        };
+        Finding::new(self.name(), verdict, summary.to_owned()).with_anomalies(anomalies)
+    }
+}
+
+fn restless(note: &Note) -> Anomaly {
+    let because = format!(
+        "All faults were healed, and the time for repairs was over, but {}.",
+        text(note, "because")
+    );
+    Anomaly {
+        name: "never at rest".to_owned(),
+        key: None,
+        witness: Vec::new(),
+        because,
+        cycle: Vec::new(),
+    }
+}
+
+fn unserved(note: &Note) -> Anomaly {
+    let [through, key, error] = ["node", "key", "error"].map(|field| text(note, field));
+    let because =
+        format!("The cluster was at rest, but every read through {through} failed: {error}");
+    Anomaly {
+        name: "lasting refusal".to_owned(),
+        key: Some(key.to_owned()),
+        witness: Vec::new(),
+        because,
+        cycle: Vec::new(),
+    }
+}
+
+fn text<'n>(note: &'n Note, field: &str) -> &'n str {
+    note.get(field).and_then(|value| value.as_str()).unwrap_or("unknown")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn judged(notes: &[(&str, &str)]) -> Finding {
+        let lines = notes.iter().map(|(f, note)| {
+            format!(r#"{{"time":1,"process":"nemesis","type":"info","f":"{f}","value":{note}}}"#)
+                + "\n"
+        });
+        Recovery.check(&History::parse(lines.collect::<String>().as_bytes()).unwrap())
+    }
+
+    #[test]
+    fn unrest_and_a_refusal_at_rest_are_violations() {
+        let rest = ("quiesce", r#"{"at rest":true}"#);
+        assert_eq!(judged(&[]).verdict, Verdict::Unknown);
+        assert_eq!(judged(&[rest]).verdict, Verdict::Valid);
+        let unrest = judged(&[("quiesce", r#"{"at rest":false,"because":"n2 is down"}"#)]);
+        assert_eq!(unrest.verdict, Verdict::Invalid);
+        assert!(unrest.anomalies[0].because.ends_with("but n2 is down."));
+        let refusal = judged(&[rest, ("unserved", r#"{"node":"n2","key":"a:1","error":"no"}"#)]);
+        assert_eq!(refusal.anomalies[0].name, "lasting refusal");
+    }
+}

@@ -1,0 +1,194 @@
+//! Reports whether nodes waited long for a processor or for their disk.
+//!
+//! An overloaded machine delays nodes, which looks like a fault that was not planned. While clients
+//! work, the nemesis regularly measures how long each node was ready to run but did not, and how
+//! long an fsync takes on the disk that the nodes share. At the end it records the sums and the
+//! slowest fsync:
+//!
+//! ```text
+//! info starved {"of ms":20000,"nodes":{"n1":{"waited ms":812,"at a stretch ms":60}, …},
+//!               "slowest sync ms":7}
+//! ```
+//!
+//! With nodes on other machines, `"latest host ms"` says how late any of them answered a heartbeat.
+//! `"harness stall ms"` is the longest time for which the harness itself did not run.
+//!
+//! Promises must hold on slow machines too. So this changes no verdict, except that of
+//! [`Availability`](crate::Availability) about requests without an answer. It helps to interpret
+//! delays and outages in a report. It does not say what made the machine slow, which can be the
+//! store itself.
+
+use serde_json::Value as Json;
+
+use crate::event::{Function, Note, Process, Value};
+use crate::finding::{Checker, Finding, Verdict};
+use crate::history::History;
+
+/// A single wait for a processor or an fsync of this many milliseconds counts as long, because
+/// other nodes may reach their timeouts.
+const LONG_MS: u64 = 200;
+/// Waiting for a processor for this share of the time, in percent, counts as long.
+const MUCH: u64 = 50;
+
+/// Reports whether nodes waited long for a processor or for their disk.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Starvation;
+
+impl Checker for Starvation {
+    fn name(&self) -> &'static str {
+        "starvation"
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let note = noted(history);
+        let summary = match (starved(history), note.and_then(worst)) {
+            (Some(why), _) => {
+                format!(
+                    "the machine was busy: {why}; delays and outages may be its own, not the store's"
+                )
+            }
+            (None, None) => "not measured".to_owned(),
+            (None, Some(Wait { share, stretch_ms, .. })) => {
+                let disk = note.and_then(slowest_sync_ms);
+                let disk = disk.map(|ms| format!("; no sync of the disk took longer than {ms} ms"));
+                format!(
+                    "no node waited for a processor longer than {stretch_ms} ms at a stretch, {share} % of \
+                     the time{}",
+                    disk.unwrap_or_default()
+                )
+            }
+        };
+        Finding::new(self.name(), Verdict::Valid, summary)
+    }
+}
+
+/// Describes what nodes waited long for, if they did.
+pub(crate) fn starved(history: &History) -> Option<String> {
+    let note = noted(history)?;
+    let processor = worst(note).filter(Wait::is_much).map(|Wait { node, share, stretch_ms }| {
+        format!("{node} waited for a processor {share} % of the time, {stretch_ms} ms at a stretch")
+    });
+    let disk = slowest_sync_ms(note).filter(|&took| took >= LONG_MS);
+    let disk = disk.map(|took| format!("the disk took {took} ms for a sync"));
+    let link = note.get("latest host ms").and_then(Json::as_u64).filter(|&late| late >= LONG_MS);
+    let link = link.map(|late| format!("a host answered the harness {late} ms late"));
+    let why: Vec<String> =
+        processor.into_iter().chain(disk).chain(link).chain(stalled(history, LONG_MS)).collect();
+    (!why.is_empty()).then(|| why.join(", and "))
+}
+
+/// Describes the longest stall of the harness, if it lasted at least `least_ms`.
+pub(crate) fn stalled(history: &History, least_ms: u64) -> Option<String> {
+    let stall_ms = noted(history)?.get("harness stall ms")?.as_u64()?;
+    (stall_ms >= least_ms).then(|| format!("the harness did not run for {stall_ms} ms"))
+}
+
+/// How long a node waited for a processor.
+struct Wait<'h> {
+    node: &'h str,
+    share: u64,
+    stretch_ms: u64,
+}
+
+impl Wait<'_> {
+    fn is_much(&self) -> bool {
+        self.stretch_ms >= LONG_MS || self.share >= MUCH
+    }
+}
+
+fn noted(history: &History) -> Option<&Note> {
+    let events = history.nemesis().iter().rev();
+    events.filter(|event| event.process == Process::Nemesis).find_map(|event| {
+        match (&event.f, &event.value) {
+            (Function::Other(f), Value::Note(note)) if f == "starved" => Some(note),
+            _ => None,
+        }
+    })
+}
+
+fn slowest_sync_ms(note: &Note) -> Option<u64> {
+    note.get("slowest sync ms")?.as_u64()
+}
+
+/// Returns the node with the longest single wait. A node that waited for a large share of its time
+/// comes before all others.
+fn worst(note: &Note) -> Option<Wait<'_>> {
+    let of = note.get("of ms").and_then(Json::as_u64).filter(|&of| of > 0)?;
+    let nodes = note.get("nodes").and_then(Json::as_object)?;
+    let waits = nodes.iter().filter_map(|(node, wait)| {
+        let millis = |name: &str| wait.get(name).and_then(Json::as_u64);
+        let share = millis("waited ms")?.saturating_mul(100) / of;
+        Some(Wait { node, share, stretch_ms: millis("at a stretch ms")? })
+    });
+    waits.max_by_key(|wait| (wait.is_much(), wait.stretch_ms, wait.share))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn told(value: &str) -> String {
+        let line = format!(
+            "{{\"time\":1,\"process\":\"nemesis\",\"type\":\"info\",\"f\":\"starved\",\"value\":{value}}}"
+        );
+        let finding = Starvation.check(&History::parse(line.as_bytes()).unwrap());
+        assert_eq!(finding.verdict, Verdict::Valid, "starvation is no violation by the store");
+        finding.summary
+    }
+
+    #[test]
+    fn the_node_that_waited_longest_is_named_if_that_was_long() {
+        let of = |stretch: u64| {
+            told(&format!(
+                "{{\"of ms\":1000,\"nodes\":{{\"n1\":{{\"waited ms\":90,\"at a stretch ms\":9}},\
+                 \"n2\":{{\"waited ms\":310,\"at a stretch ms\":{stretch}}}}}}}"
+            ))
+        };
+        assert!(
+            of(300).starts_with("the machine was busy: n2 waited for a processor 31 %"),
+            "{}",
+            of(300)
+        );
+        let calm =
+            "no node waited for a processor longer than 20 ms at a stretch, 31 % of the time";
+        assert_eq!(of(20), calm);
+    }
+
+    #[test]
+    fn a_slow_disk_starves_nodes_as_well() {
+        let of = |sync: u64| {
+            told(&format!(
+                "{{\"of ms\":100,\"nodes\":{{\"n1\":{{\"waited ms\":9,\"at a stretch ms\":9}}}},\
+                 \"slowest sync ms\":{sync}}}"
+            ))
+        };
+        let calm = "no node waited for a processor longer than 9 ms at a stretch, 9 % of the time";
+        assert_eq!(of(12), format!("{calm}; no sync of the disk took longer than 12 ms"));
+        assert!(
+            of(700).starts_with("the machine was busy: the disk took 700 ms for a sync; delays"),
+            "{}",
+            of(700)
+        );
+    }
+
+    #[test]
+    fn a_stalled_link_to_a_host_counts_like_a_busy_machine() {
+        assert!(told(r#"{"latest host ms":3500}"#).contains("answered the harness 3500 ms late"));
+        assert!(told(r#"{"latest host ms":20}"#).starts_with("not measured"));
+    }
+
+    #[test]
+    fn a_stall_of_the_harness_counts_like_a_busy_machine() {
+        assert!(
+            told(r#"{"harness stall ms":4000}"#).contains("the harness did not run for 4000 ms")
+        );
+        assert!(told(r#"{"harness stall ms":20}"#).starts_with("not measured"));
+    }
+
+    #[test]
+    fn what_was_not_measured_is_not_called_calm() {
+        for value in ["{}", r#"{"of ms":0,"nodes":{}}"#, r#"{"of ms":9,"nodes":{"n1":7}}"#] {
+            assert!(told(value).starts_with("not measured"), "{value}");
+        }
+    }
+}

@@ -1,0 +1,6 @@
+//! What checkers return: findings, isolation levels, and the shrinking of counterexamples.
+
+pub mod finding;
+pub mod level;
+pub mod shrink;
+pub(crate) mod tally;

@@ -1,0 +1,39 @@
+//! Writes to standard output and standard error.
+
+use std::io::{self, IsTerminal, Write};
+
+use anyhow::Context;
+use results::{Style, printable};
+
+use super::failure::Failure;
+use crate::run::status_line;
+
+/// Returns the style for standard output: on a terminal as wide as it is, and coloured unless
+/// `NO_COLOR` is set; otherwise plain.
+pub(crate) fn style() -> Style {
+    if !io::stdout().is_terminal() {
+        return Style::PLAIN;
+    }
+    let columns = terminal_size::terminal_size().map(|(width, _)| usize::from(width.0));
+    let style = columns.map_or(Style::PLAIN, |columns| Style::PLAIN.within(columns));
+    if std::env::var_os("NO_COLOR").is_none() { style.coloured() } else { style }
+}
+
+/// Prints text or JSON to standard output, with escapes for what a terminal or a CI runner would execute.
+pub(crate) fn say(text: &str) -> Result<(), Failure> {
+    say_verbatim(&printable::for_log(text, io::stdout().is_terminal()))
+}
+
+/// Prints YAML or a script, whose meaning escapes would change. A closed pipe, as with `| head`, is not an error.
+pub(super) fn say_verbatim(text: &str) -> Result<(), Failure> {
+    status_line::clear();
+    match writeln!(io::stdout().lock(), "{text}") {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        said => said.context("failed to write to standard output").map_err(Failure::harness),
+    }
+}
+
+/// Prints a line to standard error, escaped as by [`say`].
+pub(crate) fn print_error(text: &str) {
+    status_line::print_above(&printable::for_log(text, false));
+}

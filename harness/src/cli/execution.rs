@@ -1,0 +1,112 @@
+//! The options of every command that makes many runs. A command sets its own defaults with `mut_arg`.
+
+use std::num::NonZeroU16;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use checker::Verdict;
+use clap::Args;
+
+use super::check::JudgeArguments;
+use super::{Failure, exit_code, print_error};
+use crate::cluster::tier::Tier;
+use crate::plan::words::duration;
+use crate::trials::Seeds;
+use crate::trials::executor::{Executor, Stop};
+
+/// The time that a stopped run has to stop its nodes and write its reports, besides the time budget of its checkers.
+const GRACE: Duration = Duration::from_secs(30);
+
+#[derive(Debug, Default, PartialEq, Args)]
+pub(super) struct Execution {
+    /// Seeds to run: a range such as 101..120, both ends included, or a count such as 20 for 1..20
+    #[arg(long, value_name = "SEEDS")]
+    pub(super) seeds: Option<Seeds>,
+    /// Concurrent runs, or `auto` to follow the CPU load; too many delay the nodes
+    #[arg(long, value_name = "COUNT", value_parser = jobs)]
+    jobs: Option<Jobs>,
+    /// Stop after this time, such as 90s or 20m; unfinished runs never count as valid
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    pub(super) time_limit: Option<Duration>,
+}
+
+/// `None` stands for `auto`.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Jobs(Option<usize>);
+
+fn jobs(text: &str) -> Result<Jobs, &'static str> {
+    match text.parse::<NonZeroU16>() {
+        Ok(count) => Ok(Jobs(Some(count.get().into()))),
+        Err(_) if text == "auto" => Ok(Jobs(None)),
+        Err(_) => Err("expected a number from 1 to 65535, or `auto`"),
+    }
+}
+
+/// Parses a duration, or a number of seconds.
+pub(super) fn duration_or_seconds(text: &str) -> Result<Duration, String> {
+    text.parse().map(Duration::from_secs).or_else(|_| duration(text))
+}
+
+impl Execution {
+    /// Returns the seeds, moved to `--first-seed` if that was given. *Requires* a default for `--seeds`.
+    pub(super) fn seeds_from(&self, first: Option<u64>) -> Result<Seeds, Failure> {
+        let seeds = self.seeds.expect("the command sets a default");
+        let seeds = first.map_or(Some(seeds), |first| seeds.starting_at(first));
+        seeds.context("--first-seed needs a count as --seeds, not a range").map_err(Failure::usage)
+    }
+
+    /// Returns an executor that kills the runs that it stops.
+    pub(super) fn executor(&self, tier: Tier) -> Result<Executor, Failure> {
+        let jobs = self.jobs.and_then(|jobs| jobs.0);
+        Executor::new(jobs, self.time_limit, tier.words()).map_err(Failure::harness)
+    }
+
+    /// Returns an executor whose stopped runs still check what they have recorded.
+    pub(super) fn graceful_executor(
+        &self,
+        tier: Tier,
+        judge: JudgeArguments,
+    ) -> Result<Executor, Failure> {
+        let mut executor = self.executor(tier)?;
+        executor.options.extend(judge.words().split_whitespace().map(str::to_owned));
+        executor.grace = judge.time_budget().saturating_add(GRACE);
+        Ok(executor)
+    }
+}
+
+/// Returns the exit code for the `verdict` on the runs that ended. At the time limit it is unknown at best.
+pub(super) fn conclude(verdict: Verdict, result: Result<()>) -> Result<u8, Failure> {
+    match result {
+        Ok(()) => Ok(exit_code(verdict)),
+        Err(error) if error.downcast_ref() == Some(&Stop::TimeLimit) => {
+            print_error(&format!("stopped early: {error}"));
+            Ok(exit_code(verdict.max(Verdict::Unknown)))
+        }
+        Err(error) => Err(Failure::harness(error)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_first_seed_moves_a_count_and_is_refused_for_a_range() {
+        let seeds = |text: &str, first| {
+            let execution = Execution { seeds: text.parse().ok(), ..Execution::default() };
+            execution.seeds_from(Some(first)).ok().map(|seeds| seeds.iter().collect::<Vec<_>>())
+        };
+        assert_eq!(seeds("2", 7), Some(vec![7, 8]));
+        assert_eq!(seeds("2", u64::MAX), Some(vec![u64::MAX, 0]));
+        assert_eq!(seeds("3..4", 7), None);
+    }
+
+    #[test]
+    fn valid_runs_before_a_stop_give_no_valid_verdict() {
+        let code =
+            |verdict, stop: Stop| conclude(verdict, Err(stop.into())).unwrap_or_else(|it| it.code);
+        assert_eq!(code(Verdict::Valid, Stop::TimeLimit), 2);
+        assert_eq!(code(Verdict::Invalid, Stop::TimeLimit), 1);
+        assert_eq!(code(Verdict::Valid, Stop::Signal), 255);
+    }
+}

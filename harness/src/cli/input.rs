@@ -1,0 +1,80 @@
+//! Loads the suites, plans and seeds that a command line names.
+
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use rand::TryRng;
+
+use super::{Failure, print_error, text_file};
+use crate::plan::Plan;
+use crate::plan::bench::Benchmark;
+use crate::plan::suite::{Embedded, Suite, store_options};
+
+/// Returns the text of an embedded suite or of a file.
+pub(super) fn suite_text(name: &str) -> Result<String> {
+    match Embedded::named(name) {
+        Some(embedded) => Ok(embedded.text.to_owned()),
+        None => text_file::read(Path::new(name))
+            .with_context(|| format!("failed to read {name} (a file, or one of `schism suites`)")),
+    }
+}
+
+/// Reads a plan from a file.
+pub(crate) fn read_plan(path: &Path) -> Result<Plan, Failure> {
+    let shown = path.display().to_string();
+    let is_suite = || Failure::usage(anyhow::anyhow!("{shown} is a suite: `schism run {shown}`"));
+    let text = match text_file::read(path) {
+        Err(_) if Embedded::named(&shown).is_some() => return Err(is_suite()),
+        text => text.with_context(|| format!("failed to read {shown}")).map_err(Failure::usage)?,
+    };
+    Plan::parse(&shown, &text).map_err(|error| match Suite::parse(&shown, &text) {
+        Ok(_) => is_suite(),
+        Err(_) => Failure::usage(error),
+    })
+}
+
+pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
+    let embedded = Embedded::named(name).map(|embedded| embedded.text.to_owned());
+    let is_plan = |what: &str| {
+        Failure::usage(anyhow::anyhow!("{name} is a {what}, not a suite: `schism replay {name}`"))
+    };
+    if embedded.is_none() && Path::new(name).join("plan.yaml").is_file() {
+        return Err(is_plan("run directory"));
+    }
+    let text = embedded
+        .map_or_else(|| text_file::read(Path::new(name)), Ok)
+        .with_context(|| {
+            let known: Vec<&str> = crate::plan::suite::EMBEDDED.iter().map(|e| e.name).collect();
+            format!(
+                "failed to read the suite {name} (a file, or one of the embedded suites: {})",
+                known.join(", ")
+            )
+        })
+        .map_err(Failure::usage)?;
+    let warn = |suite: &Suite| {
+        for warning in store_options::warnings(&text, &suite.cluster) {
+            print_error(&format!("warning: {name}:{warning}"));
+        }
+    };
+    // No context is added, because a `SuiteError` names the file and shows the line itself.
+    if text.len() > store::yaml::BYTES_MAX / 8 {
+        // Trying a large file as a plan and as a benchmark too would delay its refusal.
+        return Suite::parse(name, &text).inspect(warn).map_err(Failure::usage);
+    }
+    Suite::parse(name, &text).inspect(warn).map_err(|error| match Plan::parse(name, &text) {
+        Ok(_) => is_plan("plan"),
+        Err(_) if Benchmark::is_in(&text) => {
+            Failure::usage(anyhow::anyhow!("{name} is a benchmark: `schism bench {name}`"))
+        }
+        Err(_) => Failure::usage(error),
+    })
+}
+
+pub(super) fn seed(asked: Option<u64>) -> Result<u64, Failure> {
+    if let Some(seed) = asked {
+        return Ok(seed);
+    }
+    // 32 bits keep the seed short enough to type.
+    let drawn = rand::rngs::SysRng.try_next_u32().context("failed to draw a seed");
+    Ok(u64::from(drawn.map_err(Failure::harness)?))
+}

@@ -1,0 +1,189 @@
+//! `schism replay`: runs a plan again, or counts in how many of its runs each anomaly appears.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::anyhow;
+use checker::{Finding, Verdict};
+use clap::Args;
+use results::{RunDirectory, shell_word};
+
+use super::check::JudgeArguments;
+use super::execution::{Execution, conclude};
+use super::input::read_plan;
+use super::invocation::{command_name, runs_option};
+use super::run::{carry_out, create_directory};
+use super::{Failure, exit_code, github, ground, print_error, say};
+use crate::cluster::tier::Tier;
+use crate::plan::Plan;
+use crate::trials::{self, Kind, Outcome, Seeds};
+
+/// Arguments of `schism replay`
+#[derive(Debug, Args)]
+#[command(after_help = "Other seeds keep the faults of the plan, and draw other operations.")]
+#[command(mut_arg("jobs", |it| it.default_value("2")))]
+pub(crate) struct ReplayArguments {
+    /// Run directory, or a plan such as its plan.yaml
+    plan: PathBuf,
+    /// Directory for the new runs
+    #[arg(long, value_name = "DIR", default_value = "runs")]
+    runs: PathBuf,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long, value_enum, default_value_t)]
+    tier: Tier,
+    /// Runs of each seed; with more than one, count how often each anomaly returns
+    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
+    times: u16,
+    /// For an executor's runs: run in the plan's own directory, and show this command in the reports
+    #[arg(long, hide = true, value_name = "COMMAND")]
+    repeat: Option<String>,
+    #[command(flatten)]
+    execution: Execution,
+    #[command(flatten)]
+    judge: JudgeArguments,
+}
+
+/// Runs the plan of an earlier run again.
+pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
+    let ReplayArguments { plan: source, runs, tier, times, execution, judge, repeat } = arguments;
+    let path = RunDirectory::open(source).map_or_else(|_| source.clone(), |run| run.plan());
+    let plan = read_plan(&path)?;
+    ground::check(&plan.suite, *tier)?;
+    // The link `latest` will name the new run; the resolved path still names this plan.
+    let path = path.canonicalize().unwrap_or(path);
+    if *times > 1 || execution.seeds.is_some() || execution.time_limit.is_some() {
+        return replay_many(&plan, &path, arguments);
+    }
+    let ((directory, started), runs) = match repeat {
+        Some(_) => ((unused_directory(&path)?, jiff::Timestamp::now()), String::new()),
+        None => (create_directory(&plan, runs)?, runs_option(runs)),
+    };
+    let repeat = repeat.clone().filter(|it| !it.is_empty()).unwrap_or_else(|| {
+        let (command, path) = (command_name(), shell_word(&path));
+        format!("{command} replay {path}{runs}{}{}", tier.words(), judge.words())
+    });
+    let result = carry_out(&plan, &directory, started, *tier, &repeat, *judge);
+    github::publish_run(directory.path(), &source.to_string_lossy());
+    result
+}
+
+/// Opens the directory of the file `plan`, unless a run has used it.
+fn unused_directory(plan: &Path) -> Result<RunDirectory, Failure> {
+    let directory = RunDirectory::open(plan.parent().unwrap_or(plan)).map_err(Failure::usage)?;
+    if !trials::executor::is_child() || directory.history().exists() {
+        return Err(Failure::usage(anyhow!("--repeat is internal; use --times to repeat a plan")));
+    }
+    Ok(directory)
+}
+
+/// Runs `plan` repeatedly, and prints how often each anomaly appeared, also if the runs stop early.
+fn replay_many(plan: &Plan, path: &Path, arguments: &ReplayArguments) -> Result<u8, Failure> {
+    let executor = arguments.execution.graceful_executor(arguments.tier, arguments.judge)?;
+    let runs = trials::home(&arguments.runs.join("replays"));
+    let seeds = arguments.execution.seeds.unwrap_or(Seeds::only(plan.seed));
+    let tasks = itertools::iproduct!(0..arguments.times, seeds.iter()).enumerate();
+    let (mut outcomes, all) = (Vec::new(), tasks.size_hint().0);
+    let work = |&(index, (_, seed)): &(usize, (u16, u64))| {
+        executor.run_plan(&Plan { seed, ..plan.clone() }, &runs.join((index + 1).to_string()))
+    };
+    let result = executor.for_each(tasks, work, |_, outcome| {
+        outcomes.push(outcome);
+        if outcomes.len() < all {
+            print_error(&format!("{} of {all} runs done", outcomes.len()));
+        }
+        Ok(())
+    });
+    if !outcomes.is_empty() {
+        if result.is_err() {
+            say(&format!("Interrupted after {} of {all} runs.", outcomes.len()))?;
+        }
+        say(&format_counts(&outcomes, &found_before(path)))?;
+        say(&format!("\nThe runs are in {}", runs.display()))?;
+    }
+    match Verdict::worst(outcomes.iter().map(|outcome| outcome.verdict)) {
+        // A violation counts, whatever the other runs would have shown.
+        Verdict::Invalid => Ok(exit_code(Verdict::Invalid)),
+        verdict => conclude(verdict, result),
+    }
+}
+
+/// Returns the anomalies that the original run found, if `plan` is in a run directory.
+fn found_before(plan: &Path) -> Vec<Kind> {
+    let run = plan.parent().and_then(|home| RunDirectory::open(home).ok());
+    let findings = run.and_then(|run| trials::read::<Vec<Finding>>(&run.findings()).ok());
+    trials::kinds(&findings.unwrap_or_default())
+}
+
+/// Formats the number of runs by verdict, and a line for each anomaly with its number of runs. Anomalies in `before`,
+/// which the original run found, are listed even if none of these runs shows them.
+fn format_counts(outcomes: &[Outcome], before: &[Kind]) -> String {
+    let times = outcomes.len();
+    let verdicts = [Verdict::Invalid, Verdict::Unknown, Verdict::Valid].map(|verdict| {
+        (verdict, outcomes.iter().filter(|outcome| outcome.verdict == verdict).count())
+    });
+    let verdicts = verdicts.iter().filter(|(_, count)| *count > 0);
+    let verdicts: Vec<String> =
+        verdicts.map(|(verdict, count)| format!("{count} {verdict}")).collect();
+    let mut counts: BTreeMap<Kind, usize> = before.iter().map(|kind| (kind.clone(), 0)).collect();
+    for kind in outcomes.iter().flat_map(|outcome| trials::kinds(&outcome.findings)) {
+        *counts.entry(kind).or_default() += 1;
+    }
+    let mut lines = vec![format!("{times} runs: {}", verdicts.join(", "))];
+    lines.extend(counts.iter().map(|(kind, count)| {
+        let known = match (before.contains(kind), count) {
+            (false, _) => "",
+            (true, 0) => ", unlike the original run",
+            (true, _) => ", as in the original run",
+        };
+        format!("  {count} of {times}  {kind}{known}")
+    }));
+    lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use checker::Anomaly;
+
+    use super::*;
+
+    #[test]
+    fn each_anomaly_is_counted_once_a_run_and_those_that_never_came_back_are_named() {
+        let anomaly = |name: &str| Anomaly {
+            name: name.to_owned(),
+            key: None,
+            witness: Vec::new(),
+            because: String::new(),
+            cycle: Vec::new(),
+        };
+        let outcome = |names: &[&str]| {
+            let verdict = if names.is_empty() { Verdict::Valid } else { Verdict::Invalid };
+            let anomalies = names.iter().map(|name| anomaly(name)).collect();
+            let (checker, summary) = ("linearizability".to_owned(), String::new());
+            let finding = Finding {
+                checker,
+                keyspace: None,
+                verdict,
+                summary,
+                anomalies,
+                levels: Vec::new(),
+            };
+            Outcome {
+                verdict,
+                findings: vec![finding],
+                operations: 0,
+                took: Duration::ZERO,
+                directory: "run".into(),
+            }
+        };
+        let kind = |name: &str| Kind { checker: "linearizability".into(), anomaly: name.into() };
+        let outcomes =
+            [outcome(&["stale read", "stale read"]), outcome(&[]), outcome(&["stale read"])];
+        insta::assert_snapshot!(format_counts(&outcomes, &[kind("stale read"), kind("lost write")]), @r"
+        3 runs: 2 invalid, 1 valid
+          0 of 3  lost write (linearizability), unlike the original run
+          2 of 3  stale read (linearizability), as in the original run
+        ");
+    }
+}

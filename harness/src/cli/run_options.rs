@@ -1,0 +1,66 @@
+//! The options of `schism run` that apply to a single run and to a batch.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+use super::check::JudgeArguments;
+use super::input::load_suite;
+use super::{Failure, default_runs};
+use crate::cluster::tier::Tier;
+use crate::plan::suite::Suite;
+
+#[derive(Debug, Args)]
+pub(crate) struct RunOptions {
+    /// Suite files, or names of embedded suites
+    #[arg(value_name = "SUITE", default_value = "smoke")]
+    pub(super) suites: Vec<String>,
+    /// Random seed; generated if omitted, and always printed
+    #[arg(long, value_parser = one_seed, conflicts_with = "seeds")]
+    pub(super) seed: Option<u64>,
+    /// Directory for runs; each run gets a directory of its own below it
+    #[arg(long, value_name = "DIR", default_value = "runs")]
+    pub(super) runs: PathBuf,
+    /// Leave out the bug that the suite plants; the run must then be valid
+    #[arg(long)]
+    pub(super) healthy: bool,
+    /// Print the plan, and start nothing
+    #[arg(long)]
+    pub(super) plan_only: bool,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long, value_enum, default_value_t)]
+    pub(super) tier: Tier,
+    #[command(flatten)]
+    pub(super) judge: JudgeArguments,
+}
+
+impl RunOptions {
+    /// Loads the suite `source`, without its bug if that is asked for.
+    pub(super) fn load(&self, source: &str) -> Result<Suite, Failure> {
+        let suite = load_suite(source)?;
+        if self.healthy && suite.bug.is_none() {
+            let message =
+                anyhow::anyhow!("--healthy leaves out a planted bug, but {} has none", suite.suite);
+            return Err(Failure::usage(message));
+        }
+        Ok(if self.healthy { suite.healthy() } else { suite })
+    }
+}
+
+impl Default for RunOptions {
+    fn default() -> RunOptions {
+        RunOptions {
+            suites: vec!["smoke".to_owned()],
+            seed: None,
+            runs: default_runs(),
+            healthy: false,
+            plan_only: false,
+            tier: Tier::default(),
+            judge: JudgeArguments::default(),
+        }
+    }
+}
+
+fn one_seed(text: &str) -> Result<u64, &'static str> {
+    text.parse().map_err(|_| "a seed is a whole number from 0; for several say --seeds 1..20")
+}

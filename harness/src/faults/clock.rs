@@ -1,0 +1,178 @@
+//! Faults that make the wall clock of a node wrong.
+//!
+//! The node keeps running. If it is killed and restarted during the fault, its clock stays wrong.
+//! The harness asks the node for its time repeatedly until the fault ends, because one reading can
+//! miss the effect: a drift is small at first, a strobe may show the right time at that moment, and
+//! the node may be killed or paused most of the time. Nothing else waits for these readings.
+//! For an external target, the harness counts how often it was shown a wrong time instead.
+
+use std::time::Duration;
+
+use rand::RngExt;
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+
+use super::prelude::*;
+use crate::cluster::skew::Reading;
+use crate::plan::skew::Skew;
+use crate::plan::suite::different_nodes;
+
+timed! {
+    /// Parameters of clock faults.
+    pub struct ClockSpec {
+        /// Affected nodes. Empty: any.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeName>")]
+        pub nodes: Vec<String>,
+        /// The possible errors of the clock. One is drawn each time.
+        pub skews: Vec<Skew>,
+    }
+}
+
+/// A node with a wrong clock.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct WrongClock {
+    /// Name of the node.
+    pub node: String,
+    /// The error of its clock.
+    pub skew: Skew,
+}
+
+affects!(WrongClock.node);
+
+/// A wrong clock.
+pub(super) struct Clock {
+    wrong: WrongClock,
+    /// A reading in progress.
+    reading: Option<JoinHandle<Result<Reading>>>,
+    /// How often the server had been shown a wrong time before. `None`: it is asked for its time.
+    before: Option<u64>,
+}
+
+impl Fault for Clock {
+    type Options = ClockSpec;
+    type Act = WrongClock;
+
+    const ENTRY: Entry = Entry {
+        kind: "clock",
+        what: "The wall clock of a node is wrong: offset, jumping, drifting, or alternating \
+            between two times. The clocks of other nodes and of the machine stay right, and so \
+            does monotonic time.",
+        parameters: &[
+            NAMED,
+            Parameter {
+                name: "skews",
+                takes: "list of offset: { by }, jump: { by, after }, drift: { ppm }, strobe: { by, back-to, every }",
+                means: "how it is wrong, in durations with a sign; one is drawn each time",
+            },
+        ],
+        evidence: "the time that the node reports, at the beginning and at the end",
+        example: "clock: { skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }], every: 2s, lasting: 1s }",
+    };
+    const TAGS: &[Tag] = &[Tag::SkewsClock];
+    const OFFERS: &[Offer] = &[(
+        "wrong clock",
+        4,
+        "skews: [{ offset: { by: -1h } }, { offset: { by: 1h } }, { strobe: { by: 300ms, every: 20ms } }], every: 300ms, lasting: 600ms",
+    )];
+
+    fn validate(spec: &ClockSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        let below = |name: &str| [at, &[name.into()]].concat();
+        different_nodes(suite, &spec.nodes, &below("nodes"))?;
+        if spec.skews.is_empty() {
+            return Err(Mistake::at(&below("skews"), "does not say how the clock is wrong")
+                .help("skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }]"));
+        }
+        for (number, skew) in spec.skews.iter().enumerate() {
+            let late = matches!(skew, Skew::Jump { after, .. } if *after >= spec.lasting);
+            if late || skew.is_none() {
+                let at = [&below("skews")[..], &[number.into()]].concat();
+                return Err(Mistake::at(&at, "leaves the clock right while the fault lasts"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Skips nodes whose clock is already wrong.
+    fn draw(spec: &ClockSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let all = scene.suite.node_names();
+        let candidates = if spec.nodes.is_empty() { &all } else { &spec.nodes };
+        let is_wrong = |node: &String| {
+            let of_it = |act: &Act| matches!(act, Act::Clock(wrong) if wrong.node == *node);
+            scene.planned.iter().any(|other| of_it(&other.act) && scene.meets(other))
+        };
+        let skew = spec.skews[rng.random_range(0..spec.skews.len())].clone();
+        let free = shuffled(candidates, rng).into_iter().find(|node| !is_wrong(node));
+        let act = free.map(|node| scene.whole(Act::Clock(WrongClock { node, skew })));
+        act.into_iter().collect()
+    }
+
+    fn describe(act: &WrongClock) -> String {
+        format!("{}: {}", act.node, act.skew)
+    }
+
+    fn action(wrong: WrongClock) -> impl FaultAction {
+        Clock { wrong, reading: None, before: None }
+    }
+}
+
+/// How long the last reading of a clock may delay the next step of the run.
+const LAST_READING_TIMEOUT: Duration = Duration::from_millis(20);
+
+const NOT_SHOWN: &str = "a clock fault did not reach the server: no process on the target's `port` \
+    got a wrong time from the C library, which programs in Go bypass";
+
+impl Clock {
+    /// Records the reading in progress, if it is finished within `limit`.
+    async fn note(&mut self, limit: Duration, evidence: &mut Evidence) {
+        let Some(reading) = &mut self.reading else { return };
+        let Ok(seen) = timeout(limit, reading).await else { return };
+        self.reading = None;
+        // The node may be killed or paused. A later reading will succeed.
+        let Ok(Ok(seen)) = seen else { return };
+        let is_first = evidence.notes().is_empty();
+        evidence.note(if is_first { "clock at first" } else { "clock at last" }, seen.to_string());
+        let was_wrong = evidence.shows_effect();
+        evidence.set_effective(was_wrong || seen.is_wrong());
+    }
+}
+
+#[async_trait]
+impl FaultAction for Clock {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        self.before = cx.cluster.times_wrong(&self.wrong.node)?;
+        cx.cluster.skew(&self.wrong.node, Some(&self.wrong.skew))?;
+        if self.before.is_some() {
+            return Ok(());
+        }
+        self.reading = Some(cx.cluster.read_clock(&self.wrong.node)?);
+        Ok(())
+    }
+
+    async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        self.note(Duration::ZERO, cx.evidence).await;
+        if self.reading.is_none() && self.before.is_none() {
+            self.reading = Some(cx.cluster.read_clock(&self.wrong.node)?);
+        }
+        Ok(())
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        self.note(LAST_READING_TIMEOUT, cx.evidence).await;
+        let now = cx.cluster.times_wrong(&self.wrong.node)?;
+        if let (Some(before), Some(now)) = (self.before, now) {
+            cx.evidence.set_effective(now > before);
+            cx.evidence.note("wrong times shown", now.saturating_sub(before));
+            if now == before {
+                cx.evidence.note_unchecked(NOT_SHOWN);
+            }
+        }
+        if cx.evidence.notes().is_empty() {
+            cx.evidence.note("clock", "not read: the node never answered");
+            cx.evidence.note_unchecked("a clock fault was not confirmed: its node never answered");
+        }
+        cx.cluster.skew(&self.wrong.node, None)?;
+        Ok(Healed::Over)
+    }
+}

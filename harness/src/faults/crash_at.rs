@@ -1,0 +1,202 @@
+//! Faults that end a node at a given point of its work, such as after a log record was written and
+//! before it is synced, or after the fsync and before the write is acknowledged.
+//!
+//! A kill from outside comes at an arbitrary time and rarely hits such a point. Here the node's
+//! file layer has orders ([`Orders`](crate::cluster::disk::Orders)) to kill the process when it
+//! reaches the point, which under load happens at once. The node stays down until the fault ends.
+//! With `power-loss` it also loses what was not synced.
+//!
+//! Every write passes through the log. Tables, manifests and new logs are written when a memtable
+//! is full (64 MiB by default), which a run of a few minutes never reaches: their points need a
+//! suite with smaller memtables.
+
+use rand::seq::IndexedRandom;
+
+use super::power_loss::discard_unsynced;
+use super::prelude::*;
+use crate::plan::fault::Point;
+
+/// The points that a node reaches under any load, whatever the size of its memtables.
+const REACHED: [Point; 3] = [Point::LogTorn, Point::LogWritten, Point::LogSynced];
+
+timed! {
+    /// Parameters of crashes at a point.
+    pub struct CrashSpec {
+        /// Affected nodes. Empty: any.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeName>")]
+        pub nodes: Vec<String>,
+        /// The possible points. One is drawn each time.
+        pub points: Vec<Point>,
+        /// Whether the node also loses what it had not synced.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub power_loss: bool,
+    }
+}
+
+/// A node that is to end at a point of its work.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct Crash {
+    /// Name of the node.
+    pub node: String,
+    /// The point at which it ends.
+    pub point: Point,
+    /// Whether the node also loses what it had not synced.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub power_loss: bool,
+}
+
+/// Shows node and point: `n1: log synced and not acknowledged, with power loss`.
+impl std::fmt::Display for Crash {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Crash { node, point, power_loss } = self;
+        write!(f, "{node}: {point}{}", if *power_loss { ", with power loss" } else { "" })
+    }
+}
+
+impl CrashSpec {
+    /// Returns the parameters that this fault shares with other faults of processes.
+    fn process(&self) -> ProcessSpec {
+        ProcessSpec::at(self.pace(), self.nodes.clone(), AtOnce::One)
+    }
+}
+
+affects!(Crash.node);
+
+/// A node that is ordered to end at a point.
+pub(super) struct CrashAt {
+    what: Crash,
+    /// Number of such ends that the node's disk had counted before.
+    before: u64,
+}
+
+impl Fault for CrashAt {
+    type Options = CrashSpec;
+    type Act = Crash;
+
+    const ENTRY: Entry = Entry {
+        kind: "crash-at",
+        what: "A node kills itself at a given point of its work, such as before an fsync, and is \
+            started again on its data at the end.",
+        parameters: &[
+            NAMED,
+            Parameter {
+                name: "points",
+                takes: "list of log-torn, log-written, log-synced; with `memtable-bytes` also table-synced, \
+                        manifest-synced, manifest-renamed, log-removed",
+                means: "half of a log record is written; all of it, but not synced; synced, but \
+                    not acknowledged; or this step of writing a table is done. One is drawn each \
+                    time",
+            },
+            Parameter {
+                name: "power-loss",
+                takes: "true or false",
+                means: "whether writes without an fsync are lost too; absent: false",
+            },
+        ],
+        evidence: "the wait status, and how often the node reached the point",
+        example: "crash-at: { points: [log-written, log-synced], every: 3s, lasting: 500ms }",
+    };
+    const REQUIRES: &[Capability] = &[Capability::CrashPoints];
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::InterceptsDisk];
+    const OFFERS: &[Offer] = &[
+        (
+            "crash in the log",
+            2,
+            "points: [log-torn, log-written, log-synced], every: 600ms, lasting: 300ms",
+        ),
+        (
+            "crash in a flush or merge",
+            2,
+            "points: [table-synced, manifest-synced, manifest-renamed, log-removed], power-loss: true, every: 500ms, lasting: 600ms",
+        ),
+    ];
+
+    fn validate(spec: &CrashSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        let points = [at, &["points".into()]].concat();
+        if spec.points.is_empty() {
+            return Err(Mistake::at(&points, "names no point"));
+        }
+        let is_rare = |point| suite.cluster.memtable_bytes.is_none() && !REACHED.contains(point);
+        if let Some(rare) = spec.points.iter().position(is_rare) {
+            let at = [&points[..], &[rare.into()]].concat();
+            return Err(Mistake::at(&at, "is a point that no node gets to within a run").help(
+                "memtables are flushed at 64 MiB, unless `cluster` has `memtable-bytes` (16000, for example)",
+            ));
+        }
+        spec.process().validate_one(suite, at)
+    }
+
+    fn draw(spec: &CrashSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let power_loss = spec.power_loss;
+        let victims = spec.process().victims(scene, rng).into_iter();
+        let crash = |node| {
+            let point = *spec.points.choose(rng)?;
+            Some(scene.whole(Act::CrashAt(Crash { node, point, power_loss })))
+        };
+        victims.filter_map(crash).collect()
+    }
+
+    fn describe(act: &Crash) -> String {
+        act.to_string()
+    }
+
+    fn action(what: Crash) -> impl FaultAction {
+        CrashAt { what, before: 0 }
+    }
+}
+
+#[async_trait]
+impl FaultAction for CrashAt {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        self.before = cx.cluster.disk_hits(&self.what.node)?.crashes;
+        cx.cluster.end_at(cx.fault, &self.what.node, self.what.point)
+    }
+
+    async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
+        let Crash { node, power_loss, .. } = &self.what;
+        let exit = cx.cluster.cancel_crash(cx.fault, node).await?;
+        let reached = cx.cluster.disk_hits(node)?.crashes.saturating_sub(self.before);
+        cx.evidence.set_effective(exit.is_some() && reached > 0);
+        cx.evidence.note("times it got there", reached);
+        let Some(exit) = exit else {
+            let runs = cx.cluster.is_running(node);
+            cx.evidence.note("exit", if runs { "it ran on" } else { NOT_RUNNING });
+            return Ok(Healed::Over);
+        };
+        cx.evidence.note("exit", exit.to_string());
+        if *power_loss {
+            let lost = discard_unsynced(&mut cx, node)?;
+            cx.evidence.note("without power", lost);
+        }
+        Healed::start_again(std::slice::from_ref(node), cx.cluster).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::suite::EMBEDDED;
+
+    fn read(points: &str) -> Result<Suite, String> {
+        read_with("", points)
+    }
+
+    fn read_with(of_cluster: &str, points: &str) -> Result<Suite, String> {
+        let smoke = EMBEDDED[0].text.replacen("cluster:\n", &format!("cluster:\n{of_cluster}"), 1);
+        let (above, _) = smoke.split_once("faults:\n").expect("it has faults");
+        let fault = format!("crash-at: {{ points: {points}, every: 3s, lasting: 1s }}");
+        let text = format!("{above}faults:\n  - {fault}\n");
+        Suite::parse("crashes.yaml", &text).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn a_point_that_no_run_gets_to_is_refused() {
+        assert!(read("[log-torn, log-written, log-synced]").is_ok());
+        let refused = read("[log-torn, manifest-renamed]").expect_err("it is never reached");
+        assert!(refused.contains("faults[0].crash-at.points[1]: is a point that no"), "{refused}");
+        assert!(read_with("  memtable-bytes: 16000\n", "[log-torn, manifest-renamed]").is_ok());
+        assert!(read("[]").expect_err("there is none").contains("names no point"));
+    }
+}

@@ -1,0 +1,71 @@
+//! Parses the options of a custom fault into its own type.
+//!
+//! Unknown keys are errors even if the type lacks `deny_unknown_fields`, and an error names its key,
+//! from which the line in the suite follows.
+
+use serde::de::value::MapDeserializer;
+use serde::de::{DeserializeOwned, Error as _, Visitor};
+use serde::{Deserializer, forward_to_deserialize_any};
+use serde_json::{Error, Map, Value};
+
+use crate::plan::suite::{Mistake, Step};
+
+pub(super) type Options = Map<String, Value>;
+
+/// Parses the `options` whose path in the file is `at`.
+pub(super) fn parse<T: DeserializeOwned>(options: &Options, at: &[Step]) -> Result<T, Mistake> {
+    let mut parser = Parser { options, key: None };
+    T::deserialize(&mut parser).map_err(|error| {
+        Mistake::at(&[at, parser.key.map(Step::from).as_slice()].concat(), error.to_string())
+    })
+}
+
+struct Parser<'de> {
+    options: &'de Options,
+    /// The key that is being parsed.
+    key: Option<&'de str>,
+}
+
+impl Parser<'_> {
+    fn refuse_unknown_keys(&mut self, known: &'static [&'static str]) -> Result<(), Error> {
+        self.key = self.options.keys().map(String::as_str).find(|key| !known.contains(key));
+        self.key.map_or(Ok(()), |key| Err(Error::unknown_field(key, known)))
+    }
+}
+
+impl<'de> Deserializer<'de> for &mut Parser<'de> {
+    type Error = Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        let mut entries = self.options.iter().map(|(key, value)| (key.as_str(), value));
+        visitor.visit_map(MapDeserializer::new(std::iter::from_fn(|| {
+            let entry = entries.next();
+            self.key = entry.map(|(key, _)| key);
+            entry
+        })))
+    }
+
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        _: &str,
+        fields: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        self.refuse_unknown_keys(fields)?;
+        self.deserialize_any(visitor)
+    }
+
+    fn deserialize_unit_struct<V: Visitor<'de>>(
+        self,
+        _: &str,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        self.refuse_unknown_keys(&[])?;
+        visitor.visit_unit()
+    }
+
+    forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit
+        newtype_struct seq tuple tuple_struct map enum identifier ignored_any
+    }
+}

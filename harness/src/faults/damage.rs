@@ -1,0 +1,160 @@
+//! Faults that damage files of a node: a flipped bit or a missing end, found at the next start.
+//!
+//! Data that was durable is lost on one node, without any error. The node is started on the damaged
+//! files and may react as it likes, except that it must not return values that were never written.
+//! At the end its disk is replaced, and the node fetches its data from the other replicas. As with
+//! a wipe, no second disk may be lost before that is done.
+//!
+//! A truncated log cannot be told from one whose last write was torn: the node continues without
+//! writes it had acknowledged, and a quorum may miss them. So truncation must be asked for
+//! explicitly.
+
+use super::prelude::*;
+
+/// How a file is damaged.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Decay {
+    /// One bit is flipped.
+    #[default]
+    BitFlip,
+    /// The end of the file is missing.
+    Truncation,
+}
+
+timed! {
+    /// Parameters of damaged disks.
+    pub struct DamageSpec {
+        /// Affected nodes. Empty: any.
+        #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "nodes")]
+        #[schemars(with = "NodesOrLeader")]
+        pub nodes: Vec<String>,
+        /// Damages only files whose names begin with this. Empty: any.
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        pub files: String,
+        /// How the file is damaged.
+        #[serde(default, skip_serializing_if = "is_usual")]
+        pub decay: Decay,
+    }
+}
+
+/// A node with a damaged disk.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct Rot {
+    /// Name of the node.
+    pub node: String,
+    /// Damages only files whose names begin with this. Empty: any.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub files: String,
+    /// How the file is damaged.
+    #[serde(default, skip_serializing_if = "is_usual")]
+    pub decay: Decay,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands over a reference")]
+fn is_usual(decay: &Decay) -> bool {
+    *decay == Decay::default()
+}
+
+impl DamageSpec {
+    /// Returns the parameters that this fault shares with other faults of processes.
+    fn process(&self) -> ProcessSpec {
+        ProcessSpec::at(self.pace(), self.nodes.clone(), AtOnce::One)
+    }
+}
+
+affects!(Rot.node);
+
+/// A disk that is damaged, and later replaced.
+pub(super) struct Damage {
+    rot: Rot,
+    owns_kill: bool,
+    /// Whether there was anything to damage.
+    is_damaged: bool,
+}
+
+impl Fault for Damage {
+    type Options = DamageSpec;
+    type Act = Rot;
+
+    const ENTRY: Entry = Entry {
+        kind: "damage",
+        what: "A file of a node is damaged while the node is down: a bit flips, or the end is \
+            missing. The node is started on it, and may refuse to start. At the end its disk is \
+            replaced, as after a wipe.",
+        parameters: &[
+            NODES,
+            Parameter {
+                name: "files",
+                takes: "beginning of a file name",
+                means: "affects only files whose names begin with this, of the bundled store MANIFEST, log or table; absent: any",
+            },
+            Parameter {
+                name: "decay",
+                takes: "bit-flip or truncation",
+                means: "how the file is damaged; absent: bit-flip. A truncated log looks like one \
+                    whose last write was torn, so acknowledged writes may be lost",
+            },
+        ],
+        evidence: "changed files and offsets, and whether the node started on them",
+        example: "damage: { every: 4s, lasting: 500ms }",
+    };
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::LosesDisk, Tag::CorruptsFiles];
+    const OFFERS: &[Offer] = &[("damaged table", 4, "files: table, every: 600ms, lasting: 600ms")];
+
+    /// Applies the rules of a wipe, because the damaged disk is replaced at the end.
+    fn validate(spec: &DamageSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        spec.process().validate_disk_loss(suite, at)
+    }
+
+    fn draw(spec: &DamageSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let victims = spec.process().victims(scene, rng).into_iter();
+        let rot = |node| Act::Damage(Rot { node, files: spec.files.clone(), decay: spec.decay });
+        victims.map(|node| scene.whole(rot(node))).collect()
+    }
+
+    fn action(rot: Rot) -> impl FaultAction {
+        Damage { rot, owns_kill: false, is_damaged: false }
+    }
+}
+
+impl Damage {
+    fn node(&self) -> &[String] {
+        std::slice::from_ref(&self.rot.node)
+    }
+}
+
+#[async_trait]
+impl FaultAction for Damage {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        let exit = cx.cluster.kill(self.node()).await?.into_values().next().flatten();
+        self.owns_kill = exit.is_some();
+        let outcome = exit.map_or_else(|| NOT_RUNNING.to_owned(), |exit| exit.to_string());
+        cx.evidence.note("exit", outcome);
+        if self.owns_kill {
+            let damage = cx.cluster.damage(cx.fault, &self.rot)?;
+            self.is_damaged = damage.is_some();
+            cx.evidence.set_effective(self.is_damaged);
+            cx.evidence.note("damaged", damage.unwrap_or_else(|| "nothing".to_owned()));
+            cx.cluster.start_again(self.node()).await?;
+        }
+        Ok(())
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        if !self.owns_kill {
+            return Ok(Healed::Over);
+        }
+        if !self.is_damaged {
+            // The node was started on an undamaged disk. If it has ended since, that is a crash
+            // of the store.
+            return Ok(Healed::Started(self.node().to_vec()));
+        }
+        let ran_on = cx.cluster.kill(self.node()).await?.into_values().any(|it| it.is_some());
+        let found = if ran_on { "it ran on" } else { "it refused to go on" };
+        cx.evidence.note("on the damaged disk", found);
+        cx.cluster.erase(&self.rot.node)?;
+        Healed::start_again(self.node(), cx.cluster).await
+    }
+}

@@ -1,0 +1,234 @@
+//! Faults that make the disk of a running node fail, full or slow.
+//!
+//! An engine that was refused a write or an fsync rightly accepts no more writes, because the state
+//! of the file is unknown. So when the fault ends, the harness kills the node as by a power loss,
+//! and starts it on what was really synced. A node that ended by itself during the fault is started
+//! as well. Source: Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020.
+
+use std::time::Duration;
+
+use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+
+use super::power_loss::discard_unsynced;
+use super::prelude::*;
+use crate::cluster::disk::Orders;
+
+timed! {
+    /// Parameters of disk faults.
+    pub struct DiskSpec {
+        /// Affected nodes, or `leader`. Empty: any.
+        #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "NodesOrLeader")]
+        pub nodes: Vec<String>,
+        /// What is wrong with the disk.
+        pub trouble: Trouble,
+        /// Whether the node loses its power at the end, while the disk is still faulty.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub power_loss: bool,
+    }
+}
+
+/// A fault of a disk that otherwise keeps working.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Trouble {
+    /// This share of writes fails with `EIO`, from 0 to 1.
+    FailingWrites(#[schemars(range(min = 0, max = 1))] f64),
+    /// This share of fsyncs fails with `EIO`, from 0 to 1.
+    FailingSyncs(#[schemars(range(min = 0, max = 1))] f64),
+    /// Writes fail with `ENOSPC`.
+    Full,
+    /// Each fsync takes this much longer.
+    SlowSyncs(
+        #[serde(with = "duration")]
+        #[schemars(with = "DurationText")]
+        Duration,
+    ),
+}
+
+impl Trouble {
+    /// Returns why the parameter is invalid.
+    fn error(self) -> Option<&'static str> {
+        match self {
+            Trouble::FailingWrites(share) | Trouble::FailingSyncs(share) => {
+                (!(share > 0.0 && share <= 1.0)).then_some("is a share, above 0 and up to 1")
+            }
+            Trouble::SlowSyncs(longer) => longer.is_zero().then_some("must be longer than nothing"),
+            Trouble::Full => None,
+        }
+    }
+}
+
+impl std::fmt::Display for Trouble {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Trouble::FailingWrites(share) => write!(f, "{}% of writes fail", share * 100.0),
+            Trouble::FailingSyncs(share) => write!(f, "{}% of syncs fail", share * 100.0),
+            Trouble::Full => f.write_str("disk full"),
+            Trouble::SlowSyncs(longer) => write!(f, "syncs take {longer:?} longer"),
+        }
+    }
+}
+
+/// A node with a faulty disk.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct BadDisk {
+    /// Name of the node.
+    pub node: String,
+    /// What is wrong with its disk.
+    pub trouble: Trouble,
+    /// Whether the node loses its power at the end, while the disk is still faulty.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub power_loss: bool,
+}
+
+impl std::fmt::Display for BadDisk {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let end = if self.power_loss { ", until a power loss" } else { "" };
+        write!(f, "{}: {}{end}", self.node, self.trouble)
+    }
+}
+
+impl DiskSpec {
+    /// Returns the parameters that this fault shares with other faults of processes.
+    fn process(&self) -> ProcessSpec {
+        ProcessSpec::at(self.pace(), self.nodes.clone(), AtOnce::One)
+    }
+}
+
+affects!(BadDisk.node);
+
+/// A faulty disk.
+pub(super) struct Disk {
+    what: BadDisk,
+    /// Failures and slow fsyncs counted before the fault began.
+    before: [u64; 2],
+}
+
+impl Fault for Disk {
+    type Options = DiskSpec;
+    type Act = BadDisk;
+
+    const ENTRY: Entry = Entry {
+        kind: "disk",
+        what: "The disk of a node fails, is full or slow while the node runs. A node that was \
+            refused a write or an fsync is killed at the end, and started on what was really \
+            synced.",
+        parameters: &[
+            NODES,
+            Parameter {
+                name: "trouble",
+                takes: "failing-writes or failing-syncs (a share, above 0 and up to 1), full, or slow-syncs (a duration)",
+                means: "EIO, ENOSPC, or a delay of each fsync",
+            },
+            Parameter {
+                name: "power-loss",
+                takes: "true or false",
+                means: "whether the node loses its power at the end, while fsyncs are still slow; absent: false",
+            },
+        ],
+        evidence: "how many operations failed, and how many were slow",
+        example: "disk: { trouble: { slow-syncs: 50ms }, every: 3s, lasting: 1s }",
+    };
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::InterceptsDisk];
+    const OFFERS: &[Offer] = &[
+        ("slow disk", 1, "trouble: { slow-syncs: 30ms }, every: 400ms, lasting: 1500ms"),
+        (
+            "slow disk and power loss",
+            3,
+            "trouble: { slow-syncs: 30ms }, power-loss: true, every: 400ms, lasting: 900ms",
+        ),
+        ("failing fsyncs", 1, "trouble: { failing-syncs: 0.5 }, every: 900ms, lasting: 400ms"),
+        ("failing writes", 1, "trouble: { failing-writes: 0.2 }, every: 900ms, lasting: 400ms"),
+        ("full disk", 1, "trouble: full, every: 900ms, lasting: 400ms"),
+    ];
+
+    fn validate(spec: &DiskSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        let trouble = [at, &["trouble".into()]].concat();
+        if let Some(why) = spec.trouble.error() {
+            return Err(Mistake::at(&trouble, why));
+        }
+        if let Trouble::SlowSyncs(longer) = spec.trouble
+            && longer > spec.lasting
+        {
+            return Err(Mistake::at(&trouble, "an fsync would take longer than the fault lasts"));
+        }
+        spec.process().validate_one(suite, at)
+    }
+
+    fn draw(spec: &DiskSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let DiskSpec { trouble, power_loss, .. } = *spec;
+        let victims = spec.process().victims(scene, rng).into_iter();
+        victims.map(|node| scene.whole(Act::Disk(BadDisk { node, trouble, power_loss }))).collect()
+    }
+
+    fn describe(act: &BadDisk) -> String {
+        act.to_string()
+    }
+
+    fn action(what: BadDisk) -> impl FaultAction {
+        Disk { what, before: [0; 2] }
+    }
+}
+
+impl Disk {
+    /// Returns how many operations have failed and how many were slow since the node's first start.
+    fn hits(&self, cx: &mut FaultContext<'_>) -> Result<[u64; 2]> {
+        let hits = cx.cluster.disk_hits(&self.what.node)?;
+        Ok([hits.failures(), hits.slow_syncs])
+    }
+}
+
+#[async_trait]
+impl FaultAction for Disk {
+    async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        self.before = self.hits(&mut cx)?;
+        cx.cluster.order_disk(cx.fault, &self.what.node, &orders(self.what.trouble))
+    }
+
+    async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
+        let node = std::slice::from_ref(&self.what.node);
+        let mut exits = None;
+        if self.what.power_loss {
+            exits = Some(cx.cluster.power_off(node).await?);
+        }
+        // The orders are withdrawn before the counts are read. Otherwise a node that was
+        // refused an operation in between would keep running.
+        cx.cluster.order_disk(cx.fault, &self.what.node, &Orders::default())?;
+        let now = self.hits(&mut cx)?;
+        let [failed, slow] = [0, 1].map(|kind| now[kind].saturating_sub(self.before[kind]));
+        cx.evidence.set_effective(failed + slow > 0);
+        cx.evidence.note("operations that failed", failed);
+        cx.evidence.note("syncs that were slow", slow);
+        if failed + slow == 0 {
+            let trouble = self.what.trouble;
+            cx.evidence.note_unchecked(&format!(
+                "a disk fault ({trouble}) affected no operation in the server's data directory"
+            ));
+        }
+        if failed > 0 && exits.is_none() {
+            exits = Some(cx.cluster.power_off(node).await?);
+        }
+        if let Some(exits) = exits {
+            let exit = exits.into_values().next().flatten();
+            let ended = exit.map_or_else(|| "it had given up".to_owned(), |it| it.to_string());
+            cx.evidence.note("switched off", ended);
+            let lost = discard_unsynced(&mut cx, &self.what.node)?;
+            cx.evidence.note("without power", lost);
+            return Healed::start_again(node, cx.cluster).await;
+        }
+        Ok(Healed::Over)
+    }
+}
+
+/// Returns the orders that cause this trouble.
+fn orders(trouble: Trouble) -> Orders {
+    let sound = Orders::default();
+    match trouble {
+        Trouble::FailingWrites(failing_writes) => Orders { failing_writes, ..sound },
+        Trouble::FailingSyncs(failing_syncs) => Orders { failing_syncs, ..sound },
+        Trouble::Full => Orders { full: 1.0, ..sound },
+        Trouble::SlowSyncs(slow_syncs) => Orders { slow_syncs, ..sound },
+    }
+}

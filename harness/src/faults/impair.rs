@@ -1,0 +1,182 @@
+//! Faults that impair links without cutting them: delay, loss, duplication, reordering, corruption,
+//! or a limited rate.
+//!
+//! The affected links are given by the shape of a partition: the links that it would cut are
+//! impaired. So one node can be hard to reach, or only one direction of a link can be bad. If two
+//! faults impair the same link, their impairments add up.
+
+use rand::RngExt;
+
+use super::prelude::*;
+use crate::cluster::Carriage;
+use crate::plan::fault::links::{Impaired, Shape, cut, have_datacentres, validate_impairment};
+use crate::plan::impairment::Impairment;
+use crate::run::fault::measure_links;
+
+timed! {
+    /// Parameters of impaired links.
+    pub struct ImpairSpec {
+        /// The affected links: those that a partition of one of these shapes would cut. The default is
+        /// all links.
+        #[serde(default = "every_link", skip_serializing_if = "is_every_link")]
+        pub links: Vec<Shape>,
+        /// A predefined impairment.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub like: Option<Preset>,
+        /// Or the impairment of each packet.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub how: Option<Impairment>,
+    }
+}
+
+/// Predefined impairments.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Preset {
+    /// A delay of 50 ± 10 ms.
+    Slow,
+    /// One packet in five is lost.
+    Flaky,
+}
+
+fn every_link() -> Vec<Shape> {
+    vec![Shape::Shatter]
+}
+
+fn is_every_link(links: &[Shape]) -> bool {
+    links == [Shape::Shatter]
+}
+
+impl ImpairSpec {
+    fn impairment(&self) -> Impairment {
+        match (self.like, self.how) {
+            (Some(Preset::Slow), _) => Impairment::slow(),
+            (Some(Preset::Flaky), _) => Impairment::flaky(),
+            (None, how) => how.unwrap_or_default(),
+        }
+    }
+}
+
+affects!(Impaired.links);
+
+/// An impairment of links.
+pub(super) struct Impair {
+    what: Impaired,
+    /// What the links had carried before the fault began.
+    before: Carriage,
+}
+
+impl Fault for Impair {
+    type Options = ImpairSpec;
+    type Act = Impaired;
+
+    const ENTRY: Entry = Entry {
+        kind: "impair",
+        what: "Packets on some links are delayed, lost, duplicated, reordered, corrupted or slow. \
+            The kernel needs no netem. All other links keep their speed. Packets are duplicated, reordered and \
+            corrupted only in network namespaces; where a machine refuses these, such a run ends with exit code 255.",
+        parameters: &[
+            Parameter {
+                name: "links",
+                takes: "list of shapes, as of a partition",
+                means: "impairs the links that such a partition would cut; absent: every link",
+            },
+            Parameter {
+                name: "like",
+                takes: "slow or flaky",
+                means: "a delay of 50 ± 10 ms, or one packet in five lost",
+            },
+            Parameter {
+                name: "how",
+                takes: "delay and jitter (durations), loss, duplicate, reorder and corrupt (shares of packets, \
+                        0 to 1), rate (bits a second)",
+                means: "or these impairments; absent ones have no effect",
+            },
+        ],
+        evidence: "packets lost, duplicated, reordered and corrupted, and their mean delay",
+        example: "impair: { links: [isolate], how: { delay: 20ms, jitter: 5ms, loss: 0.01 }, every: 2s, lasting: 2s }",
+    };
+    const TAGS: &[Tag] = &[Tag::NeedsOneMachine];
+    const OFFERS: &[Offer] = &[
+        (
+            "slow links",
+            3,
+            "links: [isolate, one-way, random, shatter], how: { delay: 20ms, jitter: 15ms }, every: 300ms, lasting: 1500ms",
+        ),
+        (
+            "late replies",
+            1,
+            "links: [isolate, one-way], how: { delay: 250ms, jitter: 100ms }, every: 500ms, lasting: 1400ms",
+        ),
+        ("lost packets", 1, "links: [isolate, random], like: flaky, every: 500ms, lasting: 1400ms"),
+    ];
+
+    fn validate(spec: &ImpairSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        let below = |name: &str| [at, &[name.into()]].concat();
+        let ImpairSpec { links, like, how, .. } = spec;
+        if suite.cluster.nodes < 2 {
+            return Err(Mistake::at(at, "one node alone has no link"));
+        }
+        if like.is_some() == how.is_some() {
+            let message = "says either what the links are like, or how they are impaired";
+            return Err(Mistake::at(at, message).help(
+                "like: slow, like: flaky, or how: { delay: 20ms, jitter: 5ms, loss: 0.01 }",
+            ));
+        }
+        if links.is_empty() {
+            return Err(Mistake::at(&below("links"), "names no shape"));
+        }
+        if let Some(number) = links.iter().position(|it| suite.cluster.nodes < it.least_nodes()) {
+            let at = [&below("links")[..], &[number.into()]].concat();
+            return Err(Mistake::at(&at, "has no links among fewer than three nodes"));
+        }
+        have_datacentres(links, suite, &below("links"))?;
+        if let Some(how) = how {
+            validate_impairment(how, &below("how"))?;
+        }
+        // A packet that is still under way when the fault ends does not count as delayed, so the
+        // fault must last longer than the delay.
+        let Impairment { delay, jitter, .. } = spec.impairment();
+        if (delay + jitter) * 2 > spec.lasting {
+            let message = "packets would be under way for more than half of the time it lasts";
+            return Err(Mistake::at(&below("lasting"), message));
+        }
+        Ok(())
+    }
+
+    fn draw(spec: &ImpairSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let shape = spec.links[rng.random_range(0..spec.links.len())];
+        let links = cut(shape, scene, rng);
+        vec![scene.whole(Act::Impair(Impaired { links, how: spec.impairment() }))]
+    }
+
+    /// The links stay random.
+    fn aim(_: &ImpairSpec, _: &mut serde_json::Value, _: impl FnOnce() -> Vec<String>) {}
+
+    fn impairment(act: &Impaired) -> Option<&Impairment> {
+        Some(&act.how)
+    }
+
+    fn describe(act: &Impaired) -> String {
+        format!("{}: {}", act.links.links(), act.how)
+    }
+
+    fn action(what: Impaired) -> impl FaultAction {
+        Impair { what, before: Carriage::new() }
+    }
+}
+
+#[async_trait]
+impl FaultAction for Impair {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        self.before = cx.cluster.carried();
+        cx.cluster.impair(cx.fault, &self.what)
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        let after = cx.cluster.carried();
+        cx.cluster.repair(cx.fault)?;
+        measure_links(&self.what, &self.before, &after, cx.evidence);
+        Ok(Healed::Over)
+    }
+}

@@ -1,0 +1,88 @@
+//! Kills nodes, and starts them again on their data.
+//!
+//! All signals are sent before waiting for any node to end. If the nodes died one after another,
+//! the remaining ones could react.
+
+use serde_json::{Value, json};
+
+use super::prelude::*;
+
+pub(super) struct Kill {
+    nodes: Vec<String>,
+    /// The nodes that this fault killed, and must start again. Nodes that another fault ended are
+    /// started by that fault.
+    killed: Vec<String>,
+}
+
+impl Fault for Kill {
+    type Options = ProcessSpec;
+    type Act = Vec<String>;
+
+    const ENTRY: Entry = Entry {
+        kind: "kill",
+        what: "Nodes are killed (SIGKILL), and started again on their data. Writes without an \
+            fsync survive, because the page cache outlives the process.",
+        parameters: &[NODES, AT_ONCE],
+        evidence: "the wait status of each process",
+        example: "kill: { at-once: all, every: 3s, lasting: 500ms }",
+    };
+    const TAGS: &[Tag] = &[Tag::HoldsNodes];
+    const OFFERS: &[Offer] = &[
+        ("kill one", 4, "every: 800ms, lasting: 500ms"),
+        ("kill one node again and again", 2, "nodes: [n1], every: 600ms, lasting: 100ms"),
+        ("kill most", 1, "at-once: majority, every: 900ms, lasting: 1s"),
+        ("kill all", 2, "at-once: all, every: 1200ms, lasting: 100ms"),
+    ];
+
+    fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        spec.validate(suite, at)
+    }
+
+    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        spec.draw_group(scene, rng, Act::Kill)
+    }
+
+    fn is_outage(spec: &ProcessSpec) -> bool {
+        spec.at_once != AtOnce::All
+    }
+
+    /// Kills the first node, or a majority that includes it.
+    fn aim(spec: &ProcessSpec, keys: &mut Value, nodes: impl FnOnce() -> Vec<String>) {
+        match spec.at_once {
+            AtOnce::One => keys["nodes"] = json!(nodes()[..1]),
+            AtOnce::Majority => {
+                let nodes = nodes();
+                keys["nodes"] = json!(nodes[..=nodes.len() / 2]);
+                keys["at-once"] = json!(AtOnce::All);
+            }
+            AtOnce::Minority | AtOnce::All => {}
+        }
+    }
+
+    fn action(nodes: Vec<String>) -> impl FaultAction {
+        Kill { nodes, killed: Vec::new() }
+    }
+}
+
+#[async_trait]
+impl FaultAction for Kill {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        let exits = cx.cluster.kill(&self.nodes).await?;
+        let killed = exits.iter().filter(|(_, exit)| exit.is_some());
+        self.killed = killed.map(|(node, _)| node.clone()).collect();
+        cx.evidence.set_effective(!self.killed.is_empty());
+        let describe = |exit: Option<_>| exit.map_or(NOT_RUNNING.to_owned(), |it| format!("{it}"));
+        let outcome = exits.into_iter().map(|(node, exit)| (node, describe(exit))).collect();
+        cx.evidence.note_each("exit", &outcome);
+        Ok(())
+    }
+
+    /// Kills the nodes now, if another fault still held them when this one began.
+    async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        if self.killed.is_empty() { self.inject(cx).await } else { Ok(()) }
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        Healed::start_again(&self.killed, cx.cluster).await
+    }
+}

@@ -1,0 +1,44 @@
+//! Decommissions a member of the running cluster.
+
+use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
+use super::prelude::*;
+
+pub(super) struct Leave;
+
+impl Fault for Leave {
+    type Options = MemberSpec;
+    type Act = Vec<String>;
+
+    const ENTRY: Entry = Entry {
+        kind: "leave",
+        what: "A member hands over its keys, leaves the working cluster, and ends by itself. Then \
+            it is a spare node, which can join again. No member leaves that a keyspace needs for \
+            its `n` replicas.",
+        parameters: &[CANDIDATES],
+        evidence: CHANGED,
+        example: "leave: { nodes: [n1, n2], at: 2s, lasting: 10s }",
+    };
+    const REQUIRES: &[Capability] = &[Capability::Membership];
+    const TAGS: &[Tag] = &[Tag::ChangesMembers];
+    const OFFERS: &[Offer] = &[("leave", 12, "at: 500ms, lasting: 6s")];
+
+    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        membership::validate_nodes(&spec.nodes, suite, at)
+    }
+
+    fn draw(spec: &MemberSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        membership::draw_change(&spec.nodes, scene, rng, |nodes, _| Act::Leave(nodes))
+    }
+
+    fn choose(act: &Vec<String>, now: &Membership) -> Result<Vec<String>, String> {
+        Ok(vec![now.dispensable(act).ok_or("no member can leave now")?.clone()])
+    }
+
+    fn describe(act: &Vec<String>) -> String {
+        act.join(" or ")
+    }
+
+    fn action(act: Vec<String>) -> impl FaultAction {
+        MembershipChange::new(Change::Leave { node: act[0].clone() })
+    }
+}

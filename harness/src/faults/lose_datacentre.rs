@@ -1,0 +1,412 @@
+//! Faults that lose a whole data centre for good, and rebuild it with empty disks.
+//!
+//! The members that are left take the lost ones out. They must be more than half of all, so of two
+//! data centres only the smaller one can be lost. No store could keep a write
+//! whose copies were all in the lost one. Therefore such a data centre is never lost: with
+//! `w: LOCAL_QUORUM`, that is one where clients write.
+//!
+//! All its nodes are killed at once, and their data is deleted. Then the harness does what an operator
+//! does: it has the others take out one lost member after the other, and starts the same nodes again
+//! with empty directories, one after the other, so that they join.
+//!
+//! ```text
+//! Surveying ──► Removing ──► Joining (n5) ──► Joining (n6) ──► Over
+//! ```
+//!
+//! As with every change of members, what was begun is not undone at the planned end of the fault, which
+//! then lasts until the data centre is complete again.
+
+use std::collections::VecDeque;
+use std::fmt;
+
+use checker::FaultWindow;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep};
+
+use super::membership::{
+    Change, DECISION, MembershipChange, POLL_INTERVAL, UNANSWERED, before, meets_change,
+};
+use super::prelude::*;
+use crate::cluster::members;
+use crate::cluster::members::{Addresses, ClusterMap, Survey};
+use crate::plan::configuration::Configuration;
+use crate::plan::fault::members::keeps_majority;
+use crate::plan::suite::{Load, known_datacentre};
+
+timed! {
+    /// Parameters of lost data centres.
+    pub struct DatacentreSpec {
+        /// The data centres of which one is lost. Empty: any without which no write is lost.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub datacentres: Vec<String>,
+    }
+}
+
+/// A data centre that is lost.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct LostDatacentre {
+    /// Its name.
+    pub datacentre: String,
+    /// All its nodes.
+    pub nodes: Vec<String>,
+}
+
+impl fmt::Display for LostDatacentre {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.datacentre, self.nodes.join(" "))
+    }
+}
+
+impl DatacentreSpec {
+    /// Returns the data centres that can be lost, in ascending order.
+    fn candidates(&self, suite: &Suite) -> Vec<String> {
+        let all = suite.cluster.datacentres.keys();
+        let named =
+            |name: &&String| self.datacentres.is_empty() || self.datacentres.contains(*name);
+        all.filter(named).filter(|name| obstacle(suite, name).is_none()).cloned().collect()
+    }
+}
+
+/// Returns why a data centre cannot be lost: too few members would be left to take the others out, or
+/// some writes would be gone.
+fn obstacle(suite: &Suite, datacentre: &str) -> Option<String> {
+    let nodes = &suite.cluster.datacentres[datacentre];
+    if let Err(why) = keeps_majority(suite.member_names().iter(), nodes) {
+        return Some(format!("without `{datacentre}`, {why}"));
+    }
+    let configuration = Configuration::initial(suite);
+    let loses = |load: &&Load| {
+        let keyspace = load.workload.keyspace();
+        let is_local = suite.cluster.keyspaces.get(keyspace).is_some_and(|it| it.w.is_local());
+        let is_written_there = suite.nodes_of(&load.placement).iter().any(|it| nodes.contains(it));
+        configuration.may_hold_all_copies(keyspace, nodes) && (!is_local || is_written_there)
+    };
+    let lost = suite.workloads.iter().find(loses)?.workload.keyspace();
+    Some(format!(
+        "all copies of a write to keyspace `{lost}` may be in `{datacentre}`: write with w: QUORUM, or \
+         with clients elsewhere"
+    ))
+}
+
+affects!(LostDatacentre.nodes);
+
+pub(super) struct LoseDatacentre {
+    what: LostDatacentre,
+    stage: Stage,
+    /// What the removal waits for.
+    waits_for: watch::Sender<String>,
+    /// The nodes that have yet to join again.
+    lost: VecDeque<String>,
+    begun: Instant,
+}
+
+impl Fault for LoseDatacentre {
+    type Options = DatacentreSpec;
+    type Act = LostDatacentre;
+
+    const ENTRY: Entry = Entry {
+        kind: "lose-datacentre",
+        what: "All nodes of a data centre are killed and lose their data for good. The other members \
+            take them out, one after the other. Then the same nodes join again with empty directories. \
+            More than half of all members must be left, and a copy of each write.",
+        parameters: &[Parameter {
+            name: "datacentres",
+            takes: "list of data centres of `cluster`",
+            means: "loses only one of these; absent: any without which no write is lost",
+        }],
+        evidence: "wait status of each process, epoch of the cluster's map before, without and with the \
+            data centre, time until it was taken out, and until it was rebuilt",
+        example: "lose-datacentre: { datacentres: [east], at: 2s, lasting: 15s }",
+    };
+    const REQUIRES: &[Capability] = &[Capability::Membership, Capability::Keyspaces];
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::ChangesMembers, Tag::ChangesPlacement];
+
+    fn validate(spec: &DatacentreSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        for (index, name) in spec.datacentres.iter().enumerate() {
+            let at = [at, &["datacentres".into(), index.into()]].concat();
+            known_datacentre(suite, name, &at)?;
+            if let Some(why) = obstacle(suite, name) {
+                return Err(Mistake::at(&at, why));
+            }
+        }
+        if spec.candidates(suite).is_empty() {
+            let centres = &suite.cluster.datacentres;
+            let why = centres.keys().next().and_then(|name| obstacle(suite, name));
+            let why = why.unwrap_or_else(|| "the cluster has no data centres".to_owned());
+            return Err(Mistake::at(at, why)
+                .help("for example: datacentres: { east: [n1], west: [n2], north: [n3] }"));
+        }
+        Ok(())
+    }
+
+    fn draw(spec: &DatacentreSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        if meets_change(scene) {
+            return Vec::new();
+        }
+        let is_held = |node: &String| {
+            scene.planned.iter().any(|other| other.may_hold(node) && scene.meets(other))
+        };
+        let lost = shuffled(&spec.candidates(scene.suite), rng).into_iter().map(|datacentre| {
+            let nodes = scene.suite.cluster.datacentres[&datacentre].clone();
+            LostDatacentre { datacentre, nodes }
+        });
+        let free = lost.filter(|lost| !lost.nodes.iter().any(is_held));
+        free.take(1).map(|lost| scene.whole(Act::LoseDatacentre(lost))).collect()
+    }
+
+    fn choose(act: &LostDatacentre, now: &Membership) -> Result<LostDatacentre, String> {
+        keeps_majority(now.weights.keys(), &act.nodes).map(|()| act.clone())
+    }
+
+    fn describe(act: &LostDatacentre) -> String {
+        act.to_string()
+    }
+
+    fn action(what: LostDatacentre) -> impl FaultAction {
+        let (waits_for, lost) = (watch::Sender::new(UNANSWERED.to_owned()), VecDeque::new());
+        LoseDatacentre { what, stage: Stage::Over, waits_for, lost, begun: Instant::now() }
+    }
+}
+
+/// How far the fault has got.
+enum Stage {
+    /// The members are asked for their map before the loss.
+    Surveying(JoinHandle<Result<Survey, String>>),
+    /// The other members take the lost ones out.
+    Removing(JoinHandle<ClusterMap>),
+    /// One node joins with an empty directory. Its evidence is its own.
+    Joining(Box<MembershipChange>, Evidence),
+    Over,
+}
+
+impl Drop for LoseDatacentre {
+    fn drop(&mut self) {
+        match &self.stage {
+            Stage::Surveying(task) => task.abort(),
+            Stage::Removing(task) => task.abort(),
+            Stage::Joining(..) | Stage::Over => {}
+        }
+    }
+}
+
+impl LoseDatacentre {
+    /// Kills all nodes of the data centre at once, deletes their data, and has them taken out.
+    async fn lose(&mut self, before: &Survey, cx: &mut FaultContext<'_>) -> Result<()> {
+        self.begun = Instant::now();
+        let exits = cx.cluster.lose_all(&self.what.nodes).await?;
+        if exits.is_empty() {
+            cx.evidence.note("not applied", "none of its nodes was running");
+            self.stage = Stage::Over;
+            return Ok(());
+        }
+        cx.evidence.note("epoch before", before.map.epoch);
+        let outcome = exits.iter().map(|(node, exit)| (node.clone(), exit.to_string())).collect();
+        cx.evidence.note_each("exit", &outcome);
+        self.lost = exits.into_keys().collect();
+        let (lost, waits_for) = (self.lost.clone().into(), self.waits_for.clone());
+        self.stage = Stage::Removing(tokio::spawn(remove(cx.cluster.addresses(), lost, waits_for)));
+        Ok(())
+    }
+
+    /// Lets the next lost node join, or ends the fault if there is none.
+    async fn rebuild(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
+        let Some(node) = self.lost.pop_front() else {
+            cx.evidence.note("ms until it was rebuilt", millis(self.begun.elapsed()));
+            self.stage = Stage::Over;
+            return Ok(());
+        };
+        let mut join = Box::new(MembershipChange::new(Change::Join { node, replaces: None }));
+        let mut evidence = Evidence::default();
+        let (fault, cluster) = (cx.fault, &mut *cx.cluster);
+        join.inject(FaultContext { fault, cluster, evidence: &mut evidence }).await?;
+        self.stage = Stage::Joining(join, evidence);
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl FaultAction for LoseDatacentre {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        self.stage = Stage::Surveying(tokio::spawn(before(cx.cluster.addresses())));
+        Ok(())
+    }
+
+    async fn poll(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        match &mut self.stage {
+            Stage::Surveying(task) if task.is_finished() => match task.await? {
+                Ok(before) => self.lose(&before, &mut cx).await?,
+                Err(why) => {
+                    self.waits_for.send_replace(why);
+                    self.stage = Stage::Surveying(tokio::spawn(before(cx.cluster.addresses())));
+                }
+            },
+            Stage::Removing(task) if task.is_finished() => {
+                let after = task.await?;
+                cx.evidence.set_effective(true);
+                cx.evidence.note("ms until it was taken out", millis(self.begun.elapsed()));
+                cx.evidence.note("epoch without it", after.epoch);
+                cx.cluster.record_members(&after)?;
+                self.rebuild(&mut cx).await?;
+            }
+            Stage::Joining(join, evidence) => {
+                let (fault, cluster) = (cx.fault, &mut *cx.cluster);
+                join.poll(FaultContext { fault, cluster, evidence }).await?;
+                if join.is_over() {
+                    for name in ["epoch after", "bytes exchanged"] {
+                        if let Some(value) = evidence.notes().get(name) {
+                            cx.evidence.note(name, value);
+                        }
+                    }
+                    self.rebuild(&mut cx).await?;
+                }
+            }
+            Stage::Surveying(_) | Stage::Removing(_) | Stage::Over => {}
+        }
+        Ok(())
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        if let Stage::Surveying(task) = &self.stage {
+            task.abort();
+            self.stage = Stage::Over;
+            cx.evidence.note("not applied", &*self.waits_for.borrow());
+        }
+        Ok(if self.is_over() { Healed::Over } else { Healed::Continues })
+    }
+
+    fn is_over(&self) -> bool {
+        matches!(self.stage, Stage::Over)
+    }
+
+    /// Records what the data centre waits for that was not rebuilt in time.
+    async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        match &mut self.stage {
+            Stage::Joining(join, evidence) => {
+                let (fault, cluster) = (cx.fault, &mut *cx.cluster);
+                join.measure(FaultContext { fault, cluster, evidence }).await?;
+                let waits_for = evidence.notes().get(FaultWindow::NOT_COMPLETE).cloned();
+                cx.evidence.note(FaultWindow::NOT_COMPLETE, waits_for);
+            }
+            Stage::Removing(_) => {
+                cx.evidence.note(FaultWindow::NOT_COMPLETE, &*self.waits_for.borrow());
+            }
+            Stage::Surveying(_) | Stage::Over => {}
+        }
+        Ok(())
+    }
+}
+
+/// Has the members declare those `lost` dead, and waits until none of them is a member. Returns the
+/// map that all members use then.
+async fn remove(
+    nodes: Addresses,
+    lost: Vec<String>,
+    waits_for: watch::Sender<String>,
+) -> ClusterMap {
+    // Each request goes to another member, because one that is paused or cut off decides nothing.
+    let mut alive = nodes.iter().filter(|(name, _)| !lost.contains(name)).cycle();
+    loop {
+        let why = match members::survey(&nodes).await {
+            Err(why) => format!("{why:#}"),
+            Ok(survey) => match next_to_remove(&survey, &lost) {
+                Some(member) if !members::is_down(&nodes, member).await => {
+                    format!("the members do not believe {member} to be down")
+                }
+                Some(member) => {
+                    let request = ["REMOVE", member, "ACCEPT-LOSS"];
+                    let next = alive
+                        .by_ref()
+                        .take(nodes.len())
+                        .find(|(name, _)| survey.map.has_member(name));
+                    let (_, &at) = next.expect("more than half of the members are left");
+                    match members::change(at, &request, DECISION).await {
+                        Ok(()) => format!("{member} has just been declared dead"),
+                        Err(why) => why.to_string(),
+                    }
+                }
+                None => match members::settled(&nodes).await {
+                    Ok(map) if !lost.iter().any(|node| map.has_member(node)) => {
+                        return map;
+                    }
+                    Ok(_) => "the lost members have yet to be taken out".to_owned(),
+                    Err(why) => why,
+                },
+            },
+        };
+        waits_for.send_replace(why);
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Returns the first of the `lost` members that was not declared dead yet.
+fn next_to_remove<'l>(survey: &Survey, lost: &'l [String]) -> Option<&'l String> {
+    let is_left = |node: &&String| {
+        survey.map.has_member(node)
+            && !survey.map.dead.iter().any(|dead| dead.as_str() == node.as_str())
+    };
+    lost.iter().find(is_left)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::plan::Plan;
+
+    /// Returns a suite with three data centres in which n1 to n6 are, and with this `w` and placement of
+    /// clients.
+    fn suite(w: &str, placement: &str, fault: &str) -> Result<Suite, String> {
+        let text = format!(
+            "suite: lost\n\
+             cluster:\n  nodes: 6\n  \
+               datacentres: {{ east: [n1, n2], west: [n3, n4], north: [n5, n6] }}\n  \
+               keyspaces: {{ a: {{ policy: register, n: 2, r: QUORUM, w: {w} }} }}\n\
+             workloads:\n  - {{ workload: {{ register: {{ keyspace: a }} }}, clients: 2, placement: {placement} }}\n\
+             phases: {{ warm-up: 0s, faults: 20s, recovery: 0s, quiesce: 1s }}\n\
+             faults:\n  - lose-datacentre: {{ {fault} at: 1s, lasting: 10s }}\n"
+        );
+        Suite::parse("lost.yaml", &text).map_err(|error| error.to_string())
+    }
+
+    fn lost(suite: &Suite) -> BTreeSet<String> {
+        let faults = (0..30).flat_map(|seed| Plan::resolve(suite.clone(), seed).faults);
+        faults.map(|fault| fault.act.to_string()).collect()
+    }
+
+    #[test]
+    fn any_data_centre_is_lost_without_which_no_write_is() {
+        let all = suite("QUORUM", "any", "").expect("valid");
+        let [east, north, west] = ["east: n1 n2", "north: n5 n6", "west: n3 n4"].map(str::to_owned);
+        assert_eq!(lost(&all), BTreeSet::from([east.clone(), north.clone(), west]));
+        let local = suite("LOCAL_QUORUM", "{ datacentre: west }", "").expect("valid");
+        assert_eq!(lost(&local), BTreeSet::from([east, north]));
+    }
+
+    #[test]
+    fn a_data_centre_that_holds_all_copies_of_a_write_is_not_lost() {
+        let refusal = |w, placement, fault| suite(w, placement, fault).expect_err("a mistake");
+        let expected = "lose-datacentre.datacentres[0]: all copies of a write to keyspace `a` may be in `west`";
+        let west = "datacentres: [west],";
+        let refused = refusal("LOCAL_QUORUM", "{ datacentre: west }", west);
+        assert!(refused.contains(expected), "{refused}");
+        assert!(refusal("2", "{ datacentre: east }", west).contains(expected));
+        assert!(refusal("LOCAL_QUORUM", "any", "").contains("may be in `east`"));
+        let refused = refusal("QUORUM", "any", "datacentres: [south],");
+        assert!(refused.contains("there is no data centre `south`"), "{refused}");
+    }
+
+    #[test]
+    fn half_of_the_members_cannot_take_out_the_others() {
+        let text = serde_yaml::to_string(&suite("QUORUM", "any", "").expect("valid"));
+        let text = text.expect("plain data").replace("    north:\n    - n5\n    - n6\n", "");
+        let two = text.replace("nodes: 6", "nodes: 4");
+        let refused = Suite::parse("two.yaml", &two).expect_err("a mistake").to_string();
+        assert!(
+            refused.contains("2 of 4 members would be left, which is not more than half"),
+            "{refused}"
+        );
+    }
+}

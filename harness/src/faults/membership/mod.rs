@@ -1,0 +1,323 @@
+//! Changes the members of a working cluster: a node joins, leaves, is removed or replaced, or gets another
+//! weight.
+//!
+//! The harness does what an operator does: it starts a spare node, or sends `KV.CHANGE`. The members
+//! then carry out the change by themselves, while other faults hit them. Background tasks ask them, so
+//! that no other fault is late because a node does not answer.
+//!
+//! ```text
+//! Surveying ──► Changing ──► Over          join, reweigh
+//!     │               └──► Ending ──► Over leave, remove: the member must end by itself
+//!     └──► AwaitingDown ──► Changing ──► … remove, replace: the member must be believed down first
+//! ```
+//!
+//! A member that is removed works all the time, but is cut off from the others. Once these have gone
+//! on without it, it is connected again, at first to one of them only. If that one accepted its writes,
+//! they would miss most of their replicas.
+//!
+//! A change that was begun is not undone at the planned end of the fault. The fault then lasts until
+//! the change is complete.
+
+mod change;
+mod planning;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use checker::FaultWindow;
+use serde_json::json;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep};
+
+use self::change::Follower;
+pub(super) use self::change::{Change, DECISION, POLL_INTERVAL};
+pub use self::planning::MemberSpec;
+pub(super) use self::planning::{
+    CANDIDATES, CHANGED, draw_change, meets_change, require_spare, require_two_copies,
+    validate_nodes,
+};
+use super::prelude::*;
+use crate::cluster::members;
+use crate::cluster::members::{Addresses, Role, Survey};
+use crate::plan::grudge::Grudge;
+
+/// What a change waits for at first.
+pub(super) const UNANSWERED: &str = "the members have yet to answer";
+
+/// How far a change has got.
+enum Stage {
+    /// The members are asked for their map before the change.
+    Surveying(JoinHandle<Result<Survey, String>>),
+    /// The members have yet to notice that a member is lost.
+    AwaitingDown(JoinHandle<()>),
+    Changing(JoinHandle<Result<Survey, String>>),
+    /// The change is complete, but the member that left still runs.
+    Ending(Box<Survey>),
+    Over,
+}
+
+pub(super) struct MembershipChange {
+    change: Change,
+    stage: Stage,
+    /// Whether the planned end of the fault has come.
+    is_ending: Arc<AtomicBool>,
+    /// Whether the members use a map with the change. Then it has an effect, even if it is not
+    /// complete.
+    has_begun: Arc<AtomicBool>,
+    /// What the change waits for.
+    waits_for: watch::Sender<String>,
+    begun: Option<Instant>,
+    before: Option<Survey>,
+    /// How often the members refused to let the node join.
+    refusals: u64,
+    /// The error with which the node ended the last time it was refused.
+    last_refusal: Option<String>,
+}
+
+impl Stage {
+    /// Ends the task that runs in the background.
+    fn abort(&self) {
+        match self {
+            Stage::Surveying(task) | Stage::Changing(task) => task.abort(),
+            Stage::AwaitingDown(task) => task.abort(),
+            Stage::Ending(_) | Stage::Over => {}
+        }
+    }
+}
+
+impl Drop for MembershipChange {
+    fn drop(&mut self) {
+        self.stage.abort();
+    }
+}
+
+impl MembershipChange {
+    pub(super) fn new(change: Change) -> MembershipChange {
+        MembershipChange {
+            change,
+            stage: Stage::Over,
+            is_ending: Arc::default(),
+            has_begun: Arc::default(),
+            waits_for: watch::Sender::new(UNANSWERED.to_owned()),
+            begun: None,
+            before: None,
+            refusals: 0,
+            last_refusal: None,
+        }
+    }
+
+    fn survey(&mut self, cx: &FaultContext<'_>) {
+        self.stage = Stage::Surveying(tokio::spawn(before(cx.cluster.addresses())));
+    }
+
+    /// Begins the change, now that the state before it is known.
+    async fn begin(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
+        self.begun = Some(Instant::now());
+        match self.change.clone() {
+            Change::Join { replaces: Some(lost), .. } => return self.lose(lost, cx).await,
+            Change::Join { node, replaces: None } => cx.cluster.admit(&node, None).await?,
+            Change::Leave { node } => cx.cluster.let_leave(&node)?,
+            Change::Remove { node } => {
+                cx.cluster.let_leave(&node)?;
+                let all: Vec<String> = cx.cluster.addresses().into_keys().collect();
+                cx.cluster.cut(cx.fault, &Grudge::isolate(&node, &all))?;
+                self.await_down(node, cx);
+                return Ok(());
+            }
+            Change::Reweigh { .. } => {}
+        }
+        self.follow(cx);
+        Ok(())
+    }
+
+    async fn lose(&mut self, member: String, cx: &mut FaultContext<'_>) -> Result<()> {
+        let Some(exit) = cx.cluster.lose(&member).await? else {
+            cx.evidence.note("not applied", format!("{member} was not running"));
+            self.stage = Stage::Over;
+            return Ok(());
+        };
+        cx.evidence.note("exit", exit.to_string());
+        self.await_down(member, cx);
+        Ok(())
+    }
+
+    /// Waits in the background until the others believe `member` to be down. Before that, they refuse
+    /// to go on without it.
+    fn await_down(&mut self, member: String, cx: &FaultContext<'_>) {
+        self.waits_for.send_replace(format!("the members do not believe {member} to be down"));
+        let nodes = cx.cluster.addresses();
+        self.stage = Stage::AwaitingDown(tokio::spawn(async move {
+            while !members::is_down(&nodes, &member).await {
+                sleep(POLL_INTERVAL).await;
+            }
+        }));
+    }
+
+    /// Ends a change that did not begin.
+    fn give_up(&mut self, cx: &mut FaultContext<'_>, why: &str) -> Result<()> {
+        std::mem::replace(&mut self.stage, Stage::Over).abort();
+        cx.evidence.note("not applied", why);
+        cx.cluster.mend(cx.fault)?;
+        match &self.change {
+            Change::Leave { node } | Change::Remove { node } => cx.cluster.let_stay(node),
+            Change::Join { .. } | Change::Reweigh { .. } => Ok(()),
+        }
+    }
+
+    fn follow(&mut self, cx: &FaultContext<'_>) {
+        let follower = Follower {
+            nodes: cx.cluster.addresses(),
+            change: self.change.clone(),
+            is_ending: self.is_ending.clone(),
+            has_begun: self.has_begun.clone(),
+            waits_for: self.waits_for.clone(),
+        };
+        self.stage = Stage::Changing(tokio::spawn(follower.run()));
+    }
+
+    /// Starts the joining node again if the members refused it, as its supervisor would.
+    async fn ask_to_join_again(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
+        let Change::Join { node, .. } = &self.change else { return Ok(()) };
+        if let Role::Joining(Some(refusal)) = cx.cluster.role(node)? {
+            self.refusals += 1;
+            self.last_refusal = refusal.rsplit("error: ").next().map(str::to_owned);
+            cx.evidence.note("refusals", self.refusals);
+            cx.evidence.note("last refusal", refusal);
+            cx.cluster.join_again(node).await?;
+        }
+        Ok(())
+    }
+
+    /// Connects a member that was removed to the first of the others, so that it learns that it is no
+    /// member any more.
+    fn reconnect(&self, cx: &mut FaultContext<'_>, after: &Survey) -> Result<()> {
+        let Change::Remove { node } = &self.change else { return Ok(()) };
+        let others = after.map.members.iter().skip(1).map(|member| member.node.clone());
+        cx.cluster.cut(cx.fault, &Grudge::isolate(node, &others.collect::<Vec<_>>()))
+    }
+
+    /// Records the end of a change. If a member was taken out, waits until its process has ended.
+    fn complete(&mut self, cx: &mut FaultContext<'_>, after: Box<Survey>) -> Result<()> {
+        if let Change::Leave { node } | Change::Remove { node } = &self.change {
+            let Role::Spare(Some(exit)) = cx.cluster.role(node)? else {
+                self.waits_for.send_replace(format!("{node} is no member, but still runs"));
+                self.stage = Stage::Ending(after);
+                return Ok(());
+            };
+            cx.evidence.note("exit", exit.to_string());
+            cx.cluster.mend(cx.fault)?;
+        }
+        let took = self.begun.map(|begun| begun.elapsed()).unwrap_or_default();
+        cx.evidence.note("ms until it was complete", millis(took));
+        if let Some(before) = &self.before {
+            compare(before, &after, cx.evidence);
+        }
+        cx.cluster.record_members(&after.map)
+    }
+}
+
+#[async_trait]
+impl FaultAction for MembershipChange {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        self.survey(&cx);
+        Ok(())
+    }
+
+    async fn poll(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        cx.evidence.set_effective(self.has_begun.load(Ordering::Relaxed));
+        match &mut self.stage {
+            Stage::Surveying(task) if task.is_finished() => match task.await? {
+                Ok(before) => {
+                    self.before = Some(before);
+                    self.begin(&mut cx).await?;
+                }
+                Err(why) => {
+                    self.waits_for.send_replace(why);
+                    self.survey(&cx);
+                }
+            },
+            Stage::AwaitingDown(task) if task.is_finished() => {
+                if let Change::Join { node, replaces } = &self.change {
+                    cx.cluster.admit(node, replaces.as_deref()).await?;
+                }
+                self.follow(&cx);
+            }
+            Stage::Changing(task) if task.is_finished() => {
+                let followed = task.await?;
+                self.stage = Stage::Over;
+                match followed {
+                    Ok(after) => {
+                        self.reconnect(&mut cx, &after)?;
+                        self.complete(&mut cx, Box::new(after))?;
+                    }
+                    Err(why) => self.give_up(&mut cx, &why)?,
+                }
+            }
+            Stage::Changing(_) => self.ask_to_join_again(&mut cx).await?,
+            Stage::Ending(_) => {
+                if let Stage::Ending(after) = std::mem::replace(&mut self.stage, Stage::Over) {
+                    self.complete(&mut cx, after)?;
+                }
+            }
+            Stage::Surveying(_) | Stage::AwaitingDown(_) | Stage::Over => {}
+        }
+        Ok(())
+    }
+
+    async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
+        self.is_ending.store(true, Ordering::Relaxed);
+        let has_nothing_begun = match &self.stage {
+            Stage::Surveying(_) => true,
+            Stage::AwaitingDown(_) => matches!(self.change, Change::Remove { .. }),
+            Stage::Changing(_) | Stage::Ending(_) | Stage::Over => false,
+        };
+        if has_nothing_begun {
+            let why = self.waits_for.borrow().clone();
+            self.give_up(&mut cx, &why)?;
+        }
+        Ok(if self.is_over() { Healed::Over } else { Healed::Continues })
+    }
+
+    fn is_over(&self) -> bool {
+        matches!(self.stage, Stage::Over)
+    }
+
+    /// Records what a change waits for that was not complete in time.
+    async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        if !self.is_over() {
+            let refusal =
+                self.last_refusal.as_ref().filter(|_| !self.has_begun.load(Ordering::Relaxed));
+            cx.evidence
+                .note(FaultWindow::NOT_COMPLETE, refusal.unwrap_or(&self.waits_for.borrow()));
+        }
+        cx.cluster.mend(cx.fault)
+    }
+}
+
+/// Records what a change has changed.
+fn compare(before: &Survey, after: &Survey, evidence: &mut Evidence) {
+    let percent = |survey: &Survey| {
+        let shares = survey.shares.iter();
+        shares.map(|(node, share)| (node.clone(), json!((share * 100.0).round() as u64))).collect()
+    };
+    evidence.note_each("share before, %", &percent(before));
+    evidence.note_each("share after, %", &percent(after));
+    evidence.note("epoch before", before.map.epoch);
+    evidence.note("epoch after", after.map.epoch);
+    let received = after.received_bytes.iter().map(|(node, &now)| {
+        // The count of a node that was restarted began anew.
+        let then = before.received_bytes.get(node).copied().unwrap_or(0);
+        if now < then { now } else { now - then }
+    });
+    evidence.note("bytes exchanged", received.sum::<u64>());
+}
+
+/// Returns the state of the cluster before a change, or why none can begin.
+pub(super) async fn before(nodes: Addresses) -> Result<Survey, String> {
+    let survey = members::survey(&nodes).await.map_err(|error| format!("{error:#}"))?;
+    match &survey.map.change {
+        Some(change) => Err(format!("another change is under way (phase `{}`)", change.phase)),
+        None => Ok(survey),
+    }
+}

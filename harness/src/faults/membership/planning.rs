@@ -1,0 +1,68 @@
+//! The options, validation and planning that membership changes share.
+
+use crate::faults::prelude::*;
+use crate::plan::configuration::Configuration;
+use crate::plan::suite::{different_nodes, steps};
+
+pub(crate) const CANDIDATES: Parameter = Parameter {
+    name: "nodes",
+    takes: "list of nodes",
+    means: "changes only one of these; absent: any. One is chosen for which it is possible when the \
+        fault begins",
+};
+pub(crate) const CHANGED: &str = "epoch of the cluster's map and share of each member before and after, bytes \
+    exchanged to compare and repair copies, and time until the change was complete";
+
+timed! {
+    /// Parameters of nodes that join, leave, or are removed or replaced.
+    pub struct MemberSpec {
+        /// The nodes that may do so. Empty: any.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeName>")]
+        pub nodes: Vec<String>,
+    }
+}
+
+pub(crate) fn validate_nodes(nodes: &[String], suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    different_nodes(suite, nodes, &[at, &["nodes".into()]].concat())
+}
+
+pub(crate) fn require_spare(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    if suite.cluster.spares == 0 {
+        let message = "needs a node that is no member at first";
+        return Err(Mistake::at(at, message).help("add to the cluster: spares: 1"));
+    }
+    Ok(())
+}
+
+/// Refuses a keyspace in which one member may hold all copies of an acknowledged write.
+pub(crate) fn require_two_copies(suite: &Suite) -> Result<(), Mistake> {
+    let (configuration, members) = (Configuration::initial(suite), suite.member_names());
+    let keeps_one = |keyspace: &&String| {
+        members.chunks(1).any(|node| configuration.may_hold_all_copies(keyspace, node))
+    };
+    let Some(name) = suite.cluster.keyspaces.keys().find(keeps_one) else { return Ok(()) };
+    let message = "a lost disk may have the only copy of a write while w is 1";
+    Err(Mistake::at(steps!["cluster", "keyspaces", name.as_str(), "w"], message))
+}
+
+/// Returns whether another change of members is planned for the same time. Members carry out one at a
+/// time.
+pub(crate) fn meets_change(scene: &Scene<'_>) -> bool {
+    scene.planned.iter().any(|other| other.act.changes_members() && scene.meets(other))
+}
+
+/// Draws one change. `act` gets the `named` nodes, or all, in a random order.
+pub(crate) fn draw_change(
+    named: &[String],
+    scene: &Scene<'_>,
+    rng: &mut ChaCha8Rng,
+    act: impl FnOnce(Vec<String>, &mut ChaCha8Rng) -> Act,
+) -> Vec<TimedAct> {
+    if meets_change(scene) {
+        return Vec::new();
+    }
+    let all = scene.suite.node_names();
+    let candidates = shuffled(if named.is_empty() { &all } else { named }, rng);
+    vec![scene.whole(act(candidates, rng))]
+}

@@ -1,0 +1,39 @@
+//! The faults that a suite can inject, and the interface for adding your own: [`CustomFault`].
+//!
+//! Each built-in fault is one module that implements `Fault`, and one line in `registry.rs`.
+
+mod catalogue;
+mod custom;
+mod definition;
+mod dispatch;
+mod membership;
+mod prelude;
+pub(crate) mod registry;
+mod schema;
+
+mod clock;
+mod crash_at;
+mod damage;
+mod disk;
+mod impair;
+mod join;
+mod kill;
+mod leave;
+mod lose_datacentre;
+mod out_of_files;
+mod partition;
+mod pause;
+mod power_loss;
+mod reconfigure;
+mod remove;
+mod replace;
+mod restart;
+mod reweigh;
+mod rollback;
+mod slow_start;
+mod storm;
+mod swap_disks;
+mod wipe;
+
+pub use self::custom::{CustomFault, Injection, register};
+pub use crate::run::fault::Evidence;

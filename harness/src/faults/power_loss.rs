@@ -1,0 +1,81 @@
+//! Simulates a power loss: kills nodes, and discards what they had not synced.
+//!
+//! A kill alone loses nothing that was written, because the page cache outlives the process. Only a
+//! power loss tests whether acknowledged writes are durable. A random part of what no fsync had
+//! covered survives, and writes may be torn. A store that syncs all it
+//! acknowledges loses nothing that matters, and little is discarded. The evidence shows how much.
+
+use std::collections::BTreeMap;
+
+use super::prelude::*;
+use crate::cluster::disk::Lost;
+
+pub(super) struct PowerLoss {
+    nodes: Vec<String>,
+    /// The nodes that were running, and must be started again.
+    killed: Vec<String>,
+}
+
+impl Fault for PowerLoss {
+    type Options = ProcessSpec;
+    type Act = Vec<String>;
+
+    const ENTRY: Entry = Entry {
+        kind: "power-loss",
+        what: "Nodes lose their power: they are killed, and writes without an fsync are lost, some \
+            of them only in part.",
+        parameters: &[NODES, AT_ONCE],
+        evidence: "the wait status of each process, and the bytes, files and names discarded",
+        example: "power-loss: { at-once: all, every: 3s, lasting: 500ms }",
+    };
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::InterceptsDisk];
+    const OFFERS: &[Offer] = &[
+        ("power loss of one", 1, "every: 800ms, lasting: 200ms"),
+        ("power loss of all", 3, "at-once: all, every: 1200ms, lasting: 100ms"),
+    ];
+
+    fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        spec.validate(suite, at)
+    }
+
+    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        spec.draw_group(scene, rng, Act::PowerLoss)
+    }
+
+    fn action(nodes: Vec<String>) -> impl FaultAction {
+        PowerLoss { nodes, killed: Vec::new() }
+    }
+}
+
+/// Discards what the killed `node` had not synced, and describes that.
+pub(super) fn discard_unsynced(cx: &mut FaultContext<'_>, node: &str) -> Result<String> {
+    let (Lost { bytes, files, names }, limits) = cx.cluster.lose_power(cx.fault, node)?;
+    for limit in limits {
+        cx.evidence.note_unchecked(&limit);
+    }
+    Ok(format!("un-synced and gone: {bytes} bytes in {files} files, and {names} changes of names"))
+}
+
+#[async_trait]
+impl FaultAction for PowerLoss {
+    async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        let exits = cx.cluster.power_off(&self.nodes).await?;
+        let mut outcome = BTreeMap::new();
+        for (node, exit) in exits {
+            let Some(exit) = exit else {
+                outcome.insert(node, NOT_RUNNING.to_owned());
+                continue;
+            };
+            let lost = discard_unsynced(&mut cx, &node)?;
+            outcome.insert(node.clone(), format!("{exit}; {lost}"));
+            self.killed.push(node);
+        }
+        cx.evidence.set_effective(!self.killed.is_empty());
+        cx.evidence.note_each("without power", &outcome);
+        Ok(())
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        Healed::start_again(&self.killed, cx.cluster).await
+    }
+}

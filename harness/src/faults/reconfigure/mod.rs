@@ -1,0 +1,319 @@
+//! Faults that change the configuration: all nodes are shut down, and started again with other
+//! quorums or weights.
+//!
+//! What a node may assume about its data depends on the configuration under which it was written:
+//! with a larger `n` or another share of the ring, a node is a replica of keys it has never seen. A
+//! correct store notices this and fetches these keys before it answers reads of them.
+//!
+//! Nodes join and leave by their weight: a node of weight 0 holds no keys. Changes add up, and the
+//! last configuration stays in force after the faults phase. No change begins before the nodes have
+//! caught up with the previous one, because no store could keep keys whose old replicas are gone
+//! before the new ones have a copy.
+
+mod adoption;
+
+use std::collections::BTreeMap;
+
+use self::adoption::{Adoption, THE_NEW_ONE};
+use super::prelude::*;
+use crate::plan::configuration;
+use crate::plan::configuration::{
+    Configuration, InvalidConfiguration, QuorumChange, Reconfiguration, Weights, validate_weights,
+};
+use crate::plan::schedule::PlannedFault;
+use crate::plan::suite::known_keyspace;
+
+timed! {
+    /// Parameters of a change of every node's configuration.
+    pub struct ReconfigureSpec {
+        /// New quorums by keyspace. Absent fields keep their values.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        pub keyspaces: BTreeMap<String, QuorumChange>,
+        /// New shares of the ring by node. A node of weight 0 holds no keys.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        #[schemars(with = "crate::plan::schema::values::NodeWeights")]
+        pub weights: Weights,
+    }
+}
+
+impl ReconfigureSpec {
+    fn change(&self, suite: &Suite) -> Reconfiguration {
+        let (keyspaces, weights) = (self.keyspaces.clone(), self.weights.clone());
+        Reconfiguration { nodes: suite.node_names(), keyspaces, weights }
+    }
+
+    /// Returns the parameters of an equivalent fault that stops all processes at once.
+    fn process(&self) -> ProcessSpec {
+        ProcessSpec::at(self.pace(), Vec::new(), AtOnce::All)
+    }
+
+    /// Returns the configuration that this fault changes. If the suite gives fixed times, that is
+    /// the one the earlier changes lead to, otherwise the initial one.
+    fn base(&self, suite: &Suite) -> Result<Configuration, InvalidConfiguration> {
+        let others = suite.faults.iter().filter_map(|fault| match fault {
+            FaultSpec::Reconfigure(spec) if spec.at.is_some() && spec.at < self.at => Some(spec),
+            _ => None,
+        });
+        let mut before: Vec<&ReconfigureSpec> = others.collect();
+        before.sort_by_key(|spec| spec.at);
+        let initial = Configuration::initial(suite);
+        before.into_iter().try_fold(initial, |last, spec| last.after(&spec.change(suite)))
+    }
+}
+
+affects!(Reconfiguration.nodes);
+
+/// A change of the configuration.
+pub(super) struct Reconfigure {
+    change: Reconfiguration,
+    /// The members of the cluster when the fault began.
+    members: Vec<String>,
+    /// The nodes that this fault stopped, and must start again.
+    stopped: Vec<String>,
+    /// The new configuration, until the nodes are started. `None` if the change was impossible.
+    next: Option<Configuration>,
+    /// Which nodes have shown the new configuration since they were started.
+    adoption: Option<Adoption>,
+}
+
+impl Fault for Reconfigure {
+    type Options = ReconfigureSpec;
+    type Act = Reconfiguration;
+
+    const ENTRY: Entry = Entry {
+        kind: "reconfigure",
+        what: "All nodes are shut down, and started again on their data with other quorums or \
+            weights. Changes add up, and the last configuration stays. No change begins before \
+            nodes have caught up with the one before it.",
+        parameters: &[
+            Parameter {
+                name: "keyspaces",
+                takes: "map from a keyspace to n, r and w",
+                means: "its new quorums; an absent field stays as it is",
+            },
+            Parameter {
+                name: "weights",
+                takes: "map from a node to a whole number",
+                means: "its new share of the ring; a node of weight 0 holds no keys. `weights` of \
+                    `cluster` has the initial weights, 1 for absent nodes",
+            },
+        ],
+        evidence: "how each process ended, whether each node has since shown the replica sets of the \
+                   new configuration, and time to catch up. Replica sets do not show r and w",
+        example: "reconfigure: { keyspaces: { register: { n: 5, r: 3, w: 3 } }, weights: { n5: 2 }, at: 4s, lasting: 500ms }",
+    };
+    const REQUIRES: &[Capability] = &[Capability::Keyspaces];
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::ChangesPlacement, Tag::AssumesFixedMembers];
+    const OFFERS: &[Offer] = &[
+        ("restart with other weights", 1, "weights: { n1: 4 }, at: 1s, lasting: 100ms"),
+        ("restart with an emptied node", 1, "weights: { n2: 0 }, at: 2s, lasting: 100ms"),
+    ];
+
+    fn validate(spec: &ReconfigureSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        let ReconfigureSpec { keyspaces, weights, .. } = spec;
+        if keyspaces.is_empty() && weights.is_empty() {
+            return Err(Mistake::at(at, "changes neither keyspaces nor weights")
+                .help("keyspaces: { accounts: { n: 3, r: 2, w: 2 } }, or weights: { n4: 0 }"));
+        }
+        let at_keyspaces = [at, &["keyspaces".into()]].concat();
+        for (name, change) in keyspaces {
+            let at = [&at_keyspaces[..], &[name.as_str().into()]].concat();
+            known_keyspace(suite, name, &at)?;
+            if *change == QuorumChange::default() {
+                return Err(Mistake::at(&at, "changes none of n, r and w"));
+            }
+        }
+        validate_weights(suite, weights, &[at, &["weights".into()]].concat())?;
+        let is_live = |fault: &FaultSpec| fault.changes_members();
+        let changes = suite.cluster.scale.is_some() || suite.faults.iter().any(is_live);
+        if !weights.is_empty() && changes {
+            let message = "nodes ignore other weights in their configuration once members have \
+                           changed while they worked";
+            return Err(Mistake::at(&[at, &["weights".into()]].concat(), message)
+                .help("use `reweigh` in place of it"));
+        }
+        // An impossible earlier change is reported at its own entry.
+        if let Ok(base) = spec.base(suite) {
+            let next = base.after(&spec.change(suite));
+            next.map_err(|why| why.below(&at_keyspaces))?;
+        }
+        spec.process().validate(suite, at)
+    }
+
+    /// Returns nothing if another fault holds a node, or if this change would make a change planned
+    /// before impossible.
+    fn draw(spec: &ReconfigureSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        if spec.process().victims(scene, rng).is_empty() {
+            return Vec::new();
+        }
+        let timed = scene.whole(Act::Reconfigure(spec.change(scene.suite)));
+        let (at, act) = (scene.window.at, timed.act.clone());
+        let lasting = timed.lasting;
+        let this = PlannedFault {
+            fault: 0,
+            spec: 0,
+            at,
+            after_operations: None,
+            lasting,
+            leader: None,
+            act,
+        };
+        let planned = [scene.planned, &[this]].concat();
+        let is_possible = configuration::sequence(scene.suite, &planned).is_ok();
+        if is_possible { vec![timed] } else { Vec::new() }
+    }
+
+    fn validate_act(act: &Reconfiguration, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        let below = |name: &str| [at, &[name.into()]].concat();
+        if suite.node_names().iter().any(|node| !act.nodes.contains(node)) {
+            return Err(Mistake::at(&below("nodes"), "must name every node of the cluster"));
+        }
+        for name in act.keyspaces.keys() {
+            known_keyspace(suite, name, &below("keyspaces"))?;
+        }
+        validate_weights(suite, &act.weights, &below("weights"))
+    }
+
+    fn affects_any(_: &ReconfigureSpec) -> bool {
+        false
+    }
+
+    fn reconfiguration(act: &Reconfiguration) -> Option<&Reconfiguration> {
+        Some(act)
+    }
+
+    fn describe(act: &Reconfiguration) -> String {
+        act.to_string()
+    }
+
+    fn action(change: Reconfiguration) -> impl FaultAction {
+        Reconfigure { change, members: Vec::new(), stopped: Vec::new(), next: None, adoption: None }
+    }
+}
+
+#[async_trait]
+impl FaultAction for Reconfigure {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        let next = match cx.cluster.configuration()?.after(&self.change) {
+            Ok(next) => next,
+            Err(why) => {
+                cx.evidence.note("not applied", why.to_string());
+                return Ok(());
+            }
+        };
+        let members = self.change.nodes.iter().filter(|node| !cx.cluster.is_spare(node));
+        self.members = members.cloned().collect();
+        let exits = cx.cluster.stop_in_order(&self.members).await?;
+        let stopped = exits.iter().filter(|(_, exit)| exit.is_some());
+        self.stopped = stopped.map(|(node, _)| node.clone()).collect();
+        let describe = |exit: Option<_>| exit.map_or(NOT_RUNNING.to_owned(), |it| format!("{it}"));
+        let outcome = exits.into_iter().map(|(node, exit)| (node, describe(exit))).collect();
+        cx.evidence.note_each("exit", &outcome);
+        cx.cluster.configure(&next)?;
+        self.next = Some(next);
+        Ok(())
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        let healed = Healed::start_again(&self.stopped, cx.cluster).await?;
+        let mut members = cx.cluster.addresses();
+        members.retain(|node, _| self.members.contains(node));
+        self.adoption = self.next.take().map(|next| Adoption::watch(next, members));
+        Ok(healed)
+    }
+
+    async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        let Some(adoption) = &mut self.adoption else { return Ok(()) };
+        let shown = adoption.by_node().await;
+        let all_returned = self.stopped.len() == self.members.len();
+        let all_changed = shown.values().all(|it| *it == THE_NEW_ONE);
+        cx.evidence.set_effective(all_returned && all_changed);
+        cx.evidence.note_each("configuration", &shown);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::Plan;
+    use crate::plan::suite::smoke_with;
+
+    fn refusal(of_cluster: &str, faults: &[&str]) -> String {
+        smoke_with(of_cluster, faults).expect_err("a mistake")
+    }
+
+    #[test]
+    fn a_change_that_no_node_would_accept_is_refused_where_it_stands() {
+        for (change, expected) in [
+            (
+                "keyspaces: { register: { n: 6 } }",
+                "keyspaces.register.n: n is 1 to the number of nodes",
+            ),
+            ("keyspaces: { register: { w: 4 } }", "keyspaces.register.w: w is 1 to n (3), not 4"),
+            ("keyspaces: { register: {} }", "keyspaces.register: changes none of n, r and w"),
+            (
+                "keyspaces: { accounts: { n: 1 } }",
+                "keyspaces.accounts: keyspace `accounts` is not in",
+            ),
+            ("weights: { n9: 1 }", "weights.n9: there is no node `n9`"),
+            ("weights: { n1: 1001 }", "weights.n1: a weight is 0 to 1000, not 1001"),
+            ("weights: { n1: 0, n2: 0, n3: 0 }", "keyspaces.register.n: n is 1 to"),
+            ("keyspaces: {}", "reconfigure: changes neither keyspaces nor weights"),
+        ] {
+            let expected = format!("faults[0].reconfigure.{expected}")
+                .replace("reconfigure.reconfigure", "reconfigure");
+            let refused =
+                refusal("", &[&format!("reconfigure: {{ {change}, at: 1s, lasting: 1s }}")]);
+            assert!(refused.contains(&expected), "{change}: {refused}");
+            assert!(refused.contains("smoke.yaml:"), "{refused}");
+        }
+    }
+
+    #[test]
+    fn weights_of_the_start_bound_what_keyspaces_ask_for() {
+        let grow = "reconfigure: { weights: { n4: 1, n5: 1 }, at: 1s, lasting: 1s }";
+        assert!(smoke_with("  weights: { n4: 0, n5: 0 }\n", &[grow]).is_ok());
+        let refused = refusal("  weights: { n3: 0, n4: 0, n5: 0 }\n", &[grow]);
+        assert!(refused.contains("cluster.keyspaces.register.n: n is 1 to"), "{refused}");
+        let refused = refusal("  weights: { n6: 0 }\n", &[grow]);
+        assert!(refused.contains("cluster.weights.n6: there is no node `n6`"), "{refused}");
+    }
+
+    #[test]
+    fn a_change_is_judged_by_what_those_before_it_left() {
+        let weights = "  weights: { n4: 0, n5: 0 }\n";
+        let five = "reconfigure: { keyspaces: { register: { n: 5 } }, at: 5s, lasting: 1s }";
+        let join =
+            |at| format!("reconfigure: {{ weights: {{ n4: 1, n5: 1 }}, at: {at}, lasting: 1s }}");
+        assert!(smoke_with(weights, &[five, &join("1s")]).is_ok());
+        let refused = refusal(weights, &[five, &join("9s")]);
+        assert!(refused.contains("faults[0].reconfigure.keyspaces.register.n"), "{refused}");
+    }
+
+    #[test]
+    fn changes_are_drawn_so_that_each_is_possible_and_finds_all_nodes_free() {
+        let suite = smoke_with(
+            "",
+            &[
+                "kill: { every: 1s, lasting: 500ms }",
+                "reconfigure: { keyspaces: { register: { n: 5 } }, every: 2s, lasting: 500ms }",
+                "reconfigure: { keyspaces: { register: { n: 3 } }, every: 2s, lasting: 500ms }",
+                "reconfigure: { weights: { n1: 0 }, at: 15s, lasting: 500ms }",
+            ],
+        );
+        let suite = suite.unwrap_or_else(|error| panic!("{error}"));
+        for seed in 0..50 {
+            let plan = Plan::resolve(suite.clone(), seed);
+            assert!(configuration::sequence(&plan.suite, &plan.faults).is_ok(), "seed {seed}");
+            let changes = plan.faults.iter().filter(|fault| fault.act.kind() == "reconfigure");
+            assert!(changes.clone().count() > 0, "seed {seed}");
+            for change in changes {
+                let meets = |it: &&PlannedFault| it.at < change.end() && change.at < it.end();
+                assert_eq!(plan.faults.iter().filter(meets).count(), 1, "seed {seed}: {change:?}");
+            }
+            let text = serde_yaml::to_string(&plan).expect("a plan is plain data");
+            assert_eq!(Plan::parse("plan.yaml", &text).expect("no mistake"), plan);
+        }
+    }
+}

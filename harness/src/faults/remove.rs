@@ -1,0 +1,46 @@
+//! Isolates a member, and removes it from the cluster as if it were dead.
+
+use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
+use super::prelude::*;
+
+pub(super) struct Remove;
+
+impl Fault for Remove {
+    type Options = MemberSpec;
+    type Act = Vec<String>;
+
+    const ENTRY: Entry = Entry {
+        kind: "remove",
+        what: "A member is cut off from the others, which believe it dead, and an operator has it taken \
+            out. Clients still reach it. Once the others have gone on without it, it is connected again, \
+            first to one of them, and must end by itself. Then it is a spare node. Every keyspace needs \
+            `w: 2` or more, because a member that is cut off goes on to acknowledge writes with `w: 1`.",
+        parameters: &[CANDIDATES],
+        evidence: CHANGED,
+        example: "remove: { at: 2s, lasting: 15s }",
+    };
+    const REQUIRES: &[Capability] = &[Capability::Membership];
+    const TAGS: &[Tag] = &[Tag::ChangesMembers, Tag::CutsLinks];
+    const OFFERS: &[Offer] = &[("remove", 12, "at: 500ms, lasting: 8s")];
+
+    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        membership::validate_nodes(&spec.nodes, suite, at)?;
+        membership::require_two_copies(suite)
+    }
+
+    fn draw(spec: &MemberSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        membership::draw_change(&spec.nodes, scene, rng, |nodes, _| Act::Remove(nodes))
+    }
+
+    fn choose(act: &Vec<String>, now: &Membership) -> Result<Vec<String>, String> {
+        Ok(vec![now.dispensable(act).ok_or("no member can be removed now")?.clone()])
+    }
+
+    fn describe(act: &Vec<String>) -> String {
+        act.join(" or ")
+    }
+
+    fn action(act: Vec<String>) -> impl FaultAction {
+        MembershipChange::new(Change::Remove { node: act[0].clone() })
+    }
+}

@@ -1,0 +1,87 @@
+//! Kills a member, deletes its data, and lets a spare node take its place.
+
+use std::{fmt, slice};
+
+use itertools::Itertools as _;
+
+use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
+use super::prelude::*;
+use crate::plan::fault::members::keeps_majority;
+
+/// A member that is killed and loses its disk, and the spare node that takes its place.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct Replacement {
+    /// The first of these that can be replaced is lost.
+    pub lost: Vec<String>,
+    /// The first spare node of these with which all keys keep their number of replicas.
+    pub by: Vec<String>,
+}
+
+impl fmt::Display for Replacement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} by {}", self.lost.join(" or "), self.by.join(" or "))
+    }
+}
+
+affects!(Replacement.lost);
+
+pub(super) struct Replace;
+
+impl Fault for Replace {
+    type Options = MemberSpec;
+    type Act = Replacement;
+
+    const ENTRY: Entry = Entry {
+        kind: "replace",
+        what: "A member is killed and loses its data for good, and a spare node takes its place. The \
+            lost member is a spare node then. Every keyspace needs `w: 2` or more, because a lost \
+            disk may have the only copy of a write otherwise.",
+        parameters: &[CANDIDATES],
+        evidence: CHANGED,
+        example: "replace: { every: 5s, lasting: 5s }",
+    };
+    const REQUIRES: &[Capability] = &[Capability::Membership];
+    const TAGS: &[Tag] = &[Tag::ChangesMembers];
+    const OFFERS: &[Offer] = &[("replace", 12, "at: 500ms, lasting: 6s")];
+
+    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        membership::validate_nodes(&spec.nodes, suite, at)?;
+        membership::require_spare(suite, at)?;
+        membership::require_two_copies(suite)
+    }
+
+    fn draw(spec: &MemberSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        membership::draw_change(&spec.nodes, scene, rng, |lost, rng| {
+            Act::Replace(Replacement { lost, by: shuffled(&scene.suite.node_names(), rng) })
+        })
+    }
+
+    fn choose(act: &Replacement, now: &Membership) -> Result<Replacement, String> {
+        let Replacement { lost, by } = act;
+        now.spare(by)?;
+        now.free_members(lost).next().ok_or("no member can be lost now")?;
+        let spares = by.iter().filter(|node| now.spares.contains_key(*node));
+        let mut pairs = now.free_members(lost).cartesian_product(spares);
+        let (lost, by) = pairs.find(|(lost, by)| now.can_replace(lost, by)).ok_or(
+            "each spare node has weight 0 or is in another data centre, so too few would hold keys",
+        )?;
+        keeps_majority(now.weights.keys(), slice::from_ref(lost))?;
+        Ok(Replacement { lost: vec![lost.clone()], by: vec![by.clone()] })
+    }
+
+    fn nodes(act: &Replacement) -> Vec<String> {
+        [&act.lost[..], &act.by].concat()
+    }
+
+    fn describe(act: &Replacement) -> String {
+        act.to_string()
+    }
+
+    fn action(act: Replacement) -> impl FaultAction {
+        MembershipChange::new(Change::Join {
+            node: act.by[0].clone(),
+            replaces: Some(act.lost[0].clone()),
+        })
+    }
+}

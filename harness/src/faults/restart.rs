@@ -1,0 +1,218 @@
+//! Rolling restarts: nodes are shut down and started again, one after the other, as in an upgrade.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde_json::Value;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::Instant;
+
+use super::definition::lacks;
+use super::prelude::*;
+use crate::cluster::catch_up;
+
+timed! {
+    /// Parameters of a rolling restart.
+    pub struct RestartSpec {
+        /// Affected nodes. Empty: all.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeName>")]
+        pub nodes: Vec<String>,
+        /// The `schism` of another release, which the nodes run from then on. `None`: that of the run.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub program: Option<String>,
+    }
+}
+
+/// Nodes that are restarted one after the other.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct Restart {
+    /// The nodes, in the order of their restarts.
+    pub nodes: Vec<String>,
+    /// The program that they run from then on. `None`: the `schism` of the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub program: Option<String>,
+}
+
+/// Shows the nodes in their order: `n2, n1, n3`.
+impl fmt::Display for Restart {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.nodes.join(", "))?;
+        self.program.as_ref().map_or(Ok(()), |program| write!(f, " with {program}"))
+    }
+}
+
+impl RestartSpec {
+    /// Returns the parameters that this fault shares with other faults of processes.
+    fn process(&self) -> ProcessSpec {
+        ProcessSpec::at(self.pace(), self.nodes.clone(), AtOnce::All)
+    }
+}
+
+affects!(Restart.nodes);
+
+/// A rolling restart.
+pub(super) struct RollingRestart {
+    /// The nodes that have yet to be restarted, the next one last.
+    left: Vec<String>,
+    program: Option<String>,
+    /// The node that was restarted last, until the cluster is healthy again.
+    last: Option<Restarted>,
+    /// What the next restart waits for.
+    waits_for: watch::Sender<String>,
+    exits: BTreeMap<String, String>,
+    took: BTreeMap<String, Value>,
+}
+
+impl Fault for RollingRestart {
+    type Options = RestartSpec;
+    type Act = Restart;
+
+    const ENTRY: Entry = Entry {
+        kind: "restart",
+        what: "Nodes are shut down (SIGTERM) and started again one after the other, as in an upgrade. \
+            The next one follows when the cluster is healthy: all members answer, have caught up, are \
+            connected, and keep no hints. Nodes whose turn has not come at the end are left out.",
+        parameters: &[
+            Parameter {
+                name: "nodes",
+                takes: "list of nodes",
+                means: "affects only these; absent: all. The seed chooses the order",
+            },
+            Parameter {
+                name: "program",
+                takes: "path",
+                means: "the `schism` of another release, which these nodes run from then on; absent: \
+                    the one that runs the suite",
+            },
+        ],
+        evidence: "how each process ended, and time until the cluster was healthy again",
+        example: "restart: { at: 1s, lasting: 10s }",
+    };
+    const TAGS: &[Tag] = &[Tag::HoldsNodes];
+    const OFFERS: &[Offer] = &[("rolling restart", 1, "at: 500ms, lasting: 3s")];
+
+    fn validate(spec: &RestartSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        if spec.program.is_some() && !suite.cluster.supports(Capability::Upgrade) {
+            let at = [at, &["program".into()]].concat();
+            return Err(Mistake::at(&at, lacks(suite, Capability::Upgrade)));
+        }
+        spec.process().validate(suite, at)
+    }
+
+    fn draw(spec: &RestartSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let nodes = shuffled(&spec.process().victims(scene, rng), rng);
+        if nodes.is_empty() {
+            return Vec::new();
+        }
+        vec![scene.whole(Act::Restart(Restart { nodes, program: spec.program.clone() }))]
+    }
+
+    fn describe(act: &Restart) -> String {
+        act.to_string()
+    }
+
+    fn action(what: Restart) -> impl FaultAction {
+        let Restart { nodes: mut left, program } = what;
+        left.reverse();
+        let (last, waits_for) = (None, watch::Sender::default());
+        RollingRestart {
+            left,
+            program,
+            last,
+            waits_for,
+            exits: BTreeMap::new(),
+            took: BTreeMap::new(),
+        }
+    }
+}
+
+/// A node that was started again.
+struct Restarted {
+    node: String,
+    at: Instant,
+    /// Ends when the cluster is healthy.
+    health: JoinHandle<()>,
+}
+
+impl Drop for Restarted {
+    fn drop(&mut self) {
+        self.health.abort();
+    }
+}
+
+impl RollingRestart {
+    /// Restarts the next node that runs.
+    async fn restart_next(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
+        while let Some(node) = self.left.pop() {
+            let at = Instant::now();
+            let exits = cx.cluster.stop_in_order(std::slice::from_ref(&node)).await?;
+            let exit = exits.into_values().next().flatten();
+            let outcome = exit.map_or_else(|| NOT_RUNNING.to_owned(), |exit| exit.to_string());
+            self.exits.insert(node.clone(), outcome);
+            cx.evidence.note_each("exit", &self.exits);
+            if exit.is_none() {
+                // Spare nodes, and those that other faults have ended.
+                continue;
+            }
+            cx.evidence.set_effective(true);
+            cx.cluster.set_program(&node, self.program.as_deref())?;
+            cx.cluster.start_again(std::slice::from_ref(&node)).await?;
+            let (name, nodes, waits_for) =
+                (node.clone(), cx.cluster.probes(), self.waits_for.clone());
+            let health = tokio::spawn(async move {
+                catch_up::until_healthy(&name, &nodes, &waits_for).await;
+            });
+            self.last = Some(Restarted { node, at, health });
+            return Ok(());
+        }
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl FaultAction for RollingRestart {
+    async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        self.restart_next(&mut cx).await
+    }
+
+    async fn poll(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        let Some(last) = self.last.take_if(|last| last.health.is_finished()) else {
+            return Ok(());
+        };
+        self.took.insert(last.node.clone(), millis(last.at.elapsed()));
+        cx.evidence.note_each("ms until the cluster was healthy", &self.took);
+        self.restart_next(&mut cx).await
+    }
+
+    /// Restarts no further node.
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        if !self.left.is_empty() {
+            cx.evidence.note("not restarted", &self.left);
+            cx.evidence.note("because", &*self.waits_for.borrow());
+        }
+        Ok(match self.last.take() {
+            Some(last) => Healed::Started(vec![last.node.clone()]),
+            None => Healed::Over,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use crate::plan::Plan;
+    use crate::plan::suite::smoke_with;
+
+    #[test]
+    fn all_nodes_are_restarted_in_an_order_that_the_seed_chooses() {
+        let suite = smoke_with("", &["restart: { at: 1s, lasting: 5s }"]).expect("valid");
+        let orders = (0..20).flat_map(|seed| Plan::resolve(suite.clone(), seed).faults);
+        let orders: BTreeSet<String> = orders.map(|fault| fault.act.to_string()).collect();
+        assert!(orders.len() > 10, "{orders:?}");
+        assert!(orders.iter().all(|order| order.split(", ").count() == 5), "{orders:?}");
+    }
+}

@@ -1,0 +1,102 @@
+//! Gives a member of the running cluster another share of the ring.
+
+use std::fmt;
+
+use rand::RngExt;
+
+use super::membership::{self, CANDIDATES, CHANGED, Change, MembershipChange};
+use super::prelude::*;
+use crate::plan::configuration::WEIGHT_MAX;
+
+/// The weights from which one is drawn if the suite gives none.
+const WEIGHTS: std::ops::RangeInclusive<u32> = 1..=3;
+
+timed! {
+    /// Parameters of a member that gets another weight.
+    pub struct ReweighSpec {
+        /// The nodes that may get it. Empty: any.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeName>")]
+        pub nodes: Vec<String>,
+        /// The new weight. `None`: 1 to 3, drawn from the seed.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schemars(range(max = WEIGHT_MAX))]
+        pub weight: Option<u32>,
+    }
+}
+
+/// A member that gets another weight.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct Reweighing {
+    /// The first of these that is a member with another weight.
+    pub nodes: Vec<String>,
+    /// The new weight.
+    pub weight: u32,
+}
+
+impl fmt::Display for Reweighing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} weight={}", self.nodes.join(" or "), self.weight)
+    }
+}
+
+affects!(Reweighing.nodes);
+
+pub(super) struct Reweigh;
+
+impl Fault for Reweigh {
+    type Options = ReweighSpec;
+    type Act = Reweighing;
+
+    const ENTRY: Entry = Entry {
+        kind: "reweigh",
+        what: "A member of the working cluster gets another share of the ring.",
+        parameters: &[
+            CANDIDATES,
+            Parameter {
+                name: "weight",
+                takes: "whole number",
+                means: "its new weight; absent: 1 to 3, drawn from the seed",
+            },
+        ],
+        evidence: CHANGED,
+        example: "reweigh: { nodes: [n2], weight: 3, at: 2s, lasting: 10s }",
+    };
+    const REQUIRES: &[Capability] = &[Capability::Membership, Capability::Keyspaces];
+    const TAGS: &[Tag] = &[Tag::ChangesMembers];
+    const OFFERS: &[Offer] = &[("reweigh", 12, "weight: 3, at: 500ms, lasting: 6s")];
+
+    fn validate(spec: &ReweighSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        membership::validate_nodes(&spec.nodes, suite, at)?;
+        if let Some(weight) = spec.weight.filter(|weight| *weight > WEIGHT_MAX) {
+            let message = format!("a weight is 0 to {WEIGHT_MAX}, not {weight}");
+            return Err(Mistake::at(&[at, &["weight".into()]].concat(), message));
+        }
+        Ok(())
+    }
+
+    fn draw(spec: &ReweighSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        membership::draw_change(&spec.nodes, scene, rng, |nodes, rng| {
+            let drawn = rng.random_range(WEIGHTS);
+            Act::Reweigh(Reweighing { nodes, weight: spec.weight.unwrap_or(drawn) })
+        })
+    }
+
+    fn choose(act: &Reweighing, now: &Membership) -> Result<Reweighing, String> {
+        let weight = act.weight;
+        let is_possible =
+            |node: &&String| now.weights[*node] != weight && now.suffices_with(node, weight);
+        let node = now.free_members(&act.nodes).find(is_possible);
+        let node = node.ok_or_else(|| format!("no member can get the weight {weight} now"))?;
+        Ok(Reweighing { nodes: vec![node.clone()], weight })
+    }
+
+    fn describe(act: &Reweighing) -> String {
+        act.to_string()
+    }
+
+    fn action(act: Reweighing) -> impl FaultAction {
+        MembershipChange::new(Change::Reweigh { node: act.nodes[0].clone(), weight: act.weight })
+    }
+}

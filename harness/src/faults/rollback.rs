@@ -1,0 +1,114 @@
+//! Copies a node's data directory, and later restarts the node on that old copy.
+//!
+//! The node is paused during the copy, which is therefore a state that a kill could have left. A
+//! server that notices the rollback may exit instead of catching up. That is safe and no crash: it
+//! then gets an empty directory, as after a wipe.
+
+use std::slice::from_ref;
+
+use super::prelude::*;
+
+pub(super) struct Rollback {
+    node: String,
+    stage: Stage,
+}
+
+impl Fault for Rollback {
+    type Options = ProcessSpec;
+    type Act = String;
+
+    const ENTRY: Entry = Entry {
+        kind: "rollback",
+        what: "A node is restored from an old copy of its data. The copy is made at the beginning, \
+            during a short pause. At the end the node is killed and started on the copy. If it \
+            exits before it has caught up, it gets an empty directory. This counts as a lost disk: \
+            a write needs a second replica to survive, and no other disk is lost meanwhile.",
+        parameters: &[NODES],
+        evidence: "files and bytes copied, wait status, files that had changed since the copy, \
+            whether the node kept running, time to catch up",
+        example: "rollback: { every: 4s, lasting: 2s }",
+    };
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::LosesDisk, Tag::RestoresOldData];
+
+    fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        spec.validate_disk_loss(suite, at)
+    }
+
+    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        spec.draw_one(scene, rng, Act::Rollback)
+    }
+
+    fn action(node: String) -> impl FaultAction {
+        Rollback { node, stage: Stage::Idle }
+    }
+}
+
+const OUTCOME: &str = "on the old copy";
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Idle,
+    Copied,
+    /// The node was started on the copy, and has neither caught up nor exited.
+    Restored,
+}
+
+#[async_trait]
+impl FaultAction for Rollback {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        if cx.cluster.pause(&self.node).await?.is_none() {
+            cx.evidence.note("files copied", NOT_RUNNING);
+            return Ok(());
+        }
+        let copied = cx.cluster.copy_disk(&self.node);
+        cx.cluster.resume(&self.node).await?;
+        let copied = copied?;
+        cx.evidence.note("files copied", copied.files);
+        cx.evidence.note("bytes copied", copied.bytes);
+        self.stage = Stage::Copied;
+        Ok(())
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        if self.stage != Stage::Copied {
+            return Ok(Healed::Over);
+        }
+        let node = from_ref(&self.node);
+        let Some(exit) = cx.cluster.kill(node).await?.into_values().next().flatten() else {
+            cx.evidence.note("exit", NOT_RUNNING);
+            return Ok(Healed::Over);
+        };
+        cx.evidence.note("exit", exit.to_string());
+        let changed = cx.cluster.roll_back_disk(&self.node)?;
+        cx.evidence.set_effective(changed > 0);
+        cx.evidence.note("files rolled back", changed);
+        self.stage = Stage::Restored;
+        Healed::start_again(node, cx.cluster).await
+    }
+
+    async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        if self.stage == Stage::Restored
+            && let Some(exit) = cx.cluster.exit_on_old_copy(&self.node)?
+        {
+            self.stage = Stage::Idle;
+            cx.evidence.note(OUTCOME, format!("{exit}; restarted with an empty directory"));
+            cx.cluster.erase(&self.node)?;
+            cx.cluster.start_again(from_ref(&self.node)).await?;
+        }
+        Ok(())
+    }
+
+    fn is_over(&self) -> bool {
+        self.stage != Stage::Restored
+    }
+
+    async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        // An exit that was excused since the last poll must still lead to a restart.
+        self.poll(FaultContext { fault: cx.fault, cluster: cx.cluster, evidence: cx.evidence })
+            .await?;
+        if self.stage == Stage::Restored {
+            cx.evidence.note(OUTCOME, "it kept running");
+        }
+        cx.cluster.end_rollback(&self.node)
+    }
+}

@@ -1,0 +1,86 @@
+//! Faults that kill a node repeatedly, each time before it has finished its start.
+//!
+//! During a start a node does much disk work that is not finished: the log is half replayed, or a
+//! manifest was just written. A supervisor that restarts a process which does not answer kills it
+//! at exactly that time.
+
+use std::time::Duration;
+
+use super::prelude::*;
+
+/// The shortest mean duration. A storm kills about twenty times a second, and may last only half of
+/// its mean.
+const STORM_MIN: Duration = Duration::from_millis(200);
+
+pub(super) struct Storm {
+    node: Vec<String>,
+    kills: u64,
+}
+
+impl Fault for Storm {
+    type Options = ProcessSpec;
+    type Act = String;
+
+    const ENTRY: Entry = Entry {
+        kind: "storm",
+        what: "A node is killed about twenty times a second, each time before it has finished its \
+            start.",
+        parameters: &[NODES],
+        evidence: "how often it was killed",
+        example: "storm: { every: 4s, lasting: 500ms }",
+    };
+    const TAGS: &[Tag] = &[Tag::HoldsNodes];
+    const OFFERS: &[Offer] = &[("kills while starting", 1, "every: 1s, lasting: 600ms")];
+
+    fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        if spec.lasting < STORM_MIN {
+            let at = [at, &["lasting".into()]].concat();
+            let message = format!("is too short to kill twice: at least {STORM_MIN:?}");
+            return Err(Mistake::at(&at, message));
+        }
+        spec.validate_one(suite, at)
+    }
+
+    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        spec.draw_one(scene, rng, Act::Storm)
+    }
+
+    fn action(node: String) -> impl FaultAction {
+        Storm { node: vec![node], kills: 0 }
+    }
+}
+
+impl Storm {
+    /// Kills the node, and starts it without waiting. Does nothing if another fault has ended the
+    /// node.
+    async fn kill_and_start(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        let exits = cx.cluster.kill(&self.node).await?;
+        if exits.values().any(Option::is_some) {
+            self.kills += 1;
+            cx.cluster.start_again(&self.node).await?;
+        }
+        // The first kill is an ordinary one. The effect of a storm is kills during a start.
+        cx.evidence.set_effective(self.kills > 1);
+        cx.evidence.note("kills", self.kills);
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl FaultAction for Storm {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        self.kill_and_start(cx).await
+    }
+
+    async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        self.kill_and_start(cx).await
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        if self.kills == 0 {
+            cx.evidence.note("after the last start", NOT_RUNNING);
+            return Ok(Healed::Over);
+        }
+        Ok(Healed::Started(self.node.clone()))
+    }
+}

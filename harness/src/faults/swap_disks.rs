@@ -1,0 +1,181 @@
+//! Faults that start two nodes on each other's data.
+//!
+//! In production this happens when an operator mounts the wrong volume, or a container gets the
+//! volume claim of another. A store that notices refuses to start, its operator swaps the disks
+//! back, and nothing is lost. A store that starts anyway answers for keys that its disk never held.
+//! Then the disks stay swapped, as they would in production, and the checkers judge the result.
+
+use std::collections::BTreeMap;
+
+use super::prelude::*;
+use crate::cluster::FirstSteps;
+use crate::plan::suite::different_nodes;
+
+timed! {
+    /// Parameters of swapped disks.
+    pub struct SwapSpec {
+        /// The two nodes. Empty: any two, drawn from the seed.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeName>")]
+        pub nodes: Vec<String>,
+    }
+}
+
+impl SwapSpec {
+    /// Returns the parameters of an equivalent fault of one process, which is one of `nodes`.
+    fn process(&self, nodes: Vec<String>) -> ProcessSpec {
+        ProcessSpec::at(self.pace(), nodes, AtOnce::One)
+    }
+}
+
+/// Two nodes with swapped disks.
+pub(super) struct SwapDisks {
+    /// The names of the two nodes.
+    nodes: Vec<String>,
+    /// Whether a node refused to start, so that an operator would notice the mistake.
+    is_noticed: bool,
+}
+
+impl Fault for SwapDisks {
+    type Options = SwapSpec;
+    type Act = Vec<String>;
+
+    const ENTRY: Entry = Entry {
+        kind: "swap-disks",
+        what: "Two nodes are shut down, and started on each other's data. If one refuses to start, \
+            both get their own data back at the end. If both start, the data stays swapped. \
+            Nothing is swapped if one of them does not run, or does not answer within 3 s.",
+        parameters: &[Parameter {
+            name: "nodes",
+            takes: "list of two nodes",
+            means: "affects these; absent: any two, drawn from the seed",
+        }],
+        evidence: "whether each node started on the other's data, or the error with which it \
+            refused",
+        example: "swap-disks: { nodes: [n1, n4], at: 5s, lasting: 2s }",
+    };
+    const REQUIRES: &[Capability] = &[Capability::DiskIdentity];
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::NeedsOneMachine, Tag::AssumesFixedMembers];
+    const OFFERS: &[Offer] = &[("swapped disks", 1, "at: 1s, lasting: 500ms")];
+
+    fn validate(spec: &SwapSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        let nodes = &spec.nodes;
+        if suite.cluster.nodes < 2 {
+            return Err(Mistake::at(at, "needs a cluster of at least two nodes"));
+        }
+        let at_nodes = [at, &["nodes".into()]].concat();
+        different_nodes(suite, nodes, &at_nodes)?;
+        if !matches!(nodes.len(), 0 | 2) {
+            return Err(Mistake::at(&at_nodes, format!("names two nodes, not {}", nodes.len())));
+        }
+        spec.process(Vec::new()).validate(suite, at)
+    }
+
+    fn draw(spec: &SwapSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let all = scene.suite.node_names();
+        let mut left = if spec.nodes.is_empty() { all } else { spec.nodes.clone() };
+        let mut pair = spec.process(left.clone()).victims(scene, rng);
+        left.retain(|node| !pair.contains(node));
+        pair.extend(spec.process(left).victims(scene, rng));
+        pair.sort_unstable();
+        if pair.len() == 2 { vec![scene.whole(Act::SwapDisks(pair))] } else { Vec::new() }
+    }
+
+    fn action(nodes: Vec<String>) -> impl FaultAction {
+        SwapDisks { nodes, is_noticed: false }
+    }
+}
+
+impl SwapDisks {
+    fn swap(&self, cx: &mut FaultContext<'_>) -> Result<()> {
+        let [one, other] = &self.nodes[..] else { return Ok(()) };
+        cx.cluster.swap_disks(one, other)
+    }
+}
+
+#[async_trait]
+impl FaultAction for SwapDisks {
+    async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        // A node that is still starting may not have written its name to an empty disk. The other
+        // node would claim that disk, and the first could never start on it again.
+        if let Some(node) = cx.cluster.wait_for_starts(&self.nodes).await? {
+            cx.evidence.note("not swapped", format!("{node} did not answer"));
+            return Ok(());
+        }
+        let exits = cx.cluster.stop_in_order(&self.nodes).await?;
+        if exits.values().any(Option::is_none) {
+            // Another fault holds one of the nodes, so the other one continues with its own
+            // disk.
+            let stopped = exits.into_iter().filter_map(|(node, exit)| exit.map(|_| node));
+            cx.cluster.start_again(&stopped.collect::<Vec<_>>()).await?;
+            cx.evidence.note("not swapped", format!("one of them was {NOT_RUNNING}"));
+            return Ok(());
+        }
+        self.swap(&mut cx)?;
+        cx.evidence.set_effective(true);
+        let steps = cx.cluster.start_and_watch(&self.nodes).await?;
+        self.is_noticed = steps.values().any(|it| matches!(it, FirstSteps::Refused(_)));
+        let outcome: BTreeMap<String, String> =
+            steps.into_iter().map(|(node, steps)| (node, describe(steps))).collect();
+        cx.evidence.note_each("with the other's disk", &outcome);
+        Ok(())
+    }
+
+    /// Swaps the disks back if a node refused to start. If both nodes run, an operator would not
+    /// notice, so the disks stay swapped.
+    async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
+        if !self.is_noticed {
+            return Ok(Healed::Over);
+        }
+        cx.cluster.stop_in_order(&self.nodes).await?;
+        self.swap(&mut cx)?;
+        cx.evidence.note("at the end", "each was started on its own disk");
+        Healed::start_again(&self.nodes, cx.cluster).await
+    }
+}
+
+fn describe(steps: FirstSteps) -> String {
+    match steps {
+        FirstSteps::Runs => "it started, and answers".to_owned(),
+        FirstSteps::Refused(why) => format!("refused to start on another node's disk: {why}"),
+        FirstSteps::Unknown => "neither answered nor refused".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::Plan;
+    use crate::plan::suite::smoke_with;
+
+    fn read(swap: &str) -> Result<Suite, String> {
+        smoke_with("", &[&format!("swap-disks: {{ {swap} lasting: 1s }}")])
+    }
+
+    #[test]
+    fn it_takes_two_different_nodes() {
+        for (nodes, expected) in [
+            ("[n1]", "nodes: names two nodes, not 1"),
+            ("[n1, n2, n3]", "nodes: names two nodes, not 3"),
+            ("[n1, n1]", "nodes[1]: node `n1` is named twice"),
+            ("[n1, n9]", "nodes[1]: there is no node `n9`"),
+        ] {
+            let refused = read(&format!("nodes: {nodes}, at: 1s,")).expect_err("a mistake");
+            assert!(refused.contains(&format!("faults[0].swap-disks.{expected}")), "{refused}");
+        }
+    }
+
+    #[test]
+    fn where_no_nodes_are_named_any_two_are_drawn() {
+        let suite = read("every: 1s,").unwrap_or_else(|error| panic!("{error}"));
+        let faults = (0..20).flat_map(|seed| Plan::resolve(suite.clone(), seed).faults);
+        let pairs: std::collections::BTreeSet<Vec<String>> = faults
+            .map(|fault| match fault.act {
+                Act::SwapDisks(pair) => pair,
+                other => panic!("{other:?}"),
+            })
+            .collect();
+        assert!(pairs.iter().all(|pair| pair.len() == 2 && pair[0] < pair[1]), "{pairs:?}");
+        assert_eq!(pairs.len(), 10, "all pairs of five nodes: {pairs:?}");
+    }
+}

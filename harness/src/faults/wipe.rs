@@ -1,0 +1,84 @@
+//! Faults that delete the data of a node for good, one node at a time.
+//!
+//! With W = 2, an acknowledged write is on two replicas, so it survives the loss of any one disk.
+//! It cannot survive the loss of the second disk before the first node has fetched its data back.
+//! No store could keep it, so such a run would prove nothing. Therefore a wipe waits while another
+//! one is unfinished, or while any node reports that it has yet to catch up (which may have other
+//! reasons). It waits at most until its planned end. Then it is called off, and the history records
+//! the reason.
+//!
+//! A node that does not answer, but whose data was not deleted (it is killed, paused or cut off),
+//! does not delay a wipe: what it acknowledged is still on its disk.
+//!
+//! ```text
+//! asked for ── free ──► killed, erased ── planned end ──► started ── caught up ──► ended
+//!     └─ held back ── free in time ──┘
+//!             └─ planned end ──► called off
+//! ```
+
+use super::prelude::*;
+
+pub(super) struct Wipe {
+    node: Vec<String>,
+    /// Whether this fault killed the node, and must start it again.
+    owns_kill: bool,
+}
+
+impl Fault for Wipe {
+    type Options = ProcessSpec;
+    type Act = String;
+
+    const ENTRY: Entry = Entry {
+        kind: "wipe",
+        what: "A node is killed, loses its data for good, and is started again with an empty \
+            directory. No second node is wiped before the first has caught up with the other \
+            replicas.",
+        parameters: &[NODES],
+        evidence: "wait status, files and bytes removed, files found at the restart, time to catch \
+            up",
+        example: "wipe: { every: 4s, lasting: 500ms }",
+    };
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::LosesDisk];
+    const OFFERS: &[Offer] = &[("lost disk", 6, "every: 1200ms, lasting: 300ms")];
+
+    fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        spec.validate_disk_loss(suite, at)
+    }
+
+    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        spec.draw_one(scene, rng, Act::Wipe)
+    }
+
+    fn action(node: String) -> impl FaultAction {
+        Wipe { node: vec![node], owns_kill: false }
+    }
+}
+
+#[async_trait]
+impl FaultAction for Wipe {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        let exit = cx.cluster.kill(&self.node).await?.pop_first().and_then(|(_, exit)| exit);
+        self.owns_kill = exit.is_some();
+        let outcome = exit.map_or_else(|| NOT_RUNNING.to_owned(), |exit| exit.to_string());
+        cx.evidence.note("exit", outcome);
+        if self.owns_kill {
+            let erased = cx.cluster.erase(&self.node[0])?;
+            cx.evidence.set_effective(erased.files > 0);
+            cx.evidence.note("files removed", erased.files);
+            cx.evidence.note("bytes removed", erased.bytes);
+        }
+        Ok(())
+    }
+
+    /// Starts the node again. Before that, checks that its directory is still empty.
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        if !self.owns_kill {
+            return Ok(Healed::Over);
+        }
+        let entries = cx.cluster.count_on_disk(&self.node[0])?;
+        let was_erased = cx.evidence.shows_effect();
+        cx.evidence.set_effective(was_erased && entries == 0);
+        cx.evidence.note("entries on disk at the restart", entries);
+        Healed::start_again(&self.node, cx.cluster).await
+    }
+}

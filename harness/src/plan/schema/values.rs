@@ -1,0 +1,75 @@
+//! Schemas for `#[schemars(with = "…")]`, where a field's Rust type does not describe its YAML.
+
+use std::borrow::Cow;
+
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+
+use crate::plan::configuration::WEIGHT_MAX;
+
+/// The forms of an unsigned duration that `jiff` parses: `1m 30s`, `0:01:30`, `PT1M30S`.
+const DURATION: &str = "(([0-9]+([.,][0-9]+)? *(h(ours?|rs?)?|m(in(ute)?s?)?|s(ec(ond)?s?)?|[muµn]s(ecs?)?|(milli|micro|nano)(s(ec(ond)?s?)?)?)(, +| *))+|[0-9]+:[0-9]{2}:[0-9]{2}([.,][0-9]+)?|[Pp][Tt]([0-9]+([.,][0-9]+)?[HMShms])+)";
+
+macro_rules! schemas {
+    (|$generator:ident| $($name:ident = $schema:tt)*) => {$(
+        pub(crate) struct $name;
+
+        impl JsonSchema for $name {
+            fn schema_name() -> Cow<'static, str> {
+                stringify!($name).into()
+            }
+
+            #[allow(unused_variables, reason = "only some schemas refer to others")]
+            fn json_schema($generator: &mut SchemaGenerator) -> Schema {
+                json_schema!($schema)
+            }
+        }
+    )*};
+}
+
+schemas! { |generator|
+    DurationText = {
+        "type": "string",
+        "pattern": format!(r"^\+?{DURATION}$"),
+        "patternErrorMessage": "Expected a duration, such as 500ms, 2s or 1m 30s.",
+        "examples": ["1s", "500ms", "1m 30s"],
+    }
+    SignedDurationText = {
+        "type": "string",
+        "pattern": format!("^[-+]?{DURATION}( ago)?$"),
+        "patternErrorMessage": "Expected a duration, such as 500ms or -2s.",
+        "examples": ["500ms", "-2s"],
+    }
+    RateRamp = {
+        "type": "object",
+        "propertyNames": generator.subschema_for::<DurationText>(),
+        "additionalProperties": { "type": "number", "minimum": 0 },
+    }
+    NodeName = { "type": "string", "pattern": "^n[1-9][0-9]*$", "examples": ["n1"] }
+    NodesOrLeader = {
+        "anyOf": [
+            generator.subschema_for::<Vec<NodeName>>(),
+            generator.subschema_for::<NodeName>(),
+            { "const": "leader" },
+            { "type": "array", "items": { "const": "leader" } },
+        ],
+    }
+    NodeGroups = {
+        "type": "object",
+        "additionalProperties": generator.subschema_for::<Vec<NodeName>>(),
+    }
+    NodeWeights = {
+        "type": "object",
+        "propertyNames": generator.subschema_for::<NodeName>(),
+        "additionalProperties": { "type": "integer", "minimum": 0, "maximum": WEIGHT_MAX },
+    }
+    HostName = {
+        "type": "string",
+        "pattern": "^(ssh://|docker:|kubectl:)[^-/ ][^ ]*$",
+        "patternErrorMessage": "Expected ssh://[USER@]HOST[:PORT], docker:CONTAINER or kubectl:POD.",
+        "examples": ["ssh://me@10.0.0.11", "docker:db1", "kubectl:pod/db-0"],
+    }
+    HostOrCommand = {
+        "anyOf": [generator.subschema_for::<HostName>(), generator.subschema_for::<Vec<String>>()],
+    }
+    TargetName = { "enum": crate::targets::registry::names() }
+}

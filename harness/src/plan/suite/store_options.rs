@@ -1,0 +1,189 @@
+//! The bundled store's options in a suite: `cluster.target.schism.KEY`, or `cluster.KEY` as before.
+//!
+//! Both spellings end up in the public fields of [`ClusterSpec`], which plans record. Those fields
+//! have the store's types, so this is the only file of the planner that imports the store.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+pub(crate) use store::{Bug, Keyspace, Sync};
+
+use super::locate::locate;
+use super::{ClusterSpec, Places, Step, half_a_second, maybe_duration, steps};
+use crate::plan::configuration::Weights;
+use crate::plan::scale::Policy;
+use crate::plan::schema::values::{DurationText, NodeGroups, NodeWeights};
+use crate::plan::targets::{Capability, Description, TargetSpec};
+
+/// The bundled store's name as a target.
+pub(crate) const TARGET: &str = "schism";
+
+macro_rules! store_options {
+    ($($(#[$attribute:meta])* $field:ident: $type:ty = $default:expr,)*) => {
+        /// The options of the bundled store.
+        #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+        #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+        #[non_exhaustive]
+        pub struct StoreOptions {
+            $($(#[$attribute])* $field: Option<$type>,)*
+        }
+
+        const FIELDS: &[&str] = &[$(stringify!($field)),*];
+
+        impl StoreOptions {
+            /// Copies the options into `cluster`. The error is a field that has a value already.
+            fn move_into(self, cluster: &mut ClusterSpec) -> Result<(), &'static str> {
+                $(if let Some(value) = self.$field
+                    && std::mem::replace(&mut cluster.$field, value.into()) != $default
+                {
+                    return Err(stringify!($field));
+                })*
+                Ok(())
+            }
+        }
+    };
+}
+
+store_options! {
+    /// Keyspaces by name, which is the prefix of a key before its first `:`.
+    keyspaces: BTreeMap<String, Keyspace> = BTreeMap::new(),
+    /// When a write is durable: `always`, or with an fsync at an interval such as `100ms`.
+    sync: Sync = Sync::default(),
+    /// How long a node tries to reach a quorum before it reports an error.
+    #[serde(with = "maybe_duration")]
+    #[schemars(with = "DurationText")]
+    timeout: Duration = half_a_second(),
+    /// How often nodes remove tombstones. If it is set, a run must show that some were removed.
+    #[serde(with = "maybe_duration")]
+    #[schemars(with = "DurationText")]
+    reap_every: Duration = None,
+    /// The size at which a node flushes its memtable.
+    memtable_bytes: usize = None,
+    /// The size of all hints that a node keeps.
+    hint_bytes: usize = None,
+    /// The age at which a node drops an undelivered hint.
+    #[serde(with = "maybe_duration")]
+    #[schemars(with = "DurationText")]
+    hint_age: Duration = None,
+    /// The interval between gossip rounds.
+    #[serde(with = "maybe_duration")]
+    #[schemars(with = "DurationText")]
+    gossip_every: Duration = None,
+    /// Shares of the ring by node. The default is 1.
+    #[schemars(with = "NodeWeights")]
+    weights: Weights = Weights::new(),
+    /// The nodes of each rack. Replicas are on different racks as far as possible.
+    #[schemars(with = "NodeGroups")]
+    racks: Places = Places::new(),
+    /// How many nodes, the last ones, are not members at first. They can `join` later.
+    spares: usize = 0,
+    /// The policy by which nodes join and leave as the load changes.
+    scale: Policy = None,
+}
+
+/// Moves the options under `target.schism` into the fields of `cluster`.
+pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
+    let Some(TargetSpec::Described(target)) = &mut cluster.target else { return Ok(()) };
+    let Some(options) = target.schism.take() else { return Ok(()) };
+    let name = target.like.get_or_insert_with(|| TARGET.to_owned());
+    if name != TARGET {
+        return Err(format!("cluster.target is like {name}, but has the options of `{TARGET}`"));
+    }
+    if **target == Description::like(TARGET) {
+        cluster.target = None;
+    }
+    options.move_into(cluster).map_err(|field| {
+        let key = field.replace('_', "-");
+        format!(
+            "both cluster.{key} and cluster.target.{TARGET}.{key} are set; keep only the second"
+        )
+    })
+}
+
+/// Returns a warning for each `cluster.KEY` in `text` that has no effect. `cluster` is its parsed form.
+pub(crate) fn warnings(text: &str, cluster: &ClusterSpec) -> Vec<String> {
+    let target = cluster.database();
+    let keys = FIELDS.iter().map(|field| field.replace('_', "-"));
+    let warnings = keys.filter_map(|key| {
+        let path = steps!["cluster", key.as_str()];
+        let (line, _) = locate(text, path)?;
+        let reason = if target.supports(Capability::Keyspaces) {
+            as_written(text, path).map(|_| format!("cluster.target.{TARGET} sets it too"))?
+        } else {
+            format!("it is an option of the bundled store, not of {}", target.name())
+        };
+        Some(format!("{line}: cluster.{key} is ignored: {reason}"))
+    });
+    warnings.collect()
+}
+
+/// Returns the `path` of a store option with `target.schism` in it, if `text` spells it so.
+pub(super) fn as_written(text: &str, path: &[Step]) -> Option<Vec<Step>> {
+    let key = path.iter().position(|step| *step == "cluster".into())? + 1;
+    let moved = [&path[..key], steps!["target", TARGET], &path[key..]].concat();
+    // A path that goes on below a scalar has the position of that scalar.
+    let position = locate(text, moved.get(..key + 3)?)?;
+    (Some(position) != locate(text, &moved[..=key])).then_some(moved)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::suite::Suite;
+
+    const KEYSPACES: &str = "keyspaces: { register: { policy: register, n: 2, r: 2, w: 2 } }";
+
+    fn text(cluster: &str) -> String {
+        format!(
+            "suite: s\ncluster: {{ nodes: 3, {cluster} }}\n\
+             workloads: [{{ workload: {{ register: {{}} }}, clients: 1 }}]\n\
+             phases: {{ warm-up: 1s, faults: 1s, recovery: 1s, quiesce: 1s }}"
+        )
+    }
+
+    fn parse(cluster: &str) -> Result<Suite, String> {
+        Suite::parse("s.yaml", &text(cluster)).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn both_spellings_give_the_same_suite() {
+        let options = format!(
+            "{KEYSPACES}, sync: 50ms, timeout: 2s, reap-every: 3s, memtable-bytes: 4, hint-bytes: 5, \
+             hint-age: 6s, gossip-every: 70ms, weights: {{ n1: 8 }}, racks: {{ a: [n1], b: [n2, n3] }}, spares: 1"
+        );
+        assert_eq!(
+            parse(&format!("target: {{ schism: {{ {options} }} }}")).unwrap(),
+            parse(&options).unwrap()
+        );
+    }
+
+    #[test]
+    fn a_mistake_has_the_path_that_the_suite_uses() {
+        for (cluster, expected) in [
+            ("target: { schism: { hint-age: 1ms } }", "error: cluster.target.schism.hint-age: "),
+            ("target: { schism: {} }, hint-age: 1ms", "error: cluster.hint-age: "),
+            ("target: schism, hint-age: 1ms", "error: cluster.hint-age: "),
+            ("target: { schism: { hint-age: 1s } }, hint-age: 2s", "both cluster.hint-age and "),
+            ("target: { like: etcd, schism: {} }", "is like etcd, but"),
+        ] {
+            let error = parse(cluster).unwrap_err();
+            assert!(error.contains(expected), "{cluster}: {error}");
+        }
+    }
+
+    #[test]
+    fn an_option_without_effect_gives_a_warning() {
+        let warnings = |cluster: &str| warnings(&text(cluster), &parse(cluster).unwrap().cluster);
+        let expected =
+            "2: cluster.sync is ignored: it is an option of the bundled store, not of etcd";
+        assert_eq!(warnings("target: etcd, sync: always"), [expected]);
+        assert_eq!(
+            warnings(&format!("{KEYSPACES}, sync: always, target: {{ schism: {{ sync: 5ms }} }}"))
+                .len(),
+            1
+        );
+        assert_eq!(warnings(&format!("{KEYSPACES}, target: schism")), [""; 0]);
+    }
+}

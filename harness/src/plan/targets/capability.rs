@@ -1,0 +1,49 @@
+//! What a target can do besides starting nodes and serving clients.
+
+/// An optional ability of a target. Faults and suite keys name those that they need.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Capability {
+    /// [`Target::role`](crate::targets::Target::role) tells which node leads.
+    Leader,
+    /// The servers elect no leader, so the harness fences a lost primary and calls
+    /// [`Target::promote`](crate::targets::Target::promote). Requires `Leader`.
+    Failover,
+    /// Every node serves reads, not only the primary.
+    ReplicaReads,
+    /// [`Target::replica_state`](crate::targets::Target::replica_state) tells whether replicas have
+    /// converged. Otherwise the harness compares them by reading every key.
+    Digests,
+    /// Nodes can join and leave a running cluster. Requires the bundled store's admin commands.
+    Membership,
+    /// The suite's `keyspaces` and `weights` decide which nodes hold a key. Requires the bundled
+    /// store's configuration file.
+    Keyspaces,
+    /// A node can be told to crash at a named point in its code. Requires `Instrumented`.
+    CrashPoints,
+    /// A node exits with code 254 or 255 on a data directory that it must not use.
+    DiskIdentity,
+    /// A node can restart with another build of `schism`.
+    Upgrade,
+    /// The server injects clock and disk faults itself, as `schism node` does with `--clock` and
+    /// `--disk-faults`, records coverage marks, and can have planted bugs. It needs no namespaces.
+    Instrumented,
+}
+
+impl Capability {
+    /// Returns the words that complete "needs a target with …".
+    pub(crate) fn description(self) -> &'static str {
+        match self {
+            Capability::Leader => "a leader",
+            Capability::Failover => "a `promote` command",
+            Capability::ReplicaReads => "reads from every node",
+            Capability::Digests => "digests of replicas",
+            Capability::Instrumented => "built-in fault injection",
+            Capability::Membership => "membership changes",
+            Capability::Keyspaces => "keyspaces",
+            Capability::CrashPoints => "crash points",
+            Capability::DiskIdentity => "data directories that identify their node",
+            Capability::Upgrade => "rolling upgrades",
+        }
+    }
+}

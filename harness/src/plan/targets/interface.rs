@@ -1,0 +1,155 @@
+//! The interface between the harness and a database under test, like Jepsen's `DB`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use tokio::net::TcpStream;
+use workloads::{BoxFuture, Driver, Speaks, Standing};
+
+use super::{Capability, DEFAULT_PORT, Launch, NodeContext, Sign};
+use crate::plan::Plan;
+use crate::plan::suite::{Mistake, Suite};
+
+/// A database under test: how its nodes start, how they report their state, and its clients.
+///
+/// Three methods are required; [`register`](crate::targets::register) has an example. A method with a
+/// `timeout` should return within it, because the node may be paused or partitioned.
+pub trait Target: Send + Sync {
+    /// Returns the name in suites and reports.
+    fn name(&self) -> &str;
+
+    /// Returns the command and the files of a node. Every restart uses the same command.
+    fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch>;
+
+    /// Returns the driver that opens clients.
+    fn driver(&self) -> Arc<dyn Driver>;
+
+    /// Returns the ports on which a node listens, the client port first.
+    fn ports(&self) -> Vec<u16> {
+        vec![DEFAULT_PORT]
+    }
+
+    /// Returns the optional abilities. Each [`Capability`] says what it requires.
+    fn capabilities(&self) -> Vec<Capability> {
+        vec![Capability::ReplicaReads]
+    }
+
+    /// Refuses a suite whose cluster cannot work.
+    fn validate(&self, _suite: &Suite) -> Result<(), Mistake> {
+        Ok(())
+    }
+
+    /// Returns how many nodes hold each key of `keyspace`, or 0 if only the nodes know.
+    fn replicas(&self, suite: &Suite, _keyspace: &str) -> usize {
+        suite.cluster.nodes
+    }
+
+    /// Returns the settings that a report shows.
+    fn settings(&self, _plan: &Plan) -> BTreeMap<String, String> {
+        BTreeMap::from([("target".to_owned(), self.name().to_owned())])
+    }
+
+    /// Returns the coverage marks to look for in logs and metrics, by name.
+    fn marks(&self) -> BTreeMap<String, Sign> {
+        BTreeMap::new()
+    }
+
+    /// Returns the built-in client behind [`Target::driver`], if any. Benchmarks need one.
+    fn protocol(&self) -> Option<Speaks> {
+        None
+    }
+
+    /// Whether the suite's `program` selects the server's build, as `bisect` and `compare` need. It
+    /// replaces the first word of the command, unless [`Launch::program`] is set.
+    fn uses_program(&self) -> bool {
+        true
+    }
+
+    /// Forms one cluster of `nodes`. Called once, when all of them are ready.
+    fn setup<'a>(
+        &'a self,
+        _suite: &'a Suite,
+        _nodes: &'a [NodeContext],
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Returns an error unless the node serves clients. By default it must accept a connection.
+    fn ready<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let stream = tokio::time::timeout(timeout, TcpStream::connect(node.address)).await?;
+            stream.map(drop).with_context(|| format!("failed to connect to {}", node.address))
+        })
+    }
+
+    /// Returns the node's health. The harness polls it after a restart, so it should be cheap.
+    fn status<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<Status>> {
+        Box::pin(async move { self.ready(node, timeout).await.map(|()| Status::default()) })
+    }
+
+    /// Returns what the node's replicas hold. Final reads begin when all nodes agree.
+    fn replica_state<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<ReplicaState>> {
+        Box::pin(async move { self.ready(node, timeout).await.map(|()| ReplicaState::default()) })
+    }
+
+    /// Returns whether the node leads, and its position in the replicated log. For [`Capability::Leader`].
+    fn role<'a>(
+        &'a self,
+        _node: &'a NodeContext,
+        _timeout: Duration,
+    ) -> BoxFuture<'a, Result<Standing>> {
+        Box::pin(async { bail!("{} has no leader", self.name()) })
+    }
+
+    /// Makes the node the primary. For [`Capability::Failover`].
+    fn promote<'a>(
+        &'a self,
+        _node: &'a NodeContext,
+        _timeout: Duration,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async { bail!("{} cannot promote a node", self.name()) })
+    }
+}
+
+impl dyn Target {
+    /// Whether the target has `capability`.
+    pub(crate) fn supports(&self, capability: Capability) -> bool {
+        self.capabilities().contains(&capability)
+    }
+}
+
+/// The health of a node that serves clients. The default is a healthy node.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Status {
+    /// The number of replicas with which the node must still synchronize before it answers reads.
+    pub catching_up: u64,
+    /// The number of other nodes to which it is connected, if it reports that.
+    pub peers: Option<usize>,
+    /// Why it has not recovered from a fault, to follow its name: `has 3 hints to hand over`.
+    pub degraded: Option<String>,
+    /// The number of tombstones that it has removed since its start, if it reports that.
+    pub tombstones_reaped: Option<u64>,
+}
+
+/// The data of a node, summarized for comparison with other nodes.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct ReplicaState {
+    /// Why the data may still change, to follow the node's name: `waits for 2 late answers`.
+    pub busy: Option<String>,
+    /// A hash or a log position for each shard, by name. It is equal on converged replicas.
+    pub digests: Vec<(String, String)>,
+    /// The position of the node's own data in the replicated log, if there is one.
+    pub position: Option<u64>,
+}

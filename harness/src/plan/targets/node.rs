@@ -1,0 +1,92 @@
+//! One node as its target sees it: where it runs, and how it is started.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Result;
+use workloads::BoxFuture;
+
+use crate::plan::suite::Timeouts;
+
+/// A node's addresses and directories. Paths are those of the node's machine.
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct NodeContext {
+    /// The node's name: `n1`, `n2`, ….
+    pub name: String,
+    /// Where the node must listen for clients.
+    pub address: SocketAddr,
+    /// The directory with its log and the files of its [`Launch`].
+    pub home: PathBuf,
+    /// The directory for its data. Disk faults affect only this one.
+    pub data: PathBuf,
+    /// All nodes in the order of their numbers, this one included.
+    pub nodes: Vec<Peer>,
+    /// The `schism` program of this run.
+    pub(crate) schism: PathBuf,
+    pub(crate) timeouts: Timeouts,
+    pub(crate) machine: Arc<dyn Shell>,
+}
+
+impl NodeContext {
+    /// Runs `command` on the node's machine. Returns an error unless it exits with 0 within `timeout`.
+    pub async fn run(&self, command: &[String], timeout: Duration) -> Result<()> {
+        self.machine.run(command, timeout).await
+    }
+}
+
+/// Runs commands on the machine of a node.
+pub(crate) trait Shell: Send + Sync {
+    fn run<'a>(&'a self, command: &'a [String], timeout: Duration) -> BoxFuture<'a, Result<()>>;
+}
+
+/// A node of the same cluster.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Peer {
+    /// The node's name.
+    pub name: String,
+    /// Where it listens for clients. Its other ports are on the same IP address.
+    pub address: SocketAddr,
+    /// Where an instrumented server reaches it, which may be through a relay.
+    pub(crate) link: SocketAddr,
+}
+
+/// How a node is started.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Launch {
+    /// The program and its arguments.
+    pub command: Vec<String>,
+    /// Further environment variables.
+    pub environment: BTreeMap<String, String>,
+    /// Files to write into [`NodeContext::home`] before the first start, by name.
+    pub files: BTreeMap<String, String>,
+    /// The server's program, if `command` starts it through a shell.
+    pub program: Option<String>,
+    /// What to tell a user who lacks the program.
+    pub install: Option<String>,
+    /// The URL of the node's Prometheus metrics.
+    pub metrics: Option<String>,
+    /// How long the first start may take, unless the suite sets `timeouts.startup`.
+    pub startup: Duration,
+}
+
+impl Launch {
+    /// Returns a launch of `command`, without files.
+    pub fn new(command: impl IntoIterator<Item = impl Into<String>>) -> Launch {
+        Launch {
+            command: command.into_iter().map(Into::into).collect(),
+            environment: BTreeMap::new(),
+            files: BTreeMap::new(),
+            program: None,
+            install: None,
+            metrics: None,
+            // PostgreSQL first creates and fsyncs a thousand files, which is slow on a busy disk.
+            startup: Duration::from_mins(2),
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! The progress display of this process: one status line on standard error.
+//!
+//! On a terminal it is redrawn below all other output. A log gets it after a period of silence, because CI systems
+//! end jobs that print nothing. Nothing here starts a thread, which would keep a run from entering its namespaces.
+
+use std::io::Write as _;
+use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use indicatif::{ProgressBar, ProgressStyle};
+
+const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
+
+struct Display {
+    /// Exists while a status is shown.
+    bar: Option<ProgressBar>,
+    last_output: Instant,
+}
+
+fn display() -> MutexGuard<'static, Display> {
+    static DISPLAY: LazyLock<Mutex<Display>> =
+        LazyLock::new(|| Mutex::new(Display { bar: None, last_output: Instant::now() }));
+    DISPLAY.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Shows `status` if an update is due, which in a log is after `silence`. *Requires* that `status` prints nothing.
+pub(crate) fn update(silence: Duration, status: impl FnOnce() -> String) {
+    let Display { bar, last_output } = &mut *display();
+    let bar = bar.get_or_insert_with(|| {
+        let style = ProgressStyle::with_template("{wide_msg}").expect("the template is valid");
+        ProgressBar::no_length().with_style(style)
+    });
+    if !bar.is_hidden() && last_output.elapsed() >= silence.min(REDRAW_INTERVAL) {
+        bar.set_message(status());
+    } else if last_output.elapsed() >= silence {
+        write_line(&status());
+    } else {
+        return;
+    }
+    *last_output = Instant::now();
+}
+
+/// Erases the status line until the next update, so that other output starts in an empty line.
+pub(crate) fn clear() {
+    if let Some(bar) = display().bar.take() {
+        bar.finish_and_clear();
+    }
+}
+
+/// Prints `text`, which must be escaped, above the status line.
+pub(crate) fn print_above(text: &str) {
+    let mut display = display();
+    display.last_output = Instant::now();
+    match &display.bar {
+        Some(bar) => bar.suspend(|| write_line(text)),
+        None => write_line(text),
+    }
+}
+
+fn write_line(text: &str) {
+    // There is no other place to report an error.
+    let _ = writeln!(std::io::stderr().lock(), "{text}");
+}

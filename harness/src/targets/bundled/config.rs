@@ -1,0 +1,87 @@
+//! The configuration file of a node of the bundled store.
+
+use std::time::Duration;
+
+use store::cluster::ring::Site;
+
+use crate::plan::Plan;
+use crate::plan::suite::{ClusterSpec, Suite};
+use crate::plan::targets::NodeContext;
+
+/// Returns the configuration with which `node` first starts.
+pub(super) fn of_node(plan: &Plan, node: &NodeContext) -> store::Config {
+    let spec = &plan.suite.cluster;
+    store::Config {
+        cluster: format!("{}-{}", plan.suite.suite, plan.seed),
+        node: node.name.clone(),
+        data: node.data.clone(),
+        sync: spec.sync,
+        members: members(&plan.suite, node),
+        keyspaces: spec.keyspaces.clone(),
+        default: default_keyspace(plan),
+        metrics: None,
+        limits: limits(spec),
+        join: false,
+        replaces: None,
+        accept_loss: false,
+    }
+}
+
+/// Returns the members that `node` knows. A spare node may ask any other when it joins.
+fn members(suite: &Suite, node: &NodeContext) -> Vec<store::Member> {
+    let members = suite.member_names();
+    let is_spare = !members.contains(&node.name);
+    let known = node.nodes.iter().filter(|it| is_spare || members.contains(&it.name));
+    let entries = known.map(|it| {
+        let (Site { datacentre, rack }, weight) = (suite.site(&it.name), suite.weight(&it.name));
+        store::Member {
+            weight,
+            datacentre,
+            rack,
+            ..store::Member::new(&it.name, it.address, it.link)
+        }
+    });
+    entries.collect()
+}
+
+/// Returns the settings of keys without a keyspace, which a suite cannot change. With the store's own, `r: 1` and
+/// `w: 1`, the members would refuse every node that brings a second data centre.
+fn default_keyspace(plan: &Plan) -> store::Keyspace {
+    let usual = store::Keyspace::default();
+    if plan.suite.cluster.datacentres.is_empty() || !plan.changes_members() {
+        return usual;
+    }
+    store::Keyspace { r: store::Level::Quorum, w: store::Level::Quorum, ..usual }
+}
+
+/// Returns the limits of a node: the defaults, with the values of the suite.
+fn limits(spec: &ClusterSpec) -> store::Limits {
+    let usual = store::Limits::default();
+    let ms = |every: Option<Duration>| every.map(|every| every.as_millis() as u64);
+    store::Limits {
+        deadline_ms: spec.timeout.as_millis() as u64,
+        reap_every_ms: ms(spec.reap_every).unwrap_or(usual.reap_every_ms),
+        gossip_every_ms: ms(spec.gossip_every).unwrap_or(usual.gossip_every_ms),
+        memtable_bytes: spec.memtable_bytes.unwrap_or(usual.memtable_bytes),
+        hint_bytes: spec.hint_bytes.unwrap_or(usual.hint_bytes),
+        hint_age_ms: ms(spec.hint_age).unwrap_or(usual.hint_age_ms),
+        ..usual
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::suite::Embedded;
+
+    #[test]
+    fn a_node_reaps_as_often_as_its_suite_says() {
+        let limits = |name: &str| {
+            let text = Embedded::named(name).expect("it is embedded").text;
+            limits(&Suite::parse(name, text).expect("it is valid").cluster)
+        };
+        assert_eq!(limits("tombstones").reap_every_ms, 1_000);
+        let usual = store::Limits::default();
+        assert_eq!(limits("smoke"), store::Limits { deadline_ms: 500, ..usual });
+    }
+}

@@ -1,0 +1,109 @@
+//! The bundled store as a target.
+
+mod config;
+mod settings;
+mod validate;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use workloads::{BoxFuture, Driver, Speaks};
+
+use super::{Capability, Launch, NodeContext, ReplicaState, Status, Target};
+use crate::cluster::network::{CLIENT_PORT, PEER_PORT};
+use crate::cluster::{CONFIG_FILE, control, marks};
+use crate::plan::Plan;
+use crate::plan::configuration::Configuration;
+use crate::plan::suite::{Mistake, Suite};
+
+pub(crate) use crate::plan::suite::store_options::TARGET as NAME;
+
+/// The bundled store. Its nodes are `schism node` processes.
+pub(crate) struct Bundled;
+
+impl Target for Bundled {
+    fn name(&self) -> &str {
+        NAME
+    }
+
+    fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
+        let (schism, path) = (node.schism.to_string_lossy(), node.home.join(CONFIG_FILE));
+        let mut launch = Launch::new([&*schism, "node", "--config", &path.to_string_lossy()]);
+        launch
+            .command
+            .extend(plan.suite.bug.iter().flat_map(|bug| ["--bug".to_owned(), bug.to_string()]));
+        let config = serde_yaml::to_string(&config::of_node(plan, node));
+        launch
+            .files
+            .insert(CONFIG_FILE.to_owned(), config.context("failed to write its configuration")?);
+        Ok(Launch {
+            environment: marks::environment(&node.home),
+            startup: node.timeouts.startup(),
+            ..launch
+        })
+    }
+
+    fn driver(&self) -> Arc<dyn Driver> {
+        Arc::new(Speaks::Schism)
+    }
+
+    fn ports(&self) -> Vec<u16> {
+        vec![CLIENT_PORT, PEER_PORT]
+    }
+
+    fn capabilities(&self) -> Vec<Capability> {
+        vec![
+            Capability::ReplicaReads,
+            Capability::Digests,
+            Capability::Membership,
+            Capability::Keyspaces,
+            Capability::CrashPoints,
+            Capability::DiskIdentity,
+            Capability::Upgrade,
+            Capability::Instrumented,
+        ]
+    }
+
+    fn validate(&self, suite: &Suite) -> Result<(), Mistake> {
+        validate::options(suite)
+    }
+
+    fn replicas(&self, suite: &Suite, keyspace: &str) -> usize {
+        let keyspace = suite.cluster.keyspaces.get(keyspace);
+        keyspace.map_or(1, |it| Configuration::initial(suite).replicas(it.n).iter().sum())
+    }
+
+    fn settings(&self, plan: &Plan) -> BTreeMap<String, String> {
+        settings::of_keyspaces(plan)
+    }
+
+    fn protocol(&self) -> Option<Speaks> {
+        Some(Speaks::Schism)
+    }
+
+    fn ready<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<()>> {
+        Box::pin(control::ping(node.address, timeout))
+    }
+
+    fn status<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<Status>> {
+        Box::pin(control::status(node.address, timeout))
+    }
+
+    fn replica_state<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<ReplicaState>> {
+        Box::pin(async move {
+            let busy = control::quiet(node.address, timeout).await?.pending();
+            let digests = control::roots(node.address, timeout).await?;
+            Ok(ReplicaState { busy, digests, position: None })
+        })
+    }
+}

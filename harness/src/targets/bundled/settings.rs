@@ -1,0 +1,96 @@
+//! The settings of a cluster in words, for the heads of reports.
+
+use std::collections::BTreeMap;
+
+use store::Level;
+use store::config::overlap;
+
+use crate::plan::{Plan, configuration};
+
+/// Returns the replication settings of each keyspace for the head of the report. If faults of the
+/// plan reconfigure a keyspace, its settings are listed in order.
+pub(super) fn of_keyspaces(plan: &Plan) -> BTreeMap<String, String> {
+    let sequence = configuration::sequence(&plan.suite, &plan.faults).unwrap_or_default();
+    let of = |name: &String| {
+        let in_force = sequence.iter().filter_map(|(_, configuration)| {
+            let keyspace = configuration.keyspaces.get(name)?;
+            Some(promises(keyspace, &configuration.replicas(keyspace.n)))
+        });
+        let mut told: Vec<String> = in_force.collect();
+        told.dedup();
+        told.join(", then ")
+    };
+    plan.suite.cluster.keyspaces.keys().map(|name| (name.clone(), of(name))).collect()
+}
+
+/// Returns the replication settings of a keyspace in one line, without those that are the default.
+/// `centres` are the numbers of its replicas in each data centre.
+fn promises(keyspace: &store::Keyspace, centres: &[usize]) -> String {
+    let store::Keyspace { policy, n, r, w, quorum, .. } = keyspace;
+    let store::Keyspace { causality, vector_limit, max_siblings, .. } = keyspace;
+    let quorum = if quorum.is_default() { None } else { Some(quorum.to_string()) };
+    let causality = if causality.is_default() { None } else { Some(causality.to_string()) };
+    let number = |value: &Option<usize>| value.map(|value| value.to_string());
+    let said = [
+        ("quorum", quorum),
+        ("causality", causality),
+        ("vector-limit", number(vector_limit)),
+        ("max-siblings", number(max_siblings)),
+    ];
+    let said = said.into_iter().filter_map(|(name, value)| Some(format!(" {name}={}", value?)));
+    let places = match centres.len() {
+        0 | 1 => String::new(),
+        count => format!(" in each of {count} data centres"),
+    };
+    let weak = weakness(*r, *w, centres);
+    format!("{policy} N={n}{places} R={r} W={w}{}{weak}", said.collect::<String>())
+}
+
+/// Returns which acknowledged writes a read may miss, because quorums need not overlap. Then only
+/// convergence is promised.
+fn weakness(r: Level, w: Level, centres: &[usize]) -> &'static str {
+    let is_one = centres.len() < 2;
+    match overlap((r, centres), (w, centres)) {
+        true if is_one || !(r.is_local() && w.is_local()) => "",
+        true => ", and a read may miss what was written in another data centre",
+        false if is_one => ", and R + W ≤ N: a read may miss acknowledged writes",
+        false => ", and quorums need not overlap: a read may miss acknowledged writes",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn default_settings_are_not_listed() {
+        let line = |settings: &str| {
+            let settings = format!("{{policy: siblings, n: 3, r: 2, w: 2{settings}}}");
+            promises(&serde_yaml::from_str(&settings).expect("valid"), &[3])
+        };
+        assert_eq!(line(""), "siblings N=3 R=2 W=2");
+        assert_eq!(
+            line(", causality: server-vector, vector-limit: 9, max-siblings: 5"),
+            "siblings N=3 R=2 W=2 causality=server-vector vector-limit=9 max-siblings=5"
+        );
+    }
+
+    #[test]
+    fn a_keyspace_says_which_writes_its_reads_may_miss() {
+        let missed = |levels: &str, centres: &[usize]| {
+            let settings = format!("{{policy: register, n: 2, {levels}}}");
+            let line = promises(&serde_yaml::from_str(&settings).expect("valid"), centres);
+            line.split_once(", and ").map(|(_, missed)| missed.to_owned()).unwrap_or_default()
+        };
+        let three = &[2, 2, 2];
+        assert_eq!(missed("r: QUORUM, w: QUORUM", three), "");
+        assert_eq!(missed("r: EACH_QUORUM, w: LOCAL_QUORUM", three), "");
+        let elsewhere = "a read may miss what was written in another data centre";
+        assert_eq!(missed("r: LOCAL_QUORUM, w: LOCAL_QUORUM", three), elsewhere);
+        let any = "quorums need not overlap: a read may miss acknowledged writes";
+        assert_eq!(missed("r: 2, w: 2", three), any);
+        assert_eq!(missed("r: LOCAL_ONE, w: LOCAL_ONE", three), any);
+        assert_eq!(missed("r: 1, w: 1", &[2]), "R + W ≤ N: a read may miss acknowledged writes");
+        assert_eq!(missed("r: LOCAL_ONE, w: ALL", &[2]), "");
+    }
+}

@@ -1,0 +1,12 @@
+//! The databases under test. Each implements [`Target`]: the bundled store, a server that YAML
+//! describes, and whatever a program passes to [`register`].
+
+pub(crate) mod bundled;
+pub(crate) mod registry;
+pub(crate) mod yaml;
+
+pub use registry::register;
+
+pub use crate::plan::suite::validate::Mistake;
+pub use crate::plan::targets::interface::{ReplicaState, Status, Target};
+pub use crate::plan::targets::{Capability, Launch, NodeContext, Peer, Sign};

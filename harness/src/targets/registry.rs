@@ -1,0 +1,151 @@
+//! The list of targets, and the lookup of a suite's `cluster.target` in it.
+
+use std::sync::{Arc, LazyLock, PoisonError, RwLock};
+
+use itertools::Itertools as _;
+
+use super::Target;
+use super::bundled::{self, Bundled};
+use super::yaml::{BuiltIn, Definition};
+use crate::plan::suite::{Mistake, steps};
+use crate::plan::targets::{Description, TargetSpec};
+
+/// The targets that are written in YAML, each with its Debian package.
+pub(crate) const BUILT_IN: &[BuiltIn] = &[
+    BuiltIn::new("etcd", "etcd-server", include_str!("yaml/built-in/etcd.yaml")),
+    BuiltIn::new("redis", "redis-server", include_str!("yaml/built-in/redis.yaml")),
+    BuiltIn::new("postgres", "postgresql", include_str!("yaml/built-in/postgres.yaml")),
+    BuiltIn::new("redis-cluster", "redis-server", include_str!("yaml/built-in/redis-cluster.yaml")),
+    BuiltIn::new("nats", "nats-server", include_str!("yaml/built-in/nats.yaml")),
+];
+
+/// The targets that are written in Rust.
+static REGISTERED: LazyLock<RwLock<Vec<Arc<dyn Target>>>> =
+    LazyLock::new(|| RwLock::new(vec![Arc::new(Bundled)]));
+
+/// Lets the suites of this process name `target` in `cluster.target`.
+///
+/// *Panics* if the name is taken, or if the target has no port.
+///
+/// ```
+/// use std::sync::Arc;
+///
+/// use harness::plan::Plan;
+/// use harness::targets::{self, Launch, NodeContext, Target};
+/// use workloads::{Driver, Speaks};
+///
+/// struct Valkey;
+///
+/// impl Target for Valkey {
+///     fn name(&self) -> &str {
+///         "valkey"
+///     }
+///
+///     fn launch(&self, _: &Plan, node: &NodeContext) -> anyhow::Result<Launch> {
+///         let (port, data) = (node.address.port().to_string(), node.data.display().to_string());
+///         Ok(Launch::new(["valkey-server", "--protected-mode", "no", "--port", &port, "--dir", &data]))
+///     }
+///
+///     fn driver(&self) -> Arc<dyn Driver> {
+///         Arc::new(Speaks::Redis)
+///     }
+/// }
+///
+/// targets::register(Valkey);
+/// let suite = "
+///     suite: valkey
+///     cluster: { nodes: 1, target: valkey }
+///     workloads: [{ workload: { register: {} }, clients: 2 }]
+///     phases: { warm-up: 1s, faults: 0s, recovery: 0s, quiesce: 5s }";
+/// assert!(harness::plan::suite::Suite::parse("valkey.yaml", suite).is_ok());
+/// ```
+pub fn register(target: impl Target + 'static) {
+    let name = target.name();
+    assert!(!names().iter().any(|it| it == name), "there is a target `{name}` already");
+    assert!(!target.ports().is_empty(), "the target `{name}` must have a port for clients");
+    REGISTERED.write().unwrap_or_else(PoisonError::into_inner).push(Arc::new(target));
+}
+
+fn registered() -> Vec<Arc<dyn Target>> {
+    REGISTERED.read().unwrap_or_else(PoisonError::into_inner).clone()
+}
+
+/// Returns the names of all targets.
+pub(crate) fn names() -> Vec<String> {
+    let in_rust = registered().into_iter().map(|it| it.name().to_owned());
+    in_rust.chain(BUILT_IN.iter().map(|it| it.name.to_owned())).collect()
+}
+
+/// Returns the target that a suite selects. The default is the bundled store.
+pub(crate) fn resolve(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Mistake> {
+    let own = spec.map_or_else(|| Description::like(bundled::NAME), TargetSpec::description);
+    let Some(name) = &own.like else { return Ok(Arc::new(Definition::new(&own, None)?)) };
+    if let Some(base) = BUILT_IN.iter().find(|it| it.name == name) {
+        return Ok(Arc::new(Definition::new(&own, Some(base))?));
+    }
+    let Some(target) = registered().into_iter().find(|it| it.name() == name) else {
+        let message =
+            format!("there is no target `{name}`; there are {}", names().iter().join(", "));
+        return Err(match spec {
+            Some(TargetSpec::Described(_)) => {
+                Mistake::at(steps!["cluster", "target", "like"], message)
+            }
+            _ => Mistake::at(steps!["cluster", "target"], message),
+        });
+    };
+    if own != (Description { program: own.program.clone(), ..Description::like(name) }) {
+        let message =
+            format!("{name} is not defined in YAML, so only its `program` can be changed");
+        return Err(Mistake::at(steps!["cluster", "target"], message));
+    }
+    Ok(target)
+}
+
+#[cfg(test)]
+mod tests {
+    use workloads::Speaks;
+
+    use super::*;
+    use crate::plan::suite::{Embedded, Suite};
+
+    fn parse(yaml: &str) -> Result<Arc<dyn Target>, Mistake> {
+        let suite = Suite::parse("smoke", Embedded::named("smoke").unwrap().text).unwrap();
+        let target = resolve(Some(&serde_yaml::from_str(yaml).unwrap()))?;
+        target.validate(&suite).map(|()| target)
+    }
+
+    #[test]
+    fn every_built_in_target_is_complete() {
+        for name in names() {
+            assert_eq!(parse(&name).unwrap().name(), name);
+        }
+        assert_eq!(resolve(None).unwrap().name(), "schism");
+    }
+
+    #[test]
+    fn a_variant_keeps_what_it_does_not_change() {
+        let variant = parse("{ like: etcd, client: etcd-serializable }").unwrap();
+        assert_eq!(variant.protocol(), Some(Speaks::EtcdSerializable));
+        assert_eq!(variant.ports(), parse("etcd").unwrap().ports());
+    }
+
+    #[test]
+    fn what_is_missing_or_unknown_is_named() {
+        for (yaml, expected) in [
+            ("postgress", ": there is no target `postgress`; there are schism, etcd, redis, "),
+            ("{ like: x }", ".like: there is no target `x`"),
+            ("{ like: schism, port: 1 }", ": schism is not defined in YAML"),
+            ("{ client: redis }", ": says neither how its servers are started"),
+            ("{ start: [x] }", ": names no `client`"),
+            ("{ start: [x], client: schism }", ".client: only the bundled store"),
+            ("{ start: ['{{ipp}}'], client: redis }", ".start: there is no value `ipp`"),
+            ("{ start: ['{{ip'], client: redis }", ".start: syntax error"),
+            ("{ like: etcd, setup: ['{{ipp}}'] }", ".setup: there is no value `ipp`"),
+        ] {
+            let error = parse(yaml).err().expect("a mistake").to_string();
+            assert!(error.starts_with(&format!("cluster.target{expected}")), "{yaml}: {error}");
+        }
+        let error = serde_yaml::from_str::<TargetSpec>("{ binary: x }").unwrap_err().to_string();
+        assert!(error.contains("unknown field `binary`"), "{error}");
+    }
+}

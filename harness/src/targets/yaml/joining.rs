@@ -1,0 +1,77 @@
+//! Nodes of the bundled store that are started to join a cluster which works already.
+
+use workloads::Speaks;
+
+use super::{Addresses, Definition};
+use crate::plan::suite::store_options::TARGET as BUNDLED;
+use crate::plan::suite::{Mistake, steps};
+use crate::plan::targets::{DEFAULT_PORT, Description};
+
+const JOINING: &str = include_str!("built-in/schism.yaml");
+
+impl Description {
+    /// Returns the definition of nodes that join a cluster of the bundled store. `program` is the one that they
+    /// run if the description names none.
+    pub(crate) fn joining(&self, program: &str) -> Result<Definition, Mistake> {
+        if self.like.as_deref().is_some_and(|like| like != BUNDLED) {
+            let why = format!("only nodes of the bundled store can join and leave: {BUNDLED}");
+            return Err(Mistake::at(steps!["target", "like"], why));
+        }
+        let Description { port, ready, leader, setup, promote, client, schism, .. } = self;
+        let without_effect = [
+            ("schism", schism.is_some()),
+            ("port", port.is_some()),
+            ("ready", ready.is_some()),
+            ("leader", leader.is_some()),
+            ("setup", !setup.is_empty()),
+            ("promote", !promote.is_empty()),
+            ("client", client.is_some()),
+        ];
+        if let Some((field, _)) = without_effect.into_iter().find(|(_, is_set)| *is_set) {
+            return Err(Mistake::at(
+                steps!["target", field],
+                "has no effect on a node that joins a cluster",
+            ));
+        }
+        let base: Description =
+            serde_yaml::from_str(JOINING).expect("a test parses every built-in target");
+        let base = Description { program: Some(program.to_owned()), ..base };
+        let (name, client) = (BUNDLED.to_owned(), Speaks::Schism);
+        let definition = Definition { name, client, install: None, description: self.over(base) };
+        let address = ([10, 0, 0, 1], DEFAULT_PORT).into();
+        definition.example_launch(Some(Addresses { client: address, peer: address }))?;
+        Ok(definition)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn description(yaml: &str) -> Description {
+        serde_yaml::from_str(yaml).expect("a description")
+    }
+
+    #[test]
+    fn a_node_joins_by_the_bundled_program_unless_another_is_named() {
+        let program = |yaml: &str| {
+            let definition = description(yaml).joining("/bin/schism").expect("no mistake");
+            definition.description.program
+        };
+        assert_eq!(program("{ like: schism }").as_deref(), Some("/bin/schism"));
+        assert_eq!(program("{ program: ./old }").as_deref(), Some("./old"));
+    }
+
+    #[test]
+    fn what_a_joining_node_cannot_use_is_refused() {
+        for (yaml, field) in [
+            ("{ like: etcd }", "like"),
+            ("{ client: redis }", "client"),
+            ("{ port: 7000 }", "port"),
+            ("{ start: ['{{ipp}}'] }", "start"),
+        ] {
+            let refused = description(yaml).joining("schism").expect_err("a mistake");
+            assert_eq!(refused.path, steps!["target", field], "{refused}");
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! Runs the `setup` command of a target, once its nodes can take it.
+//!
+//! Behind a subprocess client and without a `ready` check, a node counts as ready when its port is
+//! open, which can be long before it answers. The client's `init` tells more, but may itself need the
+//! setup, or succeed without connecting. So the harness waits for `init` only for a while, and
+//! repeats a setup that fails.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use tokio::time::{Instant, sleep, timeout};
+use workloads::BrokenClient;
+
+use super::Definition;
+use crate::plan::suite::Suite;
+use crate::plan::targets::NodeContext;
+
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+impl Definition {
+    /// Runs the command that makes one cluster of the nodes, if the target has one.
+    pub(super) async fn run_setup(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
+        let setup = &self.description.setup;
+        let Some(node) = nodes.first().filter(|_| !setup.is_empty()) else { return Ok(()) };
+        let command = self.templates(node.into()).command("setup", setup)?;
+        let may_be_early = self.description.ready.is_none() && self.has_subprocess_client();
+        if may_be_early {
+            let _ = timeout(suite.timeouts.startup() / 2, self.await_init(suite, nodes)).await;
+        }
+        let (limit, start) = (suite.timeouts.setup(), Instant::now());
+        let run = || node.run(&command, limit);
+        let first_result = run().await;
+        while first_result.is_err() && may_be_early && start.elapsed() < limit {
+            sleep(RETRY_PAUSE).await;
+            if run().await.is_ok() {
+                return Ok(());
+            }
+        }
+        // Later attempts may only complain about what the first one has left.
+        first_result.with_context(|| format!("no success within {limit:?} (`timeouts.setup`)"))
+    }
+
+    async fn await_init(&self, suite: &Suite, nodes: &[NodeContext]) {
+        let Some(load) = suite.workloads.first() else { return };
+        let Ok(connector) = workloads::connector(&*load.workload.build(), &self.client, &[]) else {
+            return;
+        };
+        for node in nodes {
+            while let Err(error) = connector.connect(node.address, suite.connect_timeout()).await
+                && BrokenClient::of(&error).is_none()
+            {
+                sleep(RETRY_PAUSE).await;
+            }
+        }
+    }
+
+    /// Creates what the built-in client needs on the servers, such as a stream.
+    pub(super) async fn prepare_for_clients(
+        &self,
+        suite: &Suite,
+        nodes: &[NodeContext],
+    ) -> Result<()> {
+        let deadline = Instant::now() + suite.timeouts.startup();
+        for NodeContext { name, address, .. } in nodes.iter().cycle() {
+            let prepared = self.client.prepare(*address, nodes.len());
+            match timeout(suite.connect_timeout(), prepared).await {
+                Ok(Ok(())) => break,
+                Ok(Err(error)) if Instant::now() > deadline => {
+                    return Err(error).with_context(|| {
+                        format!("{name} takes no clients within `timeouts.startup`")
+                    });
+                }
+                Err(_) if Instant::now() > deadline => {
+                    bail!("{name} does not answer clients within `timeouts.connect`")
+                }
+                _ => sleep(POLL_INTERVAL).await,
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,235 @@
+//! Executes the runs of every command that makes more than one.
+//!
+//! ```text
+//! tasks -Executor::for_each-> a thread each -Executor::run-> a process for each run -> Exit -> Outcome
+//! ```
+//!
+//! A task is one run, or a sequence of runs that depend on each other's results. Each run needs its own process,
+//! because it must enter its namespaces before it has threads. The kernel kills that process when its task's thread ends.
+//!
+//! *Invariant*: work that a time limit, a signal or a failure leaves undone is reported as an error, never as a result.
+
+mod capacity;
+mod process;
+mod stop;
+
+use std::panic::resume_unwind;
+use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
+use std::thread::ScopedJoinHandle;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+
+use self::capacity::Capacity;
+pub(crate) use self::process::{Exit, Job, is_child, read_results};
+pub(crate) use self::stop::Stop;
+use super::outcome::{Kind, Outcome};
+use crate::plan::Plan;
+use crate::run::status_line;
+
+/// How often tasks, processes, the time and the CPU load are polled.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// The silence after which a log gets a status line.
+pub(super) const LOG_INTERVAL: Duration = Duration::from_secs(15);
+
+/// The limits and options of a command's runs. Clones stop together.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Executor {
+    /// Concurrent tasks. `None`: by CPU load.
+    pub(crate) jobs: Option<usize>,
+    /// Without `jobs`, the idle share of the CPUs from which another task starts.
+    pub(crate) idle_min: f64,
+    /// How long a stopped run may take to check what it has recorded, before it is killed.
+    pub(crate) grace: Duration,
+    /// Further command-line options of each run.
+    pub(crate) options: Vec<String>,
+    deadline: Option<Instant>,
+    stopped: Arc<OnceLock<(Stop, Instant)>>,
+    peak_jobs: Arc<AtomicUsize>,
+}
+
+impl Executor {
+    /// Starts the time limit, and takes over SIGINT and SIGTERM. `options` are separated by spaces.
+    pub(crate) fn new(
+        jobs: Option<usize>,
+        time_limit: Option<Duration>,
+        options: &str,
+    ) -> Result<Executor> {
+        stop::watch_signals()?;
+        Ok(Executor {
+            jobs,
+            idle_min: capacity::IDLE_MIN,
+            options: options.split_whitespace().map(str::to_owned).collect(),
+            deadline: time_limit.and_then(|limit| Instant::now().checked_add(limit)),
+            ..Executor::default()
+        })
+    }
+
+    /// Returns the largest number of tasks that ran at once.
+    pub(super) fn peak_jobs(&self) -> usize {
+        self.peak_jobs.load(Relaxed)
+    }
+
+    /// Stops all runs and starts no more. Only the first cause counts.
+    pub(super) fn stop(&self, cause: Stop) {
+        self.stopped.get_or_init(|| (cause, Instant::now()));
+    }
+
+    /// Returns why and when the executor was stopped, if it was.
+    pub(super) fn stopped(&self) -> Option<(Stop, Instant)> {
+        if stop::signal_count() > 0 {
+            self.stop(Stop::Signal);
+        } else if self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+            self.stop(Stop::TimeLimit);
+        }
+        self.stopped.get().copied()
+    }
+
+    /// Calls [`Executor::for_each_with_status`] with a status line that counts the tasks.
+    pub(crate) fn for_each<T: Send, R: Send>(
+        &self,
+        tasks: impl Iterator<Item = T>,
+        work: impl Fn(&T) -> Result<R> + Sync,
+        on_result: impl FnMut(T, R) -> Result<()>,
+    ) -> Result<()> {
+        let (begun, total) = (Instant::now(), tasks.size_hint().0);
+        let result = self.for_each_with_status(tasks, work, on_result, |ended, running| {
+            let seconds = begun.elapsed().as_secs();
+            status_line::update(LOG_INTERVAL, || {
+                format!("{seconds} s  {ended} of {total} done, {running} running")
+            });
+        });
+        status_line::clear();
+        result
+    }
+
+    /// Does `work` for each task in a thread. A task is taken from `tasks` only when it starts. The calling thread
+    /// passes each result to `on_result`, and regularly the numbers of ended and running tasks to `show_status`.
+    ///
+    /// # Errors
+    ///
+    /// The first error of `work` or `on_result`, or else a [`Stop`] that came before the last result. No task starts
+    /// after an error, but running ones still report their results. An error of `on_result` also stops their runs.
+    pub(super) fn for_each_with_status<T: Send, R: Send>(
+        &self,
+        mut tasks: impl Iterator<Item = T>,
+        work: impl Fn(&T) -> Result<R> + Sync,
+        mut on_result: impl FnMut(T, R) -> Result<()>,
+        show_status: impl Fn(usize, usize),
+    ) -> Result<()> {
+        let (mut capacity, work) = (Capacity::new(self.jobs, self.idle_min), &work);
+        let (mut errors, mut ended) = (Vec::<anyhow::Error>::new(), 0);
+        let mut may_start = tasks.size_hint().1 != Some(0);
+        std::thread::scope(|scope| {
+            let mut running: Vec<ScopedJoinHandle<'_, _>> = Vec::new();
+            while may_start || !running.is_empty() {
+                self.poll_stop(&mut errors);
+                may_start &= errors.is_empty();
+                while may_start && capacity.admits(running.len()) {
+                    let task = tasks.next();
+                    may_start = task.is_some() && tasks.size_hint().1 != Some(0);
+                    running.extend(task.map(|task| scope.spawn(move || (work(&task), task))));
+                }
+                self.peak_jobs.fetch_max(running.len(), Relaxed);
+                show_status(ended, running.len());
+                std::thread::sleep(POLL_INTERVAL);
+                for thread in running.extract_if(.., |thread| thread.is_finished()) {
+                    let (result, task) = thread.join().unwrap_or_else(|panic| resume_unwind(panic));
+                    // The task may have ended because it saw a stop first.
+                    self.poll_stop(&mut errors);
+                    let report = |it| on_result(task, it).inspect_err(|_| self.stop(Stop::Failure));
+                    errors.extend(result.and_then(report).err());
+                    ended += 1;
+                }
+            }
+        });
+        errors.into_iter().min_by_key(anyhow::Error::is::<Stop>).map_or(Ok(()), Err)
+    }
+
+    /// Records a stop as the first of `errors`.
+    fn poll_stop(&self, errors: &mut Vec<anyhow::Error>) {
+        let Some((cause, _)) = self.stopped().filter(|_| errors.is_empty()) else { return };
+        errors.push(cause.into());
+        if !self.grace.is_zero() {
+            let hint = if cause == Stop::Signal { " (a second signal skips this)" } else { "" };
+            status_line::print_above(&format!(
+                "{cause}: active runs check what they have recorded{hint}"
+            ));
+        }
+    }
+
+    /// Runs `job` in a process, and waits until that has ended or was stopped.
+    pub(super) fn run(&self, job: &Job) -> Result<Exit> {
+        job.run(&self.options, || {
+            let (cause, since) = self.stopped()?;
+            Some((cause, since.elapsed() >= self.grace || stop::signal_count() > 1))
+        })
+    }
+
+    /// Runs `plan` to its verdict, with `directory` as its run directory.
+    pub(crate) fn run_plan(&self, plan: &Plan, directory: &Path) -> Result<Outcome> {
+        self.run(&Job::of_plan(plan, directory, "")?)?.outcome()
+    }
+
+    /// Runs `plan` so many `times` at once below `scratch`, and returns how many runs show the anomaly `kind`.
+    pub(super) fn count_anomaly(
+        &self,
+        plan: &Plan,
+        kind: &Kind,
+        times: usize,
+        scratch: &Path,
+    ) -> Result<usize> {
+        let (executor, mut count) = (Executor { jobs: Some(times), ..self.clone() }, 0);
+        let run = |number: &usize| self.run_plan(plan, &scratch.join(number.to_string()));
+        let on_result = |_, outcome: Outcome| {
+            count += usize::from(outcome.shows(kind));
+            Ok(())
+        };
+        executor.for_each_with_status(0..times, run, on_result, |_, _| {})?;
+        let _ = std::fs::remove_dir_all(scratch);
+        Ok(count)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the tasks of 1 to 5 that had a result, and the error.
+    fn execute(jobs: usize, work: fn(&Executor, u8) -> Result<()>) -> (Vec<u8>, Option<String>) {
+        let (executor, mut done) =
+            (Executor { jobs: Some(jobs), ..Executor::default() }, Vec::new());
+        let on_result = |task, ()| {
+            done.push(task);
+            Ok(())
+        };
+        let limit = |_, running| assert!(running <= jobs, "{running} tasks run");
+        let result =
+            executor.for_each_with_status(1..=5, |&task| work(&executor, task), on_result, limit);
+        done.sort_unstable();
+        (done, result.err().map(|error| error.to_string()))
+    }
+
+    #[test]
+    fn every_task_runs_once_within_the_job_limit() {
+        assert_eq!(execute(2, |_, _| Ok(())), (vec![1, 2, 3, 4, 5], None));
+    }
+
+    #[test]
+    fn after_an_error_no_task_starts_and_running_ones_still_count() {
+        let work = |_: &Executor, task| if task == 2 { anyhow::bail!("two") } else { Ok(()) };
+        assert_eq!(execute(1, work), (vec![1], Some("two".to_owned())));
+        assert_eq!(execute(5, work), (vec![1, 3, 4, 5], Some("two".to_owned())));
+    }
+
+    #[test]
+    fn tasks_that_a_stop_leaves_undone_are_an_error() {
+        let work = |executor: &Executor, _| {
+            executor.stop(Stop::TimeLimit);
+            Ok(())
+        };
+        assert_eq!(execute(1, work), (vec![1], Some(Stop::TimeLimit.to_string())));
+    }
+}

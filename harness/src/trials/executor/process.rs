@@ -1,0 +1,227 @@
+//! The process of one run, and what its exit means.
+//!
+//! The process is `schism ARGUMENTS --runs DIR`. All that it prints goes to a file in that directory, and its verdict
+//! is read from its exit code and its reports.
+
+use std::ffi::OsString;
+use std::fs::{self, File, TryLockError};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail};
+use checker::{Finding, Verdict};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use results::batch::{Run, Status};
+use results::bench::Bench;
+use results::{RunDirectory, Summary};
+
+use super::POLL_INTERVAL;
+use super::stop::Stop;
+use crate::cluster::sandbox::fork_setup;
+use crate::plan::Plan;
+use crate::trials::outcome::Outcome;
+use crate::trials::{read, write_yaml};
+
+/// The environment variable that marks the process of a job.
+const CHILD_VARIABLE: &str = "SCHISM_CHILD";
+/// How long to wait for the descendants of a killed run, which the kernel kills in turn.
+const DESCENDANTS_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Whether another `schism` has started this process, and so reports its result and ends it if it takes too long.
+pub(crate) fn is_child() -> bool {
+    std::env::var_os(CHILD_VARIABLE).is_some()
+}
+
+/// The command line of one run.
+pub(crate) struct Job {
+    /// Another build of schism. `None`: the current executable.
+    pub(crate) program: Option<PathBuf>,
+    pub(crate) arguments: Vec<OsString>,
+    /// A directory that no other run uses. The run directory is this one, or below it.
+    pub(crate) directory: PathBuf,
+}
+
+/// What the process of a run has left.
+pub(crate) struct Exit {
+    pub(crate) status: Status,
+    pub(crate) took: Duration,
+    pub(crate) results: Option<(Summary, Vec<Finding>)>,
+    /// The last error that it printed, or else its exit status.
+    pub(crate) error: String,
+    /// Whether a run or benchmark has written its verdict.
+    has_report: bool,
+    stop: Option<Stop>,
+    directory: PathBuf,
+}
+
+impl Job {
+    /// Writes `plan` into the new run directory `directory`. Reports show the command `repeat`, or if that is empty
+    /// the one that replays the plan.
+    pub(crate) fn of_plan(plan: &Plan, directory: &Path, repeat: &str) -> Result<Job> {
+        // The prefix keeps a relative path from being taken for an option.
+        let file = Path::new(".").join(directory).join("plan.yaml");
+        write_yaml(plan, &file)?;
+        let arguments = vec!["replay".into(), file.into(), format!("--repeat={repeat}").into()];
+        Ok(Job { program: None, arguments, directory: directory.to_owned() })
+    }
+
+    /// Runs the process to its end. `poll_stop` returns why it must stop, if so, and whether to kill it.
+    pub(super) fn run(
+        &self,
+        options: &[String],
+        poll_stop: impl Fn() -> Option<(Stop, bool)>,
+    ) -> Result<Exit> {
+        let (begun, mut child, mut stop) = (Instant::now(), self.spawn(options)?, None);
+        let exit = loop {
+            if let Some(exit) = child.try_wait().context("failed to wait for a run")? {
+                break exit;
+            }
+            if let Some((cause, must_kill)) = poll_stop()
+                && (stop.replace(cause).is_none() || must_kill)
+            {
+                // The child has not been reaped, so its id is still its own.
+                let signal = if must_kill { Signal::SIGKILL } else { Signal::SIGTERM };
+                let _ = kill(Pid::from_raw(child.id().cast_signed()), signal);
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        };
+        if exit.code().is_none() {
+            self.wait_for_descendants();
+        }
+        Ok(self.read_exit(exit, stop, begun.elapsed()))
+    }
+
+    fn spawn(&self, options: &[String]) -> Result<Child> {
+        let program = self.program.clone().map_or_else(std::env::current_exe, Ok);
+        let program = program.context("failed to find the schism binary")?;
+        let output = fs::create_dir_all(&self.directory).and_then(|()| File::create(self.output()));
+        let output =
+            output.with_context(|| format!("failed to create {}", self.output().display()))?;
+        // The lock lasts as long as any process has this file as its output.
+        let _ = output.try_lock();
+        let mut command = Command::new(&program);
+        command
+            .args(&self.arguments)
+            .args(options)
+            .arg("--runs")
+            .arg(Path::new(".").join(&self.directory));
+        command
+            .env(CHILD_VARIABLE, "1")
+            .stdin(Stdio::null())
+            .stdout(output.try_clone()?)
+            .stderr(output);
+        fork_setup::prepare(&mut command, None);
+        command.spawn().with_context(|| format!("failed to start {}", program.display()))
+    }
+
+    fn output(&self) -> PathBuf {
+        self.directory.join(Run::OUTPUT)
+    }
+
+    /// Waits until the harness inside the run's namespaces has ended too, so that the directory can be removed.
+    fn wait_for_descendants(&self) {
+        let is_locked = |file: File| matches!(file.try_lock(), Err(TryLockError::WouldBlock));
+        let begun = Instant::now();
+        while File::open(self.output()).is_ok_and(is_locked)
+            && begun.elapsed() < DESCENDANTS_TIMEOUT
+        {
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+
+    fn read_exit(&self, exit: ExitStatus, stop: Option<Stop>, took: Duration) -> Exit {
+        let mut suites = fs::read_dir(&self.directory).into_iter().flatten().flatten();
+        let below = suites.find_map(|suite| suite.path().join("latest").canonicalize().ok());
+        let directory = below.unwrap_or_else(|| self.directory.clone());
+        let results = read_results(&directory);
+        let report = match &results {
+            Some((summary, _)) => Some((summary.verdict, summary.run.interrupted)),
+            None => read(&directory.join(Bench::FILE))
+                .ok()
+                .map(|it: Bench| (it.verdict, it.run.interrupted)),
+        };
+        let status = status(exit.code(), report, stop.is_some());
+        let error = last_error(
+            &String::from_utf8_lossy(&fs::read(self.output()).unwrap_or_default()),
+            exit,
+        );
+        Exit { status, took, results, error, has_report: report.is_some(), stop, directory }
+    }
+}
+
+impl Exit {
+    /// Returns an error unless there is a verdict: the [`Stop`] if there was one. A stopped run shows nothing, so
+    /// its directory is removed.
+    pub(crate) fn require_verdict(&self) -> Result<()> {
+        match (self.status, self.stop) {
+            (Status::Valid | Status::Invalid | Status::Unknown, _) if self.has_report => Ok(()),
+            (_, Some(cause)) => {
+                let _ = fs::remove_dir_all(&self.directory);
+                Err(cause.into())
+            }
+            (_, None) => bail!("a run gave no verdict: {}", self.error),
+        }
+    }
+
+    /// Returns the outcome of a run, or the error of [`Exit::require_verdict`].
+    pub(crate) fn outcome(self) -> Result<Outcome> {
+        self.require_verdict()?;
+        let (summary, findings) = self.results.context("a benchmark has no findings")?;
+        let verdict =
+            if self.status == Status::Invalid { Verdict::Invalid } else { summary.verdict };
+        let operations = summary.operations.total();
+        Ok(Outcome { verdict, findings, operations, took: self.took, directory: self.directory })
+    }
+}
+
+fn last_error(output: &str, exit: ExitStatus) -> String {
+    match output.rsplit_once("\nerror: ").or_else(|| output.split_once("error: ")) {
+        Some((_, error)) => error.trim().to_owned(),
+        None => format!("{} ({exit})", output.lines().last().unwrap_or("it printed nothing")),
+    }
+}
+
+/// Reads the summary and the findings of the run in `directory`, if it was checked.
+pub(crate) fn read_results(directory: &Path) -> Option<(Summary, Vec<Finding>)> {
+    let run = RunDirectory::open(directory).ok()?;
+    Some((read(&run.summary()).ok()?, read(&run.findings()).ok()?))
+}
+
+/// Decides the status of a run. `judged` is the verdict in its files, and whether it is only on a beginning.
+///
+/// Either the exit code or the files are enough to show a violation. Any other verdict needs both.
+fn status(code: Option<i32>, judged: Option<(Verdict, bool)>, is_stopped: bool) -> Status {
+    match (code, judged) {
+        (Some(1), _) | (_, Some((Verdict::Invalid, _))) => Status::Invalid,
+        (Some(0), Some((Verdict::Valid, false))) => Status::Valid,
+        (Some(2), Some((Verdict::Unknown, false))) => Status::Unknown,
+        (_, Some((_, true))) => Status::CutShort,
+        _ if is_stopped => Status::CutShort,
+        _ => Status::Error,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_run_that_ended_by_itself_is_valid_but_any_can_be_invalid() {
+        let (valid, invalid) = (Verdict::Valid, Verdict::Invalid);
+        for (code, judged, is_stopped, expected) in [
+            (Some(0), Some((valid, false)), true, Status::Valid),
+            (Some(0), None, false, Status::Error),
+            (Some(2), Some((Verdict::Unknown, false)), false, Status::Unknown),
+            (Some(255), Some((valid, true)), false, Status::CutShort),
+            (Some(255), Some((valid, false)), false, Status::Error),
+            (None, None, true, Status::CutShort),
+            (None, None, false, Status::Error),
+            (None, Some((invalid, true)), true, Status::Invalid),
+            (Some(1), None, false, Status::Invalid),
+        ] {
+            assert_eq!(status(code, judged, is_stopped), expected, "{code:?} {judged:?}");
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! Why an executor stops early, and the signals that make it stop.
+//!
+//! The first SIGINT or SIGTERM stops all runs, the second kills them, and the third ends this process.
+
+use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result};
+use futures_util::FutureExt as _;
+
+use crate::run::signals::interrupted;
+
+/// The exit code after the third signal.
+const NO_VERDICT: i32 = 255;
+/// Signals within this time count as one, because some programs signal a process and then its group.
+const SAME_SIGNAL: Duration = Duration::from_secs(1);
+
+static SIGNALS: AtomicU8 = AtomicU8::new(0);
+
+/// The error of work that was left undone, with the cause.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Stop {
+    #[error("the time limit is reached")]
+    TimeLimit,
+    #[error("stopping at the first failure")]
+    Failure,
+    #[error("interrupted")]
+    Signal,
+}
+
+/// Returns how many signals have arrived since [`watch_signals`].
+pub(super) fn signal_count() -> u8 {
+    SIGNALS.load(Relaxed)
+}
+
+/// Counts SIGINT and SIGTERM from now on, instead of being killed by them.
+pub(super) fn watch_signals() -> Result<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.context("failed to start the runtime")?;
+    let mut watch = Box::pin(async {
+        interrupted().await;
+        for count in 1..=2 {
+            SIGNALS.store(count, Relaxed);
+            let counted = Instant::now();
+            while counted.elapsed() < SAME_SIGNAL {
+                interrupted().await;
+            }
+        }
+        std::process::exit(NO_VERDICT);
+    });
+    // The first poll installs the handlers.
+    runtime.block_on(async { (&mut watch).now_or_never() });
+    std::thread::spawn(move || runtime.block_on(watch));
+    Ok(())
+}

@@ -1,0 +1,63 @@
+//! The result of a run with a verdict, and the kinds of its anomalies.
+
+use std::fmt;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use checker::{Anomaly, Finding, Verdict};
+
+/// The result of a run.
+#[derive(Clone, Debug)]
+pub(crate) struct Outcome {
+    /// Verdict of the run.
+    pub(crate) verdict: Verdict,
+    /// The findings of each checker.
+    pub(crate) findings: Vec<Finding>,
+    /// Number of operations of all clients.
+    pub(crate) operations: u64,
+    /// Time from the start of the process to its end.
+    pub(crate) took: Duration,
+    /// The directory of the run.
+    pub(crate) directory: PathBuf,
+}
+
+/// The kind of an anomaly, by which it is recognised in other runs: its name, and the checker that
+/// found it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Kind {
+    pub(crate) checker: String,
+    pub(crate) anomaly: String,
+}
+
+impl fmt::Display for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} ({})", self.anomaly, self.checker)
+    }
+}
+
+/// Returns the kinds of anomalies in `findings`, each once, in their order.
+pub(crate) fn kinds(findings: &[Finding]) -> Vec<Kind> {
+    let mut kinds = Vec::new();
+    for finding in findings.iter().filter(|finding| finding.verdict == Verdict::Invalid) {
+        for anomaly in &finding.anomalies {
+            let kind = Kind { checker: finding.checker.clone(), anomaly: anomaly.name.clone() };
+            if !kinds.contains(&kind) {
+                kinds.push(kind);
+            }
+        }
+    }
+    kinds
+}
+
+impl Outcome {
+    /// Returns whether an anomaly of this kind was found.
+    pub(crate) fn shows(&self, kind: &Kind) -> bool {
+        kinds(&self.findings).contains(kind)
+    }
+
+    /// Returns the anomalies found by the checker `name`.
+    pub(crate) fn anomalies_of(&self, name: &str) -> &[Anomaly] {
+        let objects = |it: &&Finding| it.checker == name && it.verdict == Verdict::Invalid;
+        self.findings.iter().find(objects).map_or(&[], |finding| &finding.anomalies)
+    }
+}

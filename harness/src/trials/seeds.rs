@@ -1,0 +1,59 @@
+//! The range of seeds that `--seeds` names.
+
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+/// Consecutive seeds, both ends included.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub(crate) struct Seeds {
+    pub(super) first: u64,
+    last: u64,
+}
+
+impl Seeds {
+    pub(crate) fn only(seed: u64) -> Seeds {
+        Seeds { first: seed, last: seed }
+    }
+
+    pub(crate) fn count(self) -> u64 {
+        self.last.wrapping_sub(self.first).saturating_add(1)
+    }
+
+    /// Returns as many seeds from `first` on, or `None` for a range that has its own start. They may wrap around.
+    pub(crate) fn starting_at(self, first: u64) -> Option<Seeds> {
+        (self.first == 1).then(|| Seeds { first, last: first.wrapping_add(self.count() - 1) })
+    }
+
+    pub(crate) fn iter(self) -> impl Iterator<Item = u64> + Clone {
+        (0..self.count()).map(move |offset| self.first.wrapping_add(offset))
+    }
+}
+
+impl FromStr for Seeds {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Seeds, String> {
+        let (first, last) =
+            text.split_once("..=").or_else(|| text.split_once("..")).unwrap_or(("1", text));
+        match (first.trim().parse(), last.trim().parse()) {
+            (Ok(first), Ok(last)) if first <= last => Ok(Seeds { first, last }),
+            (Ok(_), Ok(_)) if !text.contains("..") => {
+                Err("a bare number is a count of seeds; for the seed 0 say 0..0".to_owned())
+            }
+            (Ok(first), Ok(last)) => Err(format!("there are no seeds from {first} to {last}")),
+            _ => {
+                Err("seeds are a range such as 101..120, or a count such as 20 for 1..20"
+                    .to_owned())
+            }
+        }
+    }
+}
+
+impl fmt::Display for Seeds {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}..{}", self.first, self.last)
+    }
+}

@@ -1,0 +1,99 @@
+//! A suite, plan or benchmark that `bisect` and `compare` run, optionally with another build of its server.
+//!
+//! A build replaces the target's `program` in a copy of the file. The bundled store is part of schism, so its build
+//! is a `schism` binary, which makes the whole run.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+use serde_yaml::Value;
+
+use super::executor::Job;
+use super::write_yaml;
+use crate::plan::Plan;
+use crate::plan::suite::{ClusterSpec, Suite};
+use crate::plan::targets::{Capability, Description, TargetSpec};
+
+#[derive(Clone)]
+pub(crate) struct Subject {
+    /// The file, or the name of an embedded suite.
+    source: PathBuf,
+    document: Document,
+    /// Another build of schism.
+    program: Option<PathBuf>,
+}
+
+/// The parsed file.
+#[derive(Clone)]
+pub(crate) enum Document {
+    Suite(Suite),
+    Plan(Plan),
+    /// The cluster, and the whole file.
+    Benchmark(Suite, Value),
+}
+
+impl Subject {
+    pub(crate) fn new(source: &str, document: Document) -> Subject {
+        Subject { source: source.into(), document, program: None }
+    }
+
+    /// Returns the command of `schism` that runs it.
+    pub(crate) fn command(&self) -> &'static str {
+        match self.document {
+            Document::Suite(_) => "run",
+            Document::Plan(_) => "replay",
+            Document::Benchmark(..) => "bench",
+        }
+    }
+
+    /// Returns this subject with `build` as its server. If that needs a changed file, it is written to `copy`.
+    pub(crate) fn with_build(&self, build: &Path, copy: PathBuf) -> Result<Subject> {
+        let mut document = self.document.clone();
+        let (Document::Suite(suite)
+        | Document::Plan(Plan { suite, .. })
+        | Document::Benchmark(suite, _)) = &mut document;
+        if suite.cluster.supports(Capability::Instrumented) {
+            return Ok(Subject { program: Some(build.to_owned()), ..self.clone() });
+        }
+        // A bare file name would be looked up in `PATH`, where another build may be.
+        let is_local = suite.cluster.hosts.is_empty() && build.is_file();
+        let build = if is_local { std::path::absolute(build)? } else { build.to_owned() };
+        let changed = with_program(
+            &suite.cluster,
+            build.to_str().context("the path of a build must be UTF-8")?,
+        );
+        ensure!(
+            changed.database().uses_program(),
+            "{} would start the same server for every build: use \"{{{{program}}}}\" in `cluster.target.start`",
+            self.source.display()
+        );
+        suite.cluster = changed;
+        match &mut document {
+            Document::Suite(suite) => write_yaml(suite, &copy),
+            Document::Plan(plan) => write_yaml(plan, &copy),
+            Document::Benchmark(suite, file) => {
+                file["cluster"] = serde_yaml::to_value(&suite.cluster)?;
+                write_yaml(file, &copy)
+            }
+        }?;
+        Ok(Subject { source: copy, document, program: None })
+    }
+
+    /// Returns a run below `directory`. A plan keeps its own seed.
+    pub(super) fn job(&self, seed: u64, directory: PathBuf) -> Job {
+        let mut arguments = vec![self.command().into(), self.source.clone().into()];
+        if !matches!(self.document, Document::Plan(_)) {
+            arguments.extend(["--seed".into(), seed.to_string().into()]);
+        }
+        Job { program: self.program.clone(), arguments, directory }
+    }
+}
+
+fn with_program(cluster: &ClusterSpec, program: &str) -> ClusterSpec {
+    let mut cluster = cluster.clone();
+    cluster.target = cluster.target.map(|target| {
+        let program = Some(program.to_owned());
+        TargetSpec::Described(Box::new(Description { program, ..target.description() }))
+    });
+    cluster
+}

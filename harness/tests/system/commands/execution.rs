@@ -1,0 +1,43 @@
+//! Tests the options that all commands with many runs share.
+
+use crate::workspace::{Workspace, assert_has};
+
+#[test]
+fn every_command_takes_seeds_and_jobs_and_is_unknown_at_its_time_limit() {
+    let here = Workspace::new();
+    here.suite("long", "1h", "true");
+    here.write("plan.yaml", &here.schism("run long.yaml --plan-only", 0).out);
+    here.script("hangs", "exec sleep 600");
+    for command in [
+        "run long.yaml",
+        "replay plan.yaml",
+        "explore long.yaml",
+        "compare long.yaml long.yaml",
+        "bisect long.yaml --good ./hangs --bad ./hangs",
+        "sweep --nodes 3 --fault calm",
+        "matrix --row abd --patience 60",
+        "selftest --timeout 1m",
+    ] {
+        here.schism(&format!("{command} --seeds 5..9 --jobs auto --time-limit 100ms"), 2);
+    }
+}
+
+#[test]
+fn a_replay_runs_its_plan_with_each_seed() {
+    let here = Workspace::new();
+    here.write("plan.yaml", &here.schism("run bad.yaml --plan-only", 0).out);
+    assert_has(&here.schism("replay plan.yaml --seeds 7..8", 1).out, "2 runs: 2 invalid");
+    let run = format!("runs/replays/{}/2", here.list("runs/replays")[0]);
+    assert!(here.read(&format!("{run}/plan.yaml")).starts_with("seed: 8\n"));
+    assert_has(&here.schism(&format!("replay {run} --repeat 3"), 254).err, "use --times");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn an_exploration_ends_after_its_seeds() {
+    let here = Workspace::new();
+    here.schism("explore good.yaml --seeds 4..5 --jobs 2", 0);
+    let state: serde_json::Value =
+        serde_json::from_str(&here.read("runs/explore/latest/explore.json")).unwrap();
+    assert_eq!((&state["drawn"], &state["results"]["valid"]), (&5.into(), &2.into()));
+}

@@ -1,0 +1,90 @@
+//! Renders `junit.xml` for CI servers: one test case for each finding.
+//!
+//! | verdict | JUnit | because |
+//! |---|---|---|
+//! | `Valid` | success | |
+//! | `Invalid` | `failure` | a promise was broken |
+//! | `Unknown` | `error`, type `unknown` | the promise could not be judged |
+//!
+//! `Unknown` is not reported as *skipped*, because servers count that as success, and a run that was not judged would
+//! pass unnoticed. It is no failure either, because that means that the store has a bug.
+
+use std::time::Duration;
+
+use checker::{Finding, Verdict};
+use quick_junit::{NonSuccessKind, Property, Report, TestCase, TestCaseStatus, TestSuite};
+
+use crate::counterexample::levels::LevelTable;
+use crate::run::summary::Summary;
+use crate::text::plain::Style;
+use crate::text::printable::is_unprintable;
+use crate::text::wording;
+
+/// An error of the encoder. The message continues "failed to …".
+#[derive(Debug, thiserror::Error)]
+#[error("encode the JUnit report: {0}")]
+pub struct JunitError(#[from] quick_junit::SerializeError);
+
+/// Renders the content of `junit.xml`.
+pub fn junit(summary: &Summary, findings: &[Finding]) -> Result<String, JunitError> {
+    let run = &summary.run;
+    let mut suite = TestSuite::new(run.suite.as_str());
+    suite.set_time(Duration::from_millis(summary.duration_ms));
+    suite.add_property(Property::new("seed", run.seed.to_string()));
+    suite.add_property(Property::new("tier", run.tier.as_str()));
+    suite.add_property(Property::new("started", run.started.to_string()));
+    suite.add_property(Property::new("repeat", run.repeat.as_str()));
+    if run.interrupted {
+        suite.add_property(Property::new("interrupted", "true"));
+    }
+    suite.add_test_cases(findings.iter().map(|finding| test_case(&run.suite, finding)));
+    encode([suite])
+}
+
+/// Encodes `suites` as a file.
+pub(crate) fn encode(suites: impl IntoIterator<Item = TestSuite>) -> Result<String, JunitError> {
+    let mut report = Report::new("schism");
+    report.add_test_suites(suites);
+    // The schema of Jenkins allows this attribute of a test suite, but not of the root.
+    let xml = report.to_string()?.replacen(r#" skipped="0""#, "", 1);
+    // The encoder keeps U+FFFE and U+FFFF, which XML forbids.
+    Ok(xml.replace(|it: char| is_unprintable(it) && !it.is_ascii_whitespace(), "\u{fffd}"))
+}
+
+fn test_case(suite: &str, finding: &Finding) -> TestCase {
+    let mut case = TestCase::new(wording::checker(finding), status(finding));
+    case.set_classname(format!("schism.{suite}"));
+    case.set_system_out(output(finding));
+    case
+}
+
+/// Returns the summary of a finding, and its table of isolation levels if it has one.
+fn output(finding: &Finding) -> String {
+    let tables = LevelTable::all(std::slice::from_ref(finding));
+    tables.iter().fold(finding.summary.clone(), |text, it| text + "\n\n" + &it.text(Style::PLAIN))
+}
+
+fn status(finding: &Finding) -> TestCaseStatus {
+    let kind = match finding.verdict {
+        Verdict::Valid => return TestCaseStatus::success(),
+        Verdict::Unknown => NonSuccessKind::Error,
+        Verdict::Invalid => NonSuccessKind::Failure,
+    };
+    let mut status = TestCaseStatus::non_success(kind);
+    let first = finding.anomalies.first();
+    let named = || first.map_or("violation", |anomaly| anomaly.name.as_str());
+    status.set_type(if finding.verdict == Verdict::Unknown { "unknown" } else { named() });
+    status.set_message(first.map_or_else(|| finding.summary.clone(), wording::anomaly));
+    status.set_description(description(finding));
+    status
+}
+
+/// Returns a paragraph for each anomaly, or the summary if there are no anomalies.
+fn description(finding: &Finding) -> String {
+    let paragraphs: Vec<_> = finding
+        .anomalies
+        .iter()
+        .map(|anomaly| format!("{}\n{}", wording::anomaly(anomaly), anomaly.because))
+        .collect();
+    if paragraphs.is_empty() { finding.summary.clone() } else { paragraphs.join("\n\n") }
+}

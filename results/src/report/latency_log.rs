@@ -1,0 +1,129 @@
+//! Writes `latency.hlog`: latencies for each second, in the interval log format of HdrHistogram.
+//!
+//! ```text
+//! #[Histogram log format version 1.3]
+//! #[StartTime: 1795352701.000 (seconds since epoch)]
+//! #[BaseTime: 1795352701.000 (seconds since epoch)]
+//! #[MaxValueDivisor: 1000000.000]
+//! 0.000,1.000,2.113,HISTFAAAA…                         V2, deflated, base64
+//! Tag=register.read,0.000,1.000,2.113,HISTFAAAA…
+//! ```
+//!
+//! There is one histogram without a tag for each second, with all operations that ended `ok` in that second, and one
+//! for each workload (`register`), each of its functions (`register.read`), and each kind of fault that was in force when
+//! they were due (`register.fault.pause`, `register.fault.none`). HdrHistogram's tools read the lines without a tag unless they are told another one.
+//! Values are nanoseconds with three significant digits. `Interval_Max` is in milliseconds, as is the output of
+//! HdrHistogram's tools, because they also divide by a million. In an open loop, latencies count from when an operation
+//! was due. Operations that failed are left out: they are counted in the summary, and their latency means nothing.
+//!
+//! Source: HistogramLogWriter of HdrHistogram (Gil Tene), log format 1.3.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::{Duration, SystemTime};
+
+use checker::{Function, History};
+use hdrhistogram::serialization::V2DeflateSerializer;
+use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
+use jiff::Timestamp;
+
+use crate::latency::percentiles::Latencies;
+use crate::run::measured::{due, latency};
+use crate::run::under_faults::in_force;
+use crate::run::windows;
+use crate::text::wording;
+
+const SECOND: u64 = 1_000_000_000;
+const NANOSECONDS_A_MILLISECOND: f64 = 1e6;
+
+/// The latencies of a run in nanoseconds, by the second in which the operations ended and by tag. Those without a tag
+/// are of all operations.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LatencyLog {
+    intervals: BTreeMap<(u64, String), Vec<u64>>,
+}
+
+/// An error of the encoder. The message continues "failed to …".
+#[derive(Debug, thiserror::Error)]
+#[error("encode the latency log: {0}")]
+pub struct LatencyLogError(String);
+
+impl LatencyLog {
+    /// Collects the latencies of every operation in `history` that ended `ok`.
+    pub fn of(history: &History) -> LatencyLog {
+        let (faults, last) = (history.faults(), windows::last_moment(history));
+        let mut measured = BTreeMap::<(u64, [&str; 3]), Vec<u64>>::new();
+        for operation in history.operations() {
+            let (Some(latency), Some(ended)) = (latency(operation), operation.ended) else {
+                continue;
+            };
+            let workload = wording::workload(operation);
+            let is_by_fault = !faults.is_empty() && operation.f != Function::ReadReplica;
+            let kinds = is_by_fault.then(|| in_force(&faults, due(operation), last));
+            let by_fault = kinds.into_iter().flatten().map(|kind| [workload, "fault", kind]);
+            for of in
+                by_fault.chain([[""; 3], [workload, "", ""], [workload, operation.f.name(), ""]])
+            {
+                measured.entry((ended / SECOND, of)).or_default().push(latency);
+            }
+        }
+        let tagged = measured.into_iter().map(|((second, of), all)| ((second, tag(&of)), all));
+        LatencyLog { intervals: tagged.collect() }
+    }
+
+    /// Encodes the log as text. `started` is the wall-clock time at which the run began.
+    pub fn encode(&self, started: Timestamp) -> Result<Vec<u8>, LatencyLogError> {
+        let lines = self.intervals.iter().map(|((second, tag), latencies)| {
+            let span = Duration::from_secs(*second)..Duration::from_secs(second + 1);
+            (span, tag.clone(), latencies.iter().copied().collect())
+        });
+        encode(started, lines)
+    }
+}
+
+/// Encodes a log of these lines, each with its time since `started` and its tag, which may be empty.
+pub(crate) fn encode(
+    started: Timestamp,
+    lines: impl Iterator<Item = (Range<Duration>, String, Latencies)>,
+) -> Result<Vec<u8>, LatencyLogError> {
+    let mut bytes = Vec::new();
+    let mut serializer = V2DeflateSerializer::new();
+    let started = SystemTime::from(started);
+    let mut log = IntervalLogWriterBuilder::new()
+        .add_comment("[Histogram log format version 1.3]")
+        .with_base_time(started)
+        .with_start_time(started)
+        .with_max_value_divisor(NANOSECONDS_A_MILLISECOND)
+        .begin_log_with(&mut bytes, &mut serializer)
+        .map_err(|error| LatencyLogError(error.to_string()))?;
+    for (span, tag, Latencies(histogram)) in lines {
+        let tag = Tag::new(&tag).filter(|_| !tag.is_empty());
+        log.write_histogram(&histogram, span.start, span.end.saturating_sub(span.start), tag)
+            .map_err(|error| LatencyLogError(format!("{error:?}")))?;
+    }
+    Ok(bytes)
+}
+
+/// Joins the parts of a tag that are not empty, with `_` in place of characters that would end a tag.
+fn tag(parts: &[&str]) -> String {
+    let parts: Vec<&str> = parts.iter().copied().filter(|part| !part.is_empty()).collect();
+    parts.join(".").replace([',', ' ', '\t', '\r', '\n'], "_")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_cannot_end_its_tag_early() {
+        assert_eq!(tag(&["a,b c\nd", "read"]), "a_b_c_d.read");
+    }
+
+    #[test]
+    fn the_log_says_when_it_began() {
+        let log = LatencyLog::default().encode("2026-11-22T13:05:01Z".parse().unwrap()).unwrap();
+        let text = String::from_utf8(log).unwrap();
+        assert!(text.contains("#[StartTime: 1795352701.000 "), "{text}");
+        assert!(text.contains("#[BaseTime: 1795352701.000 "), "{text}");
+    }
+}

@@ -1,0 +1,12 @@
+//! The report formats of a single run.
+
+pub(crate) mod annotation;
+pub(crate) mod evidence;
+pub(crate) mod html;
+pub(crate) mod junit;
+pub(crate) mod latency_log;
+pub(crate) mod markdown;
+pub(crate) mod operation_row;
+pub(crate) mod picture;
+pub(crate) mod render;
+pub(crate) mod verdict_text;

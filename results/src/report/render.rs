@@ -1,0 +1,110 @@
+//! Writes all reports of a run from its history and its findings.
+//!
+//! ```text
+//! history.jsonl + findings + RunInfo ──► findings.json  summary.json  report.html  report.md
+//!                                        timeline.html  junit.xml  latency.hlog  latency.hgrm
+//! ```
+//!
+//! `summary.json` contains the [`RunInfo`], so that [`render_again`] needs only the run directory.
+
+use std::path::Path;
+
+use checker::{Finding, History, HistoryError};
+use serde::Serialize;
+
+use crate::latency::percentile_distribution::percentile_distribution;
+use crate::report::html::html;
+use crate::report::junit::{JunitError, junit};
+use crate::report::latency_log::{LatencyLog, LatencyLogError};
+use crate::report::markdown::markdown;
+use crate::run::directory::{DirectoryError, RunDirectory, read, write_atomically};
+use crate::run::measured::latency;
+use crate::run::run_info::RunInfo;
+use crate::run::summary::Summary;
+use crate::timeline::timeline;
+
+/// An error while reading or writing the files of a run. The message continues "failed to …".
+#[derive(Debug, thiserror::Error)]
+pub enum RenderError {
+    /// An error of the file system.
+    #[error(transparent)]
+    Directory(#[from] DirectoryError),
+    /// The history could not be parsed.
+    #[error("read {path}: {source}")]
+    History {
+        /// The file.
+        path: String,
+        /// The error of the parser.
+        source: HistoryError,
+    },
+    /// A JSON file could not be parsed.
+    #[error("read {path}: {source}")]
+    Json {
+        /// The file.
+        path: String,
+        /// The error of the parser.
+        source: serde_json::Error,
+    },
+    /// An HTML page could not be rendered.
+    #[error("fill in a page: {0}")]
+    Page(#[from] askama::Error),
+    /// The JUnit report could not be encoded.
+    #[error(transparent)]
+    Junit(#[from] JunitError),
+    /// The latency log could not be encoded.
+    #[error(transparent)]
+    LatencyLog(#[from] LatencyLogError),
+}
+
+/// Writes every report of a run to `dir`, and replaces existing ones. Returns the summary.
+pub fn render_all(
+    dir: &RunDirectory,
+    info: &RunInfo,
+    history: &History,
+    findings: &[Finding],
+) -> Result<Summary, RenderError> {
+    let summary = Summary::new(info, history, findings);
+    write_atomically(&dir.findings(), &json(findings))?;
+    write_atomically(&dir.summary(), &json(&summary))?;
+    write_atomically(&dir.report_md(), markdown(&summary, findings).as_bytes())?;
+    write_atomically(&dir.junit(), junit(&summary, findings)?.as_bytes())?;
+    let log = LatencyLog::of(history).encode(info.started)?;
+    write_atomically(&dir.latency_log(), &log)?;
+    let latencies = history.operations().iter().filter_map(latency).collect();
+    write_atomically(&dir.latency_distribution(), percentile_distribution(&latencies).as_bytes())?;
+    write_atomically(&dir.report_html(), html(&summary, history, findings)?.as_bytes())?;
+    let name = format!("{}, seed {}", info.suite, info.seed);
+    write_atomically(&dir.timeline(), timeline(&name, history, findings, None)?.as_bytes())?;
+    Ok(summary)
+}
+
+/// Renders all reports again from the history, findings and summary in `dir`.
+pub fn render_again(dir: &RunDirectory) -> Result<(Summary, Vec<Finding>), RenderError> {
+    let info = load_info(dir)?;
+    let findings: Vec<Finding> = load(&dir.findings())?;
+    let history = load_history(&dir.history())?;
+    Ok((render_all(dir, &info, &history, &findings)?, findings))
+}
+
+/// Reads the [`RunInfo`] from the summary in `dir`.
+pub fn load_info(dir: &RunDirectory) -> Result<RunInfo, RenderError> {
+    Ok(load::<Summary>(&dir.summary())?.run)
+}
+
+/// Reads the history at `path`.
+pub fn load_history(path: &Path) -> Result<History, RenderError> {
+    let bytes = read(path)?;
+    History::parse(bytes.as_slice())
+        .map_err(|source| RenderError::History { path: path.display().to_string(), source })
+}
+
+fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, RenderError> {
+    serde_json::from_slice(&read(path)?)
+        .map_err(|source| RenderError::Json { path: path.display().to_string(), source })
+}
+
+pub(crate) fn json<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
+    let mut bytes = serde_json::to_vec_pretty(value).expect("maps have text as keys");
+    bytes.push(b'\n');
+    bytes
+}

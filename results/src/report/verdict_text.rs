@@ -1,0 +1,254 @@
+//! Renders the verdict for a terminal: summary, findings, and a few anomalies with their witnesses.
+//!
+//! ```text
+//! Invalid. A promise was broken, and a witness shows it.
+//!
+//!   stale-reads · seed 7 · namespaces (root) · 3 nodes
+//!   9.2 s · 8 120 operations: 8 003 ok, 90 info, 27 fail · 3 faults, 3 with evidence
+//!
+//!   Invalid  linearizability (register)  1 of 12 keys …
+//!
+//! stale read of register:7, by linearizability
+//!
+//!       process  node  operation      began, ms  ended, ms  real time
+//!   W1  3        n1    write 42 → ok  5703.000   5704.203   ├┤
+//!   R1  5        n2    read → 41      5705.400   5706.120     ├┤
+//! ```
+
+use std::fmt::Write as _;
+use std::path::Path;
+
+use checker::{Anomaly, FaultWindow, Finding, Verdict};
+
+use crate::counterexample::anomalies::{Found, ON_A_TERMINAL, Selection};
+use crate::counterexample::cycle::{self, Cycle, Edge};
+use crate::counterexample::levels::LevelTable;
+use crate::counterexample::witness::{Layout, Row};
+use crate::run::load;
+use crate::run::summary::Summary;
+use crate::text::columns::align_columns;
+use crate::text::plain::{Style, fill, replace_control_characters, shorten};
+use crate::text::{quantity, wording};
+
+const IN_MEMORY: &str = "writing to a string cannot fail";
+
+/// Largest number of characters of a summary or an explanation.
+const PARAGRAPH_CHARS: usize = 8_000;
+
+/// Smallest number of columns to which a transaction is wrapped to make room for the bars.
+const NARROWEST_TRANSACTION: usize = 24;
+
+/// Renders the result of a run for a terminal. `report_path` is the path of the HTML report, which the text names.
+pub fn verdict_text(
+    summary: &Summary,
+    findings: &[Finding],
+    report_path: &Path,
+    style: Style,
+) -> String {
+    let mut text = headline(summary.verdict, &wording::meaning_of_run(summary, findings), style);
+    text.push_str(&numbers(summary, style));
+    if summary.verdict == Verdict::Invalid {
+        text.push_str(&limits(summary, style));
+    }
+    text.push('\n');
+    text.push_str(&in_full(findings, &summary.faults, "findings.json", style));
+    if !summary.not_checked.is_empty() {
+        text.push_str("\nNot checked\n");
+        let entries = summary.not_checked.iter();
+        text.extend(entries.map(|entry| style.wrap("  - ", &replace_control_characters(entry))));
+    }
+    let (report, repeat) = (
+        replace_control_characters(&report_path.display().to_string()),
+        replace_control_characters(&summary.run.repeat),
+    );
+    writeln!(text, "\nReport  {report}\nRepeat  {repeat}").expect(IN_MEMORY);
+    if summary.verdict == Verdict::Invalid
+        && let Some(shrink) = shrink(summary, report_path)
+    {
+        writeln!(text, "Shrink  {}", replace_control_characters(&shrink)).expect(IN_MEMORY);
+    }
+    text
+}
+
+/// Returns the command that shrinks the run. It has the program and the tier of the command that repeats the run.
+fn shrink(summary: &Summary, report_path: &Path) -> Option<String> {
+    let repeat = &summary.run.repeat;
+    let program =
+        &repeat[..[" run ", " replay "].iter().filter_map(|word| repeat.rfind(word)).max()?];
+    let words = shlex::split(repeat).unwrap_or_default();
+    let tier = words.iter().skip_while(|word| *word != "--tier").nth(1);
+    let tier = tier.map_or_else(String::new, |tier| format!(" --tier {tier}"));
+    Some(format!("{program} shrink {}{tier}", crate::shell_word(report_path.parent()?)))
+}
+
+/// Returns a line for each keyspace whose quorums need not overlap, because its violations are no bugs of the store.
+fn limits(summary: &Summary, style: Style) -> String {
+    let weak = summary.run.configuration.iter().filter(|(_, told)| told.contains("R + W ≤ N"));
+    weak.map(|(name, told)| {
+        style.wrap("  ", &replace_control_characters(&format!("{name}: {told}")))
+    })
+    .collect()
+}
+
+/// Renders the findings on a history for a terminal. `faults` are those that the history names.
+pub fn findings_text(findings: &[Finding], faults: &[FaultWindow], style: Style) -> String {
+    let verdict = Verdict::worst(findings.iter().map(|finding| finding.verdict));
+    headline(verdict, &wording::meaning(verdict, findings, faults), style)
+        + &in_full(findings, faults, "the findings as JSON", style)
+}
+
+fn headline(verdict: Verdict, meaning: &str, style: Style) -> String {
+    let word = format!("{}.", wording::verdict(verdict));
+    let meaning = replace_control_characters(meaning);
+    let line = style.wrap("", &format!("{word} {meaning}"));
+    line.replacen(&word, &style.verdict(verdict, &word), 1) + "\n"
+}
+
+/// Renders a line for each finding, the isolation levels, then the first anomalies with their witnesses. `place` says
+/// where the others are.
+fn in_full(findings: &[Finding], faults: &[FaultWindow], place: &str, style: Style) -> String {
+    let mut text = one_line_each(findings, style);
+    for levels in LevelTable::all(findings) {
+        text.push('\n');
+        text.push_str(&levels.text(style));
+    }
+    let Selection { shown, more } = Selection::of(findings, faults, ON_A_TERMINAL);
+    for found in &shown {
+        text.push('\n');
+        text.push_str(&anomaly_text(found, faults, place, style));
+    }
+    if !more.is_empty() {
+        text.push('\n');
+        text.push_str(
+            &style.wrap("", &replace_control_characters(&wording::more_anomalies(&more, place))),
+        );
+    }
+    text
+}
+
+/// Returns a text of a checker, printable and of limited length.
+fn paragraph(text: &str) -> String {
+    replace_control_characters(&shorten(text, PARAGRAPH_CHARS))
+}
+
+fn numbers(summary: &Summary, style: Style) -> String {
+    let run = &summary.run;
+    let nodes = quantity::counted(run.nodes.len() as u64, "node");
+    let head = format!("{} · seed {} · {} · {nodes}", run.suite, run.seed, run.tier);
+    let operations = quantity::counted(summary.operations.total(), "operation");
+    let body = format!(
+        "{} · {operations}: {} · {}",
+        wording::lasted(summary),
+        wording::counts(summary.operations),
+        wording::faults(&summary.faults),
+    );
+    let mut text = style.wrap("  ", &replace_control_characters(&head)) + &style.wrap("  ", &body);
+    for shortfall in load::shortfalls(summary) {
+        text += &style.wrap("  ", &replace_control_characters(&shortfall));
+    }
+    text
+}
+
+fn one_line_each(findings: &[Finding], style: Style) -> String {
+    let names: Vec<_> = findings
+        .iter()
+        .map(|finding| replace_control_characters(&wording::checker(finding)))
+        .collect();
+    let widest = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
+    let mut text = String::new();
+    for (finding, name) in findings.iter().zip(&names) {
+        let verdict = format!("{:7}", wording::verdict(finding.verdict));
+        let line = style.wrap(
+            &format!("  {verdict}  {name:widest$}  "),
+            &paragraph(&wording::summary(finding)),
+        );
+        text.push_str(&line.replacen(&verdict, &style.verdict(finding.verdict, &verdict), 1));
+    }
+    text
+}
+
+fn anomaly_text(found: &Found<'_>, faults: &[FaultWindow], place: &str, style: Style) -> String {
+    let anomaly = found.anomaly;
+    let name = style.bold(&replace_control_characters(&wording::anomaly(anomaly)));
+    let by =
+        style.dim(&format!("by {}", replace_control_characters(&wording::checkers(&found.by))));
+    let because = match Cycle::of(anomaly) {
+        Some(cycle) => edges_text(&cycle, &cycle::conclusion(anomaly, faults), place, style),
+        None => style.wrap("  ", &paragraph(&wording::because(anomaly, faults))),
+    };
+    format!("{name}, {by}\n\n{}{because}", witness_text(anomaly, place, style))
+}
+
+/// Renders a line for each edge of a cycle, and then `conclusion`.
+fn edges_text(cycle: &Cycle<'_>, conclusion: &str, place: &str, style: Style) -> String {
+    let mut text = style.wrap("  ", cycle::INTRODUCTION);
+    let widest = cycle.listed().iter().map(|edge| edge.arrow.chars().count()).max().unwrap_or(0);
+    for Edge { arrow, dependency, .. } in cycle.listed() {
+        let because = paragraph(&dependency.because);
+        let line = style.wrap(&format!("    {arrow:widest$}  "), &because);
+        text.push_str(&line.replacen(arrow, &style.bold(arrow), 1));
+    }
+    text.extend(cycle.left_out(place).map(|more| style.wrap("    ", &more)));
+    if !conclusion.is_empty() {
+        text.push('\n');
+        text.push_str(&style.wrap("  ", &paragraph(conclusion)));
+    }
+    text
+}
+
+/// Renders the witness as a table followed by an empty line. Returns an empty text if there is no witness.
+fn witness_text(anomaly: &Anomaly, place: &str, style: Style) -> String {
+    if anomaly.witness.is_empty() {
+        return String::new();
+    }
+    let layout = Layout::of(anomaly);
+    let [began, ended] = ["began", "ended"].map(|event| format!("{event}, {}", layout.unit()));
+    let heads = ["", "process", "node", "operation", &began, &ended, "real time"];
+    let mut rows = vec![heads.map(str::to_owned)];
+    for row in &layout.rows {
+        let [name, process, node, operation, began, ended] =
+            row.cells().map(|cell| replace_control_characters(&cell));
+        rows.push([name, process, node, operation, began, ended, row.bar(layout.ranks)]);
+    }
+    if layout.rows.iter().any(|row| row.words().is_some()) {
+        rows = with_wrapped_transactions(rows, &layout, style.columns());
+    }
+    let mut text = align_columns("  ", &rows, 0..0);
+    if layout.left_out > 0 {
+        let more = quantity::counted(layout.left_out as u64, "operation");
+        writeln!(text, "  … and {more} more, in {place}").expect(IN_MEMORY);
+    }
+    text.push('\n');
+    text
+}
+
+/// Continues long transactions in further rows, so that the table fits `columns`. If the bars leave too little room
+/// for that, they are dropped: the times say the same. `rows` are the head and a row for each row of `layout`.
+fn with_wrapped_transactions(
+    mut rows: Vec<[String; 7]>,
+    layout: &Layout<'_>,
+    columns: usize,
+) -> Vec<[String; 7]> {
+    const OPERATION: usize = 3;
+    const BAR: usize = 6;
+    let width =
+        |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let others: usize = (0..BAR).filter(|it| *it != OPERATION).map(|it| width(it) + 2).sum();
+    let mut room = columns.saturating_sub(2 + others);
+    let words = layout.rows.iter().filter_map(Row::words).flatten();
+    let longest_word = words.map(|word| word.chars().count()).max().unwrap_or(0);
+    let needed = width(OPERATION).min(NARROWEST_TRANSACTION).max(longest_word);
+    match room.checked_sub(width(BAR) + 2) {
+        Some(rest) if rest >= needed => room = rest,
+        _ => rows.iter_mut().for_each(|row| row[BAR].clear()),
+    }
+    let mut wrapped = vec![rows.remove(0)];
+    for (mut cells, row) in rows.into_iter().zip(&layout.rows) {
+        let lines = row.words().map_or_else(|| vec![cells[OPERATION].clone()], |it| fill(it, room));
+        for line in lines {
+            cells[OPERATION] = replace_control_characters(&line);
+            wrapped.push(std::mem::take(&mut cells));
+        }
+    }
+    wrapped
+}

@@ -1,0 +1,51 @@
+//! Collects the outcomes and latencies of some operations.
+
+use checker::{Operation, Outcome};
+
+use crate::latency::quantiles::Quantiles;
+use crate::run::summary::{Counts, FunctionSummary};
+
+/// Outcomes and latencies of the operations added so far.
+#[derive(Default)]
+pub(crate) struct Measured {
+    pub(crate) counts: Counts,
+    latencies: Vec<u64>,
+    service_times: Vec<u64>,
+}
+
+impl Measured {
+    /// Adds an operation.
+    pub(crate) fn add(&mut self, operation: &Operation) {
+        self.counts.add(&operation.outcome);
+        let Some(latency) = latency(operation) else { return };
+        self.latencies.push(latency);
+        if operation.waited > 0 {
+            self.service_times.push(latency - operation.waited);
+        }
+    }
+
+    /// Returns the summary of all operations.
+    pub(crate) fn summary(mut self) -> FunctionSummary {
+        FunctionSummary {
+            operations: self.counts,
+            latency_us: Quantiles::of(&mut self.latencies),
+            service_us: Quantiles::of(&mut self.service_times),
+            shed: 0,
+        }
+    }
+}
+
+/// Returns the latency of an operation in nanoseconds, or `None` if it did not end `ok`. It counts from when the
+/// operation was due, or from its invocation if it was due at no particular time.
+pub(crate) fn latency(operation: &Operation) -> Option<u64> {
+    match (&operation.outcome, operation.ended) {
+        (Outcome::Ok(_), Some(ended)) => Some(ended - operation.began + operation.waited),
+        _ => None,
+    }
+}
+
+/// Returns when an operation was due, or its invocation if it was due at no particular time, in nanoseconds since the run
+/// began.
+pub(crate) fn due(operation: &Operation) -> u64 {
+    operation.began.saturating_sub(operation.waited)
+}

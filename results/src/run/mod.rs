@@ -1,0 +1,11 @@
+//! The files of a run, and the summary that its reports are rendered from.
+
+pub(crate) mod directory;
+pub(crate) mod load;
+pub(crate) mod measured;
+pub(crate) mod not_checked;
+pub(crate) mod run_info;
+pub(crate) mod series;
+pub(crate) mod summary;
+pub(crate) mod under_faults;
+pub(crate) mod windows;

@@ -1,0 +1,9 @@
+//! Text formatting that all reports share: numbers, tables, colours and escaping.
+
+pub(crate) mod columns;
+pub(crate) mod plain;
+pub mod printable;
+pub(crate) mod quantity;
+pub(crate) mod shell;
+pub(crate) mod table;
+pub(crate) mod wording;

@@ -1,0 +1,42 @@
+//! The clients of the bundled store, one for each datatype.
+
+mod pipeline;
+mod register;
+mod set;
+mod siblings;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use checker::Function::{self, Add, Delete, Read, ReadReplica, Write};
+
+use crate::resp_client::RespConnector;
+use crate::{ClientOptions, Connector, Datatype, Operations};
+
+pub(crate) fn supports(datatype: Datatype, f: &Function) -> bool {
+    match datatype {
+        Datatype::Register if is_pipeline(f) => true,
+        Datatype::Register | Datatype::Siblings => matches!(f, Read | Write | Delete | ReadReplica),
+        Datatype::Set => matches!(f, Read | Add | ReadReplica),
+        Datatype::Transactional | Datatype::Custom => false,
+    }
+}
+
+pub(crate) fn connector(operations: &Operations) -> Arc<dyn Connector> {
+    let ClientOptions { adds, long_values, .. } = operations.options;
+    match operations.datatype {
+        Datatype::Set => {
+            Arc::new(RespConnector(set::SetProtocol { adds, written: BTreeMap::new() }))
+        }
+        Datatype::Siblings => Arc::new(RespConnector(siblings::MvRegisterProtocol)),
+        _ if operations.functions.iter().any(is_pipeline) => {
+            Arc::new(RespConnector(pipeline::PipelineProtocol))
+        }
+        _ if long_values => Arc::new(RespConnector(register::RegisterProtocol::<true>)),
+        _ => Arc::new(RespConnector(register::RegisterProtocol::<false>)),
+    }
+}
+
+fn is_pipeline(f: &Function) -> bool {
+    f.name() == "pipeline"
+}

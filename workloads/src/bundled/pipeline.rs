@@ -1,0 +1,57 @@
+//! Pipelines on the bundled store: the commands of one operation go into one packet.
+
+use checker::{Function, Pipelines, Value};
+use store::client::resp::Reply;
+
+use crate::connection::Connection;
+use crate::generator::Invocation;
+use crate::resp_client::{Answer, Protocol, Step, read_replica, unknown};
+use crate::trouble::Trouble;
+
+#[derive(Clone)]
+pub(super) struct PipelineProtocol;
+
+impl Protocol for PipelineProtocol {
+    async fn speak(
+        &mut self,
+        connection: &mut Connection,
+        invocation: &Invocation,
+    ) -> Result<Answer, Step> {
+        match invocation {
+            Invocation { f: Function::ReadReplica, key, .. } => {
+                let (values, version) = read_replica(connection, &format!("{key}/a")).await?;
+                let value = values.first().map(|it| Value::Text(text(&Reply::bulk(it))));
+                Ok((value.unwrap_or(Value::Nil), Some(version)))
+            }
+            Invocation { key, value: Value::Text(commands), .. } => {
+                let replies = connection.pipeline(&requests(key, commands)).await?;
+                if let Some(Reply::Error(error)) = replies.first() {
+                    // Later commands may have had an effect, so no error is definite.
+                    return Err(Trouble::Refused(format!("first command: {error}")).into());
+                }
+                let sound = replies.iter().take_while(|reply| !matches!(reply, Reply::Error(_)));
+                let texts: Vec<String> = sound.map(text).collect();
+                Ok((Value::Text(texts.join(Pipelines::SEPARATOR)), None))
+            }
+            Invocation { f, .. } => Err(unknown(f)),
+        }
+    }
+}
+
+/// Splits `commands` into words, and expands each single letter to the full name of a key.
+fn requests(key: &str, commands: &str) -> Vec<Vec<String>> {
+    let is_key = |word: &str| matches!(word.as_bytes(), [b'a'..=b'z']);
+    let full = |word| if is_key(word) { format!("{key}/{word}") } else { word.to_owned() };
+    commands.split(Pipelines::SEPARATOR).map(|it| it.split(' ').map(full).collect()).collect()
+}
+
+fn text(reply: &Reply) -> String {
+    match reply {
+        Reply::Simple(text) => text.to_string(),
+        Reply::Integer(number) => number.to_string(),
+        Reply::Bulk(bytes) => bytes.escape_ascii().to_string(),
+        Reply::Nil => "nil".to_owned(),
+        Reply::Array(replies) => replies.iter().map(text).collect::<Vec<_>>().join(" "),
+        Reply::Error(_) | Reply::Map(_) => format!("{reply:?}"),
+    }
+}

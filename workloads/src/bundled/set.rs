@@ -1,0 +1,102 @@
+//! Sets on the bundled store, kept as siblings that each add merges.
+//!
+//! | operation | requests | value |
+//! |---|---|---|
+//! | `add` | `KV.GET key`, then `KV.PUT key union CONTEXT context` | the element |
+//! | `read` | `KV.GET key` | the union of all siblings |
+//! | `read-replica` | `KV.REPLICA key` | the union of the siblings in one node's copy |
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::{Function, Value};
+use store::client::resp::Reply;
+
+use crate::connection::Connection;
+use crate::elements;
+use crate::generator::Invocation;
+use crate::resp_client::{
+    Answer, Protocol, Step, garbled, read_replica, read_siblings, union, unknown,
+};
+use crate::set::Adds;
+
+/// Adds of multiples of this number always read first, so that siblings do not pile up.
+const MERGE_EVERY: i64 = 8;
+/// The number of keys whose last write a client remembers.
+const REMEMBERED_MAX: usize = 1000;
+
+#[derive(Clone)]
+pub(super) struct SetProtocol {
+    pub(super) adds: Adds,
+    /// Context and elements of this client's last write of each key, if adds are chained.
+    pub(super) written: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,
+}
+
+impl Protocol for SetProtocol {
+    async fn speak(
+        &mut self,
+        connection: &mut Connection,
+        invocation: &Invocation,
+    ) -> Result<Answer, Step> {
+        let Invocation { f, key, value } = invocation;
+        match (f, value) {
+            (Function::Read, _) => {
+                let (_, siblings) = read_siblings(connection, key).await?;
+                Ok((Value::Set(union(&siblings).into_iter().collect()), None))
+            }
+            (Function::Add, Value::Int(element)) => {
+                self.add(connection, key, *element).await?;
+                Ok((value.clone(), None))
+            }
+            (Function::ReadReplica, _) => {
+                let (siblings, version) = read_replica(connection, key).await?;
+                Ok((Value::Set(union(&siblings).into_iter().collect()), Some(version)))
+            }
+            _ => Err(unknown(f)),
+        }
+    }
+}
+
+impl SetProtocol {
+    async fn add(
+        &mut self,
+        connection: &mut Connection,
+        key: &str,
+        element: i64,
+    ) -> Result<(), Step> {
+        let last = self.written.remove(key);
+        let (context, mut set) = if self.adds == Adds::AfterRead || element % MERGE_EVERY == 0 {
+            let (context, siblings) = read_siblings(connection, key).await?;
+            (context, union(&siblings))
+        } else {
+            last.unwrap_or_default()
+        };
+        set.insert(element);
+        let context = put(connection, key, &set, &context).await?;
+        if self.adds == Adds::Chained {
+            if self.written.len() >= REMEMBERED_MAX {
+                self.written.clear();
+            }
+            self.written.insert(key.to_owned(), (context, set));
+        }
+        Ok(())
+    }
+}
+
+/// Writes `set` in place of the siblings that `context` covers. Returns the context for the next write.
+async fn put(
+    connection: &mut Connection,
+    key: &str,
+    set: &BTreeSet<i64>,
+    context: &[u8],
+) -> Result<Vec<u8>, Step> {
+    let text = elements::encode(set);
+    let mut request: Vec<&[u8]> = vec![b"KV.PUT", key.as_bytes(), text.as_bytes()];
+    if !context.is_empty() {
+        request.extend([&b"CONTEXT"[..], context]);
+    }
+    match connection.request(&request).await? {
+        Reply::Bulk(context) => Ok(context.to_vec()),
+        Reply::Simple(_) => Ok(Vec::new()),
+        other => Err(garbled(&other).into()),
+    }
+}

@@ -1,0 +1,72 @@
+//! Multi-value registers on the bundled store.
+//!
+//! | operation | requests | reply |
+//! |---|---|---|
+//! | `write` | `KV.GET key`, then `KV.PUT key value CONTEXT context` | the siblings read |
+//! | `delete` | `KV.GET key`, then `KV.DEL key CONTEXT context` | the siblings read |
+//! | `read` | `KV.GET key` | the siblings |
+//! | `read-replica` | `KV.REPLICA key` | the siblings in one node's copy |
+//!
+//! Deletes do not use `DEL`, which writes no tombstone if it finds no value. It may have found none
+//! because it read the only replica that had received an earlier unanswered delete. Its reply is
+//! then correct, but a later read may still see the value. `KV.DEL` always writes its context to W
+//! replicas.
+
+use std::collections::BTreeSet;
+
+use checker::{Function, Value};
+use store::client::resp::Reply;
+
+use crate::connection::Connection;
+use crate::elements::integer;
+use crate::generator::Invocation;
+use crate::resp_client::{Answer, Protocol, Step, garbled, read_replica, read_siblings, unknown};
+
+#[derive(Clone)]
+pub(super) struct MvRegisterProtocol;
+
+impl Protocol for MvRegisterProtocol {
+    async fn speak(
+        &mut self,
+        connection: &mut Connection,
+        invocation: &Invocation,
+    ) -> Result<Answer, Step> {
+        let Invocation { f, key, value } = invocation;
+        match (f, value) {
+            (Function::Read, _) => {
+                let (_, siblings) = read_siblings(connection, key).await?;
+                Ok((values(&siblings), None))
+            }
+            (Function::Write, Value::Int(number)) => {
+                let number = number.to_string();
+                update(connection, &[b"KV.PUT", key.as_bytes(), number.as_bytes()]).await
+            }
+            (Function::Delete, _) => update(connection, &[b"KV.DEL", key.as_bytes()]).await,
+            (Function::ReadReplica, _) => {
+                let (siblings, version) = read_replica(connection, key).await?;
+                Ok((values(&siblings), Some(version)))
+            }
+            _ => Err(unknown(f)),
+        }
+    }
+}
+
+/// Reads the key in `request`, then sends the request with the context of that read.
+async fn update(connection: &mut Connection, request: &[&[u8]]) -> Result<Answer, Step> {
+    let key = String::from_utf8_lossy(request[1]);
+    let (context, siblings) = read_siblings(connection, &key).await?;
+    let mut request = request.to_vec();
+    if !context.is_empty() {
+        request.extend([&b"CONTEXT"[..], &context]);
+    }
+    match connection.request(&request).await? {
+        Reply::Bulk(_) | Reply::Simple(_) => Ok((values(&siblings), None)),
+        other => Err(garbled(&other).into()),
+    }
+}
+
+/// Returns the distinct numbers of all siblings, ascending.
+fn values(siblings: &[Vec<u8>]) -> Value {
+    let numbers: BTreeSet<i64> = siblings.iter().map(|text| integer(text)).collect();
+    Value::Set(numbers.into_iter().collect())
+}

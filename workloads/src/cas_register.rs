@@ -1,0 +1,222 @@
+//! Registers with read, write and compare-and-set: the test of Jepsen's tutorial.
+//!
+//! Unlike there, the values of a key are unique, so each read and swap identifies the write that it
+//! saw. A compare-and-set mostly expects the latest value that any client has seen, so that concurrent
+//! ones compete for it.
+//!
+//! A mismatch is an answer of the database, recorded as `ok` with `false`. It proves that the register
+//! did not hold the expected value. `fail` is left for definite errors, which prove no such thing.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use checker::model::FailedCas;
+use checker::{
+    Budget, Checker, Event, Finding, Function, History, HistoryError, Kind, Linearizability,
+    Outcome, Quiescence, Terms, Value, Verdict,
+};
+use rand::RngExt;
+use rand::rngs::ChaCha8Rng;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::activity::FullActivity;
+use crate::keys::ActiveKeys;
+use crate::options::{self, OptionsError};
+use crate::{
+    Datatype, Generator, Invocation, Promise, Variation, Workload, WorkloadOptions, promise,
+};
+
+/// The share of compare-and-sets that expect one of the last three values written, seen or not.
+const GUESS_RATIO: f64 = 0.25;
+
+/// Options of the `cas-register` workload.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct CasRegisterOptions {
+    /// The keyspace of its keys.
+    pub keyspace: String,
+    /// How many keys are in use at a time.
+    #[schemars(range(min = 1, max = 1_000_000))]
+    pub keys: u64,
+    /// Operations on a key before a new one replaces it.
+    #[schemars(range(min = 1, max = 1_000_000))]
+    pub ops_per_key: u64,
+    /// Updates with an unknown outcome before a key is replaced.
+    #[schemars(range(min = 1, max = 1_000_000))]
+    pub infos_per_key: u64,
+    /// The share of reads among all operations.
+    #[schemars(range(min = 0, max = 1))]
+    pub read_ratio: f64,
+    /// The share of compare-and-sets among the updates of a key that has a value.
+    #[schemars(range(min = 0, max = 1))]
+    pub cas_ratio: f64,
+    /// The properties to check. Replaces the default list.
+    pub checkers: Vec<Promise>,
+}
+
+impl Default for CasRegisterOptions {
+    fn default() -> CasRegisterOptions {
+        CasRegisterOptions {
+            keyspace: Self::NAME.into(),
+            keys: 4,
+            ops_per_key: 100,
+            infos_per_key: 5,
+            read_ratio: 0.4,
+            cas_ratio: 0.6,
+            checkers: vec![Promise::Linearizability, Promise::Convergence],
+        }
+    }
+}
+
+impl WorkloadOptions for CasRegisterOptions {
+    const NAME: &str = "cas-register";
+    const SUMMARY: &str = "Registers with read, write and compare-and-set.";
+
+    fn build(&self) -> Arc<dyn Workload> {
+        Arc::new(self.clone())
+    }
+
+    fn validate(&self) -> Result<(), OptionsError> {
+        use Promise::{
+            Convergence, Linearizability, Liveness, Service, TotalAvailability, Uninterrupted,
+        };
+        options::keyspace(&self.keyspace)?;
+        options::count("keys", self.keys, 1_000_000)?;
+        options::count("ops-per-key", self.ops_per_key, 1_000_000)?;
+        options::count("infos-per-key", self.infos_per_key, 1_000_000)?;
+        options::ratio("read-ratio", self.read_ratio)?;
+        options::ratio("cas-ratio", self.cas_ratio)?;
+        let known =
+            [Linearizability, Convergence, TotalAvailability, Liveness, Uninterrupted, Service];
+        options::properties(&self.checkers, &known)
+    }
+
+    fn vary(&mut self, variation: &mut Variation<'_>) {
+        (self.keys, self.ops_per_key) = variation.keys();
+        self.read_ratio = variation.read_ratio();
+        self.checkers.retain(|it| !it.is_deadline());
+        variation.is_searched = true;
+    }
+}
+
+impl Workload for CasRegisterOptions {
+    fn name(&self) -> &'static str {
+        Self::NAME
+    }
+
+    fn keyspace(&self) -> &str {
+        &self.keyspace
+    }
+
+    fn datatype(&self) -> Datatype {
+        Datatype::Register
+    }
+
+    fn operations(&self) -> Vec<Function> {
+        vec![Function::Read, Function::Write, Function::Cas, Function::ReadReplica]
+    }
+
+    fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
+        let keys = ActiveKeys::new(&self.keyspace, self.keys as usize, self.ops_per_key);
+        Box::new(CasGenerator { rng, keys, options: self.clone(), latest: BTreeMap::new() })
+    }
+
+    fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
+        let checker = |property: &Promise| match property {
+            Promise::Linearizability => {
+                Box::new(CasChecker { keyspace: self.keyspace.clone(), budget: budget.clone() })
+            }
+            other => promise::checker(*other, &self.keyspace, replicas, &Terms::default()),
+        };
+        let activity: Box<dyn Checker> = Box::new(FullActivity(self.keyspace.clone()));
+        std::iter::once(activity).chain(self.checkers.iter().map(checker)).collect()
+    }
+}
+
+struct CasGenerator {
+    rng: ChaCha8Rng,
+    keys: ActiveKeys,
+    options: CasRegisterOptions,
+    /// The value that the last completed operation on each key read or wrote.
+    latest: BTreeMap<String, i64>,
+}
+
+impl Generator for CasGenerator {
+    fn next(&mut self, _worker: u32) -> Option<Invocation> {
+        let CasGenerator { rng, keys, options, latest } = self;
+        let key = keys.pick(rng);
+        let (f, value) = match latest.get(&key.name) {
+            _ if rng.random_bool(options.read_ratio) => (Function::Read, Value::Nil),
+            Some(&seen) if rng.random_bool(options.cas_ratio) => {
+                let to = key.next_value();
+                let guess = (to - rng.random_range(1..=3)).max(1);
+                let from = if rng.random_bool(GUESS_RATIO) { guess } else { seen };
+                (Function::Cas, Value::Set(vec![from, to]))
+            }
+            _ => (Function::Write, Value::Int(key.next_value())),
+        };
+        Some(Invocation { f, key: key.name.clone(), value })
+    }
+
+    fn observe(&mut self, event: &Event) {
+        self.keys.count_info(event, self.options.infos_per_key);
+        let value = event.value.number().or_else(|| event.value.elements()?.last().copied());
+        if let (Kind::Ok, Some(key), Some(value)) = (event.kind, &event.key, value) {
+            self.latest.insert(key.clone(), value);
+        }
+    }
+}
+
+/// Checks linearizability with more and more evidence: the clients' operations, the final state, the
+/// mismatches. Only the last needs a search, and the others name anomalies more precisely.
+struct CasChecker {
+    keyspace: String,
+    budget: Budget,
+}
+
+impl Checker for CasChecker {
+    fn name(&self) -> &'static str {
+        "linearizability"
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let checker = Linearizability::register(self.keyspace.as_str()).within(self.budget.clone());
+        let finding = checker.check(history);
+        if finding.verdict != Verdict::Valid {
+            return finding;
+        }
+        let history = match observations(history) {
+            Ok(history) => history,
+            Err(error) => {
+                return Finding {
+                    verdict: Verdict::Unknown,
+                    summary: error.to_string(),
+                    ..finding
+                };
+            }
+        };
+        match checker.check(&history) {
+            finding if finding.verdict != Verdict::Valid => finding,
+            _ => checker.where_failed_cas(FailedCas::ObservedDifference).check(&history),
+        }
+    }
+}
+
+/// Rewrites two kinds of operations as reads, on the same lines. A failed one then says nothing, where
+/// the model would take it for a mismatch. A replica read of a quiescent cluster then shows writes that
+/// were lost after their key was retired; one for each key, as `convergence` compares the others.
+fn observations(history: &History) -> Result<History, HistoryError> {
+    let is_quiescent = Quiescence.check(history).verdict == Verdict::Valid;
+    let (mut events, mut keys) = (history.events().to_vec(), BTreeSet::new());
+    for it in history.operations() {
+        let is_final = is_quiescent && !it.is_coordinated() && it.is_ok() && keys.insert(&it.key);
+        if is_final || it.outcome == Outcome::Fail {
+            for line in std::iter::once(it.invoked).chain(it.completed) {
+                events[line].f = Function::Read;
+            }
+        }
+    }
+    History::from_events(events)
+}

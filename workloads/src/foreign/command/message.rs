@@ -1,0 +1,53 @@
+//! The replies of a subprocess client.
+
+use checker::Value;
+use serde::{Deserialize, Deserializer};
+use serde_json::Value as Json;
+
+/// Numbers of errors after which an operation has certainly not happened: all of Maelstrom's but 0
+/// (timeout) and 13 (crash), and 31, which only this protocol has.
+const DEFINITE: [u32; 10] = [1, 10, 11, 12, 14, 20, 21, 22, 30, 31];
+
+/// A reply of the program. Unknown fields are ignored.
+#[derive(Default, Deserialize)]
+pub(crate) struct Reply {
+    pub(super) r#type: String,
+    pub(super) in_reply_to: u64,
+    /// `None`: the field is missing. `null` is a value.
+    #[serde(default, deserialize_with = "given")]
+    pub(super) value: Option<Json>,
+    #[serde(default)]
+    pub(super) version: Option<String>,
+    #[serde(default)]
+    pub(super) code: u32,
+    #[serde(default)]
+    pub(super) text: String,
+    /// The steps of a transaction, with their results.
+    #[serde(default)]
+    pub(crate) txn: Value,
+    /// In the reply to the first `init`: whether this process serves all connections.
+    #[serde(default)]
+    pub(super) multiplex: bool,
+}
+
+impl Reply {
+    pub(super) fn parse(line: &str) -> Result<Reply, String> {
+        serde_json::from_str(line)
+            .map_err(|error| format!("wrote {line:?}, where a reply was expected: {error}"))
+    }
+
+    /// Returns the indefinite error that stands for a missing reply.
+    pub(super) fn timeout() -> Reply {
+        Reply { r#type: "error".into(), text: "no reply in time".into(), ..Reply::default() }
+    }
+
+    /// Returns the message of an error, and whether the operation certainly had no effect.
+    pub(crate) fn error(&self) -> Option<(String, bool)> {
+        let said = || format!("error {}: {}", self.code, self.text);
+        (self.r#type == "error").then(|| (said(), DEFINITE.contains(&self.code)))
+    }
+}
+
+fn given<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Json>, D::Error> {
+    Json::deserialize(deserializer).map(Some)
+}

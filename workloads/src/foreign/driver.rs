@@ -1,0 +1,78 @@
+//! The operations that each built-in client supports, and its connector for them.
+
+use std::sync::Arc;
+
+use checker::Function::{self, Add, Cas, Delete, Read, ReadReplica, Transfer, Txn, Write};
+
+use super::command::CommandConnector;
+use super::etcd::{CONDITIONS, EtcdConnector};
+use super::nats::NatsConnector;
+use super::postgres::PostgresConnector;
+use super::redis::RedisConnector;
+use super::redis_cluster::ClusterConnector;
+use super::transactions::TransactionConnector;
+use crate::etcd::Reads;
+use crate::{Connector, Datatype, Driver, Operations, Speaks, bundled};
+
+impl Driver for Speaks {
+    fn supports(&self, datatype: Datatype, f: &Function) -> bool {
+        match (self, datatype) {
+            (Speaks::Schism, _) => bundled::supports(datatype, f),
+            (Speaks::Command(_), Datatype::Custom) => true,
+            (_, Datatype::Set) => matches!(f, Read | Add | ReadReplica),
+            // A transaction of Redis Cluster is limited to one hash slot.
+            (Speaks::RedisCluster, Datatype::Transactional)
+            | (Speaks::Nats, _)
+            | (_, Datatype::Siblings | Datatype::Custom) => false,
+            (_, Datatype::Register) => matches!(f, Read | Write | Cas | Delete | ReadReplica),
+            (_, Datatype::Transactional) => matches!(f, Txn | Read | Transfer),
+        }
+    }
+
+    fn connector(&self, operations: &Operations) -> Arc<dyn Connector> {
+        let Operations { datatype, options, replica_reads, .. } = *operations;
+        if datatype == Datatype::Transactional {
+            let command = match self {
+                Speaks::Command(words) => Some(CommandConnector::new(words, false)),
+                _ => None,
+            };
+            return Arc::new(TransactionConnector {
+                server: self.clone(),
+                command,
+                options,
+                replica_reads,
+            });
+        }
+        let has_sets = datatype == Datatype::Set;
+        let etcd = |reads, conditions| Arc::new(EtcdConnector { has_sets, reads, conditions });
+        let postgres = |is_impatient| Arc::new(PostgresConnector { has_sets, is_impatient });
+        match self {
+            Speaks::Schism => bundled::connector(operations),
+            Speaks::Redis => Arc::new(RedisConnector { has_sets, waits: false }),
+            Speaks::RedisWait => Arc::new(RedisConnector { has_sets, waits: true }),
+            Speaks::RedisCluster => Arc::new(ClusterConnector { has_sets }),
+            Speaks::Nats => Arc::new(NatsConnector),
+            Speaks::Etcd => etcd(Reads::Linearizable, 0),
+            Speaks::EtcdSerializable => etcd(Reads::Serializable, 0),
+            Speaks::EtcdTransactions => etcd(Reads::Linearizable, CONDITIONS),
+            Speaks::Postgres => postgres(false),
+            Speaks::PostgresImpatient => postgres(true),
+            Speaks::Command(words) => {
+                Arc::new(CommandConnector::new(words, datatype == Datatype::Custom))
+            }
+        }
+    }
+}
+
+impl Speaks {
+    /// Returns the connector that reads and updates registers or sets, if these clients can.
+    pub(crate) fn key_connector(&self, datatype: Datatype) -> Option<Arc<dyn Connector>> {
+        let update = match datatype {
+            Datatype::Register => Write,
+            Datatype::Set => Add,
+            _ => return None,
+        };
+        let is_supported = self.supports(datatype, &update);
+        is_supported.then(|| self.connector(&Operations::new(datatype, vec![Read, update])))
+    }
+}

@@ -1,0 +1,68 @@
+//! The choices by which `schism explore` varies the options of a workload.
+//!
+//! Recorded seeds depend on the names, the order and the options of these choices.
+
+use std::fmt::Display;
+
+/// Keys in use at a time, and operations on each. Writers meet on a hot key. A cold one is read long after its last
+/// write, from a table, and no later write hides its loss.
+const KEYS: [(&str, (u64, u64)); 5] = [
+    ("one hot key", (1, 60)),
+    ("a few", (6, 60)),
+    ("short-lived", (4, 6)),
+    ("many", (60, 20)),
+    ("cold", (500, 10)),
+];
+/// Keys that are in use before, during and after a fault. Only the bundled store gets them.
+const LONG_LIVED: (&str, (u64, u64)) = ("long-lived", (12, 200));
+
+/// Draws the options of one workload for one run. Its public fields tell the exploration how to
+/// vary the clients.
+#[non_exhaustive]
+pub struct Variation<'a> {
+    /// Average requests of one operation. The default rate is divided by it.
+    pub requests: f64,
+    /// Whether a checker searches the orders of concurrent operations, which rules out many clients.
+    pub is_searched: bool,
+    /// Whether the number, rate and placement of clients must stay as the suite has them.
+    pub keeps_clients: bool,
+    pub(crate) is_bundled: bool,
+    choose: &'a mut dyn FnMut(&str, &[String]) -> usize,
+}
+
+impl<'a> Variation<'a> {
+    /// Creates a variation. `choose` gets the name of a choice and its labels, and returns an index.
+    /// `is_bundled` adds the options that only clients of the bundled store act on.
+    pub fn new(is_bundled: bool, choose: &'a mut dyn FnMut(&str, &[String]) -> usize) -> Self {
+        Variation { requests: 1.0, is_searched: false, keeps_clients: false, is_bundled, choose }
+    }
+
+    /// Draws one of `options` for the choice `name`. *Requires* at least one.
+    pub fn one_of<T: Display>(&mut self, name: &str, options: impl IntoIterator<Item = T>) -> T {
+        self.labelled(name, options.into_iter().map(|it| (it.to_string(), it)))
+    }
+
+    pub(crate) fn labelled<L: Display, T>(
+        &mut self,
+        name: &str,
+        options: impl IntoIterator<Item = (L, T)>,
+    ) -> T {
+        let (labels, mut options): (Vec<_>, Vec<_>) =
+            options.into_iter().map(|(label, it)| (label.to_string(), it)).unzip();
+        options.swap_remove((self.choose)(name, &labels))
+    }
+
+    /// Draws `keys` and `ops-per-key`.
+    pub(crate) fn keys(&mut self) -> (u64, u64) {
+        self.labelled("keys", KEYS.into_iter().chain(self.is_bundled.then_some(LONG_LIVED)))
+    }
+
+    pub(crate) fn read_ratio(&mut self) -> f64 {
+        self.one_of("share of reads", [0.1, 0.5, 0.9])
+    }
+
+    /// Draws `delete-ratio` and `lives`.
+    pub(crate) fn deletes(&mut self) -> (f64, u64) {
+        (self.one_of("share of deletes", [0.05, 0.4]), self.one_of("lives of a key", [1, 5]))
+    }
+}

@@ -1,0 +1,104 @@
+//! Tests the registry, and how workloads and drivers are matched.
+
+use std::sync::Arc;
+
+use checker::{Budget, Checker, Function, Promise};
+use serde_json::json;
+use serde_yaml::with::singleton_map_recursive;
+use workloads::{
+    ChaCha8Rng, Generator, RegisterOptions, Speaks, Variation, Workload, WorkloadOptions,
+    WorkloadSpec, registry,
+};
+
+pub(crate) fn parse(yaml: &str) -> Result<WorkloadSpec, String> {
+    let spec = singleton_map_recursive::deserialize(serde_yaml::Deserializer::from_str(yaml));
+    let spec: WorkloadSpec = spec.map_err(|it| it.to_string())?;
+    spec.validate().map(|()| spec).map_err(|it| it.to_string())
+}
+
+#[derive(Clone, Default, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+struct Locks {
+    count: u32,
+    fair: bool,
+}
+
+impl WorkloadOptions for Locks {
+    const NAME: &str = "locks";
+    const SUMMARY: &str = "Locks.";
+
+    fn build(&self) -> Arc<dyn Workload> {
+        Arc::new(self.clone())
+    }
+
+    fn vary(&mut self, variation: &mut Variation<'_>) {
+        self.count = variation.one_of("locks", [5, 9]);
+    }
+}
+
+impl Workload for Locks {
+    fn name(&self) -> &'static str {
+        Self::NAME
+    }
+
+    fn operations(&self) -> Vec<Function> {
+        vec![Function::Acquire, Function::Release]
+    }
+
+    fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
+        RegisterOptions::default().build().generator(rng)
+    }
+
+    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
+        Vec::new()
+    }
+}
+
+#[test]
+fn a_registered_workload_is_parsed_varied_and_described() {
+    registry::register::<Locks>();
+    registry::register::<Locks>();
+    assert_eq!(registry::all().iter().filter(|it| it.name() == "locks").count(), 1);
+    let mut spec = parse("locks:").unwrap();
+    spec.vary(&mut Variation::new(false, &mut |_, _| 1));
+    assert_eq!(json!(spec), json!({"locks": {"count": 9, "fair": false}}));
+    let error = parse("\nlocks: { count: 1, fair: 3 }").unwrap_err();
+    assert!(error.contains("fair: invalid type") && error.contains("line 2"), "{error}");
+    assert!(parse("lock: {}").unwrap_err().contains("`locks`"));
+    let schema = &json!(schemars::schema_for!(WorkloadSpec))["properties"];
+    assert_eq!(schema["locks"]["properties"]["fair"]["type"], "boolean");
+    assert_eq!(schema["bank"]["properties"]["accounts"]["minimum"], 2);
+}
+
+#[test]
+fn every_workload_has_a_default_that_some_client_runs() {
+    for entry in registry::all() {
+        let spec = entry.default_spec().unwrap();
+        let workload = spec.build();
+        assert_eq!((workload.name(), workload.keyspace()), (entry.name(), spec.keyspace()));
+        let drivers = [Speaks::Schism, Speaks::Command(Vec::new())];
+        assert!(drivers.iter().any(|it| workloads::connector(&*workload, it, &[]).is_ok()));
+    }
+}
+
+#[test]
+fn only_the_missing_operations_are_named() {
+    let error = |workload: &dyn Workload| {
+        workloads::connector(workload, &Speaks::Etcd, &[]).err().unwrap().to_string()
+    };
+    assert!(error(&*parse("pipeline:").unwrap().build()).contains("needs `pipeline` on registers"));
+    assert!(error(&Locks::default()).contains("needs `acquire`, `release` as"));
+}
+
+#[test]
+fn suites_take_the_properties_of_the_command_line() {
+    // Runs mark no reads as final.
+    for property in Promise::all().filter(|it| *it != Promise::Eventual) {
+        let with = |it: &registry::Entry| {
+            parse(&format!("{}: {{ checkers: [{property}, liveness] }}", it.name())).ok()
+        };
+        let spec = registry::all().iter().find_map(with).unwrap_or_else(|| panic!("{property}"));
+        let expected = property.checker(&checker::Terms::default()).name();
+        assert_eq!(spec.build().checkers(1, &Budget::default())[1].name(), expected);
+    }
+}
