@@ -14,6 +14,8 @@ const UNCONFIRMED: &str =
     "UNAVAILABLE this node has a new directory, and takes writes once it has reached a member";
 const OUTVOTED: &str = "UNAVAILABLE this node has other keyspaces than its cluster: copy those that \
     `schism store keyspace list` shows for the other members into its file, and restart it";
+const SPLIT: &str = "UNAVAILABLE the cluster has members that this node does not know: list all of them in \
+    `members:` of its file, and restart it";
 
 /// The placement that a node uses now. Clones share it.
 #[derive(Clone, Debug)]
@@ -24,6 +26,7 @@ pub struct CurrentPlacement {
     former: Arc<ArcSwapOption<Placement>>,
     is_confirmed: Arc<AtomicBool>,
     is_outvoted: Arc<AtomicBool>,
+    is_split: Arc<AtomicBool>,
 }
 
 impl From<Arc<Placement>> for CurrentPlacement {
@@ -35,6 +38,7 @@ impl From<Arc<Placement>> for CurrentPlacement {
             former: Arc::default(),
             is_confirmed: Arc::new(true.into()),
             is_outvoted: Arc::default(),
+            is_split: Arc::default(),
         }
     }
 }
@@ -73,7 +77,17 @@ impl CurrentPlacement {
         if self.is_outvoted.load(Ordering::Relaxed) {
             return Some(OUTVOTED);
         }
-        (!self.is_confirmed.load(Ordering::Relaxed)).then_some(UNCONFIRMED)
+        (!self.is_confirmed.load(Ordering::Relaxed)).then_some(UNCONFIRMED).or(self.read_refusal())
+    }
+
+    /// The error for all requests while this is known not to be the ring of the cluster.
+    pub(crate) fn read_refusal(&self) -> Option<&'static str> {
+        self.is_split.load(Ordering::Relaxed).then_some(SPLIT)
+    }
+
+    /// Notes whether the cluster has members that this placement lacks.
+    pub(crate) fn set_split(&self, is_split: bool) {
+        self.is_split.store(is_split, Ordering::Relaxed);
     }
 
     /// Notes whether more members run with other keyspaces than with these.

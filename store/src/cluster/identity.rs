@@ -76,7 +76,6 @@ fn format_of(topology: &Topology) -> u32 {
 
 /// The identity of a data directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(clippy::struct_excessive_bools, reason = "independent fields of identity.yaml")]
 pub struct Identity {
     /// The format of the directory.
     pub format: u32,
@@ -141,12 +140,8 @@ pub struct Identity {
     #[serde(default, skip_serializing_if = "Roster::is_empty")]
     pub roster: Roster,
     /// Whether the directory began empty and has only had the settings of its file, which may be outdated.
-    /// Together with a map: its records have yet to be converted.
     #[serde(default, skip_serializing_if = "is_false")]
     pub provisional: bool,
-    /// Whether it has served apart from its cluster, whose other members its file did not list.
-    #[serde(rename = "was-split", default, skip_serializing_if = "is_false")]
-    pub was_split: bool,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it with a reference")]
@@ -192,7 +187,6 @@ impl Identity {
             addresses: Vec::new(),
             roster: Roster::default(),
             provisional: false,
-            was_split: false,
             format: format_of(&topologies[0]),
             cluster,
             node,
@@ -270,6 +264,13 @@ impl Identity {
         self.provisional && self.state == State::New
     }
 
+    /// Whether the directory has ever shared a cluster with `node`. Otherwise that is new, or forgotten.
+    pub(crate) fn remembers(&self, node: &NodeId) -> bool {
+        self.topologies.first().is_some_and(|it| it.members.contains_key(node))
+            || self.roster.members.get(node).is_some_and(|it| !it.boots.is_empty())
+            || self.departed.contains_key(node)
+    }
+
     /// Whether reads have switched to another ring in `map` without this directory. That needs every
     /// member, so the node has run with another directory meanwhile.
     pub(crate) fn has_forgotten_steps_to(&self, map: &ClusterMap, topology: &Topology) -> bool {
@@ -305,8 +306,7 @@ impl Identity {
         if let (Some(stored), Some(agreed)) = (&mut self.keyspaces, &map.keyspaces)
             && stored.current != *agreed
         {
-            stored.current = agreed.clone();
-            stored.pending_edit = None;
+            stored.change_online(agreed.clone());
         }
         (self.map, self.votes, self.provisional) = (Some(map), Votes::default(), false);
     }

@@ -95,6 +95,27 @@ pub struct StoredKeyspaces {
     /// The result of an edit that was made while the cluster ran. It is applied once all members have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending_edit: Option<Keyspaces>,
+    /// Those that online changes have replaced since the last start. The file may hold a copy of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub replaced: Vec<Keyspaces>,
+}
+
+impl StoredKeyspaces {
+    pub(crate) fn change_online(&mut self, agreed: Keyspaces) {
+        self.replaced.retain(|it| *it != self.current);
+        self.replaced.push(std::mem::replace(&mut self.current, agreed));
+        self.pending_edit = None;
+    }
+
+    /// The names whose entries in `file` have changed, unless to what an existing keyspace had in between.
+    fn edits(&self, file: &Keyspaces) -> BTreeSet<String> {
+        let mut names = self.file.changed(file);
+        names.retain(|name| {
+            let is_copy = self.replaced.iter().any(|it| it.get(name) == file.get(name));
+            !is_copy || self.current.get(name).is_none()
+        });
+        names
+    }
 }
 
 /// Chooses the keyspaces of a starting node. `running` are those of the members that answered it.
@@ -109,11 +130,12 @@ pub fn choose(
         current: current.clone(),
         file: file.clone(),
         pending_edit,
+        replaced: Vec::new(),
     };
     let Some(stored) = stored else {
         return using(running.first().filter(|_| !running.contains(file)).unwrap_or(file), None);
     };
-    let edits = stored.file.changed(file);
+    let edits = stored.edits(file);
     let before = stored.pending_edit.as_ref().unwrap_or(&stored.current).clone();
     let edited = edits.iter().fold(before, |it, name| {
         let settings = match (it.get(name), stored.file.get(name), file.get(name)) {
@@ -189,6 +211,17 @@ mod tests {
         assert_eq!(choose(&file, Some(&outdated), &[]).current, merged);
         let joined_later = choose(&of(3, None), None, &[]);
         assert_eq!(choose(&file, Some(&joined_later), from_ref(&merged)).current, merged);
+    }
+
+    #[test]
+    fn a_copy_of_an_online_change_does_not_undo_the_next_one() {
+        let [old, added] = old_and_new();
+        let with_n = |n| old.clone().with("a", Some(Keyspace { n, ..Keyspace::default() }));
+        let mut stored = choose(&old, None, &[]);
+        stored.change_online(added.clone());
+        stored.change_online(with_n(3));
+        assert_eq!(choose(&added, Some(&stored), &[]).current, with_n(3));
+        assert_eq!(choose(&with_n(2), Some(&stored), &[]).current, with_n(2), "this is an edit");
     }
 
     #[test]

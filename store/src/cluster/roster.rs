@@ -47,6 +47,9 @@ pub struct Roster {
     pub used: BTreeSet<String>,
     /// The members by name, former ones included.
     pub members: BTreeMap<NodeId, MemberHistory>,
+    /// The digests of the keyspaces of those members that disagree with this node.
+    #[serde(rename = "other-keyspaces", skip_serializing_if = "BTreeSet::is_empty")]
+    pub other_keyspaces: BTreeSet<u64>,
 }
 
 impl Roster {

@@ -22,6 +22,9 @@ use crate::replication::version::Kind;
 
 impl ClientHandler {
     pub(super) async fn backup(&self, request: Bytes) -> Result<Reply, Failure> {
+        if let Some(why) = self.coordinator.placement.read_refusal() {
+            return Err(Failure::Relayed(why.to_owned()));
+        }
         let operation = Request::decode(request).ok().and_then(|request| request.operation);
         let unknown = || refused("unknown request: use `schism store backup` of this release");
         let reply = match operation.ok_or_else(unknown)? {

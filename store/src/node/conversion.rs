@@ -1,9 +1,9 @@
-//! Converts the writes that a new directory has taken by an outdated file, once the settings of its
-//! cluster are known. Handover and anti-entropy then take them to their replicas.
+//! Converts the writes that a node has taken with other keyspaces than those of its cluster. Handover and
+//! anti-entropy then take them to their replicas.
 //!
-//! A record gets the keyspace and the policy that its key has in the cluster. Its version must beat those
-//! that the cluster had before, which its writer could not read, so it is derived from the wall clock.
-//! A conversion can be repeated after a crash.
+//! A record gets the keyspace and the policy that its key has in the cluster. Its writer could not read the
+//! cluster's versions, so the new version is derived from the time of the write. A conversion can be
+//! repeated after a crash.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,6 @@ use super::claim;
 use crate::backup::version::restored;
 use crate::cluster::identity::Identity;
 use crate::cluster::placement::Placement;
-use crate::cluster::ring::NodeId;
 use crate::cluster::topology::name;
 use crate::config::Config;
 use crate::replication::handoff::hint_parts;
@@ -25,51 +24,53 @@ use crate::storage::lsm::Lsm;
 
 /// The number of records that are converted in one batch; each may have a megabyte.
 const PAGE: usize = 32;
-/// Keeps counters that are derived from the time below 2^50, where contexts become implausible.
-const MICROS_PER_COUNT: u64 = 16;
 /// Writes alone never count this far, so a higher counter was derived from the time.
 const COUNTED_MAX: u64 = 1 << 40;
 
-/// Converts the records and hints of a directory. Siblings whose new policy keeps one value stay as they are,
-/// and are then [set aside](super::mismatched).
-pub(super) async fn convert_all(
+/// Converts the records and hints `from` a storage key on. Siblings whose new policy keeps one value stay as
+/// they are, and are then [set aside](super::mismatched).
+pub(super) async fn convert_from(
+    mut from: Bytes,
     engine: &Lsm,
-    placement: &Placement,
-    identity: &Identity,
-    file: &Config,
+    conversion: &Conversion<'_>,
 ) -> Result<(), ReplicaError> {
-    let (conversion, mut from) = (Conversion::new(placement, identity, file), layout::data_start());
+    let mut is_changed = false;
     loop {
         let (page, mut changes) = (engine.scan(&from, PAGE)?, Changes::new());
-        let Some((last, _)) = page.last() else { return Ok(engine.tree().sync_log()?) };
+        let Some((last, _)) = page.last() else { break };
         from = layout::after(last);
         for (place, value) in page {
             conversion.convert_entry(engine, place, value, &mut changes)?;
         }
         if !changes.is_empty() {
             claim::write(engine, Batch { entries: changes.into_iter().collect() }).await?;
+            is_changed = true;
         }
     }
+    if is_changed {
+        tracing::warn!("records were converted to the keyspaces of the cluster");
+        engine.tree().sync_log()?;
+    }
+    Ok(())
 }
 
 type Changes = BTreeMap<Bytes, Option<Bytes>>;
 
-struct Conversion<'a> {
+pub(super) struct Conversion<'a> {
     placement: &'a Placement,
-    was_split: bool,
-    /// The first start that the directory knows of each member of the file.
-    first_boots: BTreeMap<NodeId, u64>,
+    /// The time since which the directory has known all members of its file.
+    start_micros: u64,
 }
 
 impl Conversion<'_> {
-    fn new<'a>(placement: &'a Placement, identity: &Identity, file: &Config) -> Conversion<'a> {
-        let first_boot = |node| {
-            let boot = *identity.roster.members.get(&node)?.boots.first()?;
-            Some((node, boot))
-        };
+    pub(super) fn new<'a>(
+        placement: &'a Placement,
+        identity: &Identity,
+        file: &Config,
+    ) -> Conversion<'a> {
+        let first_boot = |node| identity.roster.members.get(&node)?.boots.first().copied();
         let others = file.members.iter().map(name).filter_map(first_boot);
-        let first_boots = others.chain([(identity.node.clone(), identity.born)]).collect();
-        Conversion { placement, was_split: identity.was_split, first_boots }
+        Conversion { placement, start_micros: others.fold(identity.born, u64::max) }
     }
 
     fn convert_entry(
@@ -104,7 +105,7 @@ impl Conversion<'_> {
 
     /// Returns `None` for a tombstone that would supersede nothing.
     fn convert(&self, record: &Record, kind: Kind) -> Option<Record> {
-        if record.kind() == kind && !record.tag().is_some_and(|tag| self.is_from_split(tag)) {
+        if record.kind() == kind {
             return Some(record.clone());
         }
         let (stamp, value) = (self.stamp(record), record.greatest());
@@ -112,7 +113,7 @@ impl Conversion<'_> {
             Kind::Lww => Some(Record::Lww { stamp, value }),
             Kind::Register => {
                 let Stamp { wall_micros, node, nonce } = stamp;
-                let tag = Tag { counter: wall_micros / MICROS_PER_COUNT, node, nonce };
+                let tag = Tag { counter: Tag::counter_at(wall_micros), node, nonce };
                 Some(Record::Register { tag, value })
             }
             // Replicas with the same record create the same siblings.
@@ -122,21 +123,19 @@ impl Conversion<'_> {
         }
     }
 
-    /// Whether the writer of `tag` has counted from zero, because it took the cluster for a new one.
-    fn is_from_split(&self, tag: &Tag) -> bool {
-        let is_new = self.first_boots.get(&tag.node).is_some_and(|boot| tag.nonce.epoch >= *boot);
-        self.was_split && is_new && tag.counter < COUNTED_MAX
-    }
-
-    /// The time of a write, or else a time after the disks were lost that keeps the order of its versions.
+    /// The time of a write, or else an earlier time that keeps the order of its versions.
     fn stamp(&self, record: &Record) -> Stamp {
         let (node, nonce) = match record {
             Record::Lww { stamp, .. } => return stamp.clone(),
             Record::Register { tag, .. } => (tag.node.clone(), tag.nonce),
             _ => (self.placement.me().clone(), Nonce { epoch: 0, sequence: record.digest() }),
         };
-        let start = self.first_boots.values().max().expect("the node itself is listed");
-        let count = record.counter().unwrap_or(0).min(COUNTED_MAX);
-        Stamp { wall_micros: start + count * MICROS_PER_COUNT, node, nonce }
+        let count = record.counter().unwrap_or(0);
+        let start = if count < COUNTED_MAX { self.start_micros } else { 0 };
+        Stamp {
+            wall_micros: start.saturating_add(count.saturating_mul(Tag::MICROS_PER_COUNT)),
+            node,
+            nonce,
+        }
     }
 }

@@ -98,7 +98,6 @@ pub(super) async fn enter(
     if let Some(map) = map.filter(|map| identity.map.as_ref() != Some(map)) {
         identity.use_map(map);
     }
-    identity.provisional &= identity.map.is_none();
     // The engine stores this too, for a directory whose identity file is lost.
     let known = claim::load(&**engine, layout::BORN)?;
     if is_first {

@@ -20,13 +20,14 @@ mod keyspaces;
 mod known;
 mod reopening;
 mod status;
+mod strangers;
 mod upkeep;
 
 pub(super) use admission::{OTHER_KEYSPACES, has_joined};
 pub(super) use adoption::dialled_members;
 pub(super) use status::introduction;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -95,8 +96,8 @@ struct Volatile {
     stranger: Option<(String, SocketAddr)>,
     /// Whether a member remembers a start of this node that the directory does not.
     is_rolled_back: bool,
-    /// Whether the directory is known to be younger than the first map of the cluster.
-    is_split: bool,
+    /// Nodes that have run with this one, and that neither its directory nor its file knows.
+    forgotten: BTreeSet<NodeId>,
     /// The keyspaces that each member reported in its last handshake.
     opinions: BTreeMap<NodeId, dissent::Opinion>,
     /// How many records had been removed at the last checkpoint.

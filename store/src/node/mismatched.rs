@@ -1,6 +1,7 @@
 //! Sets aside records that do not match the keyspaces of the cluster, so that they cannot prevent a start.
 //!
-//! Earlier releases stored such records if the files of the nodes differed. A restored directory may have some too.
+//! Earlier releases stored such records if the files of the nodes differed. Others cannot be
+//! [converted](super::conversion).
 
 use std::collections::BTreeSet;
 

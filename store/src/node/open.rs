@@ -7,10 +7,11 @@ use tokio::sync::mpsc::error::SendError;
 use tokio::sync::{Semaphore, mpsc};
 use tokio_util::task::TaskTracker;
 
+use super::conversion::{Conversion, convert_from};
 use super::incarnation::Incarnation;
 use super::mismatched::Certainty;
 use super::settings::Settings;
-use super::{claim, conversion, directory, incarnation, leftovers, maps, mismatched};
+use super::{claim, directory, incarnation, leftovers, maps, mismatched};
 use crate::bug::Bug;
 use crate::clock::Clock;
 use crate::cluster::current::CurrentPlacement;
@@ -94,14 +95,11 @@ pub(super) async fn coordinator(
     let me = placement.me().clone();
     if let Some(identity) = &mut settings.found {
         directory::check_files(identity, engine, sync_mode(config))?;
-        if settings.must_convert && identity.provisional {
-            conversion::convert_all(engine, &placement.now(), identity, config).await?;
-        }
     }
     let last_boot = settings.found.as_ref().map_or(0, |identity| identity.boot);
     let life = incarnation::begin(&**engine, &*clock, random, last_boot).await?;
     // Must come before the directory records a topology that its records do not match.
-    let replica = open_replica(engine, &placement, &settings, life).await?;
+    let replica = open_replica(config, engine, &placement, &settings, life).await?;
     let is_confirmed = settings.map.is_some()
         || (settings.found.is_none() && settings.certainty == Certainty::Confirmed);
     let (file, identity) = directory::enter(config, engine, topology, settings, life).await?;
@@ -135,8 +133,9 @@ pub(super) async fn coordinator(
     Ok((Arc::new(coordinator), file))
 }
 
-/// Reads all records, and sets aside those that cannot stay.
+/// Reads all records, and converts or sets aside those that do not match the keyspaces.
 async fn open_replica(
+    config: &Config,
     engine: &Arc<Lsm>,
     placement: &CurrentPlacement,
     settings: &Settings,
@@ -144,9 +143,23 @@ async fn open_replica(
 ) -> Result<Replica, ReplicaError> {
     let actor = Actor::new(placement.me().clone(), epoch);
     let open = || Replica::open(engine.clone(), placement.clone(), actor.clone(), RECORD_BYTES);
+    let is_mismatch = |opened: &Result<_, _>| {
+        matches!(opened, Err(ReplicaError::Moved { .. } | ReplicaError::Kind { .. }))
+    };
+    let now = placement.now();
+    let confirmed = settings.found.as_ref().filter(|_| settings.certainty == Certainty::Confirmed);
+    let conversion = confirmed.map(|identity| Conversion::new(&now, identity, config));
+    if let Some(conversion) = &conversion
+        && let Err(error) = convert_from(layout::hints_start(), engine, conversion).await
+    {
+        tracing::warn!("failed to convert hints to the keyspaces of the cluster: {error}");
+    }
     let mut opened = open();
-    if matches!(opened, Err(ReplicaError::Moved { .. } | ReplicaError::Kind { .. }))
-        && mismatched::set_aside(engine, &placement.now(), settings.certainty, boot).await?
+    if let Some(conversion) = conversion.filter(|_| is_mismatch(&opened)) {
+        convert_from(layout::data_start(), engine, &conversion).await?;
+        opened = open();
+    }
+    if is_mismatch(&opened) && mismatched::set_aside(engine, &now, settings.certainty, boot).await?
     {
         opened = open();
     }

@@ -26,8 +26,6 @@ pub(super) struct Settings {
     pub(super) map: Option<ClusterMap>,
     pub(super) keyspaces: StoredKeyspaces,
     pub(super) certainty: Certainty,
-    /// Whether the directory has taken writes by an outdated file, and now has the settings of its cluster.
-    pub(super) must_convert: bool,
 }
 
 /// The members that have answered, by name.
@@ -72,7 +70,7 @@ impl Settings {
         let is_confirmed =
             in_use.contains(&wanted) || map.as_ref().is_some_and(|it| it.keyspaces.is_some());
         let certainty = if is_confirmed { Certainty::Confirmed } else { Certainty::Unconfirmed };
-        Ok(Settings { found: None, map, keyspaces, certainty, must_convert: false })
+        Ok(Settings { found: None, map, keyspaces, certainty })
     }
 
     async fn for_known_directory(
@@ -119,17 +117,12 @@ impl Settings {
         }
         // The votes stay, because the epoch does.
         identity.map.clone_from(&map);
-        let is_confirmed_by = |it: &ClusterState| {
-            !it.is_unproven && it.keyspaces.as_ref() == Some(&keyspaces.current)
-        };
-        let is_corrected = identity.is_unproven() && running.values().any(is_confirmed_by);
-        let must_convert = is_corrected || (identity.provisional && map.is_some());
-        let certainty = if is_corrected {
+        let certainty = if is_corrected(&identity, &keyspaces.current, &running) {
             Certainty::Confirmed
         } else {
             certainty(&identity, &keyspaces.current)
         };
-        Ok(Settings { found: Some(identity), map, keyspaces, certainty, must_convert })
+        Ok(Settings { found: Some(identity), map, keyspaces, certainty })
     }
 }
 
@@ -176,6 +169,17 @@ fn refuse_rolling_membership_change(
         ))),
         _ => Ok(()),
     }
+}
+
+/// Whether the `chosen` keyspaces are those that the cluster has had while this node ran with others. That one
+/// member has accepted an edit of all files is not enough: the edit may be a mistake.
+fn is_corrected(identity: &Identity, chosen: &Keyspaces, running: &Running) -> bool {
+    let confirms = |member: &ClusterState| {
+        let is_ahead = member.map.as_ref().is_some_and(|it| it.epoch > identity.epoch());
+        member.keyspaces.as_ref() == Some(chosen)
+            && (is_ahead || (identity.is_unproven() && !member.is_unproven))
+    };
+    identity.roster.other_keyspaces.contains(&chosen.digest()) || running.values().any(confirms)
 }
 
 fn certainty(identity: &Identity, chosen: &Keyspaces) -> Certainty {

@@ -32,9 +32,6 @@ pub struct Introduction {
     /// Whether its directory is new, and its keyspaces may be those of an outdated file.
     #[prost(bool, tag = "8")]
     pub is_unproven: bool,
-    /// See [`Identity::was_split`](crate::cluster::identity::Identity::was_split).
-    #[prost(bool, tag = "9")]
-    pub was_split: bool,
 }
 
 impl Introduction {

@@ -73,7 +73,8 @@ impl Maps {
     /// Returns the side of a handshake that must not count in quorums before it distrusts its directory.
     fn rolled_back<'a>(&'a self, from: &'a NodeId, other: &Introduction) -> Option<&'a NodeId> {
         let own = self.identity.read(|it| introduction(it, from.as_str()));
-        if own.has_missed(&other.your_boots) {
+        let has_forgotten = own.previous_boot.is_some() && self.has_forgotten(from, other);
+        if has_forgotten || own.has_missed(&other.your_boots) {
             self.volatile().is_rolled_back = true;
             return Some(self.me());
         }

@@ -47,7 +47,7 @@ impl Maps {
         let keyspaces = map.active_keyspaces().unwrap_or_else(|| self.keyspaces());
         let config = keyspaces.applied_to(&self.file);
         let topology = map.topology(&Topology::of(&config));
-        if self.must_reopen(&map, &topology, &keyspaces)? {
+        if self.must_reopen(&keyspaces) {
             tracing::warn!(
                 epoch,
                 "the cluster was changed without this directory: the node reopens it"

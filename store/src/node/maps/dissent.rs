@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Maps;
+use super::{Maps, Volatile};
 use crate::cluster::identity::Identity;
 use crate::cluster::ring::NodeId;
 
@@ -24,9 +24,10 @@ impl Maps {
             other_keyspaces: None,
             is_unproven: self.identity.read(Identity::is_unproven),
         };
-        let opinions = &mut self.volatile().opinions;
+        let Volatile { opinions, roster, .. } = &mut *self.volatile();
         opinions.insert(member.clone(), opinion);
         opinions.retain(|node, _| self.coordinator.peers.has(node.as_str()));
+        roster.other_keyspaces = opinions.values().filter_map(|it| it.other_keyspaces).collect();
         self.coordinator.placement.set_outvoted(is_outvoted(opinions.values().chain([&own])));
     }
 }

@@ -48,6 +48,10 @@ impl Maps {
         if node == self.me() {
             return self.backlog();
         }
+        if self.volatile().opinions.get(node).is_some_and(|it| it.other_keyspaces.is_some()) {
+            return "runs with other keyspaces: compare `schism store keyspace list` of both nodes, and restart \
+                    the wrong one with a corrected file".to_owned();
+        }
         if !self.coordinator.peers.is_connected(node) {
             return format!(
                 "cannot be reached: start it, take it out with `schism store remove`, or start another \

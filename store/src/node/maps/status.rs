@@ -40,7 +40,6 @@ pub(in crate::node) fn introduction(identity: &Identity, to: &str) -> Introducti
         your_boots: history.boots,
         previous_boot: identity.previous_boot,
         is_unproven: identity.is_unproven(),
-        was_split: identity.was_split,
     }
 }
 
@@ -226,7 +225,6 @@ impl Maps {
     }
 
     pub(super) fn record_introduction(&self, from: &NodeId, introduction: &Introduction) {
-        self.detect_shared_split(from, introduction);
         let mut volatile = self.volatile();
         let history = volatile.roster.members.entry(from.clone()).or_default();
         history.record(introduction.boot, introduction.checkpoint.unwrap_or_default());

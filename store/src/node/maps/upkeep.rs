@@ -4,23 +4,19 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::status::Survey;
 use super::{Maps, TICK, blocking};
 use crate::cluster::agreement::Votes;
 use crate::cluster::identity::Identity;
-use crate::node::join::{self, ANSWER_TIMEOUT, ClusterState};
-use crate::node::{directory, settings};
+use crate::node::directory;
 use crate::peer::CallError;
-use crate::peer::frame::Hello;
-use crate::peer::message::{Introduction, TOO_OLD, TellMap};
+use crate::peer::message::{TOO_OLD, TellMap};
 use crate::replication::coordinator::Coordinator;
 
 /// The shortest time between two checkpoints, each of which costs every member an fsync.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
-/// Members of a small cluster dial a node that was down several times within this.
-const REDIAL_WINDOW: Duration = Duration::from_millis(500);
 
 impl Maps {
     /// Runs until it is dropped.
@@ -38,6 +34,7 @@ impl Maps {
                 }
                 self.store_roster().await?;
                 self.follow_stranger().await;
+                self.update_split();
                 let peers = &self.coordinator.peers;
                 if self.identity.read(|it| it.abstains)
                     && peers.nodes().iter().all(|it| peers.is_connected(it))
@@ -115,44 +112,5 @@ impl Maps {
             ));
         };
         blocking(move || identity.distrust(catch_up)).await
-    }
-
-    /// Notes a dialler that is unknown here and has a later map: this node's members may all be gone.
-    pub(in crate::node) fn note_stranger(&self, hello: &Hello) {
-        if hello.refusal_to_join(self.cluster(), &self.file.node).is_none()
-            && !self.coordinator.peers.has(&hello.from)
-            && hello.epoch > self.identity.read(Identity::epoch)
-        {
-            hello.introduction.iter().for_each(|it| self.detect_split(it));
-            let address = hello.introduction.as_ref().and_then(Introduction::peer);
-            self.volatile().stranger = address.map(|address| (hello.from.clone(), address));
-        }
-    }
-
-    async fn follow_stranger(self: &Arc<Self>) {
-        let Some((node, address)) = self.volatile().stranger.clone() else { return };
-        let introduction =
-            Introduction { boot: self.coordinator.nonces.boot(), ..Introduction::default() };
-        let answer = join::query(&self.file, (&node, address), introduction, ANSWER_TIMEOUT).await;
-        if let Ok(Some(ClusterState { map: Some(map), .. })) = answer {
-            self.adopt(map).await;
-        }
-        self.volatile().stranger = None;
-    }
-
-    /// Lets a cluster find this node before it serves, if its directory is new or restored and knows no
-    /// other member: it may be the first node of a cluster that has grown since.
-    pub(in crate::node) async fn await_former_cluster(&self) {
-        let is_reachable = settings::own_entry(&self.file).peer.port() != 0;
-        if self.identity.read(|it| it.abstains) && self.current().members.len() == 1 && is_reachable
-        {
-            sleep(REDIAL_WINDOW).await;
-            let followed = async {
-                while self.volatile().stranger.is_some() {
-                    sleep(TICK).await;
-                }
-            };
-            timeout(ANSWER_TIMEOUT * 5, followed).await.ok();
-        }
     }
 }

@@ -37,15 +37,20 @@ pub(super) fn settings(
             )));
         }
     }
-    let keyspaces = choose_keyspaces(file, identity);
-    let new = old.recovered(file.members.clone(), keyspaces.current.clone());
+    let mut keyspaces = choose_keyspaces(file, old);
+    let mut new = old.recovered(file.members.clone(), keyspaces.current.clone());
+    // Survivors may know different steps of a change. The first to start decides.
+    let first = running.values().filter_map(|it| it.map.as_ref()).find(|it| it.epoch == new.epoch);
+    if let Some(decided) = first.and_then(|it| it.keyspaces.clone()) {
+        (keyspaces.current, new.keyspaces) = (decided.clone(), Some(decided));
+    }
     let topology = |map: &ClusterMap| map.topology(&Topology::of(file));
     let mut maps = running.iter().filter_map(|(node, state)| Some((node, state.map.as_ref()?)));
     match maps.find(|(_, map)| topology(map) != topology(&new)) {
         Some((node, map))
             if map.epoch == new.epoch || !map.members.iter().all(|it| is_listed(&it.node)) =>
         {
-            return refuse(node, "with other members, weights or keyspaces");
+            return refuse(node, "with other members or weights");
         }
         // The cluster works, and only this directory is in question.
         Some(_) => return Ok(None),
@@ -60,15 +65,13 @@ pub(super) fn settings(
         map: Some(new),
         keyspaces,
         certainty: Certainty::Confirmed,
-        must_convert: false,
     }))
 }
 
-/// The keyspaces of the cluster with the edits of `file`. Its other entries may be outdated, so they only
-/// supply `n`, `r` and `w` where the survivors are too few for the agreed ones.
-fn choose_keyspaces(file: &Config, identity: &Identity) -> StoredKeyspaces {
-    let mut chosen = keyspaces::choose(&Keyspaces::of(file), identity.keyspaces.as_ref(), &[]);
-    chosen.current = chosen.pending_edit.take().unwrap_or(chosen.current);
+/// The keyspaces that the cluster has agreed on, or else those of `file`. After an online change that may be
+/// outdated, so it only supplies `n`, `r` and `w` where the survivors are too few for the agreed ones.
+fn choose_keyspaces(file: &Config, old: &ClusterMap) -> StoredKeyspaces {
+    let mut chosen = keyspaces::choose(&Keyspaces::of(file), None, old.keyspaces.as_slice());
     let fits = |it: &Keyspace| {
         let config = Config { keyspaces: BTreeMap::new(), default: it.clone(), ..file.clone() };
         check::keyspaces_of(&config, file.members.clone()).is_ok()

@@ -48,7 +48,7 @@ use crate::peer::message::ReplicaUpdate;
 use crate::replication::handoff::Hints;
 use crate::replication::replica::{Replica, ReplicaError};
 use crate::replication::request::{Failure, Goal, Outcome, Request, Target, Write};
-use crate::replication::version::{Context, ContextError, Encoded, Nonce, Record};
+use crate::replication::version::{Context, ContextError, Encoded, Nonce, Record, Tag};
 
 use admission::Admission;
 use request_driver::RequestDriver;
@@ -189,6 +189,9 @@ impl Coordinator {
 
     /// The replicas and settings of `key`, unless its keyspace is out of service.
     fn open_home(&self, key: &[u8]) -> Result<Arc<Home>, Failure> {
+        if let Some(why) = self.placement.read_refusal() {
+            return Err(Failure::Relayed(why.to_owned()));
+        }
         let placement = self.placement.get();
         match placement.fence(key) {
             None => Ok(placement.home(key).clone()),
@@ -254,7 +257,9 @@ impl Coordinator {
     /// because it knows the floor of its counters; another node checks only to protect writes that
     /// it may have to number itself.
     fn check_context(&self, context: &Context, home: &Home) -> Result<(), Failure> {
-        let is_plausible = context.is_plausible(home.is_mine.then(|| self.replica.floor()));
+        // Another replica may have reaped a register, whose counter is derived from the time.
+        let floor = self.replica.floor().max(Tag::counter_at(u64::MAX));
+        let is_plausible = context.is_plausible(home.is_mine.then_some(floor));
         let forged = || Failure::Refused(ContextError::Forged.to_string());
         if is_plausible { Ok(()) } else { Err(forged()) }
     }

@@ -141,15 +141,15 @@ impl Write {
     }
 }
 
-/// The counter that the tag of a new write must exceed: the `highest` one found, unless a bug is
-/// planted.
+/// The counter that the tag of a new write must exceed: the `highest` one found or the start of the
+/// node (see [`Tag`]), unless a bug is planted.
 pub(super) fn counter_to_exceed(highest: u64, nonce: Nonce, wall_micros: u64) -> u64 {
     if Bug::TagByWallClock.is_planted() {
         wall_micros
     } else if Bug::TagFromMemory.is_planted() {
         nonce.sequence
     } else {
-        highest
+        highest.max(Tag::counter_at(nonce.epoch))
     }
 }
 

@@ -11,6 +11,10 @@
 //! write through one coordinator at once, and both of their read phases find 4. So each write has
 //! its own [`Nonce`]: the start of the node (its epoch) and the number of the write since then.
 //!
+//! A writer also counts from no less than the time at which its node started. Linearizability does not
+//! depend on that. It orders the writes of a node that could not read its cluster's tags, because its disk
+//! was new or restored and its file outdated, after those from before its start.
+//!
 //! Source: Lynch and Shvartsman, "Robust emulation of shared memory using dynamic
 //! quorum-acknowledged broadcasts", FTCS 1997, after Attiya, Bar-Noy and Dolev, "Sharing memory
 //! robustly in message-passing systems", JACM 1995. Departure: the nonce, as their writers do not
@@ -51,7 +55,7 @@ impl fmt::Display for Nonce {
 /// The logical time of a register write, ordered by counter, node, nonce.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Tag {
-    /// One more than the highest counter its writer had read.
+    /// Above the highest counter its writer had read.
     pub counter: u64,
     /// The coordinator of the write.
     pub node: NodeId,
@@ -60,6 +64,14 @@ pub struct Tag {
 }
 
 impl Tag {
+    /// Keeps counters that are derived from the time far below 2^50, where contexts become implausible.
+    pub(crate) const MICROS_PER_COUNT: u64 = 16;
+
+    /// The counter that stands for a wall-clock time.
+    pub(crate) fn counter_at(wall_micros: u64) -> u64 {
+        (wall_micros / Tag::MICROS_PER_COUNT).min(1 << 49)
+    }
+
     /// The tag of a new write by `node` whose read phase found `counter` the highest.
     pub fn above(counter: u64, node: NodeId, nonce: Nonce) -> Tag {
         Tag { counter: counter + 1, node, nonce }

@@ -11,7 +11,7 @@ use super::{
     succeed, until_outvoted,
 };
 use crate::cluster::changes::write_during;
-use crate::cluster::fleet::{assert_error, text};
+use crate::cluster::fleet::{assert_error, bulk, text};
 
 const ALL: &[usize] = &[1, 2, 3];
 const SIBLINGS: &str = "{ policy: siblings, n: 3, r: 2, w: 2 }";
@@ -76,10 +76,8 @@ async fn a_node_whose_file_alone_was_edited_stays_apart_until_that_is_undone() {
     until_outvoted(&fleet, 1).await;
     fleet.until_info(2, "nodes_down_list", "n1").await;
     fleet.restart(&[2, 3], |config| config.keyspaces.retain(|name, _| name != "carts")).await;
-    refused_start(&fleet, 1, "`schism store recover`").await;
-    store::node::recover(fleet.config(1), true).await.unwrap();
     fleet.begin(1).await;
-    assert!(String::from_utf8_lossy(&fleet.files(1, "resp")[0]).contains("precious"));
+    fleet.until(2, &["GET", "carts:x"], |reply| *reply == bulk("precious")).await;
     assert_healthy(&fleet, ALL, &keys).await;
 }
 
@@ -205,4 +203,18 @@ async fn while_quorums_are_altered_a_write_needs_both() {
     for reply in fleet.ask_together(1, &writes).await {
         assert!(matches!(reply, Reply::Error(_)), "a later read of n3 alone would miss it");
     }
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn an_edit_that_moves_keys_is_refused_and_a_recovery_converts_them() {
+    let mut fleet = cluster(3, 3).await;
+    let keys = fill(&fleet, "carts:").await;
+    fleet.restart(&[], add_carts).await;
+    for &node in ALL {
+        refused_start(&fleet, node, "`schism store recover`").await;
+        store::node::recover(fleet.config(node), true).await.unwrap();
+        fleet.begin(node).await;
+    }
+    assert_healthy(&fleet, ALL, &keys).await;
 }

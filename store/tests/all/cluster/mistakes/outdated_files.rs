@@ -85,7 +85,7 @@ async fn writes_of_new_disks_win_over_older_ones_on_a_member_that_their_files_la
     write(&fleet, &["k", "r:", "one:"].repeat(3), Some("old")).await;
     replace_two_disks(&mut fleet).await;
     let keys = write(&fleet, &["k", "r:", "one:"], None).await;
-    // n3 does not reach n2, which must learn of the split from n1.
+    // n3 does not reach n2, which must learn of the map from n1.
     let wire = Wire::to(fleet.config(2).members[1].peer).await;
     wire.set_cut(true);
     fleet.reconfigure_one(3, |config| config.members[1].peer = wire.address);
@@ -120,7 +120,6 @@ async fn an_old_snapshot_is_not_taken_for_a_new_disk() {
     }
     fleet.begin(1).await;
     super::until_identity_has(&fleet, 1, "\nmap:").await;
-    assert!(!identity(&fleet, 1).contains("was-split"));
     assert_healthy(&fleet, &[1, 2], &keys).await;
 }
 
@@ -173,5 +172,81 @@ async fn a_recovery_takes_from_an_unedited_file_only_the_quorums_that_it_needs()
     store::node::recover(fleet.config(1), true).await.unwrap();
     fleet.begin(1).await;
     assert_healthy(&fleet, &[1], &keys).await;
+    assert!(text(fleet.ask(1, &["KV.KEYSPACES"]).await).contains("register"));
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_first_node_with_its_first_file_stops_serving_when_dialled_and_keeps_its_writes() {
+    for loses_identity in [false, true] {
+        let mut fleet = cluster_with("default: { policy: register, n: 1, r: 1, w: 1 }", 3, 3).await;
+        write(&fleet, &["a", "b", "c"].repeat(3), Some("old")).await;
+        super::until_identity_has(&fleet, 2, "boots:").await;
+        fleet.restart(&[], |_| {}).await;
+        fleet.wipe(1);
+        fleet.reconfigure_one(1, |config| config.members.truncate(1));
+        fleet.begin(1).await;
+        let keys = write(&fleet, &["a", "b", "c"], None).await;
+        fleet.begin(2).await;
+        fleet.begin(3).await;
+        for request in [&["GET", "a0"][..], &["SET", "probe", "1"]] {
+            fleet.until(1, request, |reply| format!("{reply:?}").contains("`members:`")).await;
+        }
+        fleet.stop(1).await;
+        if loses_identity {
+            std::fs::remove_file(fleet.config(1).data.join("identity.yaml")).unwrap();
+        }
+        let others = fleet.config(2).members[1..].to_vec();
+        fleet.reconfigure_one(1, |config| config.members.extend(others));
+        fleet.begin(1).await;
+        assert_healthy(&fleet, &[1, 2, 3], &keys).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_file_that_is_corrected_before_the_cluster_returns_loses_no_write() {
+    let mut fleet = cluster_with("default: { policy: register, n: 1, r: 1, w: 1 }", 2, 1).await;
+    fleet.begin(2).await;
+    assert_healthy(&fleet, &[1, 2], &[]).await;
+    change(&fleet, 1, &["ADD-KEYSPACE", "r", REGISTER]).await;
+    assert_healthy(&fleet, &[1, 2], &[]).await;
+    write(&fleet, &["k", "r:"].repeat(3), Some("old")).await;
+    fleet.restart(&[], |_| {}).await;
+    fleet.wipe(1);
+    fleet.begin(1).await;
+    let keys = write(&fleet, &["k", "r:"], None).await;
+    fleet.restart(&[2], |_| {}).await;
+    let other = fleet.config(2).members[1].clone();
+    fleet.reconfigure_one(1, |config| {
+        config.members.push(other);
+        config.keyspaces.insert("r".to_owned(), serde_yaml::from_str(REGISTER).unwrap());
+    });
+    fleet.begin(1).await;
+    assert_healthy(&fleet, &[1, 2], &keys).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn survivors_with_equal_files_recover_whichever_files_they_last_started_with() {
+    let mut fleet = cluster_with("", 4, 4).await;
+    change(&fleet, 1, &["ALTER-KEYSPACE", "default", "{ policy: register, n: 4, r: 2, w: 3 }"])
+        .await;
+    assert_healthy(&fleet, &[1, 2, 3, 4], &[]).await;
+    let keys = fill(&fleet, "k").await;
+    fleet.stop(1).await;
+    fleet.reconfigure_one(1, |config| config.default.policy = store::Policy::Register);
+    fleet.begin(1).await;
+    fleet
+        .restart(&[], |config| {
+            config.members.truncate(2);
+            config.default = serde_yaml::from_str("{ policy: lww, n: 2, r: 2, w: 2 }").unwrap();
+        })
+        .await;
+    for node in [1, 2] {
+        store::node::recover(fleet.config(node), true).await.unwrap();
+        fleet.begin(node).await;
+    }
+    assert_healthy(&fleet, &[1, 2], &keys).await;
     assert!(text(fleet.ask(1, &["KV.KEYSPACES"]).await).contains("register"));
 }

@@ -1,0 +1,92 @@
+//! Handles nodes that dial this one as a member of their cluster, and that it does not know.
+//!
+//! A node with a new or restored directory and an outdated file takes itself for a smaller cluster. Once it
+//! is dialled, it serves no client until it has the map of the stranger or, without one, a corrected file.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{sleep, timeout};
+
+use super::{Maps, TICK};
+use crate::cluster::identity::Identity;
+use crate::cluster::ring::NodeId;
+use crate::node::join::{self, ANSWER_TIMEOUT, ClusterState};
+use crate::node::settings;
+use crate::peer::frame::Hello;
+use crate::peer::message::Introduction;
+
+/// Members of a small cluster dial a node that was down several times within this.
+const REDIAL_WINDOW: Duration = Duration::from_millis(500);
+
+impl Maps {
+    /// Notes a dialler if it is no member here.
+    pub(in crate::node) fn note_stranger(&self, hello: &Hello) {
+        let (Ok(node), Some(introduction)) = (NodeId::new(&hello.from), &hello.introduction) else {
+            return;
+        };
+        if hello.refusal_to_join(self.cluster(), &self.file.node).is_some()
+            || self.coordinator.peers.has(&hello.from)
+        {
+            return;
+        }
+        if hello.epoch > self.identity.read(Identity::epoch) {
+            self.volatile().stranger =
+                introduction.peer().map(|address| (hello.from.clone(), address));
+        }
+        if self.has_forgotten(&node, introduction) && self.volatile().forgotten.insert(node) {
+            tracing::warn!(
+                "`{}` has run in a cluster with this node, whose file does not list it: clients are refused \
+                 until this node knows all members",
+                hello.from
+            );
+            self.update_split();
+        }
+    }
+
+    /// Whether `node` remembers an earlier start of this node, whose directory knows nothing of it.
+    pub(super) fn has_forgotten(&self, node: &NodeId, introduction: &Introduction) -> bool {
+        self.identity.read(|it| {
+            let has_met = introduction.your_boots.iter().any(|boot| *boot != it.boot);
+            has_met && it.map.is_none() && !it.remembers(node)
+        })
+    }
+
+    /// Refuses clients as long as a forgotten node may be a member.
+    pub(super) fn update_split(&self) {
+        self.identity.read(|it| {
+            let forgotten = &mut self.volatile().forgotten;
+            forgotten.retain(|node| it.map.is_none() && !it.remembers(node));
+            self.coordinator.placement.set_split(!forgotten.is_empty());
+        });
+    }
+
+    /// Fetches the later map of a stranger: the members that this node knows may all be gone.
+    pub(super) async fn follow_stranger(self: &Arc<Self>) {
+        let Some((node, address)) = self.volatile().stranger.clone() else { return };
+        let introduction =
+            Introduction { boot: self.coordinator.nonces.boot(), ..Introduction::default() };
+        let answer = join::query(&self.file, (&node, address), introduction, ANSWER_TIMEOUT).await;
+        if let Ok(Some(ClusterState { map: Some(map), .. })) = answer {
+            self.adopt(map).await;
+        }
+        self.update_split();
+        self.volatile().stranger = None;
+    }
+
+    /// Lets a cluster find this node before it serves, if its directory is new or restored and knows no
+    /// other member: it may be the first node of a cluster that has grown since.
+    pub(in crate::node) async fn await_former_cluster(&self) {
+        let is_reachable = settings::own_entry(&self.file).peer.port() != 0;
+        if self.identity.read(|it| it.abstains) && self.current().members.len() == 1 && is_reachable
+        {
+            sleep(REDIAL_WINDOW).await;
+            let followed = async {
+                while self.volatile().stranger.is_some() {
+                    sleep(TICK).await;
+                }
+            };
+            timeout(ANSWER_TIMEOUT * 5, followed).await.ok();
+        }
+    }
+}
