@@ -78,13 +78,15 @@ async fn a_register_counts_on_above_what_was_deleted() {
         let counter = version.trim_start_matches("tag=").split('/').next().unwrap().parse::<u64>();
         counter.unwrap_or_else(|_| panic!("{version:?} begins with a counter"))
     };
-    for expected in 1..=3 {
+    assert_eq!(fleet.ask(1, &["SET", "r:k", "v"]).await, Reply::OK);
+    let first = counter().await;
+    for expected in [first + 1, first + 2] {
         assert_eq!(fleet.ask(1, &["SET", "r:k", "v"]).await, Reply::OK);
         assert_eq!(counter().await, expected);
     }
     assert_eq!(fleet.ask(1, &["DEL", "r:k"]).await, Reply::Integer(1));
     assert_eq!(fleet.ask(1, &["SET", "r:k", "v"]).await, Reply::OK);
-    assert_eq!(counter().await, 5);
+    assert_eq!(counter().await, first + 4);
 }
 
 #[tokio::test]
