@@ -2,7 +2,8 @@
 //!
 //! - Crates import only the crates that the diagram in ARCHITECTURE.md allows, according to their
 //!   manifests.
-//! - In crates with layers, modules import only earlier layers.
+//! - In crates with layers, modules import only earlier layers, and the registries of later ones.
+//! - The planner and the runner do not import the bundled store.
 //! - Each file begins with a `//!` comment, has at most 400 lines without tests, and a name that
 //!   says what it holds.
 //! - The checker uses no clock, no async and no randomness.
@@ -37,7 +38,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "store",
         &["storage", "cluster", "metrics", "peer", "client", "replication", "backup", "node"],
     ),
-    ("harness", &["plan", "cluster", "run", "trials", "cli"]),
+    ("harness", &["plan", "cluster", "run", "targets", "faults", "trials", "cli"]),
 ];
 
 const DEPENDENCY_SECTIONS: [&str; 3] = ["dependencies", "dev-dependencies", "build-dependencies"];
@@ -71,6 +72,7 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
             let name = path.strip_prefix(root).unwrap_or(path).display().to_string();
             complaints.extend(file_complaints(&name, &source));
             complaints.extend(layer_complaint(&name, &source));
+            complaints.extend(store_import(&name, &source));
             text.push_str(&source);
         }
         complaints.extend(edge_complaints(krate, &manifest));
@@ -110,11 +112,28 @@ fn layer_complaint(name: &str, source: &str) -> Option<String> {
     let (_, layers) = LAYERS.iter().find(|(layered, _)| *layered == krate)?;
     let own = path.split(['/', '.']).next()?;
     let at = layers.iter().position(|layer| *layer == own)?;
-    let own_lines = || source.lines().take_while(|line| *line != "#[cfg(test)]");
-    let code = || own_lines().filter(|line| !line.trim_start().starts_with("//"));
-    let imports = |layer: &str| code().any(|line| names_crate(line, &format!("crate::{layer}")));
+    let imports = |layer: &str| {
+        let (path, registry) = (format!("crate::{layer}"), format!("crate::{layer}::registry"));
+        code_lines(source).any(|line| names_crate(&line.replace(&registry, ""), &path))
+    };
     let later = layers[at + 1..].iter().find(|layer| imports(layer))?;
     Some(format!("{name}: the layer `{own}` must not import `{later}`, which comes after it"))
+}
+
+/// Returns a violation if the planner or the runner imports `store`. One file may: it has the store's
+/// options, whose types are in public fields of suites.
+fn store_import(name: &str, source: &str) -> Option<String> {
+    let is_generic = name.starts_with("harness/src/plan/") || name.starts_with("harness/src/run/");
+    let is_exempt =
+        name == "harness/src/plan/suite/store_options.rs" || name.ends_with("/tests.rs");
+    (is_generic && !is_exempt && code_lines(source).any(|line| names_crate(line, "store")))
+        .then(|| format!("{name}: must not import `store`; use the trait `Target`"))
+}
+
+/// Returns the lines that are neither comments nor tests.
+fn code_lines(source: &str) -> impl Iterator<Item = &str> {
+    let lines = source.lines().take_while(|line| *line != "#[cfg(test)]");
+    lines.filter(|line| !line.trim_start().starts_with("//"))
 }
 
 /// Returns dependencies that a crate declares but never uses.
@@ -214,6 +233,15 @@ mod tests {
             .expect("ci is a folder of the workspace");
         let complaints = tidy(root).expect("the workspace can be read");
         assert!(complaints.is_empty(), "\n{}", complaints.join("\n"));
+    }
+
+    #[test]
+    fn the_runner_knows_targets_only_through_their_registry() {
+        let runner = "harness/src/run/worker.rs";
+        assert!(store_import(runner, "use store::Config;").is_some());
+        assert!(store_import("harness/src/targets/bundled/mod.rs", "use store::Config;").is_none());
+        assert!(layer_complaint(runner, "use crate::targets::bundled::Bundled;").is_some());
+        assert!(layer_complaint(runner, "use crate::targets::registry::resolve;").is_none());
     }
 
     #[test]

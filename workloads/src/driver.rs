@@ -35,6 +35,11 @@ pub trait Driver: Send + Sync {
     /// Returns the connector for `operations`, all of which it supports. This is also called to
     /// validate a suite, so it must do no I/O.
     fn connector(&self, operations: &Operations) -> Arc<dyn Connector>;
+    /// Whether its clients connect quickly, and their final transactions read the latest data. Otherwise
+    /// they connect before the run begins, and final transactions are repeated while writes are missing.
+    fn is_direct(&self) -> bool {
+        false
+    }
 }
 
 /// The operations that the clients of one connector will run.

@@ -313,17 +313,9 @@ fn table(rows: &Reply) -> Result<String> {
     }
     let site = names.iter().position(|name| *name == "site").expect("it is a column");
     if lines[1..].iter().all(|line| line[site].is_empty()) {
-        for line in &mut lines {
-            line.remove(site);
-        }
+        lines[0][site].clear();
     }
-    let width = |column: usize| lines.iter().map(|line| line[column].len()).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..lines[0].len()).map(width).collect();
-    let line = |line: &Vec<String>| {
-        let cells = line.iter().zip(&widths).map(|(cell, width)| format!("{cell:width$}"));
-        cells.collect::<Vec<_>>().join("  ").trim_end().to_owned() + "\n"
-    };
-    Ok(lines.iter().map(line).collect())
+    Ok(results::align_columns("", &lines, 0..0))
 }
 
 /// The data centre and the rack of a member: `east/r1`.

@@ -170,6 +170,13 @@ struct SuitesArguments {
 /// The panic hook has printed its message already.
 ///
 /// *Requires* a process with one thread, because only such a process can enter namespaces.
+///
+/// ```no_run
+/// fn main() -> std::process::ExitCode {
+///     // Register targets, workloads and faults here.
+///     harness::cli::main().into()
+/// }
+/// ```
 pub fn main() -> u8 {
     catch_panic(run_command_line)
 }

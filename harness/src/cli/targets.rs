@@ -1,9 +1,14 @@
 //! `schism targets`: lists the servers that schism can start, says which are installed, or prints one.
 
+use itertools::Itertools as _;
+
 use super::{Failure, say};
 use crate::cluster::skew::find_program;
+use crate::faults;
 use crate::plan::suite::{Embedded, OF_TARGETS, Suite};
-use crate::targets::registry::BUILT_IN;
+use crate::plan::targets::TargetSpec;
+use crate::targets::Target;
+use crate::targets::registry::{self, BUILT_IN};
 
 const HINT: &str = "\n`schism targets NAME` prints a definition.\n\
     Any other server: docs/targets.md says how a suite starts it, and how clients speak to it.";
@@ -13,6 +18,9 @@ pub(crate) struct TargetsArguments {
     /// Print this target's definition, to copy into `cluster.target` of a suite
     #[arg(value_parser = BUILT_IN.iter().map(|it| it.name).collect::<Vec<_>>())]
     name: Option<String>,
+    /// Print a Markdown table of the workloads and faults that each target supports
+    #[arg(long, conflicts_with = "name")]
+    support: bool,
 }
 
 /// Whether a suite tests the servers of this target.
@@ -24,6 +32,10 @@ fn is_for(suite: &Embedded, target: &str) -> bool {
 /// Prints each built-in target with its program, or with the command that installs it, and its suites.
 /// With a name, prints the definition of that target instead.
 pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
+    if arguments.support {
+        say(support_table().trim_end())?;
+        return Ok(0);
+    }
     if let Some(target) =
         BUILT_IN.iter().find(|target| arguments.name.as_deref() == Some(target.name))
     {
@@ -43,4 +55,48 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
     }
     say(HINT)?;
     Ok(0)
+}
+
+/// Returns the table of `--support`, from the three registries.
+fn support_table() -> String {
+    let mut names = registry::names();
+    let own = serde_yaml::from_str("{ start: [server], client: { command: [client] } }");
+    let specs = names.iter().cloned().map(TargetSpec::Named).chain([own.expect("a valid target")]);
+    let targets =
+        specs.map(|it| registry::resolve(Some(&it)).expect("a known target")).collect_vec();
+    names.push("subprocess client".to_owned());
+    let row = |label: String, supports: &dyn Fn(&(dyn Target + 'static)) -> bool| {
+        let cells = targets.iter().map(|it| if supports(&**it) { "yes" } else { "no" }.to_owned());
+        [label].into_iter().chain(cells).collect_vec()
+    };
+    let mut rows =
+        vec![[&[String::new()], &names[..]].concat(), vec!["---".to_owned(); names.len() + 1]];
+    for spec in
+        workloads::registry::all().iter().filter_map(workloads::registry::Entry::default_spec)
+    {
+        let (workload, label) = (spec.build(), format!("workload `{}`", spec.build().name()));
+        rows.push(row(label, &|target| {
+            workloads::connector(&*workload, &*target.driver(), &[]).is_ok()
+        }));
+    }
+    for fault in faults::registry::all() {
+        rows.push(row(format!("fault `{}`", fault.name), &|target| {
+            fault.requires.iter().all(|it| target.supports(*it))
+        }));
+    }
+    rows.iter_mut().flatten().for_each(|cell| cell.insert_str(0, "| "));
+    results::align_columns("", &rows, 0..0)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_manual_has_the_current_support_table() {
+        let page =
+            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/targets.md"));
+        assert!(
+            page.unwrap().contains(&super::support_table()),
+            "paste `schism targets --support` into it"
+        );
+    }
 }

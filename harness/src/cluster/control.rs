@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
 use store::client::resp::Reply;
+use store::cluster::map::ClusterMap;
 use workloads::connection::Connection;
 
 use crate::cluster::skew::{Reading, true_micros};
@@ -79,18 +80,16 @@ pub async fn tombstones_reaped(node: SocketAddr, timeout: Duration) -> Result<u6
     field(&info(node, timeout).await?, "tombstones_reaped")
 }
 
-/// Returns how many bytes a node has received since its start to compare and repair its copies.
-pub(crate) async fn received_bytes(node: SocketAddr, timeout: Duration) -> Result<u64> {
-    field(&info(node, timeout).await?, "exchange_received_bytes")
-}
-
-/// Returns how many records a node has yet to hand over to the replicas of their keys.
-pub(crate) async fn misplaced_records(node: SocketAddr, timeout: Duration) -> Result<u64> {
-    field(&info(node, timeout).await?, "misplaced_records")
+/// Returns the map that a node uses.
+pub(crate) async fn map(node: SocketAddr, timeout: Duration) -> Result<ClusterMap> {
+    match ask(node, &["KV.MAP"], timeout).await? {
+        Reply::Bulk(text) => store::yaml::parse(&text).context("KV.MAP was not answered by a map"),
+        other => bail!("KV.MAP was answered by {other:?}"),
+    }
 }
 
 /// Returns the reply of a node to `INFO`.
-pub(super) async fn info(node: SocketAddr, timeout: Duration) -> Result<String> {
+pub(crate) async fn info(node: SocketAddr, timeout: Duration) -> Result<String> {
     let Reply::Bulk(text) = ask(node, &["INFO"], timeout).await? else {
         bail!("INFO was not answered by a text")
     };
@@ -142,7 +141,7 @@ pub(crate) async fn ask(node: SocketAddr, request: &[&str], timeout: Duration) -
 }
 
 /// Returns a numeric field of `INFO`.
-fn field(info: &str, name: &str) -> Result<u64> {
+pub(crate) fn field(info: &str, name: &str) -> Result<u64> {
     let value = info.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
     let value = value.with_context(|| format!("INFO has no field {name}"))?.trim();
     value.parse().with_context(|| format!("{name} is no number: {value}"))

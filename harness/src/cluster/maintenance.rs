@@ -8,15 +8,15 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use futures_util::future::join_all;
-use store::cluster::ring::{NodeId, Site};
 use tokio::time::{Instant, sleep};
 
 use super::Cluster;
 use super::instance::Request;
 use super::node::Node;
 use crate::cluster::process::ExitEvidence;
-use crate::plan::configuration::Configuration;
+use crate::plan::configuration::{Configuration, Site};
 use crate::plan::targets::Capability;
+use crate::plan::targets::membership::View;
 
 /// The configuration of a node of the bundled store, in its directory.
 pub(crate) const CONFIG_FILE: &str = "node.yaml";
@@ -68,10 +68,13 @@ impl Cluster {
         let store::Config { keyspaces, members, .. } = read_config(node)?;
         let site = |it: &store::Member| {
             let (datacentre, rack) = (it.datacentre.clone(), it.rack.clone());
-            Some((NodeId::new(&it.node).ok()?, Site { datacentre, rack }))
+            (it.node.clone(), Site { datacentre, rack })
         };
-        let sites = members.iter().filter_map(site).collect();
-        let seeds = store::cluster::topology::seeds(&members);
+        let sites = members.iter().map(site).collect();
+        let seeds = members
+            .iter()
+            .filter_map(|it| Some((it.node.clone(), it.token_seed.clone()?)))
+            .collect();
         let weights = members.into_iter().map(|member| (member.node, member.weight)).collect();
         Ok(Configuration { keyspaces, weights, sites, seeds })
     }
@@ -80,13 +83,28 @@ impl Cluster {
     /// start.
     pub(crate) fn configure(&mut self, configuration: &Configuration) -> Result<()> {
         self.nodes.values_mut().try_for_each(|node| {
-            let mut config = read_config(node)?;
-            config.keyspaces.clone_from(&configuration.keyspaces);
-            for member in &mut config.members {
-                let weight = configuration.weights.get(&member.node);
-                member.weight = weight.copied().unwrap_or(member.weight);
-            }
-            write_config(node, &config)
+            edit_config(node, |config| {
+                config.keyspaces.clone_from(&configuration.keyspaces);
+                for member in &mut config.members {
+                    let weight = configuration.weights.get(&member.node);
+                    member.weight = weight.copied().unwrap_or(member.weight);
+                }
+            })
+        })
+    }
+
+    /// Writes the members of `view` into the file of a node, which finds them by it after a lost disk.
+    pub(super) fn list_members(&mut self, name: &str, view: &View) -> Result<()> {
+        let entries = view.members.iter().map(|(node, member)| {
+            let Site { datacentre, rack } = self.sites.get(node).cloned().unwrap_or_default();
+            let (weight, token_seed) = (member.weight.unwrap_or(1), member.token_seed.clone());
+            let entry =
+                store::Member::new(node, self.network.client(node), self.network.peer(node, name));
+            store::Member { weight, datacentre, rack, token_seed, ..entry }
+        });
+        let members = entries.collect();
+        edit_config(self.node(name)?, |it| {
+            (it.members, it.join, it.replaces) = (members, false, None);
         })
     }
 
@@ -154,16 +172,32 @@ pub(super) fn is_refusal(exit: ExitEvidence) -> bool {
     exit.code.is_some_and(|code| code != 0 && code != PANICKED)
 }
 
-pub(super) fn read_config(node: &Node) -> Result<store::Config> {
+/// Returns the weight of a node, and the highest `n` of its keyspaces. Both are 1 without keyspaces.
+pub(super) fn weight_and_replicas(node: &Node) -> Result<(u32, usize)> {
+    if !node.probe.target.supports(Capability::Keyspaces) {
+        return Ok((1, 1));
+    }
+    let config = read_config(node)?;
+    let weight = config.members.iter().find(|it| it.node == config.node).map_or(1, |it| it.weight);
+    Ok((weight, config.keyspaces.values().map(|it| it.n).max().unwrap_or(1)))
+}
+
+fn read_config(node: &Node) -> Result<store::Config> {
     let path = node.directory.join(CONFIG_FILE);
     let text =
         fs::read_to_string(&path).with_context(|| format!("failed to read {}", path.display()))?;
     store::yaml::parse(&text).with_context(|| format!("failed to parse {}", path.display()))
 }
 
-pub(super) fn write_config(node: &mut Node, config: &store::Config) -> Result<()> {
+/// Changes the configuration file of a node, if its target has one.
+pub(super) fn edit_config(node: &mut Node, edit: impl FnOnce(&mut store::Config)) -> Result<()> {
+    if !node.probe.target.supports(Capability::Keyspaces) {
+        return Ok(());
+    }
+    let mut config = read_config(node)?;
+    edit(&mut config);
     let text =
-        serde_yaml::to_string(config).context("failed to write a node's configuration as YAML")?;
+        serde_yaml::to_string(&config).context("failed to write a node's configuration as YAML")?;
     node.write(CONFIG_FILE, text)
 }
 

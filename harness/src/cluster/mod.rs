@@ -38,7 +38,6 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use futures_util::future::{join_all, pending};
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use store::cluster::ring::Site;
 use tokio::task::JoinHandle;
 use workloads::antithesis::Assertions;
 
@@ -51,6 +50,7 @@ use crate::cluster::probe::Probe;
 use crate::cluster::process::{ExitEvidence, FilesEvidence, StateEvidence};
 use crate::cluster::skew::Reading;
 use crate::cluster::starvation::Counts;
+use crate::plan::configuration::Site;
 use crate::plan::fault::Impaired;
 use crate::plan::grudge::Grudge;
 use crate::plan::seed::Seed;

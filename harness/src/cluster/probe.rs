@@ -12,6 +12,7 @@ use crate::cluster::machine::Machine;
 use crate::plan::suite::Timeouts;
 use crate::plan::targets::NodeContext;
 use crate::plan::targets::interface::{ReplicaState, Status, Target};
+use crate::plan::targets::membership::{Change, ChangeError, MembershipApi, View};
 
 /// A node and its target.
 #[derive(Clone)]
@@ -49,6 +50,24 @@ impl Probe {
 
     pub(crate) async fn promote(&self, timeout: Duration) -> Result<()> {
         self.bounded(timeout, self.target.promote(&self.node, timeout)).await
+    }
+
+    pub(crate) fn membership(&self) -> &dyn MembershipApi {
+        self.target.membership().expect("the suite was checked for the target's capabilities")
+    }
+
+    pub(crate) async fn view(&self, timeout: Duration) -> Result<View> {
+        self.bounded(timeout, self.membership().view(&self.node, timeout)).await
+    }
+
+    pub(crate) async fn request(
+        &self,
+        change: &Change,
+        timeout: Duration,
+    ) -> Result<(), ChangeError> {
+        let call = async { Ok(self.membership().request(&self.node, change, timeout).await) };
+        let result = self.bounded(timeout, Box::pin(call)).await;
+        result.map_err(|error| ChangeError::Indeterminate(error.to_string()))?
     }
 
     /// Returns an error with the reason unless the node has recovered and reaches all `others`.

@@ -32,7 +32,7 @@ impl Cluster {
         let (names, members) = (plan.suite.node_names(), plan.suite.member_names());
         let network = Network::build(plan, directory).await?;
         let network_faults = NetworkFaults { wan: plan.suite.wan(), ..NetworkFaults::default() };
-        let sites = names.iter().map(|name| (name.clone(), plan.suite.site(name))).collect();
+        let sites = plan.suite.sites();
         let (seed, timeouts, nodes) = (Seed(plan.seed), plan.suite.timeouts, BTreeMap::new());
         let append_holes = plan.suite.cluster.append_holes;
         let mut cluster =

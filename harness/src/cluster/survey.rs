@@ -9,7 +9,7 @@ use anyhow::{Context, Result, anyhow};
 use futures_util::future::join_all;
 use store::cluster::map::ClusterMap;
 
-use super::{control, members};
+use super::control;
 use crate::plan::scale::{Report, Survey};
 
 /// How long a member may take for one answer.
@@ -20,7 +20,7 @@ const ANSWER: Duration = Duration::from_secs(1);
 /// *Errors*: none of them answers.
 pub(crate) async fn ask(known: &BTreeSet<SocketAddr>) -> Result<(ClusterMap, Survey)> {
     let asked = known.iter().map(async |&address| {
-        members::map(address, ANSWER).await.with_context(|| format!("{address} does not answer"))
+        control::map(address, ANSWER).await.with_context(|| format!("{address} does not answer"))
     });
     let (mut latest, mut silence) = (None::<ClusterMap>, None);
     for told in join_all(asked).await {

@@ -29,10 +29,12 @@ use super::membership::{
 };
 use super::prelude::*;
 use crate::cluster::members;
-use crate::cluster::members::{Addresses, ClusterMap, Survey};
+use crate::cluster::members::{Nodes, Survey};
 use crate::plan::configuration::Configuration;
 use crate::plan::fault::members::keeps_majority;
 use crate::plan::suite::{Load, known_datacentre};
+use crate::targets::bundled::placement;
+use crate::targets::membership::View;
 
 timed! {
     /// Parameters of lost data centres.
@@ -81,7 +83,8 @@ fn obstacle(suite: &Suite, datacentre: &str) -> Option<String> {
         let keyspace = load.workload.keyspace();
         let is_local = suite.cluster.keyspaces.get(keyspace).is_some_and(|it| it.w.is_local());
         let is_written_there = suite.nodes_of(&load.placement).iter().any(|it| nodes.contains(it));
-        configuration.may_hold_all_copies(keyspace, nodes) && (!is_local || is_written_there)
+        placement::may_hold_all_copies(&configuration, keyspace, nodes)
+            && (!is_local || is_written_there)
     };
     let lost = suite.workloads.iter().find(loses)?.workload.keyspace();
     Some(format!(
@@ -175,7 +178,7 @@ enum Stage {
     /// The members are asked for their map before the loss.
     Surveying(JoinHandle<Result<Survey, String>>),
     /// The other members take the lost ones out.
-    Removing(JoinHandle<ClusterMap>),
+    Removing(JoinHandle<View>),
     /// One node joins with an empty directory. Its evidence is its own.
     Joining(Box<MembershipChange>, Evidence),
     Over,
@@ -201,12 +204,12 @@ impl LoseDatacentre {
             self.stage = Stage::Over;
             return Ok(());
         }
-        cx.evidence.note("epoch before", before.map.epoch);
+        cx.evidence.note("epoch before", before.latest.epoch);
         let outcome = exits.iter().map(|(node, exit)| (node.clone(), exit.to_string())).collect();
         cx.evidence.note_each("exit", &outcome);
         self.lost = exits.into_keys().collect();
         let (lost, waits_for) = (self.lost.clone().into(), self.waits_for.clone());
-        self.stage = Stage::Removing(tokio::spawn(remove(cx.cluster.addresses(), lost, waits_for)));
+        self.stage = Stage::Removing(tokio::spawn(remove(cx.cluster.all_nodes(), lost, waits_for)));
         Ok(())
     }
 
@@ -229,7 +232,7 @@ impl LoseDatacentre {
 #[async_trait]
 impl FaultAction for LoseDatacentre {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.stage = Stage::Surveying(tokio::spawn(before(cx.cluster.addresses())));
+        self.stage = Stage::Surveying(tokio::spawn(before(cx.cluster.all_nodes())));
         Ok(())
     }
 
@@ -239,7 +242,7 @@ impl FaultAction for LoseDatacentre {
                 Ok(before) => self.lose(&before, &mut cx).await?,
                 Err(why) => {
                     self.waits_for.send_replace(why);
-                    self.stage = Stage::Surveying(tokio::spawn(before(cx.cluster.addresses())));
+                    self.stage = Stage::Surveying(tokio::spawn(before(cx.cluster.all_nodes())));
                 }
             },
             Stage::Removing(task) if task.is_finished() => {
@@ -300,37 +303,33 @@ impl FaultAction for LoseDatacentre {
 
 /// Has the members declare those `lost` dead, and waits until none of them is a member. Returns the
 /// map that all members use then.
-async fn remove(
-    nodes: Addresses,
-    lost: Vec<String>,
-    waits_for: watch::Sender<String>,
-) -> ClusterMap {
+async fn remove(nodes: Nodes, lost: Vec<String>, waits_for: watch::Sender<String>) -> View {
     // Each request goes to another member, because one that is paused or cut off decides nothing.
     let mut alive = nodes.iter().filter(|(name, _)| !lost.contains(name)).cycle();
     loop {
         let why = match members::survey(&nodes).await {
             Err(why) => format!("{why:#}"),
             Ok(survey) => match next_to_remove(&survey, &lost) {
-                Some(member) if !members::is_down(&nodes, member).await => {
+                Some(member) if !survey.is_down(member) => {
                     format!("the members do not believe {member} to be down")
                 }
                 Some(member) => {
-                    let request = ["REMOVE", member, "ACCEPT-LOSS"];
+                    let request = Change::Remove { node: member.clone(), accept_loss: true };
                     let next = alive
                         .by_ref()
                         .take(nodes.len())
-                        .find(|(name, _)| survey.map.has_member(name));
-                    let (_, &at) = next.expect("more than half of the members are left");
-                    match members::change(at, &request, DECISION).await {
+                        .find(|(name, _)| survey.latest.has_member(name));
+                    let (_, via) = next.expect("more than half of the members are left");
+                    match via.request(&request, DECISION).await {
                         Ok(()) => format!("{member} has just been declared dead"),
                         Err(why) => why.to_string(),
                     }
                 }
-                None => match members::settled(&nodes).await {
-                    Ok(map) if !lost.iter().any(|node| map.has_member(node)) => {
-                        return map;
+                None => match survey.check_settled() {
+                    Ok(()) if !lost.iter().any(|node| survey.latest.has_member(node)) => {
+                        return survey.latest;
                     }
-                    Ok(_) => "the lost members have yet to be taken out".to_owned(),
+                    Ok(()) => "the lost members have yet to be taken out".to_owned(),
                     Err(why) => why,
                 },
             },
@@ -342,11 +341,7 @@ async fn remove(
 
 /// Returns the first of the `lost` members that was not declared dead yet.
 fn next_to_remove<'l>(survey: &Survey, lost: &'l [String]) -> Option<&'l String> {
-    let is_left = |node: &&String| {
-        survey.map.has_member(node)
-            && !survey.map.dead.iter().any(|dead| dead.as_str() == node.as_str())
-    };
-    lost.iter().find(is_left)
+    lost.iter().find(|node| survey.latest.members.get(*node).is_some_and(|it| !it.is_dead))
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ use crate::plan::fault::leader::{has_leader, is_leader};
 use crate::plan::fault::links::{Shape, cut, have_datacentres};
 use crate::plan::grudge::Grudge;
 use crate::plan::suite::{known_keyspace, known_nodes};
+use crate::targets::bundled::placement;
 
 timed! {
     /// Parameters of partitions.
@@ -186,8 +187,8 @@ impl Fault for Partition {
             return vec![scene.whole(Act::Partition(Grudge::split(groups)))];
         }
         if let Some(key) = primaries_of {
-            let alone =
-                configuration::at(scene.suite, scene.planned, scene.window.at).primaries(key);
+            let configuration = configuration::at(scene.suite, scene.planned, scene.window.at);
+            let alone = placement::primaries(&configuration, key);
             let cuts = alone.iter().map(|node| Grudge::isolate(node, &all));
             let cut = cuts.fold(Grudge::none(), |all, cut| all.union(&cut));
             return vec![scene.whole(Act::Partition(cut))];
@@ -316,9 +317,13 @@ mod tests {
     fn the_primaries_of_a_key_are_those_the_store_asks() {
         let suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
         let configuration = configuration::at(&suite, &[], Duration::ZERO);
-        let primaries = configuration.primaries("register:7");
+        let primaries = placement::primaries(&configuration, "register:7");
         assert_eq!(primaries.len(), 3);
-        assert_ne!(primaries, configuration.primaries("register:8"), "two keys, two lists");
+        assert_ne!(
+            primaries,
+            placement::primaries(&configuration, "register:8"),
+            "two keys, two lists"
+        );
     }
 
     #[test]

@@ -41,6 +41,6 @@ impl Fault for Remove {
     }
 
     fn action(act: Vec<String>) -> impl FaultAction {
-        MembershipChange::new(Change::Remove { node: act[0].clone() })
+        MembershipChange::new(Change::Remove { node: act[0].clone(), accept_loss: false })
     }
 }

@@ -10,9 +10,7 @@ use checker::{History, Value};
 use futures_util::future::join_all;
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep};
-use workloads::{
-    BrokenClient, Client, Completion, Connector, Driver, Invocation, Speaks, Workload,
-};
+use workloads::{BrokenClient, Client, Completion, Connector, Driver, Invocation, Workload};
 
 use super::{GLANCE, owned};
 use crate::plan::Plan;
@@ -22,8 +20,7 @@ pub(super) struct Clients {
     /// Address of each node.
     pub(super) nodes: BTreeMap<String, SocketAddr>,
     pub(super) workloads: Vec<Arc<dyn Workload>>,
-    driver: Arc<dyn Driver>,
-    protocol: Option<Speaks>,
+    pub(super) driver: Arc<dyn Driver>,
     /// The timeout of clients that the harness opens for itself.
     pub(super) timeout: Duration,
     /// The longest time that the first client of a workload took to start and connect.
@@ -33,24 +30,10 @@ pub(super) struct Clients {
 
 impl Clients {
     pub(super) fn new(plan: &Plan, nodes: BTreeMap<String, SocketAddr>) -> Clients {
-        let target = plan.suite.cluster.database();
-        let (driver, protocol) = (target.driver(), target.protocol());
+        let driver = plan.suite.cluster.database().driver();
         let workloads = plan.suite.workloads.iter().map(|load| load.workload.build()).collect();
         let (timeout, startup) = (plan.suite.connect_timeout(), plan.suite.timeouts.startup());
-        Clients {
-            nodes,
-            workloads,
-            driver,
-            protocol,
-            timeout,
-            connect_time: Duration::ZERO,
-            startup,
-        }
-    }
-
-    /// Whether clients are programs of the user.
-    pub(super) fn are_programs(&self) -> bool {
-        matches!(self.protocol, Some(Speaks::Command(_)))
+        Clients { nodes, workloads, driver, timeout, connect_time: Duration::ZERO, startup }
     }
 
     /// Returns the addresses in the order of the node numbers: n10 after n2.

@@ -67,7 +67,7 @@ impl Conductor<'_> {
             return Ok(());
         }
         let mut checkers = workload.checkers(1, &Budget::default());
-        checkers.retain(|it| it.name() == "lost-writes" && self.clients.are_programs());
+        checkers.retain(|it| it.name() == "lost-writes" && !self.clients.driver.is_direct());
         let (start, limit) = (Instant::now(), self.plan.suite.phases.quiesce);
         for next in [limit / 16, limit / 4, limit] {
             self.read_all_nodes(workload, load, reads.clone()).await?;

@@ -8,7 +8,7 @@ use anyhow::Result;
 use tokio::time::{Instant, sleep};
 
 use super::{Conductor, GLANCE};
-use crate::cluster::members::settled;
+use crate::cluster::members::survey;
 use crate::plan::fault::FaultSpec;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::targets::Capability;
@@ -35,9 +35,10 @@ impl Conductor<'_> {
             return Ok(None);
         }
         loop {
-            let settled = settled(&self.clients.nodes).await;
+            let survey = survey(&self.cluster.all_nodes()).await.map_err(|error| error.to_string());
+            let settled = survey.and_then(|it| it.check_settled().map(|()| it.latest));
             self.record_crashes()?;
-            match settled.and_then(|map| self.cluster.dismiss_refused(&map)) {
+            match settled.and_then(|view| self.cluster.dismiss_refused(&view)) {
                 Ok(()) => return Ok(None),
                 Err(why) if Instant::now() > deadline => return Ok(Some(why)),
                 Err(_) => sleep(GLANCE).await,

@@ -32,7 +32,7 @@ impl Conductor<'_> {
             Seat::new(nodes.collect(), number, connector, suite.workloads[client.workload].timeout)
         });
         let mut seats: Vec<Seat> = seats.collect();
-        if self.clients.are_programs() {
+        if !self.clients.driver.is_direct() {
             join_all(seats.iter_mut().map(Seat::connect_or_advance)).await;
         }
         seats

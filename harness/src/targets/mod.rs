@@ -9,4 +9,4 @@ pub use registry::register;
 
 pub use crate::plan::suite::validate::Mistake;
 pub use crate::plan::targets::interface::{ReplicaState, Status, Target};
-pub use crate::plan::targets::{Capability, Launch, NodeContext, Peer, Sign};
+pub use crate::plan::targets::{Capability, Launch, NodeContext, Peer, Sign, membership};

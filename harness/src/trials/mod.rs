@@ -7,6 +7,7 @@ pub(crate) mod executor;
 pub(crate) mod explore;
 pub(crate) mod matrix;
 mod outcome;
+pub(crate) mod runner;
 mod seeds;
 pub(crate) mod selftest;
 pub(crate) mod shrink;

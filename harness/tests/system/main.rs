@@ -19,6 +19,7 @@ mod docker;
 mod faults;
 mod hosts;
 mod leftovers;
+mod library;
 mod measuring;
 mod pipelines;
 mod require;

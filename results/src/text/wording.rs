@@ -45,6 +45,16 @@ pub(crate) fn request(operation: &Operation) -> String {
 pub(crate) fn reply(operation: &Operation) -> String {
     match &operation.outcome {
         Outcome::Ok(reply) if asks(&operation.f) => value(reply),
+        Outcome::Ok(Value::Bool(false)) if operation.f == Function::Cas => "mismatch".to_owned(),
+        // Jepsen's clients acknowledge an operation by repeating its argument.
+        Outcome::Ok(reply)
+            if !operation.is_overwrite()
+                && operation.f != Function::Txn
+                && !reply.is_nil()
+                && *reply != operation.argument =>
+        {
+            value(reply)
+        }
         Outcome::Ok(_) => "ok".to_owned(),
         Outcome::Fail => "fail".to_owned(),
         Outcome::Info => "info".to_owned(),
@@ -266,6 +276,15 @@ mod tests {
             untimed: false,
             waited: 0,
         }
+    }
+
+    #[test]
+    fn a_reply_is_shown_unless_it_only_acknowledges() {
+        let shown =
+            |f, result| reply(&asked(Function::named(f), Value::Int(1), Outcome::Ok(result)));
+        assert_eq!(shown("increment", Value::Int(7)), "7");
+        assert_eq!(shown("add", Value::Int(1)), "ok");
+        assert_eq!(shown("cas", Value::Bool(false)), "mismatch");
     }
 
     #[test]

@@ -29,6 +29,10 @@ impl Driver for Speaks {
         }
     }
 
+    fn is_direct(&self) -> bool {
+        !matches!(self, Speaks::Command(_))
+    }
+
     fn connector(&self, operations: &Operations) -> Arc<dyn Connector> {
         let Operations { datatype, options, replica_reads, .. } = *operations;
         if datatype == Datatype::Transactional {

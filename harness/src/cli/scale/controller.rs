@@ -14,9 +14,10 @@ use super::journal::Journal;
 use super::policy_file::PolicyFile;
 use super::starter::{self, Progress, Started};
 use crate::cli::Failure;
-use crate::cluster::members::Unconfirmed;
-use crate::cluster::{members, survey};
+use crate::cluster::survey;
 use crate::plan::scale::{Action, Meter, Scaler, Survey};
+use crate::targets::bundled::membership;
+use crate::targets::membership::{Change, ChangeError};
 use crate::targets::yaml::Definition;
 
 /// How long a member may take to have a change decided. It gives up by itself before that.
@@ -154,10 +155,16 @@ impl Controller {
         let Some(node) = self.nodes.keys().rev().find(is_member).cloned() else { return Ok(()) };
         let (mut refusal, mut doubt) = ("no other member is known".to_owned(), None);
         for member in map.members.iter().filter(|member| member.node != node) {
-            match members::change(member.client, &["LEAVE", &node], DECISION).await {
+            match membership::request(
+                member.client,
+                &Change::Leave { node: node.clone() },
+                DECISION,
+            )
+            .await
+            {
                 Ok(()) => return self.journal.noted(&node, "leaves"),
-                Err(Unconfirmed::Refused(why)) => refusal = why,
-                Err(Unconfirmed::InDoubt(why)) => doubt = Some(why),
+                Err(ChangeError::Refused(why)) => refusal = why,
+                Err(ChangeError::Indeterminate(why)) => doubt = Some(why),
             }
         }
         let event = match doubt {

@@ -1,7 +1,7 @@
 //! Changes the members of a working cluster: a node joins, leaves, is removed or replaced, or gets another
 //! weight.
 //!
-//! The harness does what an operator does: it starts a spare node, or sends `KV.CHANGE`. The members
+//! The harness does what an operator does: it starts a spare node, or sends a request. The members
 //! then carry out the change by themselves, while other faults hit them. Background tasks ask them, so
 //! that no other fault is late because a node does not answer.
 //!
@@ -31,7 +31,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
 use self::change::Follower;
-pub(super) use self::change::{Change, DECISION, POLL_INTERVAL};
+pub(super) use self::change::{DECISION, POLL_INTERVAL};
 pub use self::planning::MemberSpec;
 pub(super) use self::planning::{
     CANDIDATES, CHANGED, draw_change, meets_change, require_spare, require_two_copies,
@@ -39,8 +39,9 @@ pub(super) use self::planning::{
 };
 use super::prelude::*;
 use crate::cluster::members;
-use crate::cluster::members::{Addresses, Role, Survey};
+use crate::cluster::members::{Nodes, Role, Survey};
 use crate::plan::grudge::Grudge;
+pub(super) use crate::targets::membership::Change;
 
 /// What a change waits for at first.
 pub(super) const UNANSWERED: &str = "the members have yet to answer";
@@ -108,7 +109,7 @@ impl MembershipChange {
     }
 
     fn survey(&mut self, cx: &FaultContext<'_>) {
-        self.stage = Stage::Surveying(tokio::spawn(before(cx.cluster.addresses())));
+        self.stage = Stage::Surveying(tokio::spawn(before(cx.cluster.all_nodes())));
     }
 
     /// Begins the change, now that the state before it is known.
@@ -118,7 +119,7 @@ impl MembershipChange {
             Change::Join { replaces: Some(lost), .. } => return self.lose(lost, cx).await,
             Change::Join { node, replaces: None } => cx.cluster.admit(&node, None).await?,
             Change::Leave { node } => cx.cluster.let_leave(&node)?,
-            Change::Remove { node } => {
+            Change::Remove { node, .. } => {
                 cx.cluster.let_leave(&node)?;
                 let all: Vec<String> = cx.cluster.addresses().into_keys().collect();
                 cx.cluster.cut(cx.fault, &Grudge::isolate(&node, &all))?;
@@ -146,9 +147,9 @@ impl MembershipChange {
     /// to go on without it.
     fn await_down(&mut self, member: String, cx: &FaultContext<'_>) {
         self.waits_for.send_replace(format!("the members do not believe {member} to be down"));
-        let nodes = cx.cluster.addresses();
+        let nodes = cx.cluster.all_nodes();
         self.stage = Stage::AwaitingDown(tokio::spawn(async move {
-            while !members::is_down(&nodes, &member).await {
+            while !members::survey(&nodes).await.is_ok_and(|it| it.is_down(&member)) {
                 sleep(POLL_INTERVAL).await;
             }
         }));
@@ -160,14 +161,14 @@ impl MembershipChange {
         cx.evidence.note("not applied", why);
         cx.cluster.mend(cx.fault)?;
         match &self.change {
-            Change::Leave { node } | Change::Remove { node } => cx.cluster.let_stay(node),
+            Change::Leave { node } | Change::Remove { node, .. } => cx.cluster.let_stay(node),
             Change::Join { .. } | Change::Reweigh { .. } => Ok(()),
         }
     }
 
     fn follow(&mut self, cx: &FaultContext<'_>) {
         let follower = Follower {
-            nodes: cx.cluster.addresses(),
+            nodes: cx.cluster.all_nodes(),
             change: self.change.clone(),
             is_ending: self.is_ending.clone(),
             has_begun: self.has_begun.clone(),
@@ -192,14 +193,15 @@ impl MembershipChange {
     /// Connects a member that was removed to the first of the others, so that it learns that it is no
     /// member any more.
     fn reconnect(&self, cx: &mut FaultContext<'_>, after: &Survey) -> Result<()> {
-        let Change::Remove { node } = &self.change else { return Ok(()) };
-        let others = after.map.members.iter().skip(1).map(|member| member.node.clone());
+        let Change::Remove { node, .. } = &self.change else { return Ok(()) };
+        let others = after.latest.members.keys().skip(1).cloned();
         cx.cluster.cut(cx.fault, &Grudge::isolate(node, &others.collect::<Vec<_>>()))
     }
 
     /// Records the end of a change. If a member was taken out, waits until its process has ended.
-    fn complete(&mut self, cx: &mut FaultContext<'_>, after: Box<Survey>) -> Result<()> {
-        if let Change::Leave { node } | Change::Remove { node } = &self.change {
+    async fn complete(&mut self, cx: &mut FaultContext<'_>, after: Box<Survey>) -> Result<()> {
+        if let Change::Leave { node } | Change::Remove { node, .. } = &self.change {
+            cx.cluster.retire(node).await?;
             let Role::Spare(Some(exit)) = cx.cluster.role(node)? else {
                 self.waits_for.send_replace(format!("{node} is no member, but still runs"));
                 self.stage = Stage::Ending(after);
@@ -213,7 +215,7 @@ impl MembershipChange {
         if let Some(before) = &self.before {
             compare(before, &after, cx.evidence);
         }
-        cx.cluster.record_members(&after.map)
+        cx.cluster.record_members(&after.latest)
     }
 }
 
@@ -249,7 +251,7 @@ impl FaultAction for MembershipChange {
                 match followed {
                     Ok(after) => {
                         self.reconnect(&mut cx, &after)?;
-                        self.complete(&mut cx, Box::new(after))?;
+                        self.complete(&mut cx, Box::new(after)).await?;
                     }
                     Err(why) => self.give_up(&mut cx, &why)?,
                 }
@@ -257,7 +259,7 @@ impl FaultAction for MembershipChange {
             Stage::Changing(_) => self.ask_to_join_again(&mut cx).await?,
             Stage::Ending(_) => {
                 if let Stage::Ending(after) = std::mem::replace(&mut self.stage, Stage::Over) {
-                    self.complete(&mut cx, after)?;
+                    self.complete(&mut cx, after).await?;
                 }
             }
             Stage::Surveying(_) | Stage::AwaitingDown(_) | Stage::Over => {}
@@ -298,26 +300,28 @@ impl FaultAction for MembershipChange {
 /// Records what a change has changed.
 fn compare(before: &Survey, after: &Survey, evidence: &mut Evidence) {
     let percent = |survey: &Survey| {
-        let shares = survey.shares.iter();
+        let shares = survey.latest.members.iter().filter_map(|(node, it)| Some((node, it.share?)));
         shares.map(|(node, share)| (node.clone(), json!((share * 100.0).round() as u64))).collect()
     };
     evidence.note_each("share before, %", &percent(before));
     evidence.note_each("share after, %", &percent(after));
-    evidence.note("epoch before", before.map.epoch);
-    evidence.note("epoch after", after.map.epoch);
-    let received = after.received_bytes.iter().map(|(node, &now)| {
+    evidence.note("epoch before", before.latest.epoch);
+    evidence.note("epoch after", after.latest.epoch);
+    let received_by =
+        |survey: &Survey, node: &str| survey.views[node].as_ref().map_or(0, |it| it.received_bytes);
+    let received = after.views.keys().map(|node| {
+        let (then, now) = (received_by(before, node), received_by(after, node));
         // The count of a node that was restarted began anew.
-        let then = before.received_bytes.get(node).copied().unwrap_or(0);
         if now < then { now } else { now - then }
     });
     evidence.note("bytes exchanged", received.sum::<u64>());
 }
 
 /// Returns the state of the cluster before a change, or why none can begin.
-pub(super) async fn before(nodes: Addresses) -> Result<Survey, String> {
+pub(super) async fn before(nodes: Nodes) -> Result<Survey, String> {
     let survey = members::survey(&nodes).await.map_err(|error| format!("{error:#}"))?;
-    match &survey.map.change {
-        Some(change) => Err(format!("another change is under way (phase `{}`)", change.phase)),
+    match &survey.latest.phase {
+        Some(phase) => Err(format!("another change is under way (phase `{phase}`)")),
         None => Ok(survey),
     }
 }

@@ -3,6 +3,7 @@
 use crate::faults::prelude::*;
 use crate::plan::configuration::Configuration;
 use crate::plan::suite::{different_nodes, steps};
+use crate::targets::bundled::placement;
 
 pub(crate) const CANDIDATES: Parameter = Parameter {
     name: "nodes",
@@ -39,7 +40,7 @@ pub(crate) fn require_spare(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
 pub(crate) fn require_two_copies(suite: &Suite) -> Result<(), Mistake> {
     let (configuration, members) = (Configuration::initial(suite), suite.member_names());
     let keeps_one = |keyspace: &&String| {
-        members.chunks(1).any(|node| configuration.may_hold_all_copies(keyspace, node))
+        members.chunks(1).any(|node| placement::may_hold_all_copies(&configuration, keyspace, node))
     };
     let Some(name) = suite.cluster.keyspaces.keys().find(keeps_one) else { return Ok(()) };
     let message = "a lost disk may have the only copy of a write while w is 1";

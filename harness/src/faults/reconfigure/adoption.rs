@@ -13,6 +13,7 @@ use tokio::time::sleep;
 
 use crate::cluster::control;
 use crate::plan::configuration::Configuration;
+use crate::targets::bundled::placement;
 
 /// How long a node may take to answer, and the interval between two questions.
 const ANSWER: Duration = Duration::from_millis(250);
@@ -69,7 +70,7 @@ async fn ask(next: &Configuration, node: &str, address: SocketAddr) -> &'static 
         set.split_once('/').is_some_and(|(name, _)| next.keyspaces.contains_key(name))
     };
     let shown: BTreeSet<_> = roots.into_iter().map(|(set, _)| set).filter(is_of_suite).collect();
-    if shown == next.replica_sets(node) { THE_NEW_ONE } else { ANOTHER_ONE }
+    if shown == placement::replica_sets(next, node) { THE_NEW_ONE } else { ANOTHER_ONE }
 }
 
 #[cfg(test)]
@@ -94,7 +95,7 @@ mod tests {
 
     /// Starts a node `n1` that has this configuration, and answers until its task is aborted.
     async fn n1_with(configuration: &Configuration) -> (SocketAddr, JoinHandle<()>) {
-        let mut sets = configuration.replica_sets("n1");
+        let mut sets = placement::replica_sets(configuration, "n1");
         sets.insert("default/n1".to_owned());
         let rows = sets.iter().map(|set| format!("*2\r\n${}\r\n{set}\r\n$1\r\n0\r\n", set.len()));
         let reply = format!("*{}\r\n{}", sets.len(), rows.collect::<Vec<_>>().concat());

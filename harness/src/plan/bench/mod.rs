@@ -22,6 +22,7 @@ use workloads::bench::{KeyDistribution, Kind, Mix, Protocol, ValueBytes};
 pub(crate) use self::options::{Intervals, Options};
 pub(crate) use self::pace::{Pace, Ramp};
 pub(crate) use self::thresholds::Threshold;
+use crate::plan::suite::store_options::{ConflictPolicy, Keyspace};
 use crate::plan::suite::{
     ClusterSpec, DURATION_MAX, Mistake, Phases, Step, Suite, SuiteError, Timeouts, known_keyspace,
     steps, validate_cluster,
@@ -79,7 +80,7 @@ impl Benchmark {
             let Suite { suite, about, cluster, .. } = Suite::parse(name, text)?;
             Document { suite, about, cluster, bench: Options::default() }
         } else {
-            store::yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?
+            crate::yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?
         };
         document.resolve(asked).map_err(|mistake| {
             let is_in_file =
@@ -200,12 +201,12 @@ impl Document {
 }
 
 fn has_key(text: &str, key: &str) -> bool {
-    let keys = store::yaml::parse::<serde_yaml::Mapping>(text);
+    let keys = crate::yaml::parse::<serde_yaml::Mapping>(text);
     keys.is_ok_and(|keys| keys.contains_key(key))
 }
 
-fn has_siblings(keyspace: &store::Keyspace) -> bool {
-    keyspace.policy == store::Policy::Siblings
+fn has_siblings(keyspace: &Keyspace) -> bool {
+    keyspace.policy == ConflictPolicy::Siblings
 }
 
 fn within<T: Copy + Ord + std::fmt::Debug>(

@@ -15,15 +15,13 @@
 
 mod in_force;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use store::cluster::ring::{NodeId, Ring, Sites, Token, TokenSeeds};
-use store::config::may_hold_all_copies;
-use store::{Keyspace, Level};
 
+use crate::plan::suite::store_options::{Keyspace, Level};
 use crate::plan::suite::{Mistake, Step, Suite, known_nodes};
 
 /// The largest weight that a node accepts.
@@ -84,9 +82,16 @@ pub(crate) struct Configuration {
     /// Share of the ring of every node.
     pub(crate) weights: Weights,
     /// Data centres and racks of the nodes.
-    pub(crate) sites: Sites,
+    pub(crate) sites: BTreeMap<String, Site>,
     /// The token seeds that replacements have inherited.
-    pub(crate) seeds: TokenSeeds,
+    pub(crate) seeds: BTreeMap<String, String>,
+}
+
+/// Where a node is. Names that the suite does not give are empty.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Site {
+    pub(crate) datacentre: String,
+    pub(crate) rack: String,
 }
 
 /// Why nodes would refuse a configuration.
@@ -114,7 +119,7 @@ impl Configuration {
         let weights = members.map(|node| (suite.weight(&node), node));
         let weights = weights.map(|(weight, node)| (node, weight)).collect();
         let (keyspaces, sites) = (suite.cluster.keyspaces.clone(), suite.sites());
-        Configuration { keyspaces, weights, sites, seeds: TokenSeeds::new() }
+        Configuration { keyspaces, weights, sites, seeds: BTreeMap::new() }
     }
 
     /// Returns the configuration after `change`, if nodes would accept it.
@@ -136,7 +141,7 @@ impl Configuration {
     /// Returns an error for the first keyspace whose quorums are impossible.
     pub(crate) fn check(&self) -> Result<(), InvalidConfiguration> {
         let members = self.replicas(usize::MAX).into_iter().max().unwrap_or(0);
-        let has_centres = !self.sites.is_empty();
+        let has_centres = self.sites.values().any(|it| *it != Site::default());
         self.keyspaces.iter().try_for_each(|(name, &Keyspace { n, r, w, .. })| {
             let refuse = |field, message| {
                 Err(InvalidConfiguration { keyspace: name.clone(), field, message })
@@ -164,22 +169,16 @@ impl Configuration {
         self.centres().values().map(|nodes| nodes.len().min(n)).collect()
     }
 
-    /// Returns whether all copies of an acknowledged write to `keyspace` may be on these `nodes`.
-    pub(crate) fn may_hold_all_copies(&self, keyspace: &str, nodes: &[String]) -> bool {
-        let Some(&Keyspace { n, w, .. }) = self.keyspaces.get(keyspace) else { return false };
-        let is_among = |node: &&NodeId| nodes.iter().any(|it| it == node.as_str());
-        let copies = self.centres().into_values().map(|centre| {
-            let among = centre.iter().filter(is_among).count();
-            (among.min(n), centre.len().min(n))
-        });
-        may_hold_all_copies(w, &copies.collect::<Vec<_>>())
-    }
-
     /// Returns the nodes that take keys, by data centre.
-    fn centres(&self) -> BTreeMap<&str, Vec<NodeId>> {
-        let holders = self.weights.iter().filter(|(_, weight)| **weight > 0);
-        let holders: Vec<NodeId> = holders.filter_map(|(node, _)| NodeId::new(node).ok()).collect();
-        self.sites.by_centre(&holders)
+    pub(crate) fn centres(&self) -> BTreeMap<&str, Vec<&String>> {
+        let mut centres = BTreeMap::<_, Vec<_>>::new();
+        for (node, _) in self.weights.iter().filter(|(_, weight)| **weight > 0) {
+            centres
+                .entry(self.sites.get(node).map_or("", |it| &it.datacentre))
+                .or_default()
+                .push(node);
+        }
+        centres
     }
 
     /// Returns `suite` with this configuration as its initial one.
@@ -188,33 +187,6 @@ impl Configuration {
         suite.cluster.keyspaces = self.keyspaces;
         suite.cluster.weights = self.weights;
         suite
-    }
-
-    /// Returns the replicas of `key` in the order of the preference list, as every node computes
-    /// it.
-    pub(crate) fn primaries(&self, key: &str) -> Vec<String> {
-        let keyspace = key.split_once(':').and_then(|(name, _)| self.keyspaces.get(name));
-        let n = keyspace.map_or_else(|| Keyspace::default().n, |keyspace| keyspace.n);
-        let list = self.ring().preference(Token::of(key.as_bytes()), n);
-        list.primaries.iter().map(ToString::to_string).collect()
-    }
-
-    /// Returns the replica sets that `node` belongs to, under the names by which the node reports
-    /// their Merkle roots: `accounts/n1,n2,n3`.
-    pub(crate) fn replica_sets(&self, node: &str) -> BTreeSet<String> {
-        let ring = self.ring();
-        let sets = self.keyspaces.iter().flat_map(|(name, keyspace)| {
-            let sets = ring.replica_sets(keyspace.n).into_iter();
-            let own = sets.filter(|set| set.nodes().iter().any(|member| member.as_str() == node));
-            own.map(move |set| format!("{name}/{set}"))
-        });
-        sets.collect()
-    }
-
-    fn ring(&self) -> Ring {
-        let members = self.weights.iter();
-        let members = members.filter_map(|(node, &weight)| Some((NodeId::new(node).ok()?, weight)));
-        Ring::with_seeds(members, self.sites.clone(), &self.seeds)
     }
 }
 
@@ -240,6 +212,7 @@ pub(crate) fn validate_weights(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::targets::bundled::placement;
 
     /// Returns a configuration of five nodes, of which n5 has weight 0 and holds no keys.
     fn four_of_five() -> Configuration {
@@ -247,7 +220,7 @@ mod tests {
         let keyspace: Keyspace = serde_yaml::from_str(text).expect("a keyspace");
         let weights = (1..=5).map(|number| (format!("n{number}"), u32::from(number < 5)));
         let keyspaces = BTreeMap::from([("a".to_owned(), keyspace)]);
-        let (sites, seeds) = (Sites::default(), TokenSeeds::new());
+        let (sites, seeds) = Default::default();
         Configuration { keyspaces, weights: weights.collect(), sites, seeds }
     }
 
@@ -255,11 +228,11 @@ mod tests {
     fn a_replacement_is_a_replica_of_the_keys_of_the_member_before_it() {
         let (before, mut after) = (four_of_five(), four_of_five());
         after.weights.extend([("n4".to_owned(), 0), ("n5".to_owned(), 1)]);
-        after.seeds.insert(NodeId::new("n5").expect("a name"), "n4".to_owned());
+        after.seeds.insert("n5".to_owned(), "n4".to_owned());
         for key in (0..100).map(|number| format!("a:{number}")) {
             assert_eq!(
-                after.primaries(&key).concat(),
-                before.primaries(&key).concat().replace('4', "5")
+                placement::primaries(&after, &key).concat(),
+                placement::primaries(&before, &key).concat().replace('4', "5")
             );
         }
     }
@@ -298,16 +271,19 @@ mod tests {
     #[test]
     fn a_node_without_weight_holds_no_key_until_it_is_given_some() {
         let holds = |configuration: &Configuration| {
-            (0..100)
-                .any(|key| configuration.primaries(&format!("a:{key}")).contains(&"n5".to_owned()))
+            (0..100).any(|key| {
+                placement::primaries(configuration, &format!("a:{key}")).contains(&"n5".to_owned())
+            })
         };
         let (before, n5) = (four_of_five(), "n5");
         assert!(!holds(&before));
-        assert!(before.replica_sets(n5).is_empty());
+        assert!(placement::replica_sets(&before, n5).is_empty());
         let after = before.after(&change("weights: { n5: 1 }")).expect("possible");
         assert!(holds(&after));
         assert!(
-            after.replica_sets(n5).iter().all(|set| set.starts_with("a/") && set.ends_with(n5))
+            placement::replica_sets(&after, n5)
+                .iter()
+                .all(|set| set.starts_with("a/") && set.ends_with(n5))
         );
     }
 

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use itertools::Itertools as _;
 use serde_json::{Value, json};
-use store::{Level, Policy, Sync};
 use workloads::Promise::{
     self, Convergence, FalseSiblings, Linearizability, LostWrites, Resurrection, StaleReads,
 };
@@ -13,6 +12,7 @@ use super::faults::{self, Offer};
 use super::{Choices, Space, chain, clients, conditions, parsed};
 use crate::plan::fault::{FaultSpec, Tag};
 use crate::plan::suite::Suite;
+use crate::plan::suite::store_options::{ConflictPolicy, Level, Sync};
 
 /// Small clusters are cheaper, and have fewer replicas to hide what one of them does wrong.
 const NODES: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
@@ -283,7 +283,7 @@ fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
     let reads_stale_copy =
         fault.has(Tag::CutsLinks) && quorums.overlap && quorums.r == Level::from(1);
     let conditions = [
-        (Tag::SkewsClock, cluster.keyspaces.values().all(|it| it.policy != Policy::Lww)),
+        (Tag::SkewsClock, cluster.keyspaces.values().all(|it| it.policy != ConflictPolicy::Lww)),
         (Tag::InterceptsDisk, is_synced),
         (Tag::LosesDisk, has_two_copies),
         (Tag::CorruptsFiles, cluster.memtable_bytes.is_some()),

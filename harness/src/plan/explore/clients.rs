@@ -44,23 +44,23 @@ pub(super) fn vary(suite: &mut Suite, choices: &mut Choices) {
     }
 }
 
-fn vary_load(load: &mut Load, is_bundled: bool, choices: &mut Choices) {
+fn vary_load(load: &mut Load, has_keyspaces: bool, choices: &mut Choices) {
     let keyspace = load.workload.keyspace().to_owned();
     let name = |choice: &str| format!("{choice}#{keyspace}");
     let mut choose =
         |choice: &str, labels: &[String]| choices.labelled(&name(choice), labels.iter().zip(0..));
-    let mut variation = Variation::new(is_bundled, &mut choose);
+    let mut variation = Variation::new(has_keyspaces, &mut choose);
     load.workload.vary(&mut variation);
     let Variation { requests, is_searched, keeps_clients: false, .. } = variation else { return };
     // Few clients soon all wait for a node that is cut off. But a search over 40 on one key would not end.
-    let crowd = (is_bundled && !is_searched).then_some(40);
+    let crowd = (has_keyspaces && !is_searched).then_some(40);
     load.clients = choices.one_of(&name("clients"), [3, 7, 14].into_iter().chain(crowd));
     let usual = load.rate.as_ref().map_or(RATE / requests, Rate::highest);
     let factor = choices.one_of(&name("factor of the rate"), [0.4, 1.0, 1.0, 4.0]);
     load.rate = Some(Rate::Constant((usual * factor).clamp(1.0, HIGHEST_OPEN)));
     // Operations that are evenly spaced hardly ever overlap.
     load.arrivals = Some(ArrivalProcess::Poisson);
-    if is_bundled
+    if has_keyspaces
         && load.placement == Placement::Any
         && choices.one_in(&name("clients stay with a node"), 2)
     {

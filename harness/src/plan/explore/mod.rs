@@ -31,6 +31,7 @@ pub(crate) use faults::kinds as fault_kinds;
 use crate::plan::Plan;
 use crate::plan::fault::FaultSpec;
 use crate::plan::seed::Seed;
+use crate::plan::suite::store_options::Bug;
 use crate::plan::suite::{Suite, validate};
 
 /// The longest faults phase of a varied suite, unless one of its faults needs more.
@@ -48,7 +49,7 @@ pub(crate) struct Space {
     /// The kinds of faults. Empty: those of the suite, or all.
     pub(crate) faults: Vec<String>,
     /// A bug to plant in the bundled store.
-    pub(crate) bug: Option<store::Bug>,
+    pub(crate) bug: Option<Bug>,
 }
 
 impl Space {

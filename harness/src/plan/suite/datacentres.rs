@@ -10,9 +10,8 @@
 
 use std::collections::BTreeMap;
 
-use store::cluster::ring::{NodeId, Site, Sites};
-
 use super::{ClusterSpec, Mistake, Placement, Step, Suite, known_nodes, steps};
+use crate::plan::configuration::Site;
 use crate::plan::fault::{Impaired, validate_impairment};
 use crate::plan::grudge::Grudge;
 
@@ -29,10 +28,9 @@ impl Suite {
         Site { datacentre: place(&self.cluster.datacentres), rack: place(&self.cluster.racks) }
     }
 
-    /// Returns the data centres and racks of all nodes, as the ring takes them.
-    pub(crate) fn sites(&self) -> Sites {
-        let names = self.node_names().into_iter();
-        names.filter_map(|node| Some((NodeId::new(&node).ok()?, self.site(&node)))).collect()
+    /// Returns the data centres and racks of all nodes.
+    pub(crate) fn sites(&self) -> BTreeMap<String, Site> {
+        self.node_names().iter().map(|node| (node.clone(), self.site(node))).collect()
     }
 
     /// Returns the nodes that clients with this placement may use.
@@ -94,7 +92,8 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
 fn places(suite: &Suite, places: &Places, at: &[Step]) -> Result<(), Mistake> {
     let mut place_of: BTreeMap<&String, &String> = BTreeMap::new();
     for (name, nodes) in places {
-        if !NodeId::is_name(name.as_bytes()) {
+        let is_plain = name.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
+        if !is_plain || !(1..=64).contains(&name.len()) {
             let message = format!("a name is 1 to 64 of `a-z A-Z 0-9 . _ -`, not {name:?}");
             return Err(Mistake::at(at, message));
         }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-pub(crate) use store::{Bug, Keyspace, Sync};
+pub(crate) use store::{Bug, Keyspace, Level, Policy as ConflictPolicy, Sync};
 
 use super::locate::locate;
 use super::{ClusterSpec, Places, Step, half_a_second, maybe_duration, steps};
@@ -109,7 +109,8 @@ pub(crate) fn warnings(text: &str, cluster: &ClusterSpec) -> Vec<String> {
     let warnings = keys.filter_map(|key| {
         let path = steps!["cluster", key.as_str()];
         let (line, _) = locate(text, path)?;
-        let reason = if target.supports(Capability::Keyspaces) {
+        let needed = if key == "spares" { Capability::Membership } else { Capability::Keyspaces };
+        let reason = if target.supports(needed) {
             as_written(text, path).map(|_| format!("cluster.target.{TARGET} sets it too"))?
         } else {
             format!("it is an option of the bundled store, not of {}", target.name())

@@ -103,7 +103,7 @@ fn target(suite: &Suite) -> Result<(), Mistake> {
     let name = target.name();
     let keys: [(&[Step], _, _); 3] = [
         (steps!["cluster", "spares"], suite.cluster.spares > 0, Capability::Membership),
-        (steps!["cluster", "scale"], suite.cluster.scale.is_some(), Capability::Membership),
+        (steps!["cluster", "scale"], suite.cluster.scale.is_some(), Capability::Keyspaces),
         (steps!["bug"], suite.bug.is_some(), Capability::Instrumented),
     ];
     if let Some((path, _, needed)) =

@@ -14,7 +14,8 @@ pub enum Capability {
     /// [`Target::replica_state`](crate::targets::Target::replica_state) tells whether replicas have
     /// converged. Otherwise the harness compares them by reading every key.
     Digests,
-    /// Nodes can join and leave a running cluster. Requires the bundled store's admin commands.
+    /// Nodes can join and leave a running cluster. A target has this if it has a
+    /// [`Target::membership`](crate::targets::Target::membership).
     Membership,
     /// The suite's `keyspaces` and `weights` decide which nodes hold a key. Requires the bundled
     /// store's configuration file.

@@ -8,6 +8,7 @@ use anyhow::{Context, Result, bail};
 use tokio::net::TcpStream;
 use workloads::{BoxFuture, Driver, Speaks, Standing};
 
+use super::membership::MembershipApi;
 use super::{Capability, DEFAULT_PORT, Launch, NodeContext, Sign};
 use crate::plan::Plan;
 use crate::plan::suite::{Mistake, Suite};
@@ -34,6 +35,12 @@ pub trait Target: Send + Sync {
     /// Returns the optional abilities. Each [`Capability`] says what it requires.
     fn capabilities(&self) -> Vec<Capability> {
         vec![Capability::ReplicaReads]
+    }
+
+    /// Returns the commands that change the members of a running cluster, if there are any. The nodes
+    /// that the suite counts as `spares` are started only when they join.
+    fn membership(&self) -> Option<&dyn MembershipApi> {
+        None
     }
 
     /// Refuses a suite whose cluster cannot work.
@@ -124,7 +131,10 @@ pub trait Target: Send + Sync {
 impl dyn Target {
     /// Whether the target has `capability`.
     pub(crate) fn supports(&self, capability: Capability) -> bool {
-        self.capabilities().contains(&capability)
+        match capability {
+            Capability::Membership => self.membership().is_some(),
+            other => self.capabilities().contains(&other),
+        }
     }
 }
 

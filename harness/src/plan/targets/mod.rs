@@ -13,6 +13,7 @@
 mod capability;
 pub(crate) mod interface;
 mod marks;
+pub mod membership;
 mod node;
 
 use std::collections::BTreeMap;

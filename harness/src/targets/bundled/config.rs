@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use store::cluster::ring::Site;
-
 use crate::plan::Plan;
+use crate::plan::configuration::Site;
 use crate::plan::suite::{ClusterSpec, Suite};
 use crate::plan::targets::NodeContext;
 

@@ -1,6 +1,8 @@
 //! The bundled store as a target.
 
 mod config;
+pub(crate) mod membership;
+pub(crate) mod placement;
 mod settings;
 mod validate;
 
@@ -11,6 +13,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use workloads::{BoxFuture, Driver, Speaks};
 
+use super::membership::MembershipApi;
 use super::{Capability, Launch, NodeContext, ReplicaState, Status, Target};
 use crate::cluster::network::{CLIENT_PORT, PEER_PORT};
 use crate::cluster::{CONFIG_FILE, control, marks};
@@ -57,13 +60,16 @@ impl Target for Bundled {
         vec![
             Capability::ReplicaReads,
             Capability::Digests,
-            Capability::Membership,
             Capability::Keyspaces,
             Capability::CrashPoints,
             Capability::DiskIdentity,
             Capability::Upgrade,
             Capability::Instrumented,
         ]
+    }
+
+    fn membership(&self) -> Option<&dyn MembershipApi> {
+        Some(self)
     }
 
     fn validate(&self, suite: &Suite) -> Result<(), Mistake> {

@@ -112,11 +112,15 @@ impl Job {
             .stdin(Stdio::null())
             .stdout(output.try_clone()?)
             .stderr(output);
+        if self.program.is_some() {
+            // It would print `cargo run` as its own command.
+            command.env_remove("CARGO");
+        }
         fork_setup::prepare(&mut command, None);
         command.spawn().with_context(|| format!("failed to start {}", program.display()))
     }
 
-    fn output(&self) -> PathBuf {
+    pub(crate) fn output(&self) -> PathBuf {
         self.directory.join(Run::OUTPUT)
     }
 

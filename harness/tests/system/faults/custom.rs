@@ -12,11 +12,12 @@ use serde::Deserialize;
 
 use crate::workspace::{Printed, Workspace, assert_has, expect};
 
-/// Makes the test binary act as `schism` with the fault `touch`.
+/// Makes the test binary act as `schism` with the fault `touch` and the target `standalone`.
 pub(crate) const AS_SCHISM: &str = "SCHISM_TEST_CUSTOM_FAULT";
 
 pub(crate) fn main() -> ExitCode {
     register::<Touch>();
+    harness::targets::register(crate::library::Standalone::default());
     harness::cli::main().into()
 }
 
@@ -71,7 +72,7 @@ impl<const INDEX: usize> CustomFault for Named<INDEX> {
 }
 
 #[track_caller]
-fn schism(workspace: &Workspace, line: &str, code: i32) -> Printed {
+pub(crate) fn schism(workspace: &Workspace, line: &str, code: i32) -> Printed {
     let mut command = workspace.program(env::current_exe().unwrap());
     expect(command.env(AS_SCHISM, "1").args(line.split(' ')), code)
 }

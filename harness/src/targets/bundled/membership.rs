@@ -1,0 +1,157 @@
+//! Membership changes of the bundled store, through `KV.MAP`, `KV.MEMBERS` and `KV.CHANGE`.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use store::client::command::ChangeOfMembers;
+use store::client::resp::Reply;
+use store::cluster::map::ClusterMap;
+use workloads::connection::Connection;
+use workloads::{BoxFuture, Trouble};
+
+use super::Bundled;
+use crate::cluster::control;
+use crate::targets::NodeContext;
+use crate::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
+
+impl MembershipApi for Bundled {
+    fn view<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<View>> {
+        Box::pin(async move {
+            let mut view = view_of(&control::map(node.address, timeout).await?);
+            let rows = control::ask(node.address, &["KV.MEMBERS"], timeout).await?;
+            add_health(&mut view, &rows).context("KV.MEMBERS was not answered by members")?;
+            let info = control::info(node.address, timeout).await?;
+            let field = |name| control::field(&info, name);
+            view.received_bytes = field("exchange_received_bytes")?;
+            view.backlog = match (field("catching_up")?, field("misplaced_records")?) {
+                (0, 0) => None,
+                (0, records) => Some(format!("has yet to hand over {records} records")),
+                (replicas, _) => {
+                    Some(format!("has yet to compare its copies with {replicas} replicas"))
+                }
+            };
+            Ok(view)
+        })
+    }
+
+    fn request<'a>(
+        &'a self,
+        via: &'a NodeContext,
+        change: &'a Change,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<(), ChangeError>> {
+        Box::pin(request(via.address, change, timeout))
+    }
+
+    fn exits_when_removed(&self) -> bool {
+        true
+    }
+}
+
+/// Asks the member at `address` to begin `change`.
+pub(crate) async fn request(
+    address: SocketAddr,
+    change: &Change,
+    timeout: Duration,
+) -> Result<(), ChangeError> {
+    let arguments = match change {
+        // The joining node sends this request itself.
+        Change::Join { .. } => return Ok(()),
+        Change::Leave { node } => format!("LEAVE {node}"),
+        Change::Remove { node, accept_loss: false } => format!("REMOVE {node}"),
+        Change::Remove { node, accept_loss: true } => format!("REMOVE {node} ACCEPT-LOSS"),
+        Change::Reweigh { node, weight } => format!("WEIGHT {node} {weight}"),
+    };
+    let request: Vec<&str> = ["KV.CHANGE"].into_iter().chain(arguments.split(' ')).collect();
+    let opened = Connection::open(address, timeout).await;
+    let mut connection = opened.map_err(|error| ChangeError::Refused(error.to_string()))?;
+    connection.request(&request).await.map(drop).map_err(|error| classify(&error))
+}
+
+fn view_of(map: &ClusterMap) -> View {
+    let members = map.members.iter().map(|it| {
+        let weight = map.change.as_ref().map_or(Some(it.weight), |change| {
+            change.to.iter().find(|(node, _)| node.as_str() == it.node).map(|(_, weight)| *weight)
+        });
+        let member = Member {
+            is_leaving: weight.is_none(),
+            is_dead: map.dead.iter().any(|dead| dead.as_str() == it.node),
+            token_seed: it.token_seed.clone(),
+            weight,
+            ..Member::default()
+        };
+        (it.node.clone(), member)
+    });
+    let phase = map.change.as_ref().map(|change| change.phase.to_string());
+    View { epoch: map.epoch, members: members.collect(), phase, ..View::default() }
+}
+
+/// Adds the reply to `KV.MEMBERS`. Returns `None` if that is malformed.
+fn add_health(view: &mut View, rows: &Reply) -> Option<()> {
+    let Reply::Array(rows) = rows else { return None };
+    for row in rows {
+        let Reply::Array(row) = row else { return None };
+        let field = |name: &str| {
+            row.chunks_exact(2).find_map(|pair| match pair {
+                [Reply::Bulk(key), Reply::Bulk(value)] if key == name => str::from_utf8(value).ok(),
+                _ => None,
+            })
+        };
+        if let Some(member) = view.members.get_mut(field("node")?) {
+            member.share = Some(field("share")?.parse().ok()?);
+            member.is_believed_up = matches!(field("health")?, "up" | "suspected");
+        }
+    }
+    Some(())
+}
+
+fn classify(error: &Trouble) -> ChangeError {
+    let is_definite = match error {
+        Trouble::Unsent(_) => true,
+        // Members that have voted for the change keep their votes.
+        Trouble::Refused(why) => {
+            !why.trim_start_matches("ERR ").starts_with(ChangeOfMembers::UNDECIDED)
+        }
+        Trouble::Timeout | Trouble::Lost(_) | Trouble::Garbled(_) => false,
+    };
+    let why = error.to_string();
+    if is_definite { ChangeError::Refused(why) } else { ChangeError::Indeterminate(why) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a map of n1, n2 and n3, with this change under way.
+    fn map(change: &str) -> View {
+        let member = |number| {
+            format!("{{ node: n{number}, client: 127.0.0.1:1, peer: 127.0.0.1:2, weight: 1 }}")
+        };
+        let members = [1, 2, 3].map(member).join(", ");
+        let text = format!("{{ epoch: 4, members: [{members}], {change} }}");
+        view_of(&serde_yaml::from_str(&text).expect("a map"))
+    }
+
+    #[test]
+    fn a_change_is_found_in_the_map_once_it_has_begun() {
+        let join = |replaces: Option<&str>| Change::Join {
+            node: "n3".to_owned(),
+            replaces: replaces.map(str::to_owned),
+        };
+        let leave = Change::Leave { node: "n3".to_owned() };
+        let remove = Change::Remove { node: "n3".to_owned(), accept_loss: false };
+        let reweigh = Change::Reweigh { node: "n1".to_owned(), weight: 2 };
+        let found = |map: &View| {
+            [join(None), join(Some("n2")), leave.clone(), remove.clone(), reweigh.clone()]
+                .map(|it| it.is_in(map))
+        };
+        assert_eq!(found(&map("")), [true, false, false, false, false]);
+        assert_eq!(found(&map("dead: [n3]")), [true, false, false, true, false]);
+        let under_way = |to: &str| {
+            map(&format!("change: {{ phase: copy, from: {{ n1: 1, n2: 1 }}, to: {{ {to} }} }}"))
+        };
+        assert_eq!(found(&under_way("n1: 1, n3: 1")), [true, true, false, false, false]);
+        assert_eq!(found(&under_way("n1: 2, n2: 1")), [false, false, true, true, true]);
+    }
+}

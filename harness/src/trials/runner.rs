@@ -1,0 +1,84 @@
+//! Runs suites from the tests of another crate.
+
+use std::path::{Path, PathBuf};
+use std::{fmt, fs};
+
+use anyhow::{Context, Result};
+use checker::{Finding, Verdict};
+
+use super::Outcome;
+use super::executor::{Executor, Job};
+
+/// Runs suites from `cargo test`. Tests may use runners concurrently.
+///
+/// A run needs a process of its own for its namespaces. That is `schism`, or a binary of your crate that
+/// registers its targets, workloads and faults, and then calls [`cli::main`](crate::cli::main).
+///
+/// ```no_run
+/// let runner = harness::Runner::new("schism", "target/runs");
+/// runner.run("tests/partitions.yaml", 1)?.assert_valid();
+/// # anyhow::Ok(())
+/// ```
+#[derive(Clone, Debug)]
+pub struct Runner {
+    program: PathBuf,
+    runs: PathBuf,
+}
+
+impl Runner {
+    /// Returns a runner that starts `program`, and keeps run directories below `runs`.
+    pub fn new(program: impl Into<PathBuf>, runs: impl Into<PathBuf>) -> Runner {
+        Runner { program: program.into(), runs: runs.into() }
+    }
+
+    /// Runs a suite file, or the embedded suite of that name.
+    ///
+    /// # Errors
+    ///
+    /// If there is no verdict: the suite is invalid, a node does not start, or the harness fails.
+    pub fn run(&self, suite: impl AsRef<Path>, seed: u64) -> Result<RunResult> {
+        let directory = fs::create_dir_all(&self.runs)
+            .and_then(|()| tempfile::TempDir::with_prefix_in("run-", &self.runs))
+            .with_context(|| format!("failed to create a directory in {}", self.runs.display()))?;
+        let arguments = vec!["run".into(), suite.as_ref().into(), format!("--seed={seed}").into()];
+        let job =
+            Job { program: Some(self.program.clone()), arguments, directory: directory.keep() };
+        let Outcome { verdict, findings, directory, .. } =
+            Executor::default().run(&job)?.outcome()?;
+        let output = fs::read(job.output()).context("failed to read the output of the run")?;
+        Ok(RunResult {
+            verdict,
+            findings,
+            directory,
+            report: String::from_utf8_lossy(&output).into_owned(),
+        })
+    }
+}
+
+/// The result of a run. It is displayed as the report that the run has printed.
+#[derive(Clone, Debug)]
+#[must_use = "a violation is a verdict, not an error: call `assert_valid`"]
+#[non_exhaustive]
+pub struct RunResult {
+    /// The worst verdict of all checkers.
+    pub verdict: Verdict,
+    /// The finding of each checker.
+    pub findings: Vec<Finding>,
+    /// The run directory, for `replay` and `shrink`.
+    pub directory: PathBuf,
+    report: String,
+}
+
+impl RunResult {
+    /// Panics with the report if the verdict is `Invalid` or `Unknown`.
+    #[track_caller]
+    pub fn assert_valid(&self) {
+        assert!(self.verdict == Verdict::Valid, "the run is {}:\n{self}", self.verdict);
+    }
+}
+
+impl fmt::Display for RunResult {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.report)
+    }
+}
