@@ -108,8 +108,9 @@ faults: [{{ {fault}, at: 0s, lasting: 2s }} }}]"
 #[test]
 fn a_runner_returns_verdicts_and_an_error_without_one() {
     let workspace = Workspace::new();
+    std::env::set_current_dir(workspace.path("")).unwrap();
     let runner = Runner::new(env!("CARGO_BIN_EXE_schism"), workspace.path("runs"));
-    runner.run(workspace.path("good.yaml"), 1).unwrap().assert_valid();
+    runner.run("good.yaml", 1).unwrap().assert_valid();
     let invalid = runner.run("stale-reads", 1).unwrap();
     assert_eq!(invalid.verdict, Verdict::Invalid);
     assert!(invalid.directory.join("plan.yaml").is_file());

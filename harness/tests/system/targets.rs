@@ -127,8 +127,8 @@ fn a_target_that_cannot_be_is_refused_with_its_line() {
     for (from, to, told) in [
         ("{{port}}", "{{prot}}", "suite.yaml:11"),
         ("    start:", "    begin:", "unknown field `begin`"),
-        ("register: { keyspace: register }", "mv-register: {}", "has no data of the kind"),
-        ("phases:", "bug: ack-one-short\nphases:", "only the bundled store has planted bugs"),
+        ("register: { keyspace: register }", "mv-register: {}", "on multi-value registers"),
+        ("phases:", "bug: ack-one-short\nphases:", "needs a target with built-in fault injection"),
     ] {
         let (code, said) = own_server(|suite| replaced(&suite, from, to));
         assert_eq!(code, Some(254), "{to}: {said}");
@@ -263,17 +263,12 @@ fn postgres_shows_write_skew_at_repeatable_read_and_none_at_serializable() {
 
 #[test]
 fn a_server_without_transactions_is_refused_before_it_starts() {
-    for (target, told) in
-        [("schism", "the bundled store"), ("nats", "nats"), ("redis-cluster", "redis-cluster")]
-    {
+    for target in ["schism", "nats", "redis-cluster"] {
         let other =
             |suite: String| replaced(&suite, "target: postgres", &format!("target: {target}"));
         let (code, said) = embedded("postgres-write-skew", other);
         assert_eq!(code, Some(254), "{said}");
-        assert!(
-            said.contains(&format!("needs transactions over several keys, which {told}")),
-            "{said}"
-        );
+        assert!(said.contains(&format!("{target}: `write-skew` needs `txn`")), "{said}");
     }
 }
 

@@ -28,6 +28,10 @@ fn suites() -> Vec<(PathBuf, Value)> {
         .into();
     let mut suites = Vec::new();
     while let Some(path) = open.pop() {
+        if path.ends_with("examples/library") {
+            // Its suites name a target, a workload and a fault of that crate.
+            continue;
+        }
         if path.is_dir() {
             open.extend(path.read_dir().unwrap().map(|entry| entry.unwrap().path()));
         } else if path.extension().is_some_and(|it| it == "yaml") && !path.ends_with("matrix.yaml")

@@ -241,7 +241,7 @@ async fn a_context_that_no_node_gave_out_is_refused() {
     let lines = "keyspaces: { s: { policy: siblings, n: 1, r: 1, w: 1 } }";
     let fleet = Fleet::start(1, lines).await;
     let actor = store::replication::version::Actor::new("n9".parse().unwrap(), 1);
-    let forged: store::replication::version::Context = [(actor, 1 << 46)].into_iter().collect();
+    let forged: store::replication::version::Context = [(actor, 1 << 50)].into_iter().collect();
     let reply = fleet.ask(1, &["KV.PUT", "s:1", "v", "CONTEXT", &forged.to_text(b"s:1")]).await;
     assert_error(&reply, "ERR the context claims more writes than the key can have had");
 }
