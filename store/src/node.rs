@@ -54,7 +54,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::background::Background;
 use crate::client::server;
-use crate::cluster::identity::IdentityFile;
+use crate::cluster::identity::{Identity, IdentityFile};
 use crate::config::Config;
 use crate::metrics;
 use crate::metrics::Requests;
@@ -126,7 +126,8 @@ impl Node {
             .map_err(|error| StartError::Random(error.to_string()))?;
         // A node that cannot use its directory must not become a member.
         let engine = open::engine(&config, machine.disk.clone()).await.map_err(unusable)?;
-        if config.join && settings.found.is_none() && settings.map.is_none() {
+        let is_new = settings.found.as_ref().is_none_or(Identity::is_unproven);
+        if config.join && is_new && settings.map.is_none() {
             settings.map = Some(join::ask(&config).await?);
         }
         let active = settings.config(&config);

@@ -15,7 +15,8 @@ const UNCONFIRMED: &str =
 const OUTVOTED: &str = "UNAVAILABLE this node has other keyspaces than its cluster: copy those that \
     `schism store keyspace list` shows for the other members into its file, and restart it";
 const SPLIT: &str = "UNAVAILABLE the cluster has members that this node does not know: list all of them in \
-    `members:` of its file, and restart it";
+    `members:` of its file, or stop those that were removed (its log names them), and restart it. After an \
+    online change without them, it needs `schism store salvage` and an empty directory";
 
 /// The placement that a node uses now. Clones share it.
 #[derive(Clone, Debug)]

@@ -45,7 +45,7 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::agreement::Votes;
-use crate::cluster::keyspaces::StoredKeyspaces;
+use crate::cluster::keyspaces::{Keyspaces, StoredKeyspaces};
 use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
 use crate::cluster::roster::{Checkpoint, Roster};
@@ -124,6 +124,10 @@ pub struct Identity {
     /// How far it has got with removing records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checkpoint: Option<Checkpoint>,
+    /// The checkpoint at which it was copied. Members that only the original has met compare this one,
+    /// because the copy may have counted on by itself.
+    #[serde(rename = "copied-at", default, skip_serializing_if = "Option::is_none")]
+    pub copied_at: Option<Checkpoint>,
     /// Rises with each checkpoint and clean shutdown, in the engine first. Older data files have a lower one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub generation: Option<u64>,
@@ -181,6 +185,7 @@ impl Identity {
             abstains: true,
             keyspaces: None,
             checkpoint: None,
+            copied_at: None,
             generation: None,
             previous_boot: None,
             lock_ctime: None,
@@ -226,10 +231,18 @@ impl Identity {
         is_used: impl Fn(&str) -> bool,
     ) -> Result<(), IdentityError> {
         let is_changed = self.topologies.last() != Some(&now);
+        // A new directory knows of the members that it has not met only from a file, which may be outdated.
+        let is_correction = self.is_unproven()
+            && self
+                .roster
+                .members
+                .iter()
+                .all(|(node, it)| it.boots.is_empty() || now.members.contains_key(node));
         // An accepted loss stays accepted until the topology changes, even if an empty keyspace has
         // data by now.
         if is_changed
             && !self.accept_loss
+            && !is_correction
             && let Some(loss) = self.loss(&now, is_used)
         {
             return Err(IdentityError::Irreplaceable(loss));
@@ -238,7 +251,7 @@ impl Identity {
             // The other replicas may have newer records than this directory.
             self.state = State::New;
             // Members take it for a new directory, also if it is an old copy.
-            self.checkpoint = None;
+            (self.checkpoint, self.copied_at) = (None, None);
             self.provisional = false;
         }
         self.boot = boot;
@@ -299,14 +312,26 @@ impl Identity {
         self.changes += 1;
     }
 
+    /// The keyspaces of the cluster that has `map`. If that has never changed them online and this node has,
+    /// it did so apart from its cluster, and returns to its file.
+    pub(crate) fn keyspaces_with(&self, map: &ClusterMap) -> Option<Keyspaces> {
+        let has_changed = self.map.as_ref().is_some_and(|it| it.keyspaces.is_some());
+        let own =
+            self.keyspaces.as_ref().map(|it| if has_changed { &it.file } else { &it.current });
+        map.keyspaces.as_ref().or(own).cloned()
+    }
+
     /// Records the map that is used from now on.
     pub fn use_map(&mut self, map: ClusterMap) {
         let format = if map.needs_format_6() { FORMAT } else { FORMAT_WITHOUT_SITES };
         self.format = self.format.max(format);
-        if let (Some(stored), Some(agreed)) = (&mut self.keyspaces, &map.keyspaces)
-            && stored.current != *agreed
+        if let (Some(agreed), Some(stored)) = (self.keyspaces_with(&map), &mut self.keyspaces)
+            && stored.current != agreed
         {
-            stored.change_online(agreed.clone());
+            stored.change_online(agreed);
+        }
+        if map.epoch == self.epoch() + 1 {
+            self.copied_at = None;
         }
         (self.map, self.votes, self.provisional) = (Some(map), Votes::default(), false);
     }
@@ -506,6 +531,14 @@ mod tests {
         let why = enter(&mut directory, ["n1", "n3", "n4"]).unwrap_err();
         assert!(why.contains("n1, n2, of keyspace `a` with w=2"), "{why}");
         assert_eq!(enter(&mut directory, ["n1", "n2", "n3", "n4"]), Ok(()));
+    }
+
+    #[test]
+    fn a_new_directory_may_drop_members_that_it_has_never_met() {
+        let mut new = Identity { provisional: true, ..identity(State::New) };
+        assert_eq!(enter(&mut new.clone(), ["n1", "n4", "n5"]), Ok(()));
+        new.roster.members.entry(node("n2")).or_default().boots.push(1);
+        assert!(enter(&mut new, ["n1", "n4", "n5"]).is_err());
     }
 
     #[test]

@@ -107,12 +107,13 @@ impl StoredKeyspaces {
         self.pending_edit = None;
     }
 
-    /// The names whose entries in `file` have changed, unless to what an existing keyspace had in between.
-    fn edits(&self, file: &Keyspaces) -> BTreeSet<String> {
+    /// The names whose entries in `file` have changed, unless to what the cluster had in between.
+    /// A member that has restarted since takes that for an edit, and decides if it is `running`.
+    fn edits(&self, file: &Keyspaces, running: &[Keyspaces]) -> BTreeSet<String> {
         let mut names = self.file.changed(file);
         names.retain(|name| {
-            let is_copy = self.replaced.iter().any(|it| it.get(name) == file.get(name));
-            !is_copy || self.current.get(name).is_none()
+            let is_as_in_file = |it: &Keyspaces| it.get(name) == file.get(name);
+            !self.replaced.iter().any(is_as_in_file) || running.iter().any(is_as_in_file)
         });
         names
     }
@@ -135,7 +136,7 @@ pub fn choose(
     let Some(stored) = stored else {
         return using(running.first().filter(|_| !running.contains(file)).unwrap_or(file), None);
     };
-    let edits = stored.edits(file);
+    let edits = stored.edits(file, running);
     let before = stored.pending_edit.as_ref().unwrap_or(&stored.current).clone();
     let edited = edits.iter().fold(before, |it, name| {
         let settings = match (it.get(name), stored.file.get(name), file.get(name)) {
@@ -222,6 +223,13 @@ mod tests {
         stored.change_online(with_n(3));
         assert_eq!(choose(&added, Some(&stored), &[]).current, with_n(3));
         assert_eq!(choose(&with_n(2), Some(&stored), &[]).current, with_n(2), "this is an edit");
+        assert_eq!(
+            choose(&added, Some(&stored), from_ref(&added)).current,
+            added,
+            "the first to start decides"
+        );
+        stored.change_online(old.clone());
+        assert_eq!(choose(&added, Some(&stored), &[]).current, old, "it stays dropped");
     }
 
     #[test]

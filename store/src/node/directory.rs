@@ -61,6 +61,7 @@ pub(super) fn check_files(
         // Only data that is gone cannot bring deleted keys back.
         let checkpoint = identity.checkpoint.map(|it| Checkpoint::new(it.directory));
         identity.checkpoint = if is_empty(engine)? { None } else { checkpoint };
+        identity.copied_at = identity.checkpoint;
     }
     Ok(())
 }

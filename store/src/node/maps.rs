@@ -182,7 +182,13 @@ impl Maps {
         if map.dead.iter().any(|dead| dead.as_str() == node) {
             return Some(format!("`{node}` was declared dead, and is no member"));
         }
-        (!map.has_member(node)).then(|| format!("`{node}` is no member"))
+        // A node that was never a member here may belong to the real cluster, and hold its only data.
+        let was_member = NodeId::new(node).is_ok_and(|node| {
+            self.identity.read(|it| {
+                it.remembers(&node) || it.topologies.iter().any(|it| it.members.contains_key(&node))
+            })
+        });
+        (was_member && !map.has_member(node)).then(|| format!("`{node}` is no member"))
     }
 
     /// How long ago this node began to use its map, if that was while it worked.

@@ -85,6 +85,7 @@ impl Settings {
                 "the data directory is a copy, and may lack writes: it catches up with the other replicas"
             );
             identity.distrust();
+            identity.copied_at = identity.copied_at.or(identity.checkpoint);
         }
         // An ordinary restart does not wait for members that may be unreachable.
         let must_ask = is_copy || identity.accept_loss || is_edited(file, &identity);

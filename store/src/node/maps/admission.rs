@@ -36,7 +36,8 @@ impl Maps {
             // Not final, because later reports may overtake a handshake. The node ends once it is dialled.
             return Some(OLD_COPY.to_owned());
         }
-        let own = self.identity.read(|it| it.checkpoint);
+        let has_forgotten = self.has_forgotten(&from, introduction);
+        let own = self.identity.read(|it| it.copied_at.filter(|_| has_forgotten).or(it.checkpoint));
         if own.is_some_and(|own| own.is_behind(&introduction.your_checkpoints)) {
             self.coordinator.peers.declare_outdated(OLD_COPY.to_owned());
             return Some(OLD_COPY.to_owned());
@@ -73,7 +74,9 @@ impl Maps {
     /// Returns the side of a handshake that must not count in quorums before it distrusts its directory.
     fn rolled_back<'a>(&'a self, from: &'a NodeId, other: &Introduction) -> Option<&'a NodeId> {
         let own = self.identity.read(|it| introduction(it, from.as_str()));
-        let has_forgotten = own.previous_boot.is_some() && self.has_forgotten(from, other);
+        let has_forgotten = own.previous_boot.is_some()
+            && self.identity.map().is_none()
+            && self.has_forgotten(from, other);
         if has_forgotten || own.has_missed(&other.your_boots) {
             self.volatile().is_rolled_back = true;
             return Some(self.me());

@@ -44,7 +44,9 @@ impl Maps {
             return Ok(());
         }
         let Coordinator { placement, replica, hints, limits, .. } = &*self.coordinator;
-        let keyspaces = map.active_keyspaces().unwrap_or_else(|| self.keyspaces());
+        let keyspaces =
+            map.active_keyspaces().or_else(|| self.identity.read(|it| it.keyspaces_with(&map)));
+        let keyspaces = keyspaces.expect("each start stores the keyspaces");
         let config = keyspaces.applied_to(&self.file);
         let topology = map.topology(&Topology::of(&config));
         if self.must_reopen(&keyspaces) {

@@ -30,10 +30,11 @@ pub(super) type Survey = BTreeMap<NodeId, Result<TellMap, CallError>>;
 /// Introduces the node of `identity` to the member `to`.
 pub(in crate::node) fn introduction(identity: &Identity, to: &str) -> Introduction {
     let history = NodeId::new(to).ok().and_then(|to| identity.roster.members.get(&to));
+    let is_known = NodeId::new(to).is_ok_and(|to| identity.remembers(&to));
     let history = history.cloned().unwrap_or_default();
     Introduction {
         boot: identity.boot,
-        checkpoint: identity.checkpoint,
+        checkpoint: identity.copied_at.filter(|_| !is_known).or(identity.checkpoint),
         addresses: identity.addresses.iter().map(ToString::to_string).collect(),
         keyspaces: identity.keyspaces.as_ref().map_or(0, |it| it.current.digest()),
         your_checkpoints: history.checkpoints,

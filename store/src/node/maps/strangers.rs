@@ -48,15 +48,16 @@ impl Maps {
     pub(super) fn has_forgotten(&self, node: &NodeId, introduction: &Introduction) -> bool {
         self.identity.read(|it| {
             let has_met = introduction.your_boots.iter().any(|boot| *boot != it.boot);
-            has_met && it.map.is_none() && !it.remembers(node)
+            has_met && !it.remembers(node)
         })
     }
 
     /// Refuses clients as long as a forgotten node may be a member.
     pub(super) fn update_split(&self) {
+        let members = self.coordinator.peers.nodes();
         self.identity.read(|it| {
             let forgotten = &mut self.volatile().forgotten;
-            forgotten.retain(|node| it.map.is_none() && !it.remembers(node));
+            forgotten.retain(|node| !members.contains(node) && !it.remembers(node));
             self.coordinator.placement.set_split(!forgotten.is_empty());
         });
     }

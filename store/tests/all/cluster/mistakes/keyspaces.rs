@@ -151,6 +151,7 @@ async fn a_keyspace_is_added_and_dropped_online_and_hides_no_value() {
     change(&fleet, 1, &["DROP-KEYSPACE", "carts", "ACCEPT-LOSS"]).await;
     assert_healthy(&fleet, ALL, &keys).await;
     fleet.until_equal(ALL).await;
+    fleet.restart(ALL, |_| {}).await;
     fleet.restart(ALL, add_carts).await;
     assert!(has_carts(&fleet, 3).await, "all files of a stopped cluster were edited");
     fleet.until(2, &["GET", &carts[0]], |reply| *reply == Reply::Nil).await;

@@ -250,3 +250,76 @@ async fn survivors_with_equal_files_recover_whichever_files_they_last_started_wi
     assert_healthy(&fleet, &[1, 2], &keys).await;
     assert!(text(fleet.ask(1, &["KV.KEYSPACES"]).await).contains("register"));
 }
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn an_online_change_of_a_node_that_serves_apart_ends_no_member() {
+    // Its epoch becomes higher than that of a cluster of two, and lower than that of three.
+    for nodes in [&[1, 2][..], &[1, 2, 3]] {
+        let mut fleet = cluster_with("", nodes.len(), 1).await;
+        for &node in &nodes[1..] {
+            fleet.begin(node).await;
+            assert_healthy(&fleet, &nodes[..node], &[]).await;
+        }
+        fleet.restart(&[], |_| {}).await;
+        fleet.wipe(1);
+        fleet.begin(1).await;
+        change(&fleet, 1, &["ADD-KEYSPACE", "r", "{ policy: register, n: 1, r: 1, w: 1 }"]).await;
+        let mut keys = write(&fleet, &["r:"], None).await;
+        fleet.begin(2).await;
+        if nodes.len() == 2 {
+            fleet.until(1, &["GET", "k"], |reply| format!("{reply:?}").contains("salvage")).await;
+            fleet.stop(1).await;
+            fleet.wipe(1);
+            fleet.begin(1).await;
+            keys.clear();
+        } else {
+            fleet.begin(3).await;
+            fleet.until_info(2, "nodes_connected", "2").await;
+        }
+        assert_healthy(&fleet, nodes, &keys).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn an_old_copy_is_refused_however_much_it_has_reaped_by_itself() {
+    let mut fleet = cluster_with("", 2, 1).await;
+    fill(&fleet, "k").await;
+    fleet.stop(1).await;
+    let copy = tempfile::tempdir().unwrap();
+    for file in std::fs::read_dir(&fleet.config(1).data).unwrap().map(Result::unwrap) {
+        std::fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
+    }
+    fleet.restart(&[1, 2], |_| {}).await;
+    assert_healthy(&fleet, &[1, 2], &[]).await;
+    fleet.restart(&[], |config| config.limits.reap_every_ms = 10).await;
+    let removals = |fleet: &Fleet| {
+        let identity: serde_yaml::Value = serde_yaml::from_str(&identity(fleet, 1)).unwrap();
+        identity["checkpoint"]["removals"].as_u64().unwrap()
+    };
+    let of_original = removals(&fleet);
+    fleet.wipe(1);
+    fleet.fill(1, copy.path());
+    fleet.begin(1).await;
+    while removals(&fleet) < of_original {
+        succeed(&fleet, 1, &["SET", "other", "1"]).await;
+        succeed(&fleet, 1, &["DEL", "other"]).await;
+        fleet.until_info(1, "tombstones", "0").await;
+    }
+    fleet.begin(2).await;
+    assert!(fleet.end(1).await.contains("an old copy"));
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_node_that_was_started_without_join_can_still_join() {
+    let mut fleet = cluster_with("", 2, 1).await;
+    let keys = fill(&fleet, "k").await;
+    fleet.reconfigure_one(2, |config| config.join = false);
+    fleet.begin(2).await;
+    fleet.stop(2).await;
+    fleet.reconfigure_one(2, |config| config.join = true);
+    fleet.begin(2).await;
+    assert_healthy(&fleet, &[1, 2], &keys).await;
+}
