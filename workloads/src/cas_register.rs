@@ -171,9 +171,9 @@ impl Generator for CasGenerator {
 
 /// Checks linearizability with more and more evidence: the clients' operations, the final state, the
 /// mismatches. Only the last needs a search, and the others name anomalies more precisely.
-struct CasChecker {
-    keyspace: String,
-    budget: Budget,
+pub(crate) struct CasChecker {
+    pub(crate) keyspace: String,
+    pub(crate) budget: Budget,
 }
 
 impl Checker for CasChecker {

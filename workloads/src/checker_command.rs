@@ -10,8 +10,9 @@
 
 use std::fs::File;
 use std::io::{self, Read as _};
+use std::os::unix::process::CommandExt as _;
 use std::path::Path;
-use std::process::{Command, ExitStatus};
+use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use checker::{Anomaly, Checker, Finding, History, Verdict};
@@ -88,7 +89,15 @@ impl CheckerCommand {
     fn report(&self, file: &Path) -> io::Result<Report> {
         let scratch = tempfile::tempdir()?;
         let [stdout, stderr] = ["stdout", "stderr"].map(|it| scratch.path().join(it));
-        let status = self.execute(file, &stdout, &stderr)?;
+        // Kills the command's whole process group when its input closes, also if this process is killed.
+        let mut guard = Command::new("/bin/sh")
+            .args(["-c", "read _; kill -9 0"])
+            .stdin(Stdio::piped())
+            .process_group(0)
+            .spawn()?;
+        let status = self.execute(guard.id().cast_signed(), file, &stdout, &stderr);
+        guard.wait()?;
+        let status = status?;
         let mut output = Vec::new();
         File::open(stdout)?.take(OUTPUT_BYTES_MAX).read_to_end(&mut output)?;
         Err(io::Error::other(match serde_json::from_slice::<Report>(&output) {
@@ -105,10 +114,17 @@ impl CheckerCommand {
     }
 
     /// Output goes to files, because children of the command could keep a pipe open.
-    fn execute(&self, file: &Path, stdout: &Path, stderr: &Path) -> io::Result<ExitStatus> {
+    fn execute(
+        &self,
+        group: i32,
+        file: &Path,
+        stdout: &Path,
+        stderr: &Path,
+    ) -> io::Result<ExitStatus> {
         let (program, arguments) = self.words.split_first().ok_or(io::ErrorKind::NotFound)?;
         let mut command = Command::new(program);
         command.args(arguments).env("SCHISM_KEYSPACE", &self.keyspace).stdin(File::open(file)?);
+        command.process_group(group);
         let mut child =
             command.stdout(File::create(stdout)?).stderr(File::create(stderr)?).spawn()?;
         let start = Instant::now();

@@ -12,10 +12,12 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
+use checker::{Budget, Checker};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{EnumAccess, VariantAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::activity::FullActivity;
 use crate::name_parser::{NameParser, unknown_name};
 use crate::registry::{self, Entry, Registered, WorkloadOptions};
 use crate::{OptionsError, Variation, Workload};
@@ -102,6 +104,21 @@ built_in! {
     Bank(crate::transactions::BankOptions),
     Custom(crate::custom::CustomOptions),
     CasRegister(crate::cas_register::CasRegisterOptions),
+}
+
+impl WorkloadSpec {
+    /// Returns all checkers of a run. They include `activity`, without which a run could be valid although
+    /// its operations have failed.
+    pub fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
+        let workload = self.build();
+        let mut checkers = workload.checkers(replicas, budget);
+        if matches!(self, Self::Registered(_)) && checkers.iter().all(|it| it.name() != "activity")
+        {
+            checkers.insert(0, Box::new(FullActivity(self.keyspace().to_owned())));
+        }
+        checkers.extend(workload.checker_command().map(|it| Box::new(it) as Box<dyn Checker>));
+        checkers
+    }
 }
 
 const TYPE: &str = "WorkloadSpec";

@@ -16,7 +16,6 @@ const HINT: &str = "\n`schism targets NAME` prints a definition.\n\
 #[derive(Debug, clap::Args)]
 pub(crate) struct TargetsArguments {
     /// Print this target's definition, to copy into `cluster.target` of a suite
-    #[arg(value_parser = BUILT_IN.iter().map(|it| it.name).collect::<Vec<_>>())]
     name: Option<String>,
     /// Print a Markdown table of the workloads and faults that each target supports
     #[arg(long, conflicts_with = "name")]
@@ -41,6 +40,20 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
     {
         say(target.text.trim_end())?;
         return Ok(0);
+    }
+    let in_rust = registry::names()
+        .into_iter()
+        .filter(|name| BUILT_IN.iter().all(|it| it.name != name))
+        .collect_vec();
+    if let Some(name) = &arguments.name {
+        let why = if in_rust.contains(name) { "is written in Rust" } else { "is no target" };
+        let known = BUILT_IN.iter().map(|it| it.name).join(", ");
+        return Err(Failure::usage(anyhow::anyhow!(
+            "`{name}` {why}; there are YAML definitions of {known}"
+        )));
+    }
+    for name in in_rust {
+        say(&format!("{name:<14} defined in this program"))?;
     }
     for target in BUILT_IN {
         let program = target.description().program.unwrap_or_default();

@@ -78,10 +78,12 @@ impl Cluster {
         let failed = || format!("failed to prepare node {name}");
         let mut launch = probe.target.launch(plan, &probe.node).with_context(failed)?;
         // A target that names no `program` starts its server directly.
-        if let (Some(build), None, Some(first)) =
-            (plan.suite.cluster.program(), &launch.program, launch.command.first_mut())
-        {
-            build.clone_into(first);
+        match (plan.suite.cluster.program(), &launch.program, launch.command.first_mut()) {
+            (Some(build), None, Some(first)) => build.clone_into(first),
+            (Some(build), Some(own), _) if build != own => bail!(
+                "the target starts {own} and not {build}: its `launch` must use `plan.suite.cluster.program()`"
+            ),
+            _ => {}
         }
         let setup = instance_setup(plan, &probe, launch.clone()).with_context(failed)?;
         let runner = if let Network::Hosts(hosts) = &self.network {

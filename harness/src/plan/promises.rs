@@ -11,9 +11,7 @@ pub(crate) fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> 
     let target = suite.cluster.database();
     for load in &suite.workloads {
         let replicas = target.replicas(suite, load.workload.keyspace());
-        let workload = load.workload.build();
-        checkers.extend(workload.checkers(replicas, budget));
-        checkers.extend(workload.checker_command().map(|it| Box::new(it) as Box<dyn Checker>));
+        checkers.extend(load.workload.checkers(replicas, budget));
     }
     checkers.push(Box::new(checker::Crashes));
     if !target.supports(Capability::Instrumented) {

@@ -10,8 +10,11 @@ use checker::{History, Value};
 use futures_util::future::join_all;
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep};
-use workloads::{BrokenClient, Client, Completion, Connector, Driver, Invocation, Workload};
+use workloads::{
+    BrokenClient, Client, Completion, Connector, Driver, Invocation, Unsupported, Workload,
+};
 
+use super::bounded_client::BoundedConnector;
 use super::{GLANCE, owned};
 use crate::plan::Plan;
 
@@ -21,6 +24,8 @@ pub(super) struct Clients {
     pub(super) nodes: BTreeMap<String, SocketAddr>,
     pub(super) workloads: Vec<Arc<dyn Workload>>,
     pub(super) driver: Arc<dyn Driver>,
+    /// Whether the target uses a client of this project.
+    pub(super) are_built_in: bool,
     /// The timeout of clients that the harness opens for itself.
     pub(super) timeout: Duration,
     /// The longest time that the first client of a workload took to start and connect.
@@ -30,10 +35,19 @@ pub(super) struct Clients {
 
 impl Clients {
     pub(super) fn new(plan: &Plan, nodes: BTreeMap<String, SocketAddr>) -> Clients {
-        let driver = plan.suite.cluster.database().driver();
+        let target = plan.suite.cluster.database();
+        let (driver, are_built_in) = (target.driver(), target.protocol().is_some());
         let workloads = plan.suite.workloads.iter().map(|load| load.workload.build()).collect();
         let (timeout, startup) = (plan.suite.connect_timeout(), plan.suite.timeouts.startup());
-        Clients { nodes, workloads, driver, timeout, connect_time: Duration::ZERO, startup }
+        Clients {
+            nodes,
+            workloads,
+            driver,
+            are_built_in,
+            timeout,
+            connect_time: Duration::ZERO,
+            startup,
+        }
     }
 
     /// Returns the addresses in the order of the node numbers: n10 after n2.
@@ -47,14 +61,19 @@ impl Clients {
     pub(super) fn connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
         let nodes = self.addresses();
         let connector = workloads::connector(workload, &*self.driver, &nodes);
-        connector.expect("the suite was checked for what its target cannot do")
+        self.bounded(connector)
     }
 
     /// Returns the connector for the final reads of a workload.
     pub(super) fn final_connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
         let nodes = self.addresses();
         let connector = workloads::final_connector(workload, &*self.driver, &nodes);
-        connector.expect("the suite was checked for what its target cannot do")
+        self.bounded(connector)
+    }
+
+    fn bounded(&self, connector: Result<Arc<dyn Connector>, Unsupported>) -> Arc<dyn Connector> {
+        let connector = connector.expect("the suite was checked for what its target cannot do");
+        if self.are_built_in { connector } else { Arc::new(BoundedConnector(connector)) }
     }
 
     /// Waits until a client of each workload can connect, so that a client that never can is an

@@ -6,7 +6,6 @@ use anyhow::Result;
 use checker::{Budget, Function, History, Verdict};
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep_until};
-use workloads::promise::Datatype;
 use workloads::{Invocation, Workload};
 
 use super::final_reads::FinalReads;
@@ -37,13 +36,25 @@ impl Conductor<'_> {
         self.record_crashes()
     }
 
-    /// Lists final transactions that a node has never answered. The checkers of replica reads notice
-    /// such gaps themselves. `start` is the number of earlier operations.
+    /// Lists final reads that were refused, unless `convergence` notices that. `start` is the number of
+    /// earlier operations.
     fn record_refusals(&self, start: usize) -> Result<()> {
-        if self.clients.workloads.iter().all(|it| it.datatype() != Datatype::Transactional) {
+        let notices = |it: &dyn Workload| {
+            it.checkers(1, &Budget::default()).iter().any(|it| it.name() == "convergence")
+        };
+        if self.clients.workloads.iter().all(|it| notices(&**it)) {
             return Ok(());
         }
         let history = self.history()?;
+        // A node that is no replica of a key refuses its replica read.
+        let copies =
+            history.operations()[start..].iter().filter(|it| it.f == Function::ReadReplica);
+        let by_key = copies.into_group_map_by(|it| &it.key);
+        let unread = by_key.values().filter(|reads| !reads.iter().any(|it| it.is_ok())).count();
+        if unread > 0 {
+            self.nemesis
+                .not_checked(&format!("the final state of {unread} keys: no node has answered"))?;
+        }
         let reads = history.operations()[start..].iter().filter(|it| it.f != Function::ReadReplica);
         let last = reads.rev().unique_by(|&it| (&it.node, &it.key, it.argument.to_string()));
         for read in last.filter(|it| !it.is_ok()).unique_by(|&it| (&it.node, &it.key)) {

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use checker::{Budget, Checker as _, Finding, History};
-use workloads::CheckerCommand;
+use workloads::{CheckerCommand, WorkloadSpec};
 
 use crate::plan::Plan;
 use crate::plan::configuration;
@@ -39,7 +39,27 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
     if plan.suite.cluster.scale.is_some() {
         checkers.push(Box::new(checker::Scaling));
     }
-    checker::check_all(history, &checkers)
+    let mut findings = checker::check_all(history, &checkers);
+    findings.extend(stray_key(plan, history));
+    findings
+}
+
+/// Reports a key that no checker has seen, because another crate's generator has left its keyspace.
+fn stray_key(plan: &Plan, history: &History) -> Option<Finding> {
+    let specs = || plan.suite.workloads.iter().map(|it| &it.workload);
+    specs().find(|it| matches!(it, WorkloadSpec::Registered(_)))?;
+    let mut keys = history.operations().iter().filter_map(|it| it.key.as_deref());
+    let key = keys.find(|key| specs().all(|it| key.split(':').next() != Some(it.keyspace())))?;
+    Some(Finding {
+        checker: "activity".to_owned(),
+        keyspace: None,
+        verdict: checker::Verdict::Unknown,
+        summary: format!(
+            "the key `{key}` was not checked: keys must be named KEYSPACE:NAME, after their workload's keyspace"
+        ),
+        anomalies: Vec::new(),
+        levels: Vec::new(),
+    })
 }
 
 /// Returns the checker commands that `plan` names.

@@ -12,6 +12,7 @@
 pub mod arrivals;
 mod assertions;
 pub(crate) mod bench;
+mod bounded_client;
 mod clients;
 pub mod clock;
 mod failover;

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::Result;
+use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
 
 use super::quiesce::quiesce;
@@ -84,13 +85,25 @@ impl Conductor<'_> {
         if unrest.is_none() {
             unrest = quiesce(&self.cluster.probes(), patience, SETTLE).await.err();
         }
-        if unrest.is_none() && !self.plan.suite.cluster.supports(Capability::Digests) {
+        if unrest.is_none() && !self.has_digests().await {
             let history = super::judge::read_history(&self.directory.history())?;
             let result = self.clients.await_equal_copies(&history, patience).await;
             has_compared.store(result == Ok(true), Ordering::Relaxed);
             unrest = result.err();
         }
         Ok(unrest)
+    }
+
+    /// Whether the target compares replicas. One of another crate must show a digest for that.
+    async fn has_digests(&self) -> bool {
+        let is_claimed = self.plan.suite.cluster.supports(Capability::Digests);
+        if !is_claimed || self.clients.are_built_in {
+            return is_claimed;
+        }
+        let probes = self.cluster.probes();
+        let states =
+            join_all(probes.values().map(|it| it.replica_state(self.clients.timeout))).await;
+        states.iter().flatten().any(|it| !it.digests.is_empty())
     }
 }
 

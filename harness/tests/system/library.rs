@@ -4,12 +4,12 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::Verdict;
+use checker::{Budget, Verdict};
 use harness::Runner;
 use harness::plan::Plan;
 use harness::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
-use harness::targets::{Launch, NodeContext, Target};
-use workloads::{BoxFuture, Driver, Speaks};
+use harness::targets::{Capability, Launch, NodeContext, ReplicaState, Target};
+use workloads::{BoxFuture, Driver, RegisterOptions, Speaks, Workload, WorkloadOptions};
 
 use crate::faults::custom::schism;
 use crate::require;
@@ -36,6 +36,7 @@ impl Target for Standalone {
         let path = node.home.join("server.yaml").display().to_string();
         let mut launch = Launch::new([env!("CARGO_BIN_EXE_schism"), "node", "--config", &path]);
         launch.files.insert("server.yaml".to_owned(), config);
+        launch.program = Some(launch.command[0].clone());
         Ok(launch)
     }
 
@@ -43,8 +44,14 @@ impl Target for Standalone {
         Arc::new(Speaks::Schism)
     }
 
-    fn capabilities(&self) -> Vec<harness::targets::Capability> {
-        vec![harness::targets::Capability::Digests]
+    fn capabilities(&self) -> Vec<Capability> {
+        vec![Capability::Digests]
+    }
+
+    fn replica_state(&self, _: &NodeContext, _: Duration) -> BoxFuture<'_, Result<ReplicaState>> {
+        let mut state = ReplicaState::default();
+        state.digests.push(("shared keys".to_owned(), "none".to_owned()));
+        Box::pin(async { Ok(state) })
     }
 
     fn membership(&self) -> Option<&dyn MembershipApi> {
@@ -118,4 +125,61 @@ fn a_runner_returns_verdicts_and_an_error_without_one() {
     assert_has(panic.downcast_ref::<String>().unwrap(), "stale read");
     assert_has(&runner.run("missing.yaml", 1).unwrap_err().to_string(), "missing.yaml");
     assert!(Runner::new("false", workspace.path("runs")).run("smoke", 1).is_err());
+}
+
+/// Returns a suite with one node of `target`.
+fn suite(target: &str, workload: &str) -> String {
+    format!(
+        "{{ suite: s, cluster: {{ nodes: 1, target: {target} }}, workloads: [{{ workload: {{ {workload}: {{}} }}, clients: 1 }}], \
+         phases: {{ warm-up: 1s, faults: 0s, recovery: 0s, quiesce: 1s }} }}"
+    )
+}
+
+#[test]
+fn a_target_that_ignores_the_selected_build_does_not_run() {
+    require::namespaces();
+    let workspace = Workspace::new();
+    workspace.write("s.yaml", &suite("{ like: standalone, program: /bin/false }", "register"));
+    assert_has(&schism(&workspace, "run s.yaml", 255).err, "and not /bin/false");
+}
+
+/// A write, and a compare-and-set that wrongly reports a mismatch.
+const FALSE_MISMATCH: &str = r#"{"time":1,"process":0,"type":"invoke","f":"write","key":"cas-register:0","value":1}
+{"time":2,"process":0,"type":"ok","f":"write","key":"cas-register:0","value":1}
+{"time":3,"process":0,"type":"invoke","f":"cas","key":"cas-register:0","value":[1,2]}
+{"time":4,"process":0,"type":"ok","f":"cas","key":"cas-register:0","value":false}
+"#;
+
+#[test]
+fn an_invalid_run_gets_no_certificate_of_validity() {
+    let workspace = Workspace::new();
+    workspace.write("s.yaml", &suite("etcd", "cas-register"));
+    workspace.write("plan.yaml", &schism(&workspace, "run s.yaml --plan-only", 0).out);
+    workspace.write("history.jsonl", FALSE_MISMATCH);
+    schism(&workspace, "check .", 1);
+    assert_has(&schism(&workspace, "check . --certificate c.json", 254).err, "no certificate");
+    assert!(!workspace.path("c.json").exists());
+}
+
+#[derive(Clone, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
+struct OwnRegisters {}
+
+impl WorkloadOptions for OwnRegisters {
+    const NAME: &str = "own";
+    const SUMMARY: &str = "Registers.";
+
+    fn build(&self) -> Arc<dyn Workload> {
+        RegisterOptions::default().build()
+    }
+}
+
+#[test]
+fn a_key_outside_all_keyspaces_makes_the_run_unknown() {
+    workloads::registry::register::<OwnRegisters>();
+    let suite = harness::plan::suite::Suite::parse("s.yaml", &suite("etcd", "own")).unwrap();
+    let history = checker::History::parse(FALSE_MISMATCH.as_bytes()).unwrap();
+    let findings =
+        harness::run::judge::judge_run(&Plan::resolve(suite, 1), &history, &Budget::default());
+    let stray = findings.iter().find(|it| it.summary.contains("`cas-register:0` was not checked"));
+    assert_eq!(stray.unwrap().verdict, Verdict::Unknown);
 }

@@ -2,6 +2,7 @@
 //! model or a [command](CheckerCommand) checks them.
 
 mod argument;
+mod results;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,7 +16,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use self::argument::{Argument, PLACEHOLDERS};
+use self::results::KnownResults;
 use crate::activity::FullActivity;
+use crate::cas_register::CasChecker;
 use crate::keys::ActiveKeys;
 use crate::options::{self, OptionsError, refuse_unless};
 use crate::{
@@ -105,6 +108,12 @@ impl CustomOperation {
         options::keyspace(name).map_err(|it| OptionsError { option: "operations", ..it })?;
         let expected = format!("a name other than {}", RESERVED.join(", "));
         refuse_unless(!RESERVED.contains(&name.as_str()), "operations", &expected, name)?;
+        refuse_unless(
+            self.weight > 0 || self.r#final,
+            "operations",
+            "a weight above 0, or `final: true`",
+            name,
+        )?;
         let found = format!("{value} in `{name}`");
         refuse_unless(json::exact(value).is_some(), "value", json::EXACT, &found)?;
         refuse_unless(Argument::parse(value).is_some(), "value", PLACEHOLDERS, &found)?;
@@ -232,7 +241,22 @@ impl Workload for CustomOptions {
         let model = self.model.as_ref().and_then(|it| it.parse().ok());
         let terms = Terms { model, budget: budget.clone(), ..Terms::default() };
         let activity: Box<dyn Checker> = Box::new(FullActivity(self.keyspace.clone()));
-        let checker = |it: &Promise| promise::checker(*it, &self.keyspace, replicas, &terms);
+        let has_cas = self.operations.iter().any(|it| it.name == Function::Cas.name());
+        let checker = |it: &Promise| -> Box<dyn Checker> {
+            let keyspace = self.keyspace.clone();
+            let inner = match (it, model) {
+                (Promise::Linearizability, None | Some(ModelName::Register)) if has_cas => {
+                    Box::new(CasChecker { keyspace, budget: budget.clone() })
+                }
+                _ => promise::checker(*it, &keyspace, replicas, &terms),
+            };
+            let ignores_results = it.is_deadline() || *it == Promise::Service;
+            if ignores_results {
+                inner
+            } else {
+                Box::new(KnownResults(self.keyspace.as_str().into(), inner))
+            }
+        };
         std::iter::once(activity).chain(self.checkers.iter().map(checker)).collect()
     }
 

@@ -54,7 +54,16 @@ impl Registered {
 
     pub(crate) fn validate(&self) -> Result<(), OptionsError> {
         options::keyspace(&self.keyspace)?;
-        self.options.check()
+        self.options.check()?;
+        let workload = self.build();
+        let is_checked = workload.checker_command().is_some()
+            || !workload.checkers(1, &checker::Budget::default()).is_empty();
+        options::refuse_unless(
+            is_checked,
+            "checkers",
+            "at least one from `Workload::checkers`",
+            "none",
+        )
     }
 
     pub(crate) fn vary(&mut self, variation: &mut Variation<'_>) {

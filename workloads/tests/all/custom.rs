@@ -33,7 +33,7 @@ pub(crate) fn history(key: &str, operations: &[[&str; 4]]) -> History {
 #[test]
 fn a_drawn_operation_is_restored_from_its_parsed_history() {
     let yaml = custom(
-        "{ name: never, weight: 0 }, { name: put, value: [$unique, { $$set: { $between: [3, 3] } }, \
+        "{ name: never, weight: 0, final: true }, { name: put, value: [$unique, { $$set: { $between: [3, 3] } }, \
          { $one-of: [{}, [[a, 1]], { b: [2, 1] }] }] }",
     );
     let workload = parse(&yaml).unwrap().build();
@@ -50,6 +50,7 @@ fn a_drawn_operation_is_restored_from_its_parsed_history() {
 fn mistakes_in_operations_are_rejected() {
     for (operations, error) in [
         ("", "weight above 0"),
+        ("{ name: a }, { name: b, weight: 0 }", "or `final: true`"),
         ("{ name: init }", "a name other than"),
         ("{ name: read }, { name: get }", "`get` as a second `read`"),
         ("{ name: a, value: $uniq }", "placeholders"),
@@ -139,4 +140,20 @@ fn only_a_clean_report_of_a_command_is_valid() {
     let finding = run(r#"{"verdict":"invalid","anomalies":[{"name":"x","lines":[2]}]}"#, "exit 1");
     assert_eq!(finding.verdict, Verdict::Invalid);
     assert_eq!(finding.anomalies[0].witness, history.operations()[..1]);
+}
+
+#[test]
+fn a_built_in_checker_does_not_guess_what_a_result_means() {
+    let yaml = "custom: { keyspace: k, checkers: [linearizability], operations: [{ name: cas }] }";
+    let checkers = parse(yaml).unwrap().checkers(1, &Budget::default());
+    for (operation, expected) in [
+        (["cas", "[1,2]", "ok", "true"], Verdict::Valid),
+        (["cas", "[3,2]", "ok", "false"], Verdict::Valid),
+        (["cas", "[1,2]", "ok", "false"], Verdict::Invalid),
+        (["cas", "[3,2]", "ok", "0"], Verdict::Unknown),
+        (["write", "2", "ok", "false"], Verdict::Unknown),
+    ] {
+        let history = history("k:0", &[["write", "1", "ok", "1"], operation]);
+        assert_eq!(checkers[1].check(&history).verdict, expected, "{operation:?}");
+    }
 }

@@ -50,7 +50,7 @@ impl Workload for Locks {
     }
 
     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        Vec::new()
+        if self.fair { Vec::new() } else { vec![Box::new(checker::Crashes)] }
     }
 }
 
@@ -68,6 +68,18 @@ fn a_registered_workload_is_parsed_varied_and_described() {
     let schema = &json!(schemars::schema_for!(WorkloadSpec))["properties"];
     assert_eq!(schema["locks"]["properties"]["fair"]["type"], "boolean");
     assert_eq!(schema["bank"]["properties"]["accounts"]["minimum"], 2);
+}
+
+#[test]
+fn a_registered_workload_needs_a_checker_and_operations_that_succeed() {
+    registry::register::<Locks>();
+    assert!(parse("locks: { fair: true }").unwrap_err().contains("`Workload::checkers`"));
+    let checkers = parse("locks:").unwrap().checkers(1, &Budget::default());
+    let history = crate::custom::history(
+        "locks:0",
+        &[["acquire", "1", "ok", "1"], ["release", "1", "fail", "1"]],
+    );
+    assert_eq!(checkers[0].check(&history).verdict, checker::Verdict::Unknown);
 }
 
 #[test]

@@ -13,6 +13,7 @@ pub(super) fn certify(
     history: &History,
     promise: Promise,
     terms: &Terms,
+    findings: &[Finding],
     path: &Path,
 ) -> Result<()> {
     let certificate =
@@ -20,6 +21,12 @@ pub(super) fn certify(
     if let [OfKey { key: None, claim: Claim::Unknown { why }, .. }] = &certificate.keys[..] {
         print_error(&format!("warning: the certificate proves nothing about {promise}: {why}"));
     }
+    let is_violated =
+        findings.iter().any(|it| it.checker == promise.name() && it.verdict == Verdict::Invalid);
+    anyhow::ensure!(
+        !is_violated || certificate.keys.iter().any(|it| !matches!(it.claim, Claim::Valid { .. })),
+        "no certificate exists for this violation: it rests on mismatches or final values, which only the run's workload checks"
+    );
     let text = serde_json::to_vec(&certificate).context("failed to write a certificate")?;
     std::fs::write(path, text).with_context(|| format!("failed to write {}", path.display()))
 }

@@ -263,7 +263,7 @@ fn keep(
         }
         let promise = arguments.certified().map_err(Failure::usage)?;
         let promise = promise.unwrap_or_else(|| checker::usual_promise(history));
-        keeping::certify(history, promise.applied_to(history), terms, path)
+        keeping::certify(history, promise.applied_to(history), terms, findings, path)
             .map_err(Failure::usage)?;
     }
     if let Some(directory) = &arguments.pictures {

@@ -123,6 +123,7 @@ pub(crate) fn warnings(text: &str, cluster: &ClusterSpec) -> Vec<String> {
 /// Returns the `path` of a store option with `target.schism` in it, if `text` spells it so.
 pub(super) fn as_written(text: &str, path: &[Step]) -> Option<Vec<Step>> {
     let key = path.iter().position(|step| *step == "cluster".into())? + 1;
+    FIELDS.iter().find(|field| path.get(key) == Some(&field.replace('_', "-").as_str().into()))?;
     let moved = [&path[..key], steps!["target", TARGET], &path[key..]].concat();
     // A path that goes on below a scalar has the position of that scalar.
     let position = locate(text, moved.get(..key + 3)?)?;
@@ -167,6 +168,7 @@ mod tests {
             ("target: { schism: {} }, hint-age: 1ms", "error: cluster.hint-age: "),
             ("target: schism, hint-age: 1ms", "error: cluster.hint-age: "),
             ("target: { schism: { hint-age: 1s } }, hint-age: 2s", "both cluster.hint-age and "),
+            ("target: { schism: }", "error: cluster.target: "),
             ("target: { like: etcd, schism: {} }", "is like etcd, but"),
         ] {
             let error = parse(cluster).unwrap_err();

@@ -65,7 +65,8 @@ pub struct Launch {
     pub environment: BTreeMap<String, String>,
     /// Files to write into [`NodeContext::home`] before the first start, by name.
     pub files: BTreeMap<String, String>,
-    /// The server's program, if `command` starts it through a shell.
+    /// The server's program, if `command` starts it through a shell. The target must then use the build
+    /// that [the suite selects](crate::plan::suite::ClusterSpec::program) itself.
     pub program: Option<String>,
     /// What to tell a user who lacks the program.
     pub install: Option<String>,

@@ -181,6 +181,9 @@ impl Exit {
 }
 
 fn last_error(output: &str, exit: ExitStatus) -> String {
+    if let Some(at) = output.find("panicked at ").filter(|_| !output.contains("\nerror: ")) {
+        return output[at..].lines().take(2).collect::<Vec<_>>().join(" ");
+    }
     match output.rsplit_once("\nerror: ").or_else(|| output.split_once("error: ")) {
         Some((_, error)) => error.trim().to_owned(),
         None => format!("{} ({exit})", output.lines().last().unwrap_or("it printed nothing")),
@@ -210,6 +213,12 @@ fn status(code: Option<i32>, judged: Option<(Verdict, bool)>, is_stopped: bool) 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_message_of_a_panic_is_the_error() {
+        let output = "seed 1\nthread 'main' panicked at a.rs:1:2:\nno port\nnote: run with …\n";
+        assert_eq!(last_error(output, ExitStatus::default()), "panicked at a.rs:1:2: no port");
+    }
 
     #[test]
     fn only_a_run_that_ended_by_itself_is_valid_but_any_can_be_invalid() {
