@@ -1,6 +1,8 @@
 //! Nodes whose files are from before a change, and whose directories have forgotten it.
 
 use store::client::resp::Reply;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 
 use super::{
     Fleet, assert_healthy, change, cluster_with, eventually, fill, identity, succeed,
@@ -35,13 +37,13 @@ async fn write(fleet: &Fleet, prefixes: &[&str], value: Option<&str>) -> Vec<Str
 async fn reunite(fleet: &mut Fleet) {
     fleet.begin(3).await;
     for node in [1, 2] {
-        let has_map = async || {
-            let identity = identity(fleet, node);
-            (identity.contains("\nmap:") && !identity.contains("provisional"))
-                .then_some(())
-                .ok_or(identity)
+        super::until_identity_has(fleet, node, "\nmap:").await;
+        let ping = async || {
+            let mut stream = TcpStream::connect(fleet.client(node)).await?;
+            stream.write_all(b"PING\r\n").await?;
+            stream.read_u8().await
         };
-        eventually("the map", has_map).await;
+        eventually("the reopened node", ping).await;
     }
 }
 
