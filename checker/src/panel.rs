@@ -1,5 +1,7 @@
 //! Chooses the checkers that fit a history, and runs them.
 
+use std::collections::BTreeSet;
+
 use crate::event::{Event, Function, Process};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
@@ -78,10 +80,12 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
 /// Returns the keyspaces that are checked separately: one for all keys if any key has none.
 fn keyspaces(history: &History) -> Vec<Keyspace> {
     let keys = history.ledger().keys();
-    if keys.is_empty() || keys.iter().any(|key| !key.contains(':')) {
-        return vec![Keyspace::all()];
+    let names: Option<BTreeSet<&str>> =
+        keys.iter().map(|key| Some(key.split_once(':')?.0)).collect();
+    match names {
+        Some(names) if !names.is_empty() => names.into_iter().map(Keyspace::from).collect(),
+        _ => vec![Keyspace::all()],
     }
-    history.keyspaces().into_iter().map(Keyspace::from).collect()
 }
 
 /// Returns an unknown finding of [`Activity`] for each keyspace in which `promises` would hold only

@@ -143,7 +143,11 @@ impl Ledger {
 
     /// Returns every key, ascending; the empty name stands for operations without one.
     pub fn keys(&self) -> Vec<&str> {
-        self.by_key(&Keyspace::all()).iter().map(|of| self.name(of.key)).collect()
+        let mut seen = hashbrown::HashSet::new();
+        let first_uses = self.entries.iter().filter(|entry| seen.insert(entry.key));
+        let mut keys: Vec<&str> = first_uses.map(|entry| self.key(entry)).collect();
+        keys.sort_unstable();
+        keys
     }
 
     /// Groups the operations of `keyspace` by key. Keys ascend by name, and the operations of each
