@@ -29,7 +29,7 @@ pub(super) fn say_verbatim(text: &str) -> Result<(), Failure> {
     status_line::clear();
     match writeln!(io::stdout().lock(), "{text}") {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-        said => said.context("failed to write to standard output").map_err(Failure::harness),
+        result => result.context("failed to write to standard output").map_err(Failure::harness),
     }
 }
 

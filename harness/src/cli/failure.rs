@@ -40,10 +40,10 @@ impl std::fmt::Display for Failure {
 
 /// Returns an error with its causes, without causes whose text the errors above already contain.
 pub(super) fn without_repeated_causes(error: &anyhow::Error) -> String {
-    error.chain().map(ToString::to_string).fold(String::new(), |told, cause| match told.as_str() {
+    error.chain().map(ToString::to_string).fold(String::new(), |text, cause| match text.as_str() {
         "" => cause,
-        told_so_far if told_so_far.contains(&cause) => told,
-        _ => format!("{told}: {cause}"),
+        so_far if so_far.contains(&cause) => text,
+        _ => format!("{text}: {cause}"),
     })
 }
 

@@ -12,7 +12,7 @@ pub struct Entry {
     pub what: &'static str,
     /// Parameters besides those for time and duration.
     pub parameters: &'static [Parameter],
-    /// What is measured to prove that the fault took effect.
+    /// The evidence that the fault took effect.
     pub evidence: &'static str,
     /// An example entry of a suite.
     pub example: &'static str,

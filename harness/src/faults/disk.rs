@@ -20,7 +20,7 @@ timed! {
         #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
         #[schemars(with = "NodesOrLeader")]
         pub nodes: Vec<String>,
-        /// What is wrong with the disk.
+        /// The kind of disk fault.
         pub trouble: Trouble,
         /// Whether the node loses its power at the end, while the disk is still faulty.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -76,7 +76,7 @@ impl std::fmt::Display for Trouble {
 pub struct BadDisk {
     /// Name of the node.
     pub node: String,
-    /// What is wrong with its disk.
+    /// The kind of disk fault.
     pub trouble: Trouble,
     /// Whether the node loses its power at the end, while the disk is still faulty.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
