@@ -13,7 +13,7 @@ fn main() {
     if std::env::var("CARGO_CFG_TARGET_OS").is_ok_and(|system| system != "linux") {
         println!(
             "cargo::error=schism needs Linux, so run it in a container: \
-             `docker build -t schism . && docker run --rm --init schism` (see docs/containers.md)."
+             `docker build -t schism . && docker run --rm --init schism` (see docs/guides/containers.md)."
         );
     }
 }

@@ -1,4 +1,7 @@
 //! Threads for long work that no client waits for, such as reading many records for a new replica.
+//!
+//! These threads have a low priority and also yield every quarter of a millisecond, because Linux may otherwise
+//! let a request wait up to 4 ms for them.
 
 use std::cell::Cell;
 use std::io;
@@ -119,7 +122,7 @@ fn lower_priority() {
     let lowered = rustix::process::getpriority_process(None)
         .and_then(|now| rustix::process::setpriority_process(None, now + NICENESS));
     if let Err(error) = lowered {
-        tracing::debug!("background work has the priority of requests: {error}");
+        tracing::debug!("failed to lower the priority of background work: {error}");
     }
 }
 

@@ -19,7 +19,7 @@
 //!   hint-age-ms: 10800000
 //!   reap-every-ms: 60000
 //!   memtable-bytes: 67108864
-//! join: true              # optional: joins a cluster that works, see docs/changing-a-cluster.md
+//! join: true              # optional: joins a running cluster, see docs/store/membership.md
 //! replaces: n3            # optional, with `join`: takes the place of this dead member
 //! accept-loss: true       # optional, with `replaces`: even if it may hold the only copies of writes
 //! ```
@@ -65,7 +65,7 @@ pub struct Config {
     /// Limits on requests, hints and memory.
     #[serde(default)]
     pub limits: Limits,
-    /// Whether the node joins a cluster that works, if its data directory is empty: it asks the other
+    /// Whether the node joins a running cluster, if its data directory is empty: it asks the other
     /// `members`, of which some suffice. Later starts ignore this.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub join: bool,
@@ -96,7 +96,7 @@ pub struct Limits {
     /// The size of the memtable in bytes at which it is flushed to a table. Until then the writes
     /// in it are also kept in the log.
     pub memtable_bytes: usize,
-    /// Interval in milliseconds at which a node tells two others whom it has heard of.
+    /// Interval in milliseconds at which a node gossips heartbeats to two others.
     ///
     /// Left out if it is the default, because older releases do not know it.
     #[serde(skip_serializing_if = "is_usual_gossip")]
@@ -190,7 +190,7 @@ fn one() -> u32 {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Keyspace {
-    /// How conflicting writes end.
+    /// How conflicting writes are resolved.
     pub policy: Policy,
     /// The number of replicas of each key in each data centre.
     #[schemars(range(min = 1))]
@@ -247,7 +247,7 @@ pub enum Quorum {
     /// too few primaries are reachable, requests fail.
     #[default]
     Strict,
-    /// Those of the first healthy nodes of the preference list: a stand-in replaces an absent
+    /// Those of the first healthy nodes of the preference list: a fallback replica replaces an absent
     /// primary, keeps the writes it missed, and hands them over later. Both sides of a partition
     /// answer, and a read may miss writes acknowledged on the other side. So may the read phase of
     /// a register's write; its tag is then too low, and the write is lost although it was
@@ -271,7 +271,7 @@ impl std::fmt::Display for Quorum {
     }
 }
 
-/// How conflicting writes end.
+/// How conflicting writes are resolved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Policy {

@@ -339,6 +339,10 @@ fn begin(
     let reaper = Reaper { anti_entropy: anti_entropy.clone(), settling };
     let (maps, stop, every) =
         (maps.clone(), stop.clone(), Duration::from_millis(limits.reap_every_ms));
+    let is_paused = {
+        let maps = maps.clone();
+        move || maps.keeps_tombstones()
+    };
     let checkpoint = move || maps.clone().checkpoint_all().boxed();
-    loops.spawn(async move { reaper.run_with(&checkpoint, every, stop).await });
+    loops.spawn(async move { reaper.run_with(&checkpoint, is_paused, every, stop).await });
 }

@@ -9,6 +9,10 @@
 //!
 //! Integers are little-endian, and the last byte of the magic is the version. Chained checksums
 //! also detect frames that are missing, repeated or out of order. The last one identifies the archive.
+//!
+//! The protobuf fields of the header are 1 source, 2 seconds since 1970, and 3 a warning if writes may be
+//! missing. Those of a block are 1 keyspace, 2 record kind, and 3 repeated entries of 1 key and 2 repeated
+//! values. A block holds about 256 KiB before compression.
 
 use std::io::{Read, Write};
 use std::time::SystemTime;
@@ -143,9 +147,9 @@ impl<R: Read> ArchiveReader<R> {
                 "the archive has version {version}, and this release reads only version {VERSION}"
             )),
             _ if magic.is_empty() => Some("the file is empty".to_owned()),
-            _ => {
-                Some("the file is no archive; for JSON lines use `schism store import`".to_owned())
-            }
+            _ => Some(
+                "the file is not an archive; for JSON lines use `schism store import`".to_owned(),
+            ),
         };
         if let Some(problem) = problem {
             return Err(BackupError::Archive(problem));
@@ -230,5 +234,5 @@ impl<R: Read> ArchiveReader<R> {
 }
 
 fn damaged(offset: u64, problem: &str) -> BackupError {
-    BackupError::Archive(format!("the archive is damaged at byte {offset}: {problem}"))
+    BackupError::Archive(format!("the archive is corrupt at byte {offset}: {problem}"))
 }

@@ -77,5 +77,5 @@ fn decode(found: &Recovered) -> Option<(&str, Bytes, Encoded)> {
 }
 
 fn invalid(place: &[u8]) -> Salvaged {
-    Salvaged::Damage(format!("lost: the entry at {}, which is no valid record", quoted(place)))
+    Salvaged::Damage(format!("lost: the entry at {}, which is not a valid record", quoted(place)))
 }

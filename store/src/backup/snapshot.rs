@@ -152,7 +152,7 @@ impl Drop for Session {
 fn open_sessions(cluster: &Cluster, without: &[String]) -> Result<Option<Vec<Session>>> {
     let Description { members, placement_digest, .. } = &cluster.description;
     if let Some(node) = without.iter().find(|node| !members.contains_key(*node)) {
-        return Err(BackupError::Refused(format!("`{node}` is no live member of the cluster")));
+        return Err(BackupError::Refused(format!("`{node}` is not a live member of the cluster")));
     }
     let connect = |node: &String| cluster.member(node).map_err(|error| failed(node, &error));
     let nodes = members.keys().filter(|node| !without.contains(node)).map(connect);

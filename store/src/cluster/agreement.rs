@@ -23,6 +23,9 @@
 //! This module is pure. A member must store its [`Votes`] before it answers.
 //! Source: Lamport, "Paxos Made Simple", 2001; that the members of one map decide the next is from
 //! Lamport, Malkhi and Zhou, "Vertical Paxos and Primary-Backup Replication", PODC 2009.
+//!
+//! Members that are declared dead do not vote. A joining or leaving member has no vote if it would make the
+//! number of voters even. A member with a new disk first adopts the Paxos promises of all others.
 
 #![expect(clippy::large_enum_variant, reason = "a ballot has only a few of these messages")]
 

@@ -14,6 +14,8 @@ const UNCONFIRMED: &str =
     "UNAVAILABLE this node has a new directory, and takes writes once it has reached a member";
 const OUTVOTED: &str = "UNAVAILABLE this node has other keyspaces than its cluster: copy those that \
     `schism store keyspace list` shows for the other members into its file, and restart it";
+const DENIED: &str = "UNAVAILABLE nodes in this node's file do not list it as a member (its log names them): \
+    restart it with `join: true`, or give all files the same `members:`";
 const SPLIT: &str = "UNAVAILABLE the cluster has members that this node does not know: list all of them in \
     `members:` of its file, or stop those that were removed (its log names them), and restart it. After an \
     online change without them, it needs `schism store salvage` and an empty directory";
@@ -27,6 +29,7 @@ pub struct CurrentPlacement {
     former: Arc<ArcSwapOption<Placement>>,
     is_confirmed: Arc<AtomicBool>,
     is_outvoted: Arc<AtomicBool>,
+    is_denied: Arc<AtomicBool>,
     is_split: Arc<AtomicBool>,
 }
 
@@ -39,6 +42,7 @@ impl From<Arc<Placement>> for CurrentPlacement {
             former: Arc::default(),
             is_confirmed: Arc::new(true.into()),
             is_outvoted: Arc::default(),
+            is_denied: Arc::default(),
             is_split: Arc::default(),
         }
     }
@@ -78,6 +82,9 @@ impl CurrentPlacement {
         if self.is_outvoted.load(Ordering::Relaxed) {
             return Some(OUTVOTED);
         }
+        if self.is_denied.load(Ordering::Relaxed) {
+            return Some(DENIED);
+        }
         (!self.is_confirmed.load(Ordering::Relaxed)).then_some(UNCONFIRMED).or(self.read_refusal())
     }
 
@@ -89,6 +96,11 @@ impl CurrentPlacement {
     /// Notes whether the cluster has members that this placement lacks.
     pub(crate) fn set_split(&self, is_split: bool) {
         self.is_split.store(is_split, Ordering::Relaxed);
+    }
+
+    /// Notes whether the nodes of this placement deny that this node is a member.
+    pub(crate) fn set_denied(&self, is_denied: bool) {
+        self.is_denied.store(is_denied, Ordering::Relaxed);
     }
 
     /// Notes whether more members run with other keyspaces than with these.

@@ -80,7 +80,7 @@ async fn accept(listener: &TcpListener) -> TcpStream {
         match listener.accept().await {
             Ok((stream, _)) => return stream,
             Err(error) => {
-                tracing::warn!(%error, "failed to accept a collector of metrics");
+                tracing::warn!(%error, "failed to accept a metrics connection");
                 tokio::time::sleep(ACCEPT_PAUSE).await;
             }
         }
@@ -98,8 +98,8 @@ async fn converse(stream: TcpStream, text: &(impl Fn() -> String + Sync), bounds
         .serve_connection(TokioIo::new(stream), service);
     match tokio::time::timeout(bounds.deadline, connection).await {
         Ok(Ok(())) => {}
-        Ok(Err(error)) => tracing::debug!(%error, "a collector's connection broke"),
-        Err(_) => tracing::debug!("a collector took too long, and was dropped"),
+        Ok(Err(error)) => tracing::debug!(%error, "a metrics connection failed"),
+        Err(_) => tracing::debug!("a metrics connection timed out"),
     }
 }
 
@@ -107,11 +107,11 @@ async fn converse(stream: TcpStream, text: &(impl Fn() -> String + Sync), bounds
 fn answer(method: &Method, path: &str, text: impl Fn() -> String) -> Response<Full<Bytes>> {
     let plain = HeaderValue::from_static("text/plain; charset=utf-8");
     if path != PATH {
-        let body = format!("nothing is here; metrics are at {PATH}\n");
+        let body = format!("not found; metrics are at {PATH}\n");
         return response(StatusCode::NOT_FOUND, plain, body);
     }
     if method != Method::GET {
-        let body = "metrics can only be read: GET\n".to_owned();
+        let body = "method not allowed; use GET\n".to_owned();
         let mut refusal = response(StatusCode::METHOD_NOT_ALLOWED, plain, body);
         refusal.headers_mut().insert(ALLOW, HeaderValue::from_static("GET"));
         return refusal;

@@ -45,28 +45,21 @@ impl Statistics {
             counter("schism_engine_writes", "Batches written to the log.")
                 .reads(*writes)
                 .shown(Section::Persistence, "engine_writes"),
-            counter(
-                "schism_engine_groups",
-                "Groups those batches were written in, one system call each: the fewer for the \
-                 same writes, the better writers shared.",
-            )
-            .reads(*groups)
-            .shown(Section::Persistence, "engine_groups"),
-            counter("schism_engine_syncs", "Times the log was synced to the disk.")
+            counter("schism_engine_groups", "Group commits, one write system call each.")
+                .reads(*groups)
+                .shown(Section::Persistence, "engine_groups"),
+            counter("schism_engine_syncs", "Fsyncs of the write-ahead log.")
                 .reads(*syncs)
                 .shown(Section::Persistence, "engine_syncs"),
-            counter("schism_engine_flushes", "Full memtables written as tables of level 0.")
+            counter("schism_engine_flushes", "Memtables flushed to level 0.")
                 .reads(*flushes)
                 .shown(Section::Persistence, "engine_flushes"),
-            counter("schism_engine_merges", "Merges of tables into the next level.")
+            counter("schism_engine_merges", "Compactions into the next level.")
                 .reads(*merges)
                 .shown(Section::Persistence, "engine_merges"),
-            counter(
-                "schism_engine_moves",
-                "Tables that went down a level without being written again.",
-            )
-            .reads(*moves)
-            .shown(Section::Persistence, "engine_moves"),
+            counter("schism_engine_moves", "Tables moved down a level without a rewrite.")
+                .reads(*moves)
+                .shown(Section::Persistence, "engine_moves"),
             bytes("schism_engine_user", "Bytes of keys and values handed to the engine.")
                 .reads(*user_bytes)
                 .shown(Section::Persistence, "engine_user_bytes"),
@@ -82,27 +75,33 @@ impl Statistics {
             )
             .reads(*loaded_bytes)
             .shown(Section::Persistence, "engine_loaded_bytes"),
-            bytes("schism_engine_merged", "Bytes of tables written by merges.")
+            bytes("schism_engine_merged", "Bytes of tables written by compactions.")
                 .reads(*merged_bytes)
                 .shown(Section::Persistence, "engine_merged_bytes"),
             counter(
                 "schism_engine_stalls",
-                "Times writers were slowed or stopped because flushes or merges were behind.",
+                "Times writers were slowed or stopped because flushes or compactions were behind.",
             )
             .reads(*stalls)
             .shown(Section::Persistence, "engine_stalls"),
-            counter("schism_engine_stalled", "How long those stalls lasted, all together.")
+            counter("schism_engine_stalled", "Total duration of write stalls.")
                 .unit(Unit::Seconds)
                 .reads(*stalled)
                 .shown_as(Section::Persistence, "engine_stalled_ms", |_| {
                     stalled.as_millis().to_string()
                 }),
-            counter("schism_engine_cache_hits", "Blocks and guides found in memory.")
-                .reads(*cache_hits)
-                .shown(Section::Persistence, "engine_cache_hits"),
-            counter("schism_engine_cache_misses", "Blocks and guides read from their file.")
-                .reads(*cache_misses)
-                .shown(Section::Persistence, "engine_cache_misses"),
+            counter(
+                "schism_engine_cache_hits",
+                "Block cache hits, including index and filter blocks.",
+            )
+            .reads(*cache_hits)
+            .shown(Section::Persistence, "engine_cache_hits"),
+            counter(
+                "schism_engine_cache_misses",
+                "Block cache misses, including index and filter blocks.",
+            )
+            .reads(*cache_misses)
+            .shown(Section::Persistence, "engine_cache_misses"),
         ]
     }
 
@@ -129,19 +128,25 @@ impl Statistics {
                     |metric, (bytes, level)| metric.reads_for(level, *bytes),
                 )
                 .shown(Section::Persistence, "engine_table_bytes"),
-            Metric::gauge("schism_engine_cache", "Bytes of blocks and guides held in memory.")
-                .unit(Unit::Bytes)
-                .reads(self.cache_bytes)
-                .shown(Section::Persistence, "engine_cache_bytes"),
+            Metric::gauge(
+                "schism_engine_cache",
+                "Bytes in the block cache, including index and filter blocks.",
+            )
+            .unit(Unit::Bytes)
+            .reads(self.cache_bytes)
+            .shown(Section::Persistence, "engine_cache_bytes"),
             Metric::gauge(
                 "schism_engine_damaged_blocks",
                 "Blocks whose checksum was wrong, and that were not repaired yet.",
             )
             .reads(self.damaged_blocks)
             .shown(Section::Persistence, "engine_damaged_blocks"),
-            Metric::gauge("schism_engine_busy", "1 while a flush or merge is under way or due.")
-                .reads(u64::from(self.is_busy))
-                .shown(Section::Persistence, "engine_busy"),
+            Metric::gauge(
+                "schism_engine_busy",
+                "1 while a flush or compaction is under way or due.",
+            )
+            .reads(u64::from(self.is_busy))
+            .shown(Section::Persistence, "engine_busy"),
             Metric::gauge(
                 "schism_engine_failed",
                 "1 if an error has stopped the engine and the node.",
@@ -155,22 +160,22 @@ impl Statistics {
         [
             Metric::gauge(
                 "schism_engine_write_amplification",
-                "Bytes written by log, flushes and merges for each byte handed over, since start.",
+                "Write amplification since startup: bytes written by the log, flushes and compactions per byte of user data.",
             )
             .unit(Unit::Ratio)
             .reads(self.write_amplification())
             .shown(Section::Persistence, "engine_write_amplification"),
             Metric::gauge(
                 "schism_engine_space_amplification",
-                "Bytes of tables for each byte of the deepest level: an estimate, from above, of \
-                 what overwritten and deleted values still take.",
+                "Space amplification, as an upper estimate: bytes of all tables per byte of the \
+                 deepest level.",
             )
             .unit(Unit::Ratio)
             .reads(self.space_amplification())
             .shown(Section::Persistence, "engine_space_amplification"),
             Metric::gauge(
                 "schism_engine_read_amplification",
-                "Sorted runs a read may have to ask: each table of level 0, each level below it.",
+                "Sorted runs that a read may search: each table of level 0, each level below it.",
             )
             .unit(Unit::Ratio)
             .reads(self.read_amplification())

@@ -44,26 +44,27 @@ impl Process {
     /// Converts the values to metrics.
     pub fn metrics(&self) -> Vec<Metric> {
         let resident = self.resident_bytes.map(|bytes| {
-            Metric::gauge("process_resident_memory", "Memory of this process that is in RAM.")
+            Metric::gauge("process_resident_memory", "Resident memory size.")
                 .unit(Unit::Bytes)
                 .reads(bytes)
                 .shown(Section::Memory, "used_memory_rss")
         });
         let mapped = self.virtual_bytes.map(|bytes| {
-            Metric::gauge("process_virtual_memory", "Memory mapped, whether or not it is used.")
+            Metric::gauge("process_virtual_memory", "Virtual memory size.")
                 .unit(Unit::Bytes)
                 .reads(bytes)
         });
         let open = self.open_files.map(|open| {
-            let help = "Descriptors open: connections, tables, segments of the log.";
+            let help = "Open file descriptors.";
             let metric = Metric::gauge("process_open_fds", help).reads(open);
             metric.shown(Section::Server, "process_open_files")
         });
         let limit = self.max_files.map(|limit| {
-            Metric::gauge("process_max_fds", "Descriptors this process may open.").reads(limit)
+            Metric::gauge("process_max_fds", "Maximum number of open file descriptors.")
+                .reads(limit)
         });
         let cpu = self.cpu.map(|cpu| {
-            let help = "Time on processors, in user and system mode, of all threads.";
+            let help = "Total user and system CPU time.";
             Metric::counter("process_cpu", help).unit(Unit::Seconds).reads(cpu)
         });
         [resident, mapped, open, limit, cpu].into_iter().flatten().collect()

@@ -112,8 +112,8 @@ impl Requests {
     fn latencies(&self) -> Metric {
         let metric = Metric::histogram(
             "schism_request_duration",
-            "Time from a coordinator's taking up a request of one key to its reply, failures \
-             included, by keyspace and kind. Not in it: reading the request and sending the reply.",
+            "Coordinator latency of single-key requests, including failures, by keyspace and \
+             kind. Excludes reading the request and sending the reply.",
         );
         let named = self.keyspaces.iter().map(|(name, latencies)| (name.as_str(), latencies));
         let all = named.chain([(DEFAULT_KEYSPACE, &self.default)]);
@@ -135,8 +135,8 @@ impl Requests {
     fn error_counts(&self) -> Metric {
         let metric = Metric::counter(
             "schism_errors",
-            "Errors told to clients, by their first word: UNCERTAIN may have been written, all \
-             others were not.",
+            "Errors returned to clients, by error code. Only UNCERTAIN requests may have been \
+             written.",
         );
         WORDS.iter().zip(&self.errors).fold(metric, |metric, (word, count)| {
             let count = count.load(Relaxed);

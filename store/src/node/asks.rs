@@ -62,9 +62,10 @@ impl Handler for Asks {
         self.deadline_ms.fetch_max(hello.deadline_ms, Ordering::Relaxed);
         self.is_outdated(&hello.from, hello.born).then(|| {
             format!(
-                "{OUTDATED}its data directory is from before `{}` was taken out of the cluster, and may bring \
-                 back what was deleted since: start it with an empty one, which the other replicas fill. (Where two \
-                 nodes refuse each other, empty the directory of one of them only)",
+                "{OUTDATED}its data directory is from before `{}` was removed from the cluster, \
+                 and may bring back what was deleted since: start it with an empty one, which the \
+                 other replicas fill. (Where two nodes refuse each other, empty the directory of \
+                 one of them only)",
                 hello.from
             )
         }).or_else(|| self.maps.vet(hello))
@@ -193,7 +194,7 @@ impl Asks {
             (self.identity.clone(), *changes, self.coordinator.clone());
         let catch_up = move |identity: &Identity| {
             tracing::warn!(
-                "the cluster was changed without this directory: this node compares with the others"
+                "the cluster was changed without this directory: this node catches up with the other replicas"
             );
             let Coordinator { replica, placement, limits, .. } = &*coordinator;
             replica.catch_up_anew(directory::catch_up(identity, *limits, &placement.get()));
@@ -262,5 +263,5 @@ impl Asks {
 }
 
 fn no_member(name: &str) -> Answer {
-    Answer::refused(format!("ERR `{name}` is no other member"))
+    Answer::refused(format!("ERR `{name}` is not a peer of this node"))
 }

@@ -14,7 +14,7 @@ pub(super) const WEIGHT_MAX: u32 = 1_000;
 
 /// All errors of a configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the configuration is wrong: {}", .0.join("; "))]
+#[error("invalid configuration: {}", .0.join("; "))]
 pub struct ConfigError(pub Vec<String>);
 
 /// Validates `config`.
@@ -62,7 +62,7 @@ fn keyspaces(config: &Config, complaints: &mut Vec<String>) {
     for (name, keyspace) in &config.keyspaces {
         if name.is_empty() || name.contains([':', '/', ',', '\0', ' ', '\n']) {
             complaints.push(format!(
-                "keyspace {name:?} must not be empty nor hold any of `:/,` or a space"
+                "keyspace {name:?} must not be empty or contain any of `:/,` or a space"
             ));
         }
         if name == DEFAULT_KEYSPACE {
@@ -120,7 +120,7 @@ fn members(config: &Config, complaints: &mut Vec<String>) {
     if !names.contains(config.node.as_str()) {
         let names: Vec<&str> = names.into_iter().collect();
         complaints.push(format!(
-            "node `{}` is none of the members {}",
+            "node `{}` is not one of the members {}",
             config.node,
             names.join(", ")
         ));
@@ -188,7 +188,7 @@ mod tests {
     #[test]
     fn an_unknown_node_is_told_who_is_known() {
         let said = complaint(|config| config.node = "n9".into());
-        assert!(said.contains("node `n9` is none of the members n1, n2"), "{said}");
+        assert!(said.contains("node `n9` is not one of the members n1, n2"), "{said}");
     }
 
     #[test]

@@ -46,7 +46,7 @@ pub(super) async fn forget(engine: &dyn Engine, name: &str) -> Result<(), Engine
 pub(super) async fn write(engine: &dyn Engine, batch: Batch) -> Result<(), EngineError> {
     let (told, durable) = oneshot::channel();
     engine.write(batch, Box::new(move |result| drop(told.send(result))));
-    durable.await.map_err(|_| EngineError::Closed("it ended at once".to_owned()))?
+    durable.await.map_err(|_| EngineError::Closed("it exited immediately".to_owned()))?
 }
 
 #[cfg(test)]
@@ -70,10 +70,10 @@ mod tests {
         let engine = Lsm::open(directory.path(), Options::default()).unwrap();
         let refused = async || claim(&engine).await.unwrap_err().to_string();
         remember(&engine, &[(layout::BOOT, 1)]).await.unwrap();
-        let told = "ERR the data lies in layout 1, and this release finds it in layout 2 only";
+        let told = "ERR the data has layout 1, and this release reads only layout 2";
         assert!(refused().await.starts_with(told), "{}", refused().await);
         remember(&engine, &[(layout::LAYOUT, 3)]).await.unwrap();
-        assert!(refused().await.contains("lies in layout 3"), "{}", refused().await);
+        assert!(refused().await.contains("has layout 3"), "{}", refused().await);
         engine.close().unwrap();
     }
 }

@@ -89,6 +89,11 @@ pub(super) async fn enter(
         let provisional = is_empty(&**engine)?;
         Identity { provisional, ..Identity::first(&config.cluster, me, state, now.clone()) }
     };
+    if config.join && map.is_some() && identity.is_unproven() {
+        // It ran with the members of its file before it joined. Those that are not in the map never were
+        // members, and must not count as departed: their directories would be refused when they join.
+        identity.topologies = vec![now.clone()];
+    }
     let used = identity.roster.used.clone();
     identity
         .enter(now, boot, |keyspace| used.contains(keyspace) || holds_any(&**engine, keyspace))?;

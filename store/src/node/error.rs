@@ -35,7 +35,7 @@ pub enum StartError {
     #[error("failed to join the cluster: {0}")]
     Join(String),
     /// The operating system provided no random numbers.
-    #[error("failed to draw random numbers: {0}")]
+    #[error("failed to generate random numbers: {0}")]
     Random(String),
     /// The operating system cannot start a thread.
     #[error("failed to start a thread: {0}")]
@@ -51,8 +51,9 @@ fn way_on(source: &ReplicaError) -> &'static str {
         ReplicaError::Engine(EngineError::Damaged { .. })
         | ReplicaError::Damaged(_)
         | ReplicaError::Unreadable { .. } => {
-            ". If other nodes have replicas of its keys, start it with an empty directory: it fetches them. \
-             Otherwise `schism store salvage` recovers what is readable. `schism store verify` lists all damage"
+            ". If other nodes have replicas of its keys, start it with an empty directory: it \
+             fetches them. Otherwise `schism store salvage` recovers what is readable. `schism \
+             store verify` lists all corruption"
         }
         ReplicaError::Moved { .. } | ReplicaError::Kind { .. } => {
             ". Start it with the keyspaces that it had before, and change them with `schism store keyspace`. \
@@ -70,7 +71,7 @@ pub enum EndError {
     Engine(#[from] EngineError),
     /// Another member has refused this node, because its data is older than tombstones reaped
     /// since.
-    #[error("this node must not go on with the data in {path}: {why}")]
+    #[error("this node must not use the data in {path}: {why}")]
     Outdated {
         /// The directory.
         path: PathBuf,
@@ -78,6 +79,6 @@ pub enum EndError {
         why: String,
     },
     /// The node failed to use a new map of the cluster. The next start uses it.
-    #[error("failed to use the next map of the cluster: {0}")]
+    #[error("failed to use the next cluster map: {0}")]
     Map(String),
 }

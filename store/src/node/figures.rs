@@ -73,12 +73,11 @@ impl Figures {
                 .unit(Unit::Seconds)
                 .reads(uptime)
                 .shown_as(Section::Server, "uptime_in_seconds", |_| uptime.as_secs().to_string()),
-            Metric::gauge(
-                "schism_live_keys",
-                "Keys of which this node holds a copy with a value, tombstones left out.",
-            )
-            .reads(live)
-            .shown_as(Section::Keyspace, "db0", |keys| format!("keys={keys},expires=0,avg_ttl=0")),
+            Metric::gauge("schism_live_keys", "Live keys on this node, excluding tombstones.")
+                .reads(live)
+                .shown_as(Section::Keyspace, "db0", |keys| {
+                    format!("keys={keys},expires=0,avg_ttl=0")
+                }),
             Metric::gauge(
                 "schism_tombstones",
                 "Deleted keys of which this node still holds a tombstone.",
@@ -94,11 +93,11 @@ impl Figures {
         let ((kept, bytes), others) = (hints.kept(), peers.nodes());
         let connected = Metric::gauge(
             "schism_peer_connected",
-            "Whether our connection to this node stands, as far as one can know: 1 or 0.",
+            "Whether the connection to this peer is established: 1 or 0.",
         );
         let hinted = Metric::gauge(
             "schism_hints_kept",
-            "Hints kept for this node: writes it missed, brought to it once it is up.",
+            "Hints stored for this peer, to be replayed when it is up.",
         );
         // After a change of members, hints may be addressed to this node itself.
         let owners: BTreeSet<&NodeId> = others.iter().chain(kept.keys()).collect();
@@ -129,14 +128,14 @@ impl Figures {
             .shown(Section::Replication, "late_tasks"),
             Metric::gauge(
                 "schism_catching_up",
-                "Other members that this node, which started without data or with other keys than before, \
-                 has yet to hear before another disk may be lost or the members changed.",
+                "Members that this node must still catch up with before another disk loss or a \
+                 membership change is safe.",
             )
             .reads(replica.catching_up_with())
             .shown(Section::Replication, "catching_up"),
             Metric::gauge(
                 "schism_misplaced_records",
-                "Records of keys that this node is no replica of any more, and has yet to hand over.",
+                "Records that this node no longer replicates and has yet to hand over.",
             )
             .reads(replica.misplaced())
             .shown(Section::Replication, "misplaced_records"),
@@ -150,8 +149,8 @@ fn health(members: &[(NodeId, Health)]) -> [Metric; 2] {
     let all = counted.iter().fold(
         Metric::gauge(
             "schism_members",
-            "Members of the cluster by what this node believes of them: suspected if it misses \
-             them itself, down only if enough others do too.",
+            "Members by failure detector state: suspected if this node misses their heartbeats, \
+             down if enough other nodes do too.",
         ),
         |metric, (health, word)| {
             let those = members.iter().filter(|(_, it)| it == health).count();
@@ -167,7 +166,7 @@ fn health(members: &[(NodeId, Health)]) -> [Metric; 2] {
     let each = members.iter().fold(
         Metric::gauge(
             "schism_member_up",
-            "Whether this node takes the member to be up: 0 only if it is believed down.",
+            "Whether this node considers the member up: 0 only if it is marked down.",
         ),
         |metric, (node, health)| {
             let labels = vec![("member", node.as_str().to_owned())];

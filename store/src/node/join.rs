@@ -39,6 +39,9 @@ pub(super) struct ClusterState {
     /// See [`Introduction::is_unproven`].
     #[serde(default)]
     pub(super) is_unproven: bool,
+    /// Whether its members do not include the node that asked.
+    #[serde(default)]
+    pub(super) denies_membership: bool,
 }
 
 /// Asks the member `node` for the state of the cluster; `None` if it does not answer within `limit`.
@@ -107,7 +110,7 @@ pub(super) async fn ask(config: &Config) -> Result<ClusterMap, StartError> {
                 return Err(StartError::Join(format!("`{}` refuses: {why}", other.node)));
             }
             if round.is_multiple_of(QUIET_ROUNDS) {
-                tracing::warn!("waits to join the cluster: `{}`: {why}", other.node);
+                tracing::warn!("waiting to join the cluster: `{}`: {why}", other.node);
             }
         }
         sleep(PAUSE).await;

@@ -180,7 +180,7 @@ impl Maps {
         // With a later map it may be a member that this node has yet to learn of.
         let map = self.identity.map().filter(|map| map.epoch >= epoch)?;
         if map.dead.iter().any(|dead| dead.as_str() == node) {
-            return Some(format!("`{node}` was declared dead, and is no member"));
+            return Some(format!("`{node}` was declared dead, and is not a member"));
         }
         // A node that was never a member here may belong to the real cluster, and hold its only data.
         let was_member = NodeId::new(node).is_ok_and(|node| {
@@ -188,7 +188,7 @@ impl Maps {
                 it.remembers(&node) || it.topologies.iter().any(|it| it.members.contains_key(&node))
             })
         });
-        (was_member && !map.has_member(node)).then(|| format!("`{node}` is no member"))
+        (was_member && !map.has_member(node)).then(|| format!("`{node}` is not a member"))
     }
 
     /// How long ago this node began to use its map, if that was while it worked.
@@ -236,6 +236,7 @@ impl Maps {
             () = shutdown.cancelled() => {}
             () = self.take_steps() => {}
             () = self.poll_members(random) => {}
+            () = self.watch_denials() => {}
             () = self.maintain_identity() => {}
         }
     }
@@ -246,7 +247,7 @@ impl Maps {
             sleep(TICK).await;
             let map = self.current();
             if let Err(error) = self.take_step(&map, &mut settled_at).await {
-                tracing::debug!("the next step of a change waits: {error}");
+                tracing::debug!("the next step of a cluster change is blocked: {error}");
             }
         }
     }

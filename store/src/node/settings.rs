@@ -69,7 +69,10 @@ impl Settings {
         // A member that has just started may have the wrong file itself.
         let is_confirmed =
             in_use.contains(&wanted) || map.as_ref().is_some_and(|it| it.keyspaces.is_some());
-        let certainty = if is_confirmed { Certainty::Confirmed } else { Certainty::Unconfirmed };
+        // Otherwise a node without `join: true` would take writes until its first handshake is refused.
+        let is_denied = !file.join && running.values().any(|it| it.denies_membership);
+        let certainty =
+            if is_confirmed && !is_denied { Certainty::Confirmed } else { Certainty::Unconfirmed };
         Ok(Settings { found: None, map, keyspaces, certainty })
     }
 

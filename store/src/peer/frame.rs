@@ -60,7 +60,7 @@ impl<M: Message> Encoder<M> for FrameCodec {
 pub(super) fn put_frame(message: &impl Message, out: &mut BytesMut) -> io::Result<()> {
     let length = message.encoded_len();
     if length > FRAME_BYTES {
-        let error = format!("a message of {length} bytes fits no frame");
+        let error = format!("a message of {length} bytes exceeds the frame size limit");
         return Err(io::Error::new(io::ErrorKind::InvalidInput, error));
     }
     out.reserve(size_of::<u32>() + length);
@@ -145,10 +145,13 @@ pub enum HandshakeError {
     /// The other node was removed from the cluster and returned with its old data, which may bring
     /// deleted keys back.
     #[error(
-        "its data directory is from before it was taken out of the cluster: nothing is exchanged with it"
+        "its data directory is from before it was removed from the cluster: nothing is exchanged with it"
     )]
     Outdated,
 }
+
+/// Part of the refusal of a dialler that the listener does not list. Every release sends these words.
+pub(super) const NOT_A_MEMBER: &str = "is no other member of";
 
 impl Hello {
     /// A handshake of `from` with `to`.
@@ -172,7 +175,10 @@ impl Hello {
             return Some("this is not the peer protocol of a store".into());
         }
         if self.protocol != PROTOCOL {
-            return Some(format!("protocol {} spoken, {PROTOCOL} understood", self.protocol));
+            return Some(format!(
+                "unsupported protocol version {}; expected {PROTOCOL}",
+                self.protocol
+            ));
         }
         if self.cluster != cluster {
             return Some(format!("this is cluster `{cluster}`, not `{}`", self.cluster));
@@ -181,7 +187,7 @@ impl Hello {
             return Some(format!("this is node `{me}`, not `{}`", self.to));
         }
         if self.from == me || !members.contains(&self.from.as_str()) {
-            return Some(format!("`{}` is no other member of `{cluster}`", self.from));
+            return Some(format!("`{}` {NOT_A_MEMBER} `{cluster}`", self.from));
         }
         None
     }
@@ -291,7 +297,7 @@ mod tests {
         let good = Hello::new("demo", "n1", "n2");
         let cases = [
             (Hello { magic: 7, ..good.clone() }, "not the peer protocol"),
-            (Hello { protocol: 2, ..good.clone() }, "protocol 2 spoken, 1 understood"),
+            (Hello { protocol: 2, ..good.clone() }, "protocol version 2; expected 1"),
             (Hello::new("other", "n1", "n2"), "cluster `demo`, not `other`"),
             (Hello::new("demo", "n1", "n3"), "node `n2`, not `n3`"),
             (Hello::new("demo", "n9", "n2"), "`n9` is no other member"),

@@ -88,7 +88,7 @@ pub enum CallError {
     #[error("{0}")]
     Refused(String),
     /// The answer does not fit the request.
-    #[error("answered out of turn")]
+    #[error("reply out of order")]
     Confused,
 }
 
@@ -229,6 +229,7 @@ impl Line {
             let opened = self.open(failures).await;
             failures = if opened.is_ok() { 0 } else { failures + 1 };
             self.end_if_duplicate(opened.as_ref().err(), &mut duplicates);
+            self.vetting.record_handshake(&self.hello.to, opened.as_ref().err());
             match opened {
                 Ok(frames) => {
                     tracing::debug!(peer = self.hello.to, "connected");

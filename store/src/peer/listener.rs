@@ -7,6 +7,10 @@
 //! more is read, which slows the sender down (backpressure). A connection without any message for a
 //! while is closed: its dialler sends pings, so it must have abandoned the connection long ago. A
 //! connection is also closed when its dialler has opened another.
+//!
+//! A replaced connection is no longer read, because frames that waited in it during an outage must not be
+//! applied after later ones. The cost is that a process that connects under another node's name interrupts that
+//! node until it reconnects.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};

@@ -13,6 +13,10 @@
 //!
 //! The protocol: frames of a four-byte big-endian length and a protobuf message ([`message`]); the
 //! first frame in each direction is a handshake ([`frame`]).
+//!
+//! A connection is closed when a reply is due and nothing has arrived for 500 ms, and is redialled after 10 to
+//! 160 ms. An idle connection is probed every 150 ms. Above 20 nodes, redialling and probing slow down in
+//! proportion to the cluster size; otherwise the connections of 50 nodes would keep two cores busy.
 
 mod ballots;
 mod copies;

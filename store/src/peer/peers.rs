@@ -1,6 +1,6 @@
 //! The links to all other nodes of the cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -138,6 +138,11 @@ impl Peers {
         let mut end = self.end.subscribe();
         let told = end.wait_for(Option::is_some).await.map(|why| why.clone());
         told.ok().flatten().expect("the sender lives as long as self, and the value has a reason")
+    }
+
+    /// Watches the nodes whose last answer was that this node is not a member.
+    pub(crate) fn denials(&self) -> watch::Receiver<BTreeSet<String>> {
+        self.vetting.denied_by.subscribe()
     }
 
     /// Makes [`Peers::outdated`] return `why`.

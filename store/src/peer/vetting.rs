@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::watch;
 
-use super::frame::Hello;
+use super::frame::{HandshakeError, Hello, NOT_A_MEMBER};
 
 /// Adds the current state of this node to a handshake. Returns the addresses at which to look for the
 /// receiver in turn, given its listed one.
@@ -27,6 +27,8 @@ pub(super) struct Vetting {
     pub(super) introduce: Introduce,
     /// The members that have refused this node's directory.
     refused_by: Arc<Mutex<BTreeSet<String>>>,
+    /// The listed nodes whose last answer was that this node is not a member.
+    pub(super) denied_by: watch::Sender<BTreeSet<String>>,
     /// The number of other members.
     others: Arc<AtomicUsize>,
     /// The epoch of the map that this node uses.
@@ -45,6 +47,7 @@ impl Vetting {
             is_outdated,
             introduce: Arc::new(|_, listed| vec![listed]),
             refused_by: Arc::default(),
+            denied_by: watch::Sender::default(),
             others,
             epoch: Arc::default(),
         }
@@ -68,6 +71,17 @@ impl Vetting {
     /// Notes that the number of other members has changed.
     pub(super) fn set_others(&self, others: usize) {
         self.others.store(others, Ordering::Relaxed);
+    }
+
+    /// Records whether `member` accepted this node as a member in a handshake.
+    pub(super) fn record_handshake(&self, member: &str, error: Option<&HandshakeError>) {
+        self.denied_by.send_if_modified(|denied_by| match error {
+            None => denied_by.remove(member),
+            Some(HandshakeError::Refused(why)) if why.contains(NOT_A_MEMBER) => {
+                denied_by.insert(member.to_owned())
+            }
+            Some(_) => false,
+        });
     }
 
     /// Whether this node must end, now that `member` has refused its directory.

@@ -136,7 +136,7 @@ impl Hints {
         if !self.put(owner, key, record, tell) {
             return if Bug::FullStandInAcks.is_planted() { Ok(()) } else { Err(HoldError::Full) };
         }
-        let closed = |_| EngineError::Closed("it ended with a hint in hand".to_owned());
+        let closed = |_| EngineError::Closed("it stopped while storing a hint".to_owned());
         Ok(told.await.map_err(closed).flatten()?)
     }
 
@@ -397,7 +397,7 @@ mod tests {
         }
         let refused = hints.hold(&owner, &key, &written(&blind, 3), allowed).await;
         let refused = refused.expect_err("one too many").to_string();
-        assert!(refused.starts_with("TOOBIG the siblings of this key are 2"), "{refused}");
+        assert!(refused.starts_with("TOOBIG this key has 2 siblings"), "{refused}");
         let seen = hints.held(&owner, &key).unwrap().context();
         hints.hold(&owner, &key, &written(&seen, 4), allowed).await.unwrap();
         assert_eq!(hints.held(&owner, &key).unwrap().siblings(), 1, "a merge must be accepted");

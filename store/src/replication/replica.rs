@@ -265,7 +265,7 @@ impl Replica {
         told: oneshot::Receiver<Result<T, ReplicaError>>,
     ) -> Result<T, ReplicaError> {
         self.lead();
-        let closed = |_| EngineError::Closed("it ended with a write in hand".to_owned());
+        let closed = |_| EngineError::Closed("it stopped during a write".to_owned());
         told.await.map_err(closed)?
     }
 

@@ -43,7 +43,7 @@ pub struct Settling {
 
 /// Another node cannot be reached, so messages to it may be delivered much later.
 #[derive(Debug, thiserror::Error)]
-#[error("cannot be sure of what it sent to {0}: {1}")]
+#[error("cannot confirm delivery to {0}: {1}")]
 pub struct Undelivered(NodeId, CallError);
 
 impl Settling {

@@ -104,7 +104,7 @@ pub enum EngineError {
         message: String,
     },
     /// Stored bytes fail their checksum or have an invalid form.
-    #[error("{} is damaged at byte {offset}: {message}", .path.display())]
+    #[error("{} is corrupt at byte {offset}: {message}", .path.display())]
     Damaged {
         /// The damaged file.
         path: std::path::PathBuf,

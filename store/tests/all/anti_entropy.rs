@@ -80,14 +80,17 @@ async fn asks_that_no_healthy_node_sends_are_refused_in_words() {
             children("default/n1,n9", 0, vec![0]),
             "ERR this node is no replica of a tree `default/n1,n9`",
         ),
-        (children(TREE, 4, vec![0]), "ERR no tree has such a node"),
-        (children(TREE, 1, vec![16]), "ERR no tree has such a node"),
-        (children(TREE, u32::MAX, vec![u32::MAX]), "ERR no tree has such a node"),
-        (children(TREE, 3, many.clone()), "ERR 257 places of a tree in one look, at most 256"),
-        (list(many), "ERR 257 places of a tree in one look, at most 256"),
-        (list(vec![1 << 16]), "ERR no tree has such a bucket"),
-        (list(vec![2, 1]), "ERR buckets are asked for in order"),
-        (Ask::Ping(store::peer::message::Ping {}), "ERR that is no ask of an exchange"),
+        (children(TREE, 4, vec![0]), "ERR no such Merkle tree node"),
+        (children(TREE, 1, vec![16]), "ERR no such Merkle tree node"),
+        (children(TREE, u32::MAX, vec![u32::MAX]), "ERR no such Merkle tree node"),
+        (
+            children(TREE, 3, many.clone()),
+            "ERR 257 Merkle tree positions in one request; the limit is 256",
+        ),
+        (list(many), "ERR 257 Merkle tree positions in one request; the limit is 256"),
+        (list(vec![1 << 16]), "ERR no such Merkle tree bucket"),
+        (list(vec![2, 1]), "ERR buckets must be requested in order"),
+        (Ask::Ping(store::peer::message::Ping {}), "ERR not an anti-entropy request"),
     ] {
         let refused = CallError::Refused(told.to_owned());
         assert_eq!(other.ask(ask.clone()).await, Err(refused), "{ask:?}");
@@ -141,8 +144,7 @@ async fn nonsense_ends_a_session_with_a_word_about_it() {
 
     let few = || Some(Ok(Answer::Children(Children { hashes: vec![1; 31] })));
     let told = lied_to(|ask| matches!(ask, Ask::Children(_)).then(few)?).await;
-    let shape =
-        "the other side answered a tree of another shape: 31 hashes came for 1 nodes of a tree";
+    let shape = "the other side answered a tree of another shape: received 31 hashes for 1 Merkle tree nodes";
     assert_eq!(told, Err(shape.to_owned()));
 
     let endless = || Some(Ok(Answer::Listing(Listing { keys: vec![], more: true })));
@@ -151,7 +153,7 @@ async fn nonsense_ends_a_session_with_a_word_about_it() {
 
     let turn = || Some(Ok(Answer::Record(OwnCopy { record: None, same: false, floor: 0 })));
     let told = lied_to(|ask| matches!(ask, Ask::List(_)).then(turn)?).await;
-    assert_eq!(told, Err("answered out of turn".to_owned()));
+    assert_eq!(told, Err("reply out of order".to_owned()));
     assert_eq!(lied_to(|_| Some(Err(CallError::Late))).await, Err("no answer in time".to_owned()));
 }
 

@@ -59,5 +59,5 @@ async fn an_unknown_node_is_told_who_is_known() {
     let directory = tempfile::tempdir().unwrap();
     let config = Config { node: "n9".into(), ..config(directory.path(), 0) };
     let said = refusal(config).await;
-    assert!(said.contains("node `n9` is none of the members n1"), "{said}");
+    assert!(said.contains("node `n9` is not one of the members n1"), "{said}");
 }

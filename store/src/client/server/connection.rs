@@ -154,7 +154,7 @@ impl Connection {
         }
         tracing::warn!(
             client = %self.session.peer(),
-            "closed a connection that sent HTTP, as a web page does that tries to write here"
+            "closed a connection that sent HTTP, possibly a cross-protocol request from a web page"
         );
         (Reply::Error(error), Next::Close)
     }

@@ -36,10 +36,11 @@ pub enum IdentityError {
     Newer(u32),
     /// Members were removed that may hold the only copies of acknowledged writes.
     #[error(
-        "members were taken out of the cluster that may hold the only copies of acknowledged writes: {}. \
-         Start them once more with `weight: 0`, and take them out when INFO says `catching_up:0` and \
-         `misplaced_records:0` on every node. (If their disks are lost, or another node has already started \
-         without them, run `schism store recover`, or add the line `accept-loss: true` to identity.yaml in this directory)", Gone(.0)
+        "members were removed from the cluster that may hold the only copies of acknowledged \
+         writes: {}. Start them once more with `weight: 0`, and remove them when INFO says \
+         `catching_up:0` and `misplaced_records:0` on every node. (If their disks are lost, or \
+         another node has already started without them, run `schism store recover`, or add the \
+         line `accept-loss: true` to identity.yaml in this directory)", Gone(.0)
     )]
     Irreplaceable(Loss),
 }

@@ -1,4 +1,8 @@
 //! Which settings keyspaces have in each step of their change.
+//!
+//! A change of `n` is a change of replica sets. A keyspace that is added or dropped is closed in `copy`,
+//! emptied in `switch`, and gets its new settings in `leave`, so that no node stores a record under the new
+//! settings while another has one under the old.
 
 use std::collections::{BTreeMap, BTreeSet};
 

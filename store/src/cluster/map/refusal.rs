@@ -14,7 +14,7 @@ pub enum Refusal {
     )]
     UnderWay(Phase),
     /// There is no such member.
-    #[error("`{0}` is no member")]
+    #[error("`{0}` is not a member")]
     Unknown(NodeId),
     /// There is a member of this name.
     #[error("`{0}` is a member already")]

@@ -175,7 +175,7 @@ fn what_is_impossible_is_refused_in_words() {
     let few = refused(&map, Wish::Leave(node("n1")));
     assert!(few.contains("keyspace `a` has 3 replicas, and only 2 members"), "{few}");
     assert_eq!(refused(&map, Wish::Join(member(1, 1))), "`n1` is a member already");
-    assert_eq!(refused(&map, Wish::Leave(node("n9"))), "`n9` is no member");
+    assert_eq!(refused(&map, Wish::Leave(node("n9"))), "`n9` is not a member");
     let busy = map.begin(Wish::Reweigh(node("n1"), 2), &keyspaces()).unwrap();
     assert!(refused(&busy, Wish::Join(member(4, 1))).contains("another change is under way"));
 }

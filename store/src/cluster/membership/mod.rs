@@ -19,6 +19,10 @@
 //! Source: van Renesse, Minsky and Hayden, "A Gossip-Style Failure Detection Service", Middleware
 //! 1998; the second observer as in Das, Gupta and Motivala, "SWIM", DSN 2002, §4.2.
 //! Departure: the members are those of the configuration; rumours of other nodes are ignored.
+//!
+//! A node that was itself paused for a second or more does not suspect others for the heartbeats it missed. The
+//! gossip interval is limited to 250 ms: with 50 simulated nodes and 20 % message loss, the `failure_detection`
+//! benchmark had 2 false positives in 100 s at 250 ms, and 19 at 300 ms.
 
 mod heartbeat;
 mod rumour;

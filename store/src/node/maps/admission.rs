@@ -111,7 +111,8 @@ impl Maps {
         }
         let (keyspaces, topology) = (Some(self.keyspaces()), self.identity.topology().digest());
         let is_unproven = self.identity.read(Identity::is_unproven);
-        Ok(text(&ClusterState { map, keyspaces, topology, is_unproven }))
+        let denies_membership = !self.coordinator.peers.has(&hello.from);
+        Ok(text(&ClusterState { map, keyspaces, topology, is_unproven, denies_membership }))
     }
 
     /// Lets the sender of `hello` join. Returns the map with it, as YAML.

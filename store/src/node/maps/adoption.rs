@@ -76,7 +76,7 @@ impl Maps {
             Ok::<_, ReplicaError>(())
         })?;
         Mark::MapChanged.hit();
-        tracing::info!(epoch, phase, "uses the next map of the cluster");
+        tracing::info!(epoch, phase, "adopted the next cluster map");
         Ok(())
     }
 

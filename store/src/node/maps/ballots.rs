@@ -39,7 +39,7 @@ impl Maps {
         }
         let question = match ask.map.as_deref().map(crate::yaml::parse).transpose() {
             Ok(map) => map.map_or(Question::Prepare, Question::Accept),
-            Err(error) => return Answer::refused(format!("ERR no map of a cluster: {error}")),
+            Err(error) => return Answer::refused(format!("ERR invalid cluster map: {error}")),
         };
         let ballot = Ballot { round: ask.round, by: from.clone() };
         let start = Instant::now();

@@ -1,11 +1,13 @@
-//! Stops the writes of a node whose keyspaces differ from those of most members.
+//! Stops the writes of a node whose keyspaces differ from those of most members, or that they do not list.
 //!
 //! Neither side knows whose file is wrong, so the larger one goes on, and in a tie both do. New
 //! directories have only their files, and count only in a tie of the others.
 
 use std::collections::BTreeMap;
 
-use super::{Maps, Volatile};
+use tokio::time::timeout;
+
+use super::{Maps, TICK, Volatile};
 use crate::cluster::identity::Identity;
 use crate::cluster::ring::NodeId;
 
@@ -29,6 +31,20 @@ impl Maps {
         opinions.retain(|node, _| self.coordinator.peers.has(node.as_str()));
         roster.other_keyspaces = opinions.values().filter_map(|it| it.other_keyspaces).collect();
         self.coordinator.placement.set_outvoted(is_outvoted(opinions.values().chain([&own])));
+    }
+
+    /// Refuses writes while this directory is new, a listed node denies its membership, and only other new
+    /// directories accept it. That is the state of several nodes that were started without `join: true`.
+    pub(super) async fn watch_denials(&self) {
+        let peers = &self.coordinator.peers;
+        let mut denials = peers.denials();
+        loop {
+            let is_denied = denials.borrow_and_update().iter().any(|node| peers.has(node));
+            let is_new = self.identity.read(Identity::is_unproven);
+            let is_accepted = self.volatile().opinions.values().any(|it| !it.is_unproven);
+            self.coordinator.placement.set_denied(is_denied && is_new && !is_accepted);
+            timeout(TICK, denials.changed()).await.ok();
+        }
     }
 }
 

@@ -14,8 +14,8 @@ pub(in crate::node) enum ChangeError {
     #[error("the last change has not settled yet: `schism store members` shows what it waits for")]
     Unsettled,
     #[error(
-        "`{0}` cannot be reached, and every member takes part in a change: start it, take it out with \
-         `schism store remove`, or start another node with `replaces: {0}`"
+        "`{0}` cannot be reached, and every member takes part in a change: start it, remove it \
+         with `schism store remove`, or start another node with `replaces: {0}`"
     )]
     Away(NodeId),
     #[error(
@@ -23,14 +23,16 @@ pub(in crate::node) enum ChangeError {
          disk votes once it has reached all), or if they are lost, run `schism store recover`"
     )]
     NoMajority { able: usize, all: usize },
-    #[error("`{0}` works: let it leave with `schism store leave`, or wait until it is marked down")]
+    #[error(
+        "`{0}` is up: decommission it with `schism store leave`, or wait until it is marked down"
+    )]
     Alive(NodeId),
     #[error("`{0}` runs a release that cannot make this change: upgrade it first")]
     TooOld(NodeId),
     #[error(
-        "members would be taken out that may hold the only copies of acknowledged writes in keyspace `{0}`. \
-         If they are lost, run `schism store remove` with `--accept-loss` (ACCEPT-LOSS in KV.CHANGE), or add \
-         `accept-loss: true` to the file of the replacement"
+        "members would be removed that may hold the only copies of acknowledged writes in \
+         keyspace `{0}`. If they are lost, run `schism store remove` with `--accept-loss` \
+         (ACCEPT-LOSS in KV.CHANGE), or add `accept-loss: true` to the file of the replacement"
     )]
     Loss(String),
     #[error(

@@ -54,8 +54,8 @@ impl Maps {
         }
         if !self.coordinator.peers.is_connected(node) {
             return format!(
-                "cannot be reached: start it, take it out with `schism store remove`, or start another \
-                 node with `replaces: {node}`"
+                "cannot be reached: start it, remove it with `schism store remove`, or start \
+                 another node with `replaces: {node}`"
             );
         }
         match self.volatile().reports.get(node) {

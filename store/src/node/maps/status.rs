@@ -211,7 +211,7 @@ impl Maps {
         self.volatile().reports.insert(from.clone(), report.clone());
         if let Some(map) = &report.map {
             let map =
-                crate::yaml::parse(map).map_err(|error| format!("no map of a cluster: {error}"))?;
+                crate::yaml::parse(map).map_err(|error| format!("invalid cluster map: {error}"))?;
             self.adopt(map).await;
         }
         self.confirm_settings(report.epoch);

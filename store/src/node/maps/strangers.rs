@@ -11,6 +11,7 @@ use tokio::time::{sleep, timeout};
 use super::{Maps, TICK};
 use crate::cluster::identity::Identity;
 use crate::cluster::ring::NodeId;
+use crate::config::Limits;
 use crate::node::join::{self, ANSWER_TIMEOUT, ClusterState};
 use crate::node::settings;
 use crate::peer::frame::Hello;
@@ -18,6 +19,9 @@ use crate::peer::message::Introduction;
 
 /// Members of a small cluster dial a node that was down several times within this.
 const REDIAL_WINDOW: Duration = Duration::from_millis(500);
+/// How long a node that may have forgotten its cluster keeps its tombstones, and how many at most.
+const TOMBSTONE_GRACE: Duration = Duration::from_hours(10 * 24);
+const GRACE_TOMBSTONES: u64 = 1_000_000;
 
 impl Maps {
     /// Notes a dialler if it is no member here.
@@ -75,12 +79,31 @@ impl Maps {
         self.volatile().stranger = None;
     }
 
+    /// Whether tombstones must stay, because members that this node has forgotten may hold older values.
+    ///
+    /// A wiped first node cannot tell itself from a new cluster of one, so both wait for a grace period.
+    /// An operator who sets a short reaping interval gets none.
+    pub(in crate::node) fn keeps_tombstones(&self) -> bool {
+        let now = self.coordinator.clock.micros();
+        let is_recent = self.identity.read(|it| {
+            let since = if it.copied_at.is_some() { it.boot } else { it.born };
+            Duration::from_micros(now.saturating_sub(since)) < TOMBSTONE_GRACE
+        });
+        let has_grace = is_recent
+            && self.is_alone_and_reachable()
+            && self.file.limits.reap_every_ms >= Limits::default().reap_every_ms
+            && self.coordinator.replica.tombstones() <= GRACE_TOMBSTONES;
+        has_grace || self.coordinator.placement.read_refusal().is_some()
+    }
+
+    fn is_alone_and_reachable(&self) -> bool {
+        self.current().members.len() == 1 && settings::own_entry(&self.file).peer.port() != 0
+    }
+
     /// Lets a cluster find this node before it serves, if its directory is new or restored and knows no
     /// other member: it may be the first node of a cluster that has grown since.
     pub(in crate::node) async fn await_former_cluster(&self) {
-        let is_reachable = settings::own_entry(&self.file).peer.port() != 0;
-        if self.identity.read(|it| it.abstains) && self.current().members.len() == 1 && is_reachable
-        {
+        if self.identity.read(|it| it.abstains) && self.is_alone_and_reachable() {
             sleep(REDIAL_WINDOW).await;
             let followed = async {
                 while self.volatile().stranger.is_some() {

@@ -32,7 +32,7 @@ pub(super) fn settings(
         }
         if let Some(former) = file.members.iter().find(|it| !old.has_member(&it.node)) {
             return Err(StartError::Join(format!(
-                "`{}` is no member: take it out of `members:`",
+                "`{}` is not a member: remove it from `members:`",
                 former.node
             )));
         }

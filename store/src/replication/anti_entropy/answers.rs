@@ -47,7 +47,7 @@ impl Answers {
             Ask::Mend(write) => Ok(self.replica.answer_write(write).await),
             Ask::Forget(ask) => self.forget(from, ask).await,
             Ask::Copies(ask) => self.copies(&ask).await,
-            _ => Err("ERR that is no ask of an exchange".to_owned()),
+            _ => Err("ERR not an anti-entropy request".to_owned()),
         };
         let answer = answer.unwrap_or_else(Answer::refused);
         self.stats.exchange_sent_bytes.add_all(answer.encoded_len() as u64);
@@ -66,7 +66,7 @@ impl Answers {
         let id = self.tree(&ask.tree, ask.indices.len())?;
         let spans = ask.indices.iter().map(|&index| Span::inner(ask.level, index));
         let spans: Option<Vec<Span>> = spans.collect();
-        let spans = spans.ok_or_else(|| "ERR no tree has such a node".to_owned())?;
+        let spans = spans.ok_or_else(|| "ERR no such Merkle tree node".to_owned())?;
         let below = |span: &Span| self.replica.trees().children(id, *span);
         let hashes = spans.iter().filter_map(below).flatten().collect();
         Ok(Answer::Children(Children { hashes }))
@@ -76,9 +76,9 @@ impl Answers {
         let id = self.tree(&ask.tree, ask.buckets.len())?;
         let buckets = ask.buckets.iter().map(|&index| u16::try_from(index).map(Bucket));
         let buckets: Vec<Bucket> =
-            buckets.collect::<Result<_, _>>().map_err(|_| "ERR no tree has such a bucket")?;
+            buckets.collect::<Result<_, _>>().map_err(|_| "ERR no such Merkle tree bucket")?;
         if !buckets.is_sorted() {
-            return Err("ERR buckets are asked for in order".to_owned());
+            return Err("ERR buckets must be requested in order".to_owned());
         }
         let listed = self.replica.list(id, &buckets, ask.after.as_ref()).await;
         let page = listed.map_err(|error| error.to_string())?;
@@ -88,7 +88,7 @@ impl Answers {
 
     async fn copies(&self, ask: &AskCopies) -> Result<Answer, String> {
         let id = self.tree(&ask.tree, 1)?;
-        let part = Span::inner(ask.level, ask.index).ok_or("ERR no tree has such a node")?;
+        let part = Span::inner(ask.level, ask.index).ok_or("ERR no such Merkle tree node")?;
         let (replica, after) = (self.replica.clone(), ask.after.clone());
         let copied = self.readers.run(move || {
             let mut page = replica.copies(id, part.buckets(), after.as_ref())?;
@@ -103,7 +103,11 @@ impl Answers {
         let id = self.placement.get().shared_tree(&ask.tree, other);
         let id = id.ok_or_else(|| format!("ERR no tree `{}` is shared", ask.tree))?;
         if ask.keys.len() > Page::KEYS_MAX {
-            return Err(format!("ERR {} keys at once, at most {}", ask.keys.len(), Page::KEYS_MAX));
+            return Err(format!(
+                "ERR {} keys in one request; the limit is {}",
+                ask.keys.len(),
+                Page::KEYS_MAX
+            ));
         }
         let tombstones: Vec<Listed> =
             ask.keys.into_iter().map(|listed| (listed.key, listed.hash)).collect();
@@ -116,7 +120,9 @@ impl Answers {
     /// asked for. The other node need not be a replica: it may have misplaced records to hand over.
     fn tree(&self, name: &str, asked: usize) -> Result<TreeId, String> {
         if asked > LOOK {
-            return Err(format!("ERR {asked} places of a tree in one look, at most {LOOK}"));
+            return Err(format!(
+                "ERR {asked} Merkle tree positions in one request; the limit is {LOOK}"
+            ));
         }
         let id = self.placement.get().own_tree(name);
         id.ok_or_else(|| format!("{NO_TREE} `{name}`"))

@@ -91,7 +91,7 @@ impl AntiEntropy {
                 Err(CallError::Refused(why)) if why == TOO_OLD => {
                     self.replica.receive_holdings(&member, None, asked);
                 }
-                other => tracing::debug!("{member} did not say what it holds: {other:?}"),
+                other => tracing::debug!("{member} did not report its replica sets: {other:?}"),
             }
             None
         });
@@ -138,7 +138,7 @@ impl AntiEntropy {
                 }
                 Err(error) => error.to_string(),
             };
-            tracing::warn!("failed to exchange with {other}, will retry: {why}");
+            tracing::warn!("failed to run anti-entropy with {other}, will retry: {why}");
             sleep(TICK).await;
         }
     }

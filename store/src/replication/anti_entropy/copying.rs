@@ -12,6 +12,8 @@
 //! ```text
 //! fetch, for each tree and source ── pages ──▶ chunks::merge ── chunks ──▶ store: Replica::load
 //! ```
+//!
+//! After an interruption, up to about 70 MB that had arrived but were not yet stored are sent again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -74,7 +76,7 @@ impl AntiEntropy {
                 Mark::BulkCopy.hit_if(|| records > 0);
                 self.replica.has_copied();
                 let seconds = begun.elapsed().as_secs_f64();
-                tracing::info!(records, seconds, "copied what this node lacked");
+                tracing::info!(records, seconds, "copied the missing data from other replicas");
             }
             // The others may not know yet that this node is a replica.
             Err(error) => tracing::debug!("copying stopped, will retry: {error}"),
@@ -195,7 +197,7 @@ impl AntiEntropy {
         for span in spans {
             match self.fetch_span(placement, tree, span, from, &arrived).await {
                 Err(SessionError::Call(CallError::Refused(why))) => {
-                    tracing::debug!("left a part of a tree to an exchange: {why}");
+                    tracing::debug!("deferred part of a Merkle tree to anti-entropy: {why}");
                 }
                 fetched => fetched?,
             }
@@ -223,7 +225,7 @@ impl AntiEntropy {
                 return Err(CallError::Confused.into());
             };
             if checksum(&page) != page.checksum || page.keys.len() != page.records.len() {
-                tracing::warn!("{from} sent a page of records with a wrong checksum: asks again");
+                tracing::warn!("{from} sent a page of records with a wrong checksum: retrying");
                 tokio::time::sleep(PAUSE).await;
                 continue;
             }

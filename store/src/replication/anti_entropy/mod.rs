@@ -100,7 +100,7 @@ pub enum RepairError {
     #[error(transparent)]
     Session(#[from] SessionError),
     /// The session took too long. Records exchanged before stay.
-    #[error("not done within {} s, the rest is left", .0.as_secs())]
+    #[error("timed out after {} s; the rest is deferred", .0.as_secs())]
     Late(Duration),
 }
 
@@ -118,7 +118,7 @@ impl AntiEntropy {
                 let Some(other) = self.partner(random.next_u64()) else { continue };
                 if let Err(error) = self.compare(&other).await {
                     Mark::MerkleInterrupted.hit();
-                    tracing::debug!("exchange with {other} left: {error}");
+                    tracing::debug!("anti-entropy with {other} aborted: {error}");
                 }
             }
         };

@@ -67,13 +67,14 @@ enum RoundError {
 impl Reaper {
     /// Goes through the trees at this interval until `shutdown`.
     pub async fn run(self, every: Duration, shutdown: CancellationToken) {
-        self.run_with(&|| Box::pin(async { Ok(()) }), every, shutdown).await;
+        self.run_with(&|| Box::pin(async { Ok(()) }), || false, every, shutdown).await;
     }
 
-    /// [`Reaper::run`] in a cluster whose members keep checkpoints.
+    /// [`Reaper::run`] in a cluster whose members keep checkpoints. Skips passes while `is_paused`.
     pub(crate) async fn run_with(
         self,
         checkpoint: &Checkpointer,
+        is_paused: impl Fn() -> bool,
         every: Duration,
         shutdown: CancellationToken,
     ) {
@@ -84,6 +85,9 @@ impl Reaper {
                 tick.tick().await;
                 if Bug::ReapedOnTimer.is_planted() {
                     self.forget_after(every).await;
+                    continue;
+                }
+                if is_paused() {
                     continue;
                 }
                 for trees in self.led() {
@@ -102,7 +106,7 @@ impl Reaper {
     fn postpone(&self, error: &RoundError) {
         Mark::ReapingPostponed.hit();
         self.anti_entropy.stats.reaping_failures.add();
-        tracing::debug!("tombstones stay for now: {error}");
+        tracing::debug!("tombstone reaping postponed: {error}");
     }
 
     /// The trees whose first replica is this node, grouped by keyspace.
@@ -261,7 +265,7 @@ impl Reaper {
         let forgotten = replica.forget(tree, tombstones).await?;
         self.anti_entropy.stats.tombstones_reaped.add_all(forgotten);
         Mark::TombstoneReaped.hit_if(|| forgotten > 0);
-        tracing::debug!(tree = name, forgotten, "forgot tombstones");
+        tracing::debug!(tree = name, forgotten, "reaped tombstones");
         Ok(())
     }
 

@@ -76,7 +76,7 @@ pub enum NotSettled {
     #[error("keeps {0} hints")]
     Hints(u64),
     /// The member has taken hints or restarted during the round.
-    #[error("has taken hints meanwhile, or was started anew")]
+    #[error("has stored new hints or restarted meanwhile")]
     Changed,
 }
 

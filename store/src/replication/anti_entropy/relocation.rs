@@ -32,7 +32,7 @@ impl AntiEntropy {
                 if let Err(why) = self.relocate_tree(tree).await
                     && look.is_multiple_of(QUIET_TICKS)
                 {
-                    tracing::warn!("still holds records that it is no replica of: {why}");
+                    tracing::warn!("still holds records that it is not a replica of: {why}");
                 }
             }
         }

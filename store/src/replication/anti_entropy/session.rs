@@ -204,7 +204,7 @@ impl<'a, O: Other> Session<'a, O> {
         match self.replica.list(id, buckets, after).await {
             Ok(ours) => Ok(Found::Keys(ours, Page { keys, more })),
             Err(why) => {
-                tracing::warn!("left some buckets out of an exchange: {why}");
+                tracing::warn!("anti-entropy skipped some buckets: {why}");
                 Ok(Found::Unlisted)
             }
         }
@@ -240,7 +240,7 @@ impl<'a, O: Other> Session<'a, O> {
     async fn ask_for_some(&self, ask: Ask) -> Result<Option<Answer>, SessionError> {
         match self.ask(ask).await {
             Err(CallError::Refused(why)) if !why.starts_with(NO_TREE) => {
-                tracing::warn!("{} refused a request of an exchange: {why}", self.with);
+                tracing::warn!("{} refused an anti-entropy request: {why}", self.with);
                 Ok(None)
             }
             answer => Ok(Some(answer?)),

@@ -150,6 +150,6 @@ fn copy(record: Option<Bytes>) -> Result<Reply, CallError> {
 fn worded(error: &ReplicaError) -> String {
     match error {
         ReplicaError::Crowded(_) => error.to_string(),
-        error => format!("UNCERTAIN the own copy failed: {error}"),
+        error => format!("UNCERTAIN the local copy failed: {error}"),
     }
 }

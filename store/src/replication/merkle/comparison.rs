@@ -8,7 +8,7 @@ use super::{Bucket, FANOUT, Span};
 /// The other side sent a wrong number of hashes, not [`FANOUT`] for each node: its tree has another
 /// shape.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{got} hashes came for {asked} nodes of a tree")]
+#[error("received {got} hashes for {asked} Merkle tree nodes")]
 pub struct HashCountMismatch {
     /// The number of nodes whose children were requested.
     pub asked: usize,

@@ -26,7 +26,7 @@ pub enum ReplicaError {
         why: DecodeError,
     },
     /// A stored entry is no record, or has a storage key under which it would never be found.
-    #[error("ERR what is stored at `{place}` is no record of this layout")]
+    #[error("ERR what is stored at `{place}` is not a record of this layout")]
     Misplaced {
         /// The storage key, with unprintable bytes escaped.
         place: String,
@@ -36,8 +36,8 @@ pub enum ReplicaError {
     Identity(#[from] IdentityError),
     /// The data directory was written by a release that arranges records differently.
     #[error(
-        "ERR the data lies in layout {kept}, and this release finds it in layout {asked} only: start \
-         it with the release that wrote it, or begin an empty directory, which other replicas fill"
+        "ERR the data has layout {kept}, and this release reads only layout {asked}: start it \
+         with the release that wrote it, or use an empty directory, which other replicas fill"
     )]
     Layout {
         /// The layout of the data.

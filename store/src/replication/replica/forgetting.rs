@@ -72,7 +72,7 @@ impl Replica {
             let (_turn, entry) = self.shared.floor.raise(counter);
             let told = |result| {
                 if let Err(error) = result {
-                    tracing::warn!("failed to store the floor of forgotten tombstones: {error}");
+                    tracing::warn!("failed to store the floor of reaped tombstones: {error}");
                 }
             };
             self.shared.engine.write(Batch { entries: vec![entry] }, Box::new(told));

@@ -97,6 +97,6 @@ impl Replica {
 
     fn not_replica(&self) -> Answer {
         let me = self.placement.me();
-        Answer::refused(format!("NOTREPLICA {me} is no primary of this key"))
+        Answer::refused(format!("NOTREPLICA {me} is not a primary of this key"))
     }
 }

@@ -83,7 +83,7 @@ impl Replica {
         }
         let catch_up = self.standing.lock();
         if !self.placement.get().has_tree(home.tree) {
-            return Err(ReplicaError::CatchingUp("the change of members".to_owned()));
+            return Err(ReplicaError::CatchingUp("the membership change".to_owned()));
         }
         let missing = catch_up.missing(home.tree, home.owners.all());
         let missing: Vec<&str> = missing.map(NodeId::as_str).collect();

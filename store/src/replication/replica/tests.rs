@@ -426,11 +426,11 @@ fn what_cannot_be_read_ends_a_start_and_is_not_passed_over() {
     let at = layout::data(DEFAULT_KEYSPACE, b"k");
     assert_eq!(start(at.clone(), good.clone()), None);
     let told = start(at.clone(), good.slice(..good.len() - 1)).unwrap();
-    assert_eq!(told, "ERR the record of key `k` cannot be read: it ends too early");
+    assert_eq!(told, "ERR the record of key `k` cannot be read: it is truncated");
     for place in [&b"ddefault\0\0\0k"[..], b"ddefault\0\x07", b"ddefault", b"d"] {
         let place = Bytes::from(place);
         let told = start(place, good.clone()).unwrap();
-        assert!(told.contains("is no record of this layout"), "{told}");
+        assert!(told.contains("is not a record of this layout"), "{told}");
     }
 }
 
@@ -453,7 +453,7 @@ fn a_damaged_block_ends_a_start_and_is_not_passed_over() {
     std::fs::write(&table, bytes).unwrap();
     let refused = Replica::open(Arc::new(open()), placement(), actor, 1 << 20).err().unwrap();
     let refused = refused.to_string();
-    assert!(refused.contains("is damaged at byte"), "{refused}");
+    assert!(refused.contains("is corrupt at byte"), "{refused}");
 }
 
 #[test]

@@ -1,5 +1,8 @@
 //! The read phase: asks R replicas, then the others if those are slow or fail. Late replies are
 //! used for read repair.
+//!
+//! Among the replicas that are marked up, a read prefers those whose names follow the coordinator's, so that
+//! concurrent reads share packets.
 
 use std::collections::VecDeque;
 

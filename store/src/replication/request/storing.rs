@@ -97,9 +97,9 @@ impl Request {
                 quorum.add(&self.target.me);
                 return self.store(record, quorum, then);
             }
-            Ok(_) => format!("UNCERTAIN the own copy {}", CallError::Confused),
+            Ok(_) => format!("UNCERTAIN the local copy {}", CallError::Confused),
             Err(CallError::Refused(why)) => why,
-            Err(error) => format!("UNCERTAIN the own copy: {error}"),
+            Err(error) => format!("UNCERTAIN the local copy: {error}"),
         };
         self.answer(Err(Failure::Relayed(why)));
     }

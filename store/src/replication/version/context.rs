@@ -103,10 +103,10 @@ pub enum ContextError {
     #[error("the context is not hexadecimal text as a read returned it")]
     NotHex,
     /// The decoded bytes fail their checksum or their format.
-    #[error("the context is damaged, or of another key: {0}")]
+    #[error("the context is corrupt, or belongs to another key: {0}")]
     Damaged(#[source] DecodeError),
     /// The context covers more writes than the key can have had.
-    #[error("the context claims more writes than the key can have had: no node gave it out")]
+    #[error("the context claims more writes than the key can have had: no node issued it")]
     Forged,
 }
 
@@ -177,10 +177,11 @@ mod tests {
     fn a_refused_context_says_why() {
         let why = |text: &str| Context::from_text(text.as_bytes(), b"k").unwrap_err().to_string();
         assert_eq!(why("hello"), "the context is not hexadecimal text as a read returned it");
-        assert_eq!(why(""), "the context is damaged, or of another key: it ends too early");
+        assert_eq!(why(""), "the context is corrupt, or belongs to another key: it is truncated");
         let mut text = context().to_text(b"k");
         text.replace_range(4..6, "ff");
-        let damaged = "the context is damaged, or of another key: its checksum does not match";
+        let damaged =
+            "the context is corrupt, or belongs to another key: its checksum does not match";
         assert_eq!(why(&text), damaged);
     }
 }

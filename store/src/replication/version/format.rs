@@ -73,13 +73,13 @@ const CONTEXT_COUNTER_MAX: u64 = 1 << 62;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
     /// A field goes beyond the last byte.
-    #[error("it ends too early")]
+    #[error("it is truncated")]
     Short,
     /// Bytes are left after the last field.
     #[error("{0} bytes follow its end")]
     Long(usize),
     /// The format number is unknown, probably from a newer release.
-    #[error("it is of format {0}, which is not known")]
+    #[error("it has the unknown format {0}")]
     Format(u8),
     /// The checksum does not match.
     #[error("its checksum does not match")]
@@ -282,7 +282,7 @@ impl<'a> Reader<'a> {
         let len = self.u8()?;
         let name = std::str::from_utf8(self.take(len.into())?).ok();
         name.and_then(|name| NodeId::new(name).ok())
-            .ok_or(DecodeError::Field("a node's name is not one"))
+            .ok_or(DecodeError::Field("a node name is invalid"))
     }
 
     fn moment(&mut self) -> Result<(u64, Nonce, NodeId), DecodeError> {
@@ -306,7 +306,7 @@ impl<'a> Reader<'a> {
                 let shared = self.whole.map(|whole| whole.slice_ref(value));
                 Ok(Some(shared.unwrap_or_else(|| Bytes::copy_from_slice(value))))
             }
-            _ => Err(DecodeError::Field("a value is neither there nor a tombstone")),
+            _ => Err(DecodeError::Field("an entry is neither a value nor a tombstone")),
         }
     }
 
@@ -319,7 +319,7 @@ impl<'a> Reader<'a> {
         for _ in 0..self.u32()? {
             let actor = Actor { node: self.node()?, epoch: self.u64()? };
             let ascends = entries.last_key_value().is_none_or(|(last, _)| *last < actor);
-            require(ascends, "actors do not ascend")?;
+            require(ascends, "actors are not sorted")?;
             entries.insert(actor, read(self)?);
         }
         Ok(entries)
@@ -354,7 +354,7 @@ impl<'a> Reader<'a> {
         for _ in 0..self.u32()? {
             let branch = Branch { clock: self.clock(COUNTER_MAX)?, value: self.value()? };
             let ascends = branches.last().is_none_or(|last| *last < branch);
-            require(ascends, "versions do not ascend")?;
+            require(ascends, "versions are not sorted")?;
             branches.push(branch);
         }
         Ok(branches.into_iter().collect())

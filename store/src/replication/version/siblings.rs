@@ -22,6 +22,9 @@
 //! DAIS 2014, §5.
 //! Departure: there are no anonymous values, because the node that takes a write assigns its dot at
 //! once.
+//!
+//! The limits on the number and size of siblings apply to a write before it gets a dot, and to the hints of
+//! fallback replicas. A join of replicas is never refused, because that would drop siblings.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -49,7 +49,7 @@ pub struct Write<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SiblingLimit {
     /// There would be more siblings than the keyspace allows.
-    #[error("the siblings of this key are {held}, and its keyspace allows {allowed}")]
+    #[error("this key has {held} siblings, and its keyspace allows {allowed}")]
     Many {
         /// The number of siblings now.
         held: usize,

@@ -6,6 +6,10 @@
 //!
 //! A tombstone is dropped if no deeper table can contain its key. A value that the layer above declares dead
 //! (see [`CompactionFilter`](super::CompactionFilter)) becomes a tombstone, so that no older value of its key reappears from a deeper level.
+//!
+//! With a small memtable, output tables start at the memtable's size and grow to 1/256 of the data, up to 64
+//! MiB. Every compaction rewrites the manifest, so thousands of tiny tables would stall writes. Tables that are
+//! only moved keep their size.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering::Relaxed;
@@ -40,7 +44,7 @@ impl Tree {
                 Ok(()) => {}
                 // The damaged block is now in quarantine, so the next task leaves its table out.
                 Err(error) if self.shared.quarantine.held() != held => {
-                    tracing::error!(%error, "a table is damaged; it is left out of merges");
+                    tracing::error!(%error, "a table is corrupt; it is excluded from compaction");
                 }
                 Err(error) => return Err(error),
             },

@@ -7,6 +7,9 @@
 //! Files that must not be seen half-written are written under a temporary name, synced and renamed, and then
 //! the directory is synced. After a crash such a file is either complete or absent. Source: Pillai et al.,
 //! "All File Systems Are Not Created Equal", OSDI 2014.
+//!
+//! Fsyncs of the directory run one at a time, and all fail once one has failed, because that failure may have
+//! lost a name that another thread created.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};

@@ -82,7 +82,7 @@ pub(super) enum InvalidLevels {
     #[error("table {0} has a smallest key above its largest")]
     Reversed(u64),
     /// A table appears in two places.
-    #[error("table {0} stands twice")]
+    #[error("table {0} is listed twice")]
     Twice(u64),
     /// A table overlaps the one before it on its level.
     #[error("table {0} overlaps the one before it on its level")]
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "table 1 stands twice")]
+    #[should_panic(expected = "table 1 is listed twice")]
     fn no_table_stands_twice() {
         with(vec![(Place::Newest, table(1, "a", "z")), (Place::Level(3), table(1, "a", "z"))]);
     }

@@ -13,6 +13,10 @@
 //!
 //! Source: the ingestion of external files in RocksDB (`ExternalSstFileIngestionJob`), which gives such a table
 //! a sequence number instead.
+//!
+//! The table goes to the deepest level on which it overlaps no other. If there is none, or a compaction is
+//! running, it becomes the last table of level 0. It is compressed with LZ4, because zstd would take longer
+//! than the rest of the load.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering::Relaxed;

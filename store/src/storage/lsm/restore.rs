@@ -104,7 +104,7 @@ fn open_tables(
         let table = open_table(directory, facts, shared)?;
         if let Some(error) = table.damage() {
             Mark::DamagedTable.hit();
-            tracing::error!(%error, "a table is damaged; its keys need repair");
+            tracing::error!(%error, "a table is corrupt; its keys need repair");
         }
         Ok(Arc::new(table))
     })

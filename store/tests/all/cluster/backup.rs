@@ -234,7 +234,7 @@ async fn a_backup_has_writes_of_single_replicas_and_needs_every_member() {
 
     fleet.stop(2).await;
     assert_fails(backup(fleet.client(1), &[]).await, "member n2");
-    assert_fails(backup(fleet.client(1), &["n3"]).await, "`n3` is no live member");
+    assert_fails(backup(fleet.client(1), &["n3"]).await, "`n3` is not a live member");
     let archive = backup(fleet.client(1), &["n2"]).await.unwrap();
     let warning = ArchiveReader::new(&archive[..]).unwrap().header().warning.clone().unwrap();
     assert!(

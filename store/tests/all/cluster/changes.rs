@@ -108,7 +108,7 @@ async fn a_dead_member_is_replaced_and_a_node_may_be_restarted_meanwhile() {
     // n3 worked all the time, as far as it knows.
     fleet.begin(3).await;
     let why = fleet.end(3).await;
-    assert!(why.contains("`n3` is no member of the cluster any more"), "{why}");
+    assert!(why.contains("`n3` is not a member of the cluster any more"), "{why}");
 }
 
 #[tokio::test]
@@ -195,7 +195,7 @@ async fn two_dead_members_are_removed_one_after_the_other() {
     let remove = async |node: &str| {
         // Refused until both others believe the member to be down.
         eventually(node, async || match fleet.ask(1, &["KV.CHANGE", "REMOVE", node]).await {
-            Reply::Error(why) if why.contains("works: let it leave") => Err(why),
+            Reply::Error(why) if why.contains("is up: decommission it") => Err(why),
             answer => Ok(answer),
         })
         .await

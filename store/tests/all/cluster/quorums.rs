@@ -164,7 +164,7 @@ async fn a_node_takes_no_copy_of_a_key_that_is_not_its_own() {
     ];
     for ask in asks {
         let refused = fleet.ask_as_peer(primaries[0], others[0], ask.clone()).await;
-        let expected = format!("NOTREPLICA n{} is no primary of this key", others[0]);
+        let expected = format!("NOTREPLICA n{} is not a primary of this key", others[0]);
         assert_eq!(refused, Err(CallError::Refused(expected)));
         let taken = fleet.ask_as_peer(primaries[0], primaries[1], ask).await;
         assert!(matches!(taken, Ok(Answer::Record(_) | Answer::Updated(_))), "{taken:?}");

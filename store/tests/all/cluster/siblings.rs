@@ -76,7 +76,7 @@ async fn a_context_of_another_key_removes_nothing() {
     let (context, _) = version_and_values(fleet.ask(1, &["KV.GET", "s:busy"]).await);
     fleet.ask(1, &["KV.PUT", "s:k", "unseen"]).await;
     let reply = fleet.ask(1, &["KV.PUT", "s:k", "v", "CONTEXT", &context]).await;
-    assert_error(&reply, "ERR the context is damaged, or of another key");
+    assert_error(&reply, "ERR the context is corrupt, or belongs to another key");
     let (_, values) = version_and_values(fleet.ask(1, &["KV.GET", "s:k"]).await);
     assert_eq!(values, ["unseen"]);
 }
@@ -104,8 +104,8 @@ async fn one_sibling_too_many_is_refused_wherever_it_is_asked_and_a_merge_is_not
     for node in [primaries[0], primaries[1], others[0]] {
         for write in [&["KV.PUT", "s:k", "d"][..], &["KV.DEL", "s:k"], &["SET", "s:k", "d"]] {
             let refused = fleet.ask(node, write).await;
-            let told = "TOOBIG the siblings of this key are 3, and its keyspace allows 3; read them \
-                        all and write back their merge, with the context of that read";
+            let told = "TOOBIG this key has 3 siblings, and its keyspace allows 3; read them all \
+                        and write back their merge, with the context of that read";
             assert_error(&refused, told);
         }
     }
@@ -132,7 +132,7 @@ async fn what_both_sides_of_a_cut_acknowledged_is_kept_also_where_it_is_too_many
         let all = |reply: &Reply| version_and_values(reply.clone()).1 == ["a", "b", "c", "d"];
         fleet.until(node, &["KV.REPLICA", "s:k"], all).await;
         let refused = fleet.ask(node, &["KV.PUT", "s:k", "e"]).await;
-        assert_error(&refused, "TOOBIG the siblings of this key are 4, and its keyspace allows 2;");
+        assert_error(&refused, "TOOBIG this key has 4 siblings, and its keyspace allows 2;");
     }
     let (context, _) = version_and_values(fleet.ask(2, &["KV.GET", "s:k"]).await);
     let _ = text(fleet.ask(1, &["KV.PUT", "s:k", "abcd", "CONTEXT", &context]).await);

@@ -147,8 +147,8 @@ async fn one_pass_reaps_more_tombstones_than_fit_into_a_round() {
     let mut fleet = Fleet::start(1, "sync: never\nlimits: { reap-every-ms: 3600000 }").await;
     delete_all(&fleet, (0..34_000).map(|number| format!("k{number}"))).await;
     assert_eq!(fleet.count(1, "tombstones").await, 34_000);
-    // The first pass begins at the start.
-    fleet.restart(&[1], |_| {}).await;
+    // The first pass begins at the start. An interval below the default waives a lone node's grace period.
+    fleet.restart(&[1], |config| config.limits.reap_every_ms = 59_999).await;
     fleet.until_info(1, "tombstones", "0").await;
 }
 

@@ -169,7 +169,7 @@ async fn a_member_that_was_taken_out_does_not_come_back_with_its_old_directory()
     };
     fleet.restart(&[1, 2, 3], put_back).await;
     let why = fleet.end(3).await;
-    assert!(why.contains("from before `n3` was taken out of the cluster"), "{why}");
+    assert!(why.contains("from before `n3` was removed from the cluster"), "{why}");
     fleet.wipe(3);
     fleet.begin(3).await;
     fleet.until_settled(&[1, 2, 3]).await;

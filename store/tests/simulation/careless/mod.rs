@@ -14,6 +14,12 @@
 //!   than its write quorum tolerates.
 //! - The documented commands lead back to a healthy cluster.
 //! - Repeating a command does not undo it, and one map is decided for each epoch.
+//!
+//! A key may lose an acknowledged sibling only if its last copy was on one of at least `w` lost disks, or the
+//! operator accepted the loss. Linearizability and the absence of resurrected values are also waived if `w`
+//! primaries are lost, or an old directory returns before every member can know that it is old. The simulation
+//! assumes that a node with an empty directory or an edited configuration starts only while it reaches a
+//! member, and that members declared dead are stopped.
 
 mod ballots;
 mod commands;

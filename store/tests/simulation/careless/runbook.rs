@@ -1,4 +1,4 @@
-//! Repairs the cluster after the last mistake, by the commands of `docs/changing-a-cluster.md`.
+//! Repairs the cluster after the last mistake, by the commands of `docs/store/membership.md`.
 //!
 //! The operator knows which machines are gone, and otherwise acts on the members that the nodes list
 //! and on the errors that they return.

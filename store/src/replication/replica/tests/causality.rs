@@ -46,8 +46,8 @@ async fn a_refused_write_writes_nothing_and_gives_no_dot() {
             assert!(matches!(refused, ReplicaError::Crowded(_)), "{refused:?}");
             assert_eq!(
                 refused.to_string(),
-                "TOOBIG the siblings of this key are 1, and its keyspace allows 1; read them all and write \
-                 back their merge, with the context of that read"
+                "TOOBIG this key has 1 siblings, and its keyspace allows 1; read them all and \
+                 write back their merge, with the context of that read"
             );
         }
         assert_eq!(engine.sync(), 0, "no write may be queued");

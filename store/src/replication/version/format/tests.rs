@@ -109,15 +109,15 @@ fn damaged_branches_say_what_is_wrong() {
         change(&mut bytes);
         Record::decode(&bytes).unwrap_err().to_string()
     };
-    assert_eq!(why(&|b| b.truncate(20)), "it ends too early");
+    assert_eq!(why(&|b| b.truncate(20)), "it is truncated");
     assert_eq!(why(&|b| b[6] = 0), "a vector has no pair");
-    assert_eq!(why(&|b| b[12] = b'3'), "actors do not ascend");
+    assert_eq!(why(&|b| b[12] = b'3'), "actors are not sorted");
     assert_eq!(why(&|b| b[21] = 0), "a counter is out of range");
     let twice = |b: &mut Vec<u8>| {
         b[2] = 2;
         b.extend_from_within(6..);
     };
-    assert_eq!(why(&twice), "versions do not ascend");
+    assert_eq!(why(&twice), "versions are not sorted");
 }
 
 #[test]
@@ -140,17 +140,17 @@ fn a_damaged_record_says_what_is_wrong() {
         change(&mut bytes);
         Record::decode(&bytes).unwrap_err().to_string()
     };
-    assert_eq!(why(&|b| b.clear()), "it ends too early");
+    assert_eq!(why(&|b| b.clear()), "it is truncated");
     assert_eq!(why(&|b| b.push(0)), "1 bytes follow its end");
-    assert_eq!(why(&|b| b[0] = 9), "it is of format 9, which is not known");
+    assert_eq!(why(&|b| b[0] = 9), "it has the unknown format 9");
     assert_eq!(why(&|b| b[1] = 9), "its kind is unknown");
-    assert_eq!(why(&|b| b[6] = 0), "a node's name is not one");
-    assert_eq!(why(&|b| b[7] = b','), "a node's name is not one");
-    assert_eq!(why(&|b| b[8] = b'3'), "actors do not ascend");
+    assert_eq!(why(&|b| b[6] = 0), "a node name is invalid");
+    assert_eq!(why(&|b| b[7] = b','), "a node name is invalid");
+    assert_eq!(why(&|b| b[8] = b'3'), "actors are not sorted");
     assert_eq!(why(&|b| b[17] = 1), "there are more live values than dots");
     assert_eq!(why(&|b| b[17] = 0), "a counter is out of range");
     assert_eq!(why(&|b| b[24] = 0xff), "a counter is out of range");
-    assert_eq!(why(&|b| b[29] = 7), "a value is neither there nor a tombstone");
+    assert_eq!(why(&|b| b[29] = 7), "an entry is neither a value nor a tombstone");
 }
 
 #[test]

@@ -23,7 +23,7 @@ impl Display for Inspection {
             Owner::Another => {
                 writeln!(f, "in use: another process has it, and may change it while it is read")?;
             }
-            Owner::Unknown => writeln!(f, "the lock cannot be tried: it may be in use")?,
+            Owner::Unknown => writeln!(f, "the lock cannot be tested: it may be in use")?,
         }
         self.manifest_text(f)?;
         self.tables_text(f)?;
@@ -47,7 +47,7 @@ impl Inspection {
             Err(error) => {
                 writeln!(f, "\nMANIFEST")?;
                 writeln!(f, "  ! {}", reason(error))?;
-                writeln!(f, "  what follows is what lies there: nobody knows which of it counts")
+                writeln!(f, "  listing all files found; it is unknown which are live")
             }
         }
     }
@@ -57,7 +57,7 @@ impl Inspection {
             return writeln!(f, "\nTABLES  none");
         }
         let order = if matches!(self.manifest, Ok(Some(_))) {
-            "in the order in which a read asks them"
+            "in lookup order"
         } else {
             "those with the highest number first"
         };
@@ -81,7 +81,7 @@ impl Inspection {
         }
         let known = matches!(self.manifest, Ok(Some(_)));
         let about =
-            if known { "newer than all tables: a start replays it" } else { "oldest first" };
+            if known { "newer than all tables: recovery replays it" } else { "oldest first" };
         writeln!(f, "\nLOG  {about}")?;
         let heads = ["segment", "sequences", "records", "entries", "size", ""];
         let mut rows = vec![Row::Cells(heads.map(str::to_owned).to_vec())];
@@ -117,21 +117,23 @@ impl Inspection {
         let is_last = self.segments.last().is_some_and(|last| last.number == segment.number);
         match &segment.facts {
             _ if segment.is_missing => "missing".to_owned(),
-            _ if segment.damage.is_some() => "damaged".to_owned(),
+            _ if segment.damage.is_some() => "corrupt".to_owned(),
             _ if segment.is_dropped => {
-                "after the tear, and never promised: a start removes it".to_owned()
+                "after the torn write, never synced: recovery removes it".to_owned()
             }
-            None => "cut off while it was made: a start makes it anew".to_owned(),
+            None => "creation was interrupted: recovery recreates it".to_owned(),
             Some(facts) if facts.torn_bytes > 0 => {
                 let (torn, at) = (size(facts.torn_bytes), facts.bytes);
                 if self.owner == Owner::Another && is_last {
-                    format!("being written: {torn} from byte {at} on are no whole record yet")
+                    format!("being written: {torn} from byte {at} on are not a complete record yet")
                 } else {
-                    format!("torn: {torn} from byte {at} on are no whole record, never promised")
+                    format!(
+                        "torn: {torn} from byte {at} on are not a complete record, never synced"
+                    )
                 }
             }
             Some(facts) if self.is_torn_after(segment) => {
-                format!("torn: what followed byte {} is lost, never promised", facts.bytes)
+                format!("torn: what followed byte {} is lost, never synced", facts.bytes)
             }
             Some(_) => "whole".to_owned(),
         }
@@ -164,18 +166,16 @@ impl Inspection {
     /// Returns the predicted result of a start as one line.
     fn verdict(&self) -> String {
         match &self.start {
-            Start::Fresh => "A start would begin an empty engine.".to_owned(),
-            Start::InUse => {
-                "In use: no other start succeeds until the process that has it ends.".to_owned()
-            }
-            Start::Succeeds => format!("A start would succeed{}.", self.housekeeping()),
+            Start::Fresh => "Startup would create an empty engine.".to_owned(),
+            Start::InUse => "In use: locked until the process that opened it exits.".to_owned(),
+            Start::Succeeds => format!("Startup would succeed{}.", self.housekeeping()),
             Start::Fails(error) => {
                 let others = self.damage().count().saturating_sub(1);
                 let more = match others {
                     0 => String::new(),
                     _ => format!(" (and {} more)", counted(others as u64, "problem", "problems")),
                 };
-                format!("A start would fail: {error}{more}")
+                format!("Startup would fail: {error}{more}")
             }
         }
     }
@@ -183,12 +183,12 @@ impl Inspection {
     /// Describes what a start would clean up or repair.
     fn housekeeping(&self) -> String {
         let anew = self.segments.iter().any(SegmentSummary::is_begun_only);
-        let anew = anew.then(|| "make the last segment anew".to_owned());
+        let anew = anew.then(|| "recreate the last segment".to_owned());
         let left = self.leftovers.len() as u64;
         let left = (left > 0).then(|| format!("remove {}", counted(left, "leftover", "leftovers")));
         let held = self.damage().count() as u64;
         let held = (held > 0).then(|| {
-            format!("hold {} for repair", counted(held, "damaged table", "damaged tables"))
+            format!("hold {} for repair", counted(held, "corrupt table", "corrupt tables"))
         });
         let log = self.log_cleanup();
         let done: Vec<String> = [left, log, anew, held].into_iter().flatten().collect();
@@ -200,9 +200,10 @@ impl Inspection {
         let kept = self.segments.iter().filter(|it| !it.is_dropped);
         let torn: u64 = kept.filter_map(|it| it.facts).map(|it| it.torn_bytes).sum();
         let dropped = self.segments.iter().filter(|it| it.is_dropped).count() as u64;
-        let dropped = (dropped > 0)
-            .then(|| format!("drop {} after the tear", counted(dropped, "segment", "segments")));
-        let cut = (torn > 0).then(|| format!("cut {torn} torn bytes off the log"));
+        let dropped = (dropped > 0).then(|| {
+            format!("drop {} after the torn write", counted(dropped, "segment", "segments"))
+        });
+        let cut = (torn > 0).then(|| format!("truncate {torn} torn bytes from the log"));
         let off: Vec<String> = [dropped, cut].into_iter().flatten().collect();
         (!off.is_empty()).then(|| off.join(" and "))
     }
@@ -245,23 +246,26 @@ impl Display for Verification {
         let tables = self.inspection.tables.len() as u64;
         writeln!(
             f,
-            "read {} ({} sound): {}, {}; {} of the log",
+            "read {} ({} intact): {}, {}; {} of the log",
             counted(tables, "table", "tables"),
             tally.tables,
-            counted(tally.blocks, "sound block", "sound blocks"),
+            counted(tally.blocks, "intact block", "intact blocks"),
             counted(tally.entries, "entry", "entries"),
             counted(tally.records, "record", "records"),
         )?;
         let is_still = self.inspection.owner != Owner::Another;
         match (self.problems.len() as u64, self.inspection.log_cleanup().filter(|_| is_still)) {
             (0, Some(off)) => {
-                write!(f, "Sound up to a tear: a start would {off}, which nothing calls synced.")
+                write!(
+                    f,
+                    "Intact up to a torn write: recovery would {off}; none of it is marked as synced."
+                )
             }
-            (0, None) => write!(f, "Sound: every byte read is as it was written."),
+            (0, None) => write!(f, "Intact: no corruption found."),
             _ if !self.is_damaged() => {
-                write!(f, "Undecided: what could be read is sound, but not all could be.")
+                write!(f, "Undecided: no corruption found, but some data could not be read.")
             }
-            (found, _) => write!(f, "Damaged: {}.", counted(found, "problem", "problems")),
+            (found, _) => write!(f, "Corrupt: {}.", counted(found, "problem", "problems")),
         }
     }
 }

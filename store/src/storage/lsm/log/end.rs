@@ -50,7 +50,8 @@ impl End {
                 return Ok(End::Goes);
             }
             if next.is_some() && follows {
-                return Err(replay.damaged("no valid record, and yet the next segment goes on"));
+                return Err(replay
+                    .damaged("invalid record, although the log continues in the next segment"));
             }
         }
         refuse_synced(replay, directory, later)?;
@@ -67,7 +68,7 @@ fn refuse_synced(
 ) -> Result<(), EngineError> {
     let lost = replay.sequence();
     if replay.calls_synced(lost)? {
-        return Err(replay.damaged("a record is not whole, and a later one says it was synced"));
+        return Err(replay.damaged("a record is incomplete, and a later one says it was synced"));
     }
     for &number in later {
         let other = readable(directory, number)?;

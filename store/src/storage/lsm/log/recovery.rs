@@ -75,7 +75,7 @@ impl<'n> Recovery<'n> {
             let (path, offset) = (last.path().display(), last.offset());
             tracing::warn!(
                 %path, offset, torn_bytes = bytes, next_sequence, ?segments,
-                "cutting off a torn tail, which no sync had covered"
+                "truncating a torn log tail that was never synced"
             );
             drop_segments(directory, segments)?;
         }

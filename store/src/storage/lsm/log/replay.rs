@@ -70,7 +70,7 @@ impl Replay {
             let is_filled = !payload.is_empty();
             while !payload.is_empty() {
                 let Some(entry) = take_entry(&mut payload) else {
-                    return Err(self.damaged("a record is not made of entries"));
+                    return Err(self.damaged("a record has malformed entries"));
                 };
                 apply(sequence, entry);
             }

@@ -9,6 +9,9 @@
 //! waits for that record. If each commit is synced, the space is therefore filled with zeros first
 //! ([`Segment::fill_ahead`]): on ext4, an fsync after overwriting takes two thirds of the time. (PostgreSQL
 //! fills its segments for the same reason: `wal_init_zero`.)
+//!
+//! Filling has a cost: small records are written twice, and one fsync in several thousand has a megabyte to
+//! write. Copy-on-write file systems gain nothing from it.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -84,7 +87,7 @@ impl Segment {
         );
         let path = directory.log(number);
         let salt = SysRng.try_next_u32().map_err(|error| {
-            EngineError::io("draw a salt for", &path)(std::io::Error::other(error))
+            EngineError::io("generate a salt for", &path)(std::io::Error::other(error))
         })?;
         let header = SegmentHeader { number, first_sequence, synced, salt };
         let file = directory.vfs().create(&path).map_err(EngineError::io("create", &path))?;
@@ -209,7 +212,7 @@ impl Segment {
 
     fn shorten(&mut self) -> Result<(), EngineError> {
         let SegmentFile { file, path, .. } = &*self.file;
-        file.set_len(self.written).map_err(EngineError::io("cut", path))?;
+        file.set_len(self.written).map_err(EngineError::io("truncate", path))?;
         self.allocated = self.written;
         Ok(())
     }

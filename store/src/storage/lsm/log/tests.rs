@@ -482,7 +482,7 @@ fn what_lies_behind_the_last_record_of_a_segment_that_another_follows_is_no_tear
     unsynced_segments(&directory, [0; 2]);
     disk.truncate(&directory.log(1), content() + 1);
     disk.flip_bit(&directory.log(1), content() * 8);
-    assert_damaged(sequences(&directory, &[1, 2]), content(), "the next segment goes on");
+    assert_damaged(sequences(&directory, &[1, 2]), content(), "continues in the next segment");
 }
 
 #[test]

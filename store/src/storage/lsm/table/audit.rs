@@ -72,7 +72,7 @@ impl Table {
         let walked = entries_of(&block, |key, is_tombstone| {
             self.doubt(guide, keys, key, last.as_deref())?;
             if !matches!(block::find(&block, key), Ok(Some(_))) {
-                return Err("a key of the block is not found from its restarts");
+                return Err("a key of the block is not found from its restart points");
             }
             counted.entries += 1;
             counted.tombstones += u64::from(is_tombstone);
@@ -95,7 +95,7 @@ impl Table {
         last: Option<&[u8]>,
     ) -> Result<(), &'static str> {
         if last.is_some_and(|last| key <= last) {
-            return Err("the keys of the block do not ascend");
+            return Err("the keys of the block are not sorted");
         }
         if keys.after.is_some_and(|after| key <= after) || key > keys.to {
             return Err("a key of the block is not where the index has it");
@@ -104,7 +104,7 @@ impl Table {
             return Err("a key of the block lies outside of the table");
         }
         if !guide.may_hold(filter::hash(key)) {
-            return Err("the filter denies a key of the block");
+            return Err("the filter rejects a key of the block");
         }
         Ok(())
     }
@@ -115,7 +115,7 @@ impl Table {
         let (entries, tombstones) = (self.facts.entries, self.facts.tombstones);
         if (audit.entries, audit.tombstones) != (entries, tombstones) {
             return Some(format!(
-                "the table has {} entries and {} tombstones, and says {entries} and {tombstones}",
+                "the table has {} entries and {} tombstones, but its properties record {entries} and {tombstones}",
                 audit.entries, audit.tombstones,
             ));
         }
@@ -123,7 +123,7 @@ impl Table {
         let smallest = &self.facts.smallest;
         let begins_there = matches!(self.get(smallest, filter::hash(smallest)), Ok(Some(_)));
         (!ends_there || !begins_there)
-            .then(|| "the table does not begin and end with the keys it says".to_owned())
+            .then(|| "the table's first and last keys do not match its properties".to_owned())
     }
 }
 
@@ -145,7 +145,7 @@ fn entries_of(
     block: &bytes::Bytes,
     mut each: impl FnMut(&[u8], bool) -> Result<(), &'static str>,
 ) -> Result<(), &'static str> {
-    let malformed = |block::Malformed| "the block is not made of entries";
+    let malformed = |block::Malformed| "the block has malformed entries";
     let mut cursor = BlockCursor::default();
     cursor.seek_first(block.clone()).map_err(malformed)?;
     while let Some((key, value)) = cursor.entry() {

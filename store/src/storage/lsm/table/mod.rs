@@ -219,7 +219,7 @@ impl Table {
 
     /// Reports a block whose checksum matches but whose entries are invalid, and returns the error.
     fn malformed(&self, partition: usize, guide: &Guide, at: usize) -> EngineError {
-        let why = Wrong::Bytes("the block is not made of entries");
+        let why = Wrong::Bytes("the block has malformed entries");
         self.refuse(guide.index().place(at), self.block_keys(partition, guide, at), why)
     }
 
@@ -286,7 +286,7 @@ fn read(file: &dyn VfsFile, offset: u64, length: usize) -> Result<Vec<u8>, Wrong
     match file.read_at(&mut bytes, offset) {
         Ok(()) => Ok(bytes),
         Err(error) if error.kind() == ErrorKind::UnexpectedEof => {
-            Err(Wrong::Bytes("the table ends too early"))
+            Err(Wrong::Bytes("the table is truncated"))
         }
         Err(error) => Err(Wrong::System(error)),
     }

@@ -122,7 +122,7 @@ impl Ends<'_> {
             return Err(self.damaged(0, "the table is too short"));
         }
         if self.read_at(0, MAGIC.len())? != MAGIC {
-            return Err(self.damaged(0, "this is no table of this version"));
+            return Err(self.damaged(0, "this is not a table of this version"));
         }
         Ok(())
     }

@@ -2,6 +2,9 @@
 //!
 //! The fsync of a client's write waits for the piece that the disk is busy with, so small pieces keep requests fast.
 //! Each costs an fsync, so they make the table slower. On a disk whose syncs are slow whatever their size, pieces grow.
+//!
+//! Tables are synced in pieces with `sync: always`. A piece is 1 MiB in flushes and compactions, which must
+//! keep up with writes, and 160 KiB in bulk loads, which no client waits for. Pieces grow up to 8 MiB.
 
 use std::time::Duration;
 

@@ -187,7 +187,7 @@ async fn the_survivor_of_a_lost_majority_is_recovered_offline() {
     fleet.begin(1).await;
     assert_healthy(&fleet, &[1], &keys).await;
     fleet.begin(2).await;
-    assert!(fleet.end(2).await.contains("is no member"));
+    assert!(fleet.end(2).await.contains("is not a member"));
     assert_eq!(fleet.ask(1, &["DBSIZE"]).await, Reply::Integer(40));
 
     // The recovery is repeated with the member that has turned up.

@@ -325,3 +325,65 @@ async fn a_node_that_was_started_without_join_can_still_join() {
     fleet.begin(2).await;
     assert_healthy(&fleet, &[1, 2], &keys).await;
 }
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn two_nodes_that_were_started_without_join_refuse_writes_until_they_join() {
+    let mut fleet = cluster_with(&LWW.replace("w: 1", "w: 1, quorum: sloppy"), 4, 2).await;
+    let keys = fill(&fleet, "k").await;
+    let members: Vec<_> =
+        (1..=4).map(|node| fleet.config(node).members[node - 1].clone()).collect();
+    fleet.restart(&[], |_| {}).await;
+    for node in [3, 4] {
+        fleet.reconfigure_one(node, |it| (it.join, it.members) = (false, members.clone()));
+        fleet.begin(node).await;
+    }
+    // While the members are down, the two cannot know that they are none.
+    fleet.until(3, &["SET", "probe", "1"], |reply| *reply == Reply::OK).await;
+    let early = ["a", "b", "c", "d", "e", "f"].map(String::from);
+    for key in &early {
+        succeed(&fleet, 3, &["SET", key, key]).await;
+    }
+    fleet.begin(1).await;
+    fleet.begin(2).await;
+    for node in [3, 4] {
+        fleet
+            .until(node, &["SET", "probe", "1"], |it| format!("{it:?}").contains("`join: true`"))
+            .await;
+    }
+    for node in [3, 4] {
+        fleet.stop(node).await;
+        fleet.reconfigure_one(node, |config| config.join = true);
+    }
+    for node in [3, 4] {
+        fleet.begin(node).await;
+        assert_healthy(&fleet, &[1, 2, 3, 4][..node], &keys).await;
+    }
+    for key in &early {
+        fleet.until(1, &["GET", key], |reply| *reply == bulk(key)).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn the_deletes_of_a_wiped_node_that_serves_alone_reach_its_cluster() {
+    let mut fleet = cluster_with("", 2, 1).await;
+    fleet.begin(2).await;
+    assert_healthy(&fleet, &[1, 2], &[]).await;
+    let deleted = write(&fleet, &["a", "b"], Some("old")).await;
+    fleet.restart(&[], |_| {}).await;
+    fleet.wipe(1);
+    fleet.begin(1).await;
+    for key in &deleted {
+        succeed(&fleet, 1, &["KV.DEL", key]).await;
+    }
+    // Every start begins with a reaping pass.
+    fleet.restart(&[1], |_| {}).await;
+    let keys = fill(&fleet, "k").await;
+    fleet.begin(2).await;
+    super::until_identity_has(&fleet, 1, "\nmap:").await;
+    assert_healthy(&fleet, &[1, 2], &keys).await;
+    for key in &deleted {
+        fleet.until(2, &["GET", key], |reply| *reply == Reply::Nil).await;
+    }
+}

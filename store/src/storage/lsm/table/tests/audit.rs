@@ -58,14 +58,14 @@ fn a_sound_table_is_read_to_its_last_block() {
 #[test]
 fn a_filter_that_denies_its_own_keys_is_found() {
     let told = told(guide, |guide| guide[..64].fill(0));
-    says(&told, "the filter denies a key of the block");
+    says(&told, "the filter rejects a key of the block");
 }
 
 #[test]
 fn a_key_out_of_order_or_beyond_its_block_is_found() {
     // The first key of a block is stored whole, after three one-byte numbers.
     let below = told(block(1), |block| block[3] = b'a');
-    says(&below, "the keys of the block do not ascend");
+    says(&below, "the keys of the block are not sorted");
     let above = told(block(1), |block| block[3] = b'z');
     says(&above, "a key of the block is not where the index has it");
 }
@@ -79,7 +79,10 @@ fn a_key_below_the_first_is_found() {
 #[test]
 fn a_table_that_says_more_than_it_has_is_found() {
     let counted = told(properties, |properties| properties[0] += 1);
-    says(&counted, "the table has 150 entries and 21 tombstones, and says 151 and 21");
+    says(
+        &counted,
+        "the table has 150 entries and 21 tombstones, but its properties record 151 and 21",
+    );
     let begun = told(properties, |properties| properties[36] = b'a');
-    says(&begun, "the table does not begin and end with the keys it says");
+    says(&begun, "the table's first and last keys do not match its properties");
 }

@@ -188,7 +188,7 @@ fn what_was_never_the_table_of_that_name_is_not_taken_for_a_damaged_one() {
         file.bytes.lock().unwrap()[at] = 2;
     }
     let later = refused(&facts);
-    assert!(later.ends_with("this is no table of this version"), "{later}");
+    assert!(later.ends_with("this is not a table of this version"), "{later}");
     let none = Table::open_named(&Disk::default(), path(), &facts, shared(0)).unwrap_err();
     assert!(none.to_string().ends_with("the table is missing"), "{none}");
 }
