@@ -70,17 +70,21 @@ impl Promise {
     pub fn about(self) -> &'static str {
         match self {
             Promise::Linearizability => {
-                "each operation takes effect at one moment while it is open"
+                "each operation takes effect atomically between invocation and completion"
             }
-            Promise::Sequential => "of each key, one order that agrees with every process",
+            Promise::Sequential => {
+                "each key has one total order consistent with every process's order"
+            }
             Promise::Causal => "what caused a write is seen before it (unique values)",
             Promise::Sessions => {
                 "read your writes, monotonic reads and writes, writes follow reads"
             }
-            Promise::Set => "elements added stay: Jepsen's set-full",
-            Promise::LostWrites => "what was acknowledged is still there in the end",
-            Promise::Resurrection => "what was deleted stays away",
-            Promise::Convergence => "all replicas hold the same in the end (needs replica reads)",
+            Promise::Set => "added elements are never lost: Jepsen's set-full",
+            Promise::LostWrites => "acknowledged writes are present in the final reads",
+            Promise::Resurrection => "deleted values do not reappear",
+            Promise::Convergence => {
+                "all replicas hold the same data at the end (needs replica reads)"
+            }
             Promise::Staleness => "how many versions and milliseconds reads were behind: measured",
             Promise::Service => {
                 "operations answered per second and fault, longest outage: measured"

@@ -45,6 +45,8 @@
 //! [`search`], which decides everything else.
 
 mod compat;
+#[doc(hidden)]
+pub mod display_name;
 mod durability;
 mod histories;
 mod isolation;

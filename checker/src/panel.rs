@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::event::{Event, Function, Process};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
+use crate::judge::objects::{lock, log, watch};
 use crate::judge::{
     Activity, Convergence, Crashes, Eventual, FalseSiblings, Faults, LostWrites, Overdrafts,
     Pipelines, Quiescence, Reaping, Resurrection, Scaling, Service, SetFull, Starvation,
@@ -31,6 +32,8 @@ pub fn check_all(history: &History, checkers: &[Box<dyn Checker>]) -> Vec<Findin
 /// | anything | `Activity` |
 /// | registers, queues, locks, counters, texts | `Linearizability` |
 /// | transactions | `Transactions`, as strictly serializable |
+/// | sends and polls; watches | `log`; `watch` |
+/// | locks with leases | `leases`, and `fencing` if there are tokens |
 /// | transfers between accounts | `Bank` |
 /// | counters with final reads | `Eventual` instead |
 /// | sets with `remove` | `Linearizability` |
@@ -104,7 +107,38 @@ pub fn inactivity(history: &History, promises: &[Promise]) -> Vec<Finding> {
 pub fn usual_promise(history: &History) -> Promise {
     let ledger = history.ledger();
     let signs = ModelHints::of(ledger, 0..ledger.entries().len() as u32);
-    of_several_keys(signs.taken(), &signs).unwrap_or_default()
+    let of_objects = of_objects(&Keyspace::all(), history).first().copied();
+    of_objects.or_else(|| of_several_keys(signs.taken(), &signs)).unwrap_or_default()
+}
+
+/// Returns the properties of logs, watches or leased locks, if `keyspace` has those. No model describes them.
+fn of_objects(keyspace: &Keyspace, history: &History) -> &'static [Promise] {
+    let ledger = history.ledger();
+    let is_candidate =
+        |f: &Function| matches!(f.name(), "send" | "poll" | "txn" | "acquire" | "watch");
+    if !ledger.functions().iter().any(is_candidate) {
+        return &[];
+    }
+    let entries = ledger.entries().iter().filter(|it| keyspace.covers(ledger.key(it)));
+    // These properties would reject such operations, which a model can check.
+    if entries.clone().any(|it| {
+        matches!(ledger.function(it), Function::Read | Function::Cas)
+            || lock::is_plain_release(ledger, it)
+    }) {
+        return &[];
+    }
+    if entries.clone().any(|it| log::is_log_operation(ledger, it)) {
+        return &[Promise::Log];
+    }
+    if entries.clone().any(|it| watch::start(ledger, it).is_some()) {
+        return &[Promise::Watch];
+    }
+    let acquires = entries.filter(|it| lock::is_leased(ledger, it));
+    match acquires.map(|it| it.reply.number().is_some()).max() {
+        Some(true) => &[Promise::Leases, Promise::Fencing],
+        Some(false) => &[Promise::Leases],
+        None => &[],
+    }
 }
 
 /// Returns the promise for operations that use several keys at once, or `None` for any others.
@@ -128,6 +162,10 @@ fn for_keyspace(keyspace: &Keyspace, history: &History, terms: &Terms) -> Vec<Bo
         && signs.asks_only(&[pipeline::function(), Function::ReadReplica]);
     let mut checkers: Vec<Box<dyn Checker>> = if is_pipelined {
         vec![Box::new(Activity::new(keyspace.clone())), Box::new(Pipelines::new(keyspace.clone()))]
+    } else if let (None, properties @ [_, ..]) = (terms.model, of_objects(keyspace, history)) {
+        let activity: Box<dyn Checker> = Box::new(Activity::new(keyspace.clone()));
+        let checkers = properties.iter().map(|it| it.checker_of(keyspace.clone(), 0, terms));
+        std::iter::once(activity).chain(checkers).collect()
     } else {
         for_model(keyspace, &signs, terms)
     };
@@ -173,7 +211,8 @@ fn for_model(keyspace: &Keyspace, signs: &ModelHints<'_>, terms: &Terms) -> Vec<
         checkers.push(Box::new(FalseSiblings::new(keyspace.clone())));
     }
     let is_register = taken == Taken::For(ModelName::Register);
-    if is_siblings || is_register && signs.asks(&Function::Delete) {
+    // `Resurrection` knows no compare-and-set of registers. Linearizability rules out their resurrection anyway.
+    if is_siblings || is_register && signs.asks(&Function::Delete) && !signs.asks(&Function::Cas) {
         checkers.push(Box::new(Resurrection::new(keyspace.clone())));
     }
     checkers

@@ -64,11 +64,29 @@ pub enum Promise {
     TotalAvailability,
     /// Clients are never without an answer for longer than two seconds.
     Uninterrupted,
+    /// Each record of a log has one offset, and polls return the records in order and without gaps.
+    Log,
+    /// Each read of a counter lies between the lowest and the highest sum possible during it.
+    Counter,
+    /// A queue delivers every acknowledged value, and only values that were enqueued.
+    AtLeastOnce,
+    /// A queue delivers no value twice.
+    AtMostOnce,
+    /// A queue first delivers its values in the order of their enqueues.
+    Fifo,
+    /// No two owners hold unexpired leases on a lock at once.
+    Leases,
+    /// The fencing tokens of a lock are unique and increase.
+    Fencing,
+    /// No two clients rely on a lock at once, even if a lease has expired.
+    MutualExclusion,
+    /// Watches deliver each change once and in order, and revisions never go back.
+    Watch,
 }
 
 impl Promise {
     /// Every promise but the isolation levels.
-    const PLAIN: [Promise; 19] = [
+    const PLAIN: [Promise; 28] = [
         Promise::Linearizability,
         Promise::Sequential,
         Promise::Causal,
@@ -88,6 +106,15 @@ impl Promise {
         Promise::MajorityAvailability,
         Promise::TotalAvailability,
         Promise::Uninterrupted,
+        Promise::Log,
+        Promise::Counter,
+        Promise::AtLeastOnce,
+        Promise::AtMostOnce,
+        Promise::Fifo,
+        Promise::Leases,
+        Promise::Fencing,
+        Promise::MutualExclusion,
+        Promise::Watch,
     ];
 
     /// Returns every promise.
@@ -117,6 +144,15 @@ impl Promise {
             Promise::MajorityAvailability => "majority-availability",
             Promise::TotalAvailability => "total-availability",
             Promise::Uninterrupted => "uninterrupted",
+            Promise::Log => "log",
+            Promise::Counter => "counter",
+            Promise::AtLeastOnce => "at-least-once",
+            Promise::AtMostOnce => "at-most-once",
+            Promise::Fifo => "fifo",
+            Promise::Leases => "leases",
+            Promise::Fencing => "fencing",
+            Promise::MutualExclusion => "mutual-exclusion",
+            Promise::Watch => "watch",
             Promise::Isolation(level) => level.name(),
         }
     }
@@ -166,6 +202,15 @@ impl Promise {
                 | Promise::Service
                 | Promise::StaleReads
                 | Promise::FalseSiblings
+                | Promise::Log
+                | Promise::Watch
+                | Promise::Counter
+                | Promise::AtLeastOnce
+                | Promise::AtMostOnce
+                | Promise::Fifo
+                | Promise::Leases
+                | Promise::Fencing
+                | Promise::MutualExclusion
                 | Promise::MajorityAvailability
                 | Promise::TotalAvailability
                 | Promise::Uninterrupted
@@ -175,7 +220,7 @@ impl Promise {
 
 /// No promise has this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("no promise is called {0:?}")]
+#[error("unknown property {0:?}")]
 pub struct NoSuchPromise(String);
 
 impl Display for Promise {

@@ -4,6 +4,7 @@ use crate::certificate::Certificate;
 use crate::finding::Checker;
 use crate::history::History;
 use crate::isolation::bank_setup::BankSetup;
+use crate::judge::objects::{PerKey, counter, lock, log, queue, watch};
 use crate::judge::{
     Availability, Bank, Causal, Convergence, Eventual, FalseSiblings, Guess, Linearizability,
     Liveness, LostWrites, Overdrafts, Resurrection, Sequential, Service, Sessions, SetFull,
@@ -87,6 +88,15 @@ impl Promise {
             | Promise::Service
             | Promise::StaleReads
             | Promise::FalseSiblings
+            | Promise::Log
+            | Promise::Watch
+            | Promise::Counter
+            | Promise::AtLeastOnce
+            | Promise::AtMostOnce
+            | Promise::Fifo
+            | Promise::Leases
+            | Promise::Fencing
+            | Promise::MutualExclusion
             | Promise::MajorityAvailability
             | Promise::TotalAvailability
             | Promise::Uninterrupted => None,
@@ -138,6 +148,15 @@ impl Promise {
             }
             Promise::TotalAvailability => Box::new(Availability::total(all)),
             Promise::Uninterrupted => Box::new(Uninterrupted::new(all, OUTAGE_MAX)),
+            Promise::Log => Box::new(log::Log(all)),
+            Promise::Watch => Box::new(PerKey(self, all, watch::check)),
+            Promise::Counter => Box::new(PerKey(self, all, counter::check)),
+            Promise::AtLeastOnce => Box::new(PerKey(self, all, queue::check_delivery)),
+            Promise::AtMostOnce => Box::new(PerKey(self, all, queue::check_duplicates)),
+            Promise::Fifo => Box::new(PerKey(self, all, queue::check_order)),
+            Promise::Leases => Box::new(PerKey(self, all, lock::check_leases)),
+            Promise::Fencing => Box::new(PerKey(self, all, lock::check_tokens)),
+            Promise::MutualExclusion => Box::new(PerKey(self, all, lock::check_exclusion)),
             Promise::Bank => Box::new(terms.bank(all)),
             Promise::ConstantSum => {
                 Box::new(terms.bank(all).where_overdrafts_are(Overdrafts::Allowed))

@@ -113,7 +113,7 @@ pub(super) fn agree(
     if reads.flatten().all(|(_, balance)| balance == Some(Amount::ZERO)) {
         Err("no read shows any money".to_owned())
     } else if disagree(all, all, setup, may_overdraw)? {
-        Err("some read breaks the promise".to_owned())
+        Err("some read violates the property".to_owned())
     } else {
         Ok(())
     }
@@ -138,6 +138,6 @@ pub(super) fn are_broken(
     if disagree(all, witness, setup, may_overdraw)? {
         Ok(())
     } else {
-        Err("the reads of the witness agree".to_owned())
+        Err("the reads of the counterexample agree".to_owned())
     }
 }

@@ -24,7 +24,7 @@ pub(super) fn keep(all: &[Operation]) -> Result<(), String> {
         set.is_known()?;
         set.judge(&set.all)?;
         if set.last.is_empty() {
-            return Err("no element was read to stay".to_owned());
+            return Err("no read showed a stable element".to_owned());
         }
     }
     Ok(())
@@ -39,7 +39,7 @@ pub(super) fn are_broken(all: &[Operation], few: &[&Operation]) -> Result<(), St
             return set.is_known();
         }
     }
-    Err("the witness shows nothing that a set forbids".to_owned())
+    Err("the counterexample shows no violation of the set model".to_owned())
 }
 
 /// A set, with the operations on it that went through a coordinator.
@@ -81,7 +81,9 @@ impl<'h> Set<'h> {
             one.may_have_happened() && !is_read && (one.f != Function::Add || one.argument.is_nil())
         };
         match self.all.iter().find(is_strange) {
-            Some(strange) => Err(format!("line {} is nothing such a set does", strange.line())),
+            Some(strange) => {
+                Err(format!("line {} is not an operation of a grow-only set", strange.line()))
+            }
             None => Ok(()),
         }
     }
@@ -104,7 +106,7 @@ impl<'h> Set<'h> {
                     }
                 }
                 if end < self.last_begin && !self.last.contains(&element) {
-                    return Err(format!("{element}, which line {line} knew, is lost"));
+                    return Err(format!("{element}, which line {line} observed, is lost"));
                 }
             }
         }

@@ -34,14 +34,14 @@ pub(super) fn no_order(
 ) -> Result<(), String> {
     let few: Vec<&Operation> = few.iter().filter(|one| kind.duty(one) != Duty::None).collect();
     if few.len() > FEW_MOST {
-        return Err(format!("the witness of {} operations is too large to try", few.len()));
+        return Err(format!("the counterexample of {} operations is too large to try", few.len()));
     }
     let mut tried = BTreeSet::new();
     let mut open = vec![(vec![false; few.len()], kind.start(initial))];
     while let Some((done, state)) = open.pop() {
         let left = || (0..few.len()).filter(|at| !done[*at]);
         if left().all(|at| kind.duty(few[at]) != Duty::Must) {
-            return Err("an order of the witness exists".to_owned());
+            return Err("the counterexample has a valid order".to_owned());
         }
         let ends = left().filter(|at| kind.duty(few[*at]) == Duty::Must);
         let first_end = ends.filter_map(|at| few[at].completed).min().unwrap_or(usize::MAX);
@@ -60,7 +60,10 @@ pub(super) fn no_order(
             }
         }
         if tried.len() > TRIED_MOST {
-            return Err(format!("the witness of {} operations is too large to try", few.len()));
+            return Err(format!(
+                "the counterexample of {} operations is too large to try",
+                few.len()
+            ));
         }
     }
     Ok(())

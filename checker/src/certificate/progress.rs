@@ -17,10 +17,10 @@ pub(super) fn is_made(history: &History) -> Result<(), String> {
     let progress = Progress::of(history)?;
     let asked = || history.operations().iter().filter(|one| progress.counts(one));
     if asked().next().is_none() {
-        return Err("nothing was asked after the deadline".to_owned());
+        return Err("no operation was invoked after the deadline".to_owned());
     }
     match asked().find(|one| progress.is_stuck(one)) {
-        Some(stuck) => Err(format!("nobody answered line {} or any later", stuck.line())),
+        Some(stuck) => Err(format!("no operation from line {} on got a reply", stuck.line())),
         None => Ok(()),
     }
 }
@@ -30,7 +30,7 @@ pub(super) fn is_made(history: &History) -> Result<(), String> {
 pub(super) fn is_missing(history: &History, few: &[&Operation]) -> Result<(), String> {
     let progress = Progress::of(history)?;
     let is_stuck = few.iter().any(|one| progress.counts(one) && progress.is_stuck(one));
-    is_stuck.then_some(()).ok_or_else(|| "what the witness asked was answered".to_owned())
+    is_stuck.then_some(()).ok_or_else(|| "the counterexample's operations got replies".to_owned())
 }
 
 /// A group of operations that must have answers: all of them, those of one node, or those of one

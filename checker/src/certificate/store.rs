@@ -63,13 +63,13 @@ impl<'h> Store<'h> {
             let is_late = latest.insert(step.process, step.invoked) > Some(step.invoked);
             let has_source = match self.source(step) {
                 Some(Source::Unclear) => {
-                    return Err(format!("nobody knows which write line {line} read from"));
+                    return Err(format!("it is unknown which write line {line} read from"));
                 }
                 Some(Source::Write(write)) => taken.contains(&write.invoked),
                 _ => true,
             };
             if is_late || !has_source {
-                return Err(format!("line {line} stands before one of its causes"));
+                return Err(format!("line {line} is ordered before one of its causes"));
             }
             taken.insert(step.invoked);
         }
@@ -90,12 +90,15 @@ impl<'h> Store<'h> {
     /// contain at least these operations, so the whole breaks it too.
     pub(super) fn breaks(&self, promise: Promise, few: &[&'h Operation]) -> Result<(), String> {
         if few.len() > FEW_MOST {
-            return Err(format!("the witness of {} operations is too large to try", few.len()));
+            return Err(format!(
+                "the counterexample of {} operations is too large to try",
+                few.len()
+            ));
         }
         self.is_known(|operation| few.iter().any(|one| one.key == operation.key))?;
         let Some(order) = self.causes_first(self.happened(few)) else { return Ok(()) };
         match self.walk(promise, &order) {
-            Ok(()) => Err(format!("the witness is {promise}")),
+            Ok(()) => Err(format!("the counterexample is {promise}")),
             Err(_) => Ok(()),
         }
     }
@@ -109,7 +112,7 @@ impl<'h> Store<'h> {
                 && (!Kind::Register.knows(operation) || is_read && is_list)
         };
         match self.all.iter().filter(|operation| counts(operation)).find(is_strange) {
-            Some(strange) => Err(format!("line {} is nothing a register does", strange.line())),
+            Some(strange) => Err(format!("line {} is not a register operation", strange.line())),
             None => Ok(()),
         }
     }
@@ -177,7 +180,7 @@ impl<'h> Store<'h> {
             let mut past = pasts.before(step.process);
             match self.source(step) {
                 Some(Source::Nowhere) => {
-                    return Err(format!("nobody wrote what line {line} found"));
+                    return Err(format!("line {line} read a value that was never written"));
                 }
                 Some(Source::Beginning) if !pasts.last_writes(key, &past).is_empty() => {
                     return Err(format!("line {line} found nothing, after a write of its key"));

@@ -30,7 +30,7 @@ pub struct Refuted {
 pub fn verify(history: &History, certificate: &Certificate) -> Result<Verdict, Refuted> {
     let refuted = |key: &str, why: String| Refuted { key: key.to_owned(), why };
     if certificate.operations != history.operations().len() {
-        return Err(refuted("", "it was made of another history".to_owned()));
+        return Err(refuted("", "it was made for a different history".to_owned()));
     }
     if let Some(line) = certificate.keys.iter().find_map(|of| unordered_read(history, of)) {
         return Err(refuted("", format!("line {line} reads a list as a set, which has no order")));
@@ -52,7 +52,8 @@ pub fn verify(history: &History, certificate: &Certificate) -> Result<Verdict, R
         let key = of.key.as_deref();
         let refuted = |why| refuted(key.unwrap_or_default(), why);
         let operations = keys.remove(&key);
-        let operations = operations.ok_or_else(|| refuted("no such key, or twice".to_owned()))?;
+        let operations =
+            operations.ok_or_else(|| refuted("unknown or duplicate key".to_owned()))?;
         let verdict = judge(time, &operations, of).map_err(refuted)?;
         // A claim about a key without any answered operation is true, but proves nothing.
         if operations.iter().any(is_answer) {
@@ -61,9 +62,10 @@ pub fn verify(history: &History, certificate: &Certificate) -> Result<Verdict, R
     }
     let mute = keys.into_iter().find(|(_, all)| all.iter().any(is_answer));
     match mute {
-        Some((key, _)) => {
-            Err(refuted(key.unwrap_or_default(), "nothing is said of this key".to_owned()))
-        }
+        Some((key, _)) => Err(refuted(
+            key.unwrap_or_default(),
+            "the certificate has no entry for this key".to_owned(),
+        )),
         None => Ok(Verdict::worst(verdicts)),
     }
 }
@@ -103,7 +105,7 @@ fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, Strin
     };
     let every: Vec<&Operation> = all.iter().collect();
     let may_overdraw = promise == Promise::ConstantSum;
-    let uncertified = || Err(format!("the promise {promise} has no certificates"));
+    let uncertified = || Err(format!("the property {promise} has no certificates"));
     match claim {
         Claim::Unknown { .. } => Ok(Verdict::Unknown),
         Claim::Valid { order } => match promise {
@@ -146,12 +148,12 @@ fn judge(time: Time, operations: &[&Operation], of: &OfKey) -> Result<Verdict, S
     }
     let model = of.model.ok_or("the certificate names no model for this key")?;
     if time == Time::Session && model != Kind::Register {
-        return Err("only registers are judged by the order of their sessions".to_owned());
+        return Err("only registers can be checked against session order".to_owned());
     }
     let strange =
         |operation: &&&Operation| model.duty(operation) != Duty::None && !model.knows(operation);
     if let Some(strange) = operations.iter().find(strange) {
-        return Err(format!("line {} is nothing that it was judged as does", strange.line()));
+        return Err(format!("line {} is not an operation of the key's model", strange.line()));
     }
     match &of.claim {
         Claim::Valid { order } => {
@@ -159,8 +161,9 @@ fn judge(time: Time, operations: &[&Operation], of: &OfKey) -> Result<Verdict, S
         }
         Claim::Invalid { witness, .. } => {
             let few = named(operations, witness)?;
-            let few = alone(model, time, operations, &few)
-                .map_err(|missing| format!("the witness leaves out line {}", missing.line()))?;
+            let few = alone(model, time, operations, &few).map_err(|missing| {
+                format!("the counterexample leaves out line {}", missing.line())
+            })?;
             no_order(model, &of.initial, time, &few).map(|()| Verdict::Invalid)
         }
         Claim::Unknown { .. } => Ok(Verdict::Unknown),
@@ -199,7 +202,7 @@ fn in_order(
         let latest_begin = latest_begins.entry(session).or_insert(0);
         if ended.is_some_and(|ended| ended < *latest_begin) {
             return Err(format!(
-                "line {line} had ended before one that comes earlier in the order"
+                "line {line} completed before an operation that is ordered before it began"
             ));
         }
         *latest_begin = operation.invoked.max(*latest_begin);

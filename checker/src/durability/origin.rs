@@ -154,12 +154,12 @@ impl<'k, 'h> Origins<'k, 'h> {
                 began(writer)
             ),
             Some(writer) => format!(
-                "Then {writer} wrote {shown} but failed, which says that it never happened. \
-                 However {reader} shows {shown}, and nobody else wrote it: a contradiction.",
+                "Then {writer} wrote {shown} but failed, so it never took effect. However \
+                 {reader} shows {shown}, and no other operation wrote it: a contradiction.",
                 writer = cast.label(writer)
             ),
             None => format!(
-                "Then {reader} shows {}, however nobody ever wrote {shown}: a contradiction.",
+                "Then {reader} shows {}, however no operation ever wrote {shown}: a contradiction.",
                 told.reply().map(shorten).unwrap_or_default()
             ),
         };

@@ -55,7 +55,7 @@ fn explain(able: &[Act<'_>], lost: &Act<'_>, copy: &Act<'_>) -> Anomaly {
     let cast = LabelledOperations::new(told.iter().chain([&lost, &copy]));
     let (write, found) = (cast.label(&lost), cast.label(&copy));
     let held = match &older {
-        None => "what it held before any write".to_owned(),
+        None => "its initial value".to_owned(),
         Some(older) if is_delete => format!("which is what {} left", cast.label(older)),
         Some(older) => format!("the value of {}", cast.label(older)),
     };

@@ -110,7 +110,7 @@ impl Classes {
     pub(crate) fn summary(&self) -> Option<String> {
         (self.elements > 0).then(|| {
             format!(
-                "{}: {} stable ({} of them stale for a while), {} lost, {} recovered, {} never read",
+                "{}: {} stable ({} of them temporarily stale), {} lost, {} recovered, {} never read",
                 count(self.elements, "element"),
                 self.stable,
                 self.stale,

@@ -183,7 +183,7 @@ impl Fates {
     pub(crate) fn summary(&self) -> Option<String> {
         (self.values > 0).then(|| {
             format!(
-                "{}: {} held, {} replaced, {} gone that an update without an answer may have replaced",
+                "{}: {} held, {} replaced, {} possibly replaced by an indeterminate update",
                 count(self.values, "value"),
                 self.held,
                 self.replaced,

@@ -51,7 +51,7 @@ impl Usage {
         let f = key.ledger().function(strange.entry);
         let line = strange.entry.invoked + 1;
         Some(match (strange.role, self) {
-            (Role::Other, _) => format!("what {f} does is unknown"),
+            (Role::Other, _) => format!("unknown operation {f}"),
             (_, Usage::Siblings) => format!("line {line}: siblings have no {f} of this shape"),
             _ => format!("line {line}: this model has no {f} of this shape"),
         })

@@ -210,7 +210,7 @@ fn sorted(
 
 /// Returns the warning for a file that ends within the event on this line.
 pub(super) fn cut_short(line: usize) -> String {
-    format!("line {line} is cut short, as by a writer that was stopped: judged without it")
+    format!("line {line} is truncated and was ignored")
 }
 
 /// Converts an event of the nemesis to a note.

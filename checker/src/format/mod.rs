@@ -98,13 +98,13 @@ pub(crate) fn read(reader: impl Read, options: &Options<'_>) -> Result<History, 
     let history = if is_numbered { history.whose_order_is_certain() } else { history };
     let mut warnings = history.warnings().to_vec();
     if title > 0 {
-        warnings.insert(0, "what stands above the first event was passed over".to_owned());
+        warnings.insert(0, "text before the first event was skipped".to_owned());
     }
     if cut.get() {
         if history.ledger().entries().is_empty() && history.nemesis().is_empty() {
             return Err(HistoryError::Truncated { line: 1 });
         }
-        warnings.push("the packed file is cut short: judged up to there".to_owned());
+        warnings.push("the compressed file is truncated: checked up to that point".to_owned());
     }
     Ok(history.with_warnings(warnings))
 }

@@ -83,7 +83,7 @@ fn foreign(head: &[u8]) -> Option<&'static str> {
         [b'B', b'Z', b'h', b'1'..=b'9', ..] => "compressed by bzip2, unpack it first",
         [0xfd, b'7', b'z', b'X', b'Z', ..] => "compressed by xz, unpack it first",
         [b'J', b'E', b'P', b'S', b'E', b'N', ..] => {
-            "a binary store of Jepsen, whose history.edn is what is read here"
+            "a Jepsen binary store; pass its history.edn instead"
         }
         _ if head.get(257..262) == Some(b"ustar") => "a tar archive, unpack it first",
         // A power loss can leave zeros at the end of a file.

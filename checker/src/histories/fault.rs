@@ -109,7 +109,7 @@ fn listed(list: &serde_json::Value) -> Vec<String> {
 /// Rejects a nemesis event that cannot be parsed as a fault or a phase.
 pub(crate) fn well_formed(event: &Event) -> Result<(), String> {
     let Function::Other(f) = &event.f else {
-        return Err(format!("the nemesis does not {}", event.f));
+        return Err(format!("unknown nemesis operation {}", event.f));
     };
     if !matches!(f.as_str(), "begin" | "end" | "phase") {
         return Ok(());
@@ -119,10 +119,10 @@ pub(crate) fn well_formed(event: &Event) -> Result<(), String> {
             Err("the nemesis marks a phase without a name (\"phase\")".to_owned())
         }
         Some((Act::Begin | Act::End, note)) if number(note).is_none() => {
-            Err(format!("the nemesis says {f} without the number of its fault (\"fault\")"))
+            Err(format!("the nemesis event {f} has no fault number (\"fault\")"))
         }
         Some(_) => Ok(()),
-        None => Err(format!("the nemesis says {f} without details")),
+        None => Err(format!("the nemesis event {f} has no details")),
     }
 }
 
@@ -162,6 +162,12 @@ pub(crate) fn phases(events: &[Event]) -> Vec<(String, u64, Option<u64>)> {
 impl FaultWindow {
     /// The name of the evidence that [`FaultWindow::incomplete`] returns.
     pub const NOT_COMPLETE: &str = "not complete";
+    /// The name of the evidence that holds the index of the scenario step which started the fault.
+    pub const STEP: &str = "scenario step";
+    /// The name of the evidence which says that a scenario did not rely on the fault's effect.
+    pub const OPTIONAL: &str = "optional";
+    /// The name of the evidence which says why a scenario abandoned a round.
+    pub const REASON: &str = "reason";
 
     /// Returns what a change of members waited for when the harness gave up on it, if it did.
     pub fn incomplete(&self) -> Option<&str> {

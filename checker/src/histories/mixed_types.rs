@@ -41,7 +41,7 @@ pub fn mixed_types(history: &History) -> Option<String> {
         replies.flatten().find_map(mixed)?.map(|it| abbreviate(&ledger.value(it).to_string()));
     let others = if wrote.contains(':') { "keywords" } else { "numbers" };
     Some(format!(
-        "{wrote} was written and {read} read, which differ: record both as {others}, or both as texts"
+        "{wrote} was written and {read} read, which differ: record both as {others}, or both as strings"
     ))
 }
 

@@ -158,7 +158,7 @@ impl Pairing {
             // The beginning of the file was lost, with writes that later reads may return.
             let process = self.ledger.entry(0).process;
             return Err(format!(
-                "this is the first invocation, and before it process {process} completes what it never invoked"
+                "this is the first invocation, and before it process {process} completes an operation it never invoked"
             ));
         }
         // A lone `info` may be a note in a file that does have invocations.
@@ -221,10 +221,12 @@ impl Pairing {
                 ));
             }
             (Stage::Idle, _) => {
-                return Err(format!("process {process} completes what it never invoked"));
+                return Err(format!("process {process} completes an operation it never invoked"));
             }
             (Stage::Crashed, _) => {
-                return Err(format!("process {process} speaks after an operation ended as info"));
+                return Err(format!(
+                    "process {process} is reused after an operation ended as info"
+                ));
             }
         };
         self.next_line()
@@ -390,6 +392,6 @@ fn mismatch(ledger: &Ledger, number: u32, line: Line) -> String {
 
 fn not_said(event: &Event) -> String {
     let Value::Note(_) = &event.value else { return "this value cannot be read".to_owned() };
-    let role = if event.kind == Kind::Invoke { "asks with" } else { "replies with" };
+    let role = if event.kind == Kind::Invoke { "is invoked with" } else { "replies with" };
     format!("{} {role} a map whose numbers are not all integers: {}", event.f, event.value)
 }

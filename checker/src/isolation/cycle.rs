@@ -7,6 +7,7 @@
 //! | G-single | one `rw` | parallel snapshot isolation; without `ww`, causal; with two edges, read atomic |
 //! | G-nonadjacent | several `rw`, no two in a row | snapshot isolation; without `ww`, prefix |
 //! | G2-item | two `rw` in a row | serializable |
+//! | G2 | likewise, with an `rw` from a predicate read | serializable |
 //!
 //! Source: Adya, "Weak Consistency", 1999, §3.2 and §4.1; the names with suffixes are Elle's.
 
@@ -38,6 +39,8 @@ pub(super) enum Shape {
 pub(super) struct Cycle {
     links: Vec<Link>,
     shape: Option<Shape>,
+    /// Whether an `rw` edge comes from a predicate read.
+    has_predicate: bool,
 }
 
 impl Cycle {
@@ -74,7 +77,10 @@ impl Cycle {
             }
             _ => None,
         };
-        Cycle { links: walk, shape }
+        let has_predicate = walk.iter().any(|link| {
+            link.edge.kind == ReadWrite && table.is_predicate_dependency(link.edge.from, link.to)
+        });
+        Cycle { links: walk, shape, has_predicate }
     }
 
     pub(super) fn links(&self) -> &[Link] {
@@ -129,6 +135,7 @@ impl Cycle {
             Class::G1c => "G1c",
             Class::Single => "G-single",
             Class::Nonadjacent => "G-nonadjacent",
+            Class::G2 if self.has_predicate => "G2",
             Class::G2 => "G2-item",
         };
         let order = match self.forbidden_by().order {
@@ -138,6 +145,7 @@ impl Cycle {
         };
         let shape = match self.shape() {
             Some(Shape::LongFork) => " (long fork)",
+            Some(Shape::WriteSkew) if self.has_predicate => " (predicate write skew)",
             Some(Shape::WriteSkew) => " (write skew)",
             None => "",
         };

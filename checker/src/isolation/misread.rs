@@ -29,6 +29,8 @@ pub(super) enum MisreadKind {
     Intermediate,
     /// A transaction read a key twice, and saw different writes of others.
     NonRepeatable,
+    /// As `NonRepeatable`, between two predicate reads.
+    Phantom,
     /// Two transactions read one version, and both changed the key.
     LostUpdate,
     /// Each write of a repeated value was overwritten before the read began, or began after it.
@@ -49,6 +51,7 @@ impl MisreadKind {
             MisreadKind::DirtyUpdate => "dirty update",
             MisreadKind::Intermediate => "G1b (intermediate read)",
             MisreadKind::NonRepeatable => "non-repeatable read",
+            MisreadKind::Phantom => "phantom",
             MisreadKind::LostUpdate => "lost update",
             MisreadKind::Stale => "stale read",
         }
@@ -67,7 +70,9 @@ impl MisreadKind {
             | MisreadKind::Aborted
             | MisreadKind::DirtyUpdate
             | MisreadKind::Intermediate => Isolation::ReadCommitted,
-            MisreadKind::NonRepeatable | MisreadKind::Stale => Isolation::ReadAtomic,
+            MisreadKind::NonRepeatable | MisreadKind::Phantom | MisreadKind::Stale => {
+                Isolation::ReadAtomic
+            }
             MisreadKind::LostUpdate => Isolation::CursorStability,
         };
         let order =

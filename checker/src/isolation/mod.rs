@@ -10,6 +10,11 @@
 //!
 //! Source: Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental Observations",
 //! VLDB 2020; Adya, "Weak Consistency", 1999.
+//!
+//! All levels share one graph: each is a view that must be acyclic. Snapshot isolation gives a transaction a
+//! start and a commit vertex (Cerone and Gotsman, 2016). Levels that no view decides, such as causal, keep a
+//! topological order and repair reads that miss a write. This avoids vector clocks, which would grow with every
+//! crashed process.
 
 pub(crate) mod amount;
 pub(crate) mod bank_setup;
@@ -19,6 +24,7 @@ mod evidence;
 mod explanation;
 mod graph;
 mod misread;
+mod predicate;
 mod proof;
 mod reads_from;
 mod refutation;
@@ -113,7 +119,14 @@ impl<'l> Analysis<'l> {
             table.remove_reads(*key, reads);
         }
         let misreads = evidence.misreads.iter().cloned();
-        let misreads = misreads.map(|(key, misread)| Violation::Misread(key, misread));
+        let misreads = misreads.map(|(key, mut misread)| {
+            if misread.kind == MisreadKind::NonRepeatable
+                && table.only_selects(misread.reader, &table.keys[key])
+            {
+                misread.kind = MisreadKind::Phantom;
+            }
+            Violation::Misread(key, misread)
+        });
         let cycles = shortest::cycles(&table, &evidence.graph).into_iter().map(Violation::Cycle);
         let violations = misreads.chain(cycles).collect();
         Analysis { table, evidence, violations, allowed: Vec::new(), searched: Vec::new(), guessed }
@@ -258,11 +271,8 @@ impl<'l> Analysis<'l> {
                 "a list was read in two orders, and it is unknown which was rolled back".to_owned()
             }
             [] => {
-                let when = if budget.is_stopped() {
-                    "when its time was up"
-                } else {
-                    "at its limit of steps"
-                };
+                let when =
+                    if budget.is_stopped() { "at its time limit" } else { "at its step limit" };
                 format!(
                     "the search for an order of the writes gave up {when}; appends, or versions from the \
                      store, would show that order"

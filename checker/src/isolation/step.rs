@@ -3,10 +3,12 @@
 //! ```text
 //! ["append", key, element]    ["r", key, [1, 2]]
 //! ["w", key, value]           ["r", key, value]      either may end with the store's version
+//! ["select", value, [keys]]                          a predicate read, which becomes several reads
 //! ```
 
 use hashbrown::HashMap;
 
+use super::predicate::Predicates;
 use crate::event::Function;
 use crate::ledger::{Datum, Ended, Entry, Ledger, Text, Words};
 
@@ -35,6 +37,8 @@ pub(super) struct Step {
     pub(super) value: Datum,
     /// The version that the store gave the value. A higher one is later.
     pub(super) version: Option<i64>,
+    /// Whether this is a predicate read, or one of the reads that it stands for.
+    pub(super) is_select: bool,
 }
 
 /// Parses the steps in the values of one history.
@@ -43,6 +47,9 @@ pub(super) struct StepParser<'w> {
     ledger: &'w Ledger,
     words: &'w Words,
     actions: Vec<(Text, Action)>,
+    /// The spellings of `select` that occur in the history.
+    select_names: Vec<Text>,
+    predicates: Predicates,
     /// The keys of events that are keys of steps. Each operation on one is a transaction of its own.
     pub(super) plain_keys: HashMap<Option<Text>, Datum>,
 }
@@ -57,8 +64,30 @@ impl<'w> StepParser<'w> {
             ledger,
             words,
             actions: spellings.flatten().collect(),
+            select_names: ["select", ":select"].iter().filter_map(|it| words.find(it)).collect(),
+            predicates: Predicates::default(),
             plain_keys: HashMap::new(),
         }
+    }
+
+    /// Finds the keys that the predicate reads of `entries` may match. Returns what goes unchecked.
+    pub(super) fn index_predicates(&mut self, entries: &[u32]) -> Option<String> {
+        if self.select_names.is_empty() {
+            return None;
+        }
+        let (ledger, mut steps) = (self.ledger, Vec::new());
+        for entry in entries.iter().map(|number| ledger.entry(*number)) {
+            let has_results = self.parse_as_recorded(entry, &mut steps) == Some(true);
+            let database = self.database(entry);
+            for step in steps.iter().filter(|it| has_results || it.action != Action::Read) {
+                self.predicates.add(ledger, database, step);
+            }
+        }
+        self.predicates.drop_ambiguous(ledger.initial(None))
+    }
+
+    pub(super) fn has_predicates(&self) -> bool {
+        !self.predicates.is_empty()
     }
 
     /// Returns the key of `entry`, if it is a plain operation on a key of transactions.
@@ -74,6 +103,22 @@ impl<'w> StepParser<'w> {
     /// Replaces `steps` by those of `entry`, and returns whether their reads have results. `None` if the
     /// entry is no transaction.
     pub(super) fn parse(&self, entry: &Entry, steps: &mut Vec<Step>) -> Option<bool> {
+        let has_results = self.parse_as_recorded(entry, steps)?;
+        if !self.select_names.is_empty() && steps.iter().any(|it| it.is_select) {
+            for step in std::mem::take(steps) {
+                // Versions are looked up by the position of their step, which changes here.
+                let step = Step { version: None, ..step };
+                if !step.is_select {
+                    steps.push(step);
+                } else if has_results {
+                    steps.extend(self.predicates.reads(self.ledger, self.database(entry), step)?);
+                }
+            }
+        }
+        Some(has_results)
+    }
+
+    fn parse_as_recorded(&self, entry: &Entry, steps: &mut Vec<Step>) -> Option<bool> {
         steps.clear();
         if let Some(key) = self.plain_key(entry) {
             return self.parse_plain(entry, key, steps).map(|()| entry.is_ok());
@@ -86,6 +131,7 @@ impl<'w> StepParser<'w> {
                     key: Datum::Int(step.key),
                     value: Datum::Int(step.value),
                     version: None,
+                    is_select: false,
                 }
             }));
             return Some(entry.is_ok());
@@ -117,7 +163,7 @@ impl<'w> StepParser<'w> {
     }
 
     fn parse_plain(&self, entry: &Entry, key: Datum, steps: &mut Vec<Step>) -> Option<()> {
-        let step = |action, value| Step { action, key, value, version: None };
+        let step = |action, value| Step { action, key, value, version: None, is_select: false };
         let written = if entry.argument.is_nil() { entry.reply } else { entry.argument };
         match (self.ledger.function(entry), self.words.members(entry.argument)) {
             (Function::Read, _) => steps.push(step(Action::Read, entry.reply)),
@@ -142,7 +188,11 @@ impl<'w> StepParser<'w> {
             _ => return None,
         };
         let name = name.spelling()?;
-        let (_, action) = self.actions.iter().find(|(known, _)| *known == name)?;
-        Some(Step { action: *action, key, value, version })
+        let (action, is_select) = match self.actions.iter().find(|(known, _)| *known == name) {
+            Some((_, action)) => (*action, false),
+            None if self.select_names.contains(&name) => (Action::Read, true),
+            None => return None,
+        };
+        Some(Step { action, key, value, version, is_select })
     }
 }

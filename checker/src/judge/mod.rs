@@ -2,6 +2,7 @@
 
 mod consistency;
 mod durability;
+pub(crate) mod objects;
 mod run;
 
 pub use consistency::bank::{Bank, Overdrafts};

@@ -165,9 +165,9 @@ fn unnamed<M: Model>(
         )
     });
     let sentence = format!(
-        "Every order of {} was tried in which an operation that had ended before another \
-         began comes first: in each, some operation cannot do what it did to what the {} then \
-         holds.{}{}",
+        "Every order of {} was tried in which an operation that had ended before another began \
+         comes first: in each, some operation has a result that is impossible in the state of the \
+         {}.{}{}",
         enumerate(&labels),
         model.noun(),
         stop.unwrap_or_default(),

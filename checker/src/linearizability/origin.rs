@@ -88,12 +88,12 @@ fn accuse(ledger: &Ledger, entries: &[u32], read: u32, value: Datum) -> Anomaly 
             began(writer)
         ),
         (_, Some(writer)) => format!(
-            "Then {writer} wrote {value} but failed, which says that it never happened. \
-             However {reader} shows {value}, and nobody else wrote it: a contradiction.",
+            "Then {writer} wrote {value} but failed, so it never took effect. However {reader} \
+             shows {value}, and no other operation wrote it: a contradiction.",
             writer = cast.label(writer)
         ),
         (_, None) => format!(
-            "Then {reader} shows {}, however nobody ever wrote {value}: a contradiction.",
+            "Then {reader} shows {}, however no operation ever wrote {value}: a contradiction.",
             shown_by(&read, &value)
         ),
     };

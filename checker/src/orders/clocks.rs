@@ -25,8 +25,8 @@ pub(crate) enum Halted {
 impl std::fmt::Display for Halted {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Halted::Bytes(limit) => write!(f, "after {limit} bytes of clocks"),
-            Halted::Stopped => f.write_str("when its time was up"),
+            Halted::Bytes(limit) => write!(f, "after {limit} bytes of vector clocks"),
+            Halted::Stopped => f.write_str("at its time limit"),
         }
     }
 }

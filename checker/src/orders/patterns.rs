@@ -135,11 +135,11 @@ fn thin_air_read(registers: &Registers<'_>, read: u32) -> Anomaly {
         let reader = telling.label(step);
         match failed.map(|failed| telling.label_of_entry(failed)) {
             Some(failed) => format!(
-                "Then {failed} failed, which says that it never happened. However {reader} returned \
-                 {value}, and nobody else wrote it: a contradiction."
+                "Then {failed} failed, so it never took effect. However {reader} returned \
+                 {value}, and no other operation wrote it: a contradiction."
             ),
             None => format!(
-                "However {reader} returned {value}, which nobody ever wrote: a contradiction."
+                "However {reader} returned {value}, which no operation ever wrote: a contradiction."
             ),
         }
     })
@@ -171,8 +171,8 @@ fn write_co_init_read(registers: &Registers<'_>, read: u32) -> Anomaly {
     telling::anomaly(registers, "WriteCOInitRead", path.iter().copied(), |telling| {
         let (write, reader) = (telling.label(path[0]), telling.label(read));
         format!(
-            "Then {}. So {write} is in the past of {reader}. However {reader} returned {}, what the key \
-             held before any write: a contradiction.",
+            "Then {}. So {write} is in the past of {reader}. However {reader} returned {}, the \
+             key's initial value: a contradiction.",
             telling.causes(&path),
             telling.value(read)
         )

@@ -334,11 +334,16 @@ impl Call {
             Role::Delete => (None, Some(Datum::Nil)),
             Role::Cas => match ledger.words().members(entry.argument) {
                 Some([from, to]) => (Some(*from), Some(*to)),
-                _ => return Err(format!("line {}: a cas asks with a pair", entry.invoked + 1)),
+                _ => {
+                    return Err(format!(
+                        "line {}: the argument of a cas must be a pair",
+                        entry.invoked + 1
+                    ));
+                }
             },
             Role::Foreign | Role::Aside => {
                 let (line, f) = (entry.invoked + 1, ledger.function(entry));
-                return Err(format!("line {line}: no register has {f}"));
+                return Err(format!("line {line}: {f} is not a register operation"));
             }
         };
         Ok(Some(Call { entry: number, read, written, is_certain: entry.is_ok() }))

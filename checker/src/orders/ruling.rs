@@ -65,9 +65,9 @@ impl Ruling {
         match verdict {
             Verdict::Valid => parts.push(good.to_owned()),
             Verdict::Unknown if self.judged > 0 => {
-                parts.push(format!("not found other than {good}"));
+                parts.push(format!("no violation found, but not proven {good}"));
             }
-            Verdict::Unknown => parts.push("nothing was judged".to_owned()),
+            Verdict::Unknown => parts.push("nothing was checked".to_owned()),
             Verdict::Invalid => parts.push(format!("not {good} ({})", self.names())),
         }
         parts.append(&mut self.notes);

@@ -30,7 +30,7 @@ pub(crate) fn sequence(registers: &Registers<'_>, budget: &Budget) -> Sequence {
     match bad_patterns(registers, Causal::Convergence, budget) {
         Ok(anomalies) if anomalies.is_empty() => {}
         Ok(anomalies) => return Sequence::None(anomalies),
-        Err(halted) => return Sequence::Open(format!("the walk gave up {halted}")),
+        Err(halted) => return Sequence::Open(format!("the graph traversal gave up {halted}")),
     }
     if registers.steps.iter().any(|step| step.reads == Source::Unclear) {
         return Sequence::Open("what it may have read from is not known".to_owned());
@@ -68,8 +68,8 @@ fn without_order(registers: &Registers<'_>, budget: &Budget, meter: &mut Meter) 
         let told: Vec<String> =
             edges.iter().map(|(first, second)| telling.cause(*first, *second)).collect();
         format!(
-            "Then {}. However every order of them in which that holds, and all were tried, has another \
-             write of the same key between a read and what it returned: a contradiction.",
+            "Then {}. However every order in which that holds has another write of the same key \
+             between a read and what it returned: a contradiction.",
             told.join("; ")
         )
     })

@@ -51,7 +51,8 @@ impl Cut {
         if fault.sides.len() < 2 || !nodes.is_subset(&placed) {
             return None;
         }
-        let others = faults.iter().filter(|other| other.fault != fault.fault);
+        // A scenario affects nodes only through the faults that it starts.
+        let others = faults.iter().filter(|it| it.fault != fault.fault && it.kind != "scenario");
         Some(Cut {
             fault: fault.fault,
             sides: fault.sides.clone(),

@@ -45,7 +45,11 @@ pub(crate) fn last_heal(history: &History) -> Result<u64, String> {
     let faults = history.faults();
     let begun = || faults.iter().filter(|fault| fault.begin.is_some());
     if let Some(open) = begun().find(|fault| fault.end.is_none()) {
-        return Err(format!("fault {} ({}) never ended", open.fault, open.kind));
+        return Err(format!(
+            "fault {} ({}) never ended",
+            open.fault,
+            crate::display_name::fault(&open.kind)
+        ));
     }
     begun().filter_map(|fault| fault.end).max().ok_or_else(|| "no fault was healed".to_owned())
 }

@@ -29,9 +29,9 @@ pub(crate) fn answered_without_majority(sides: &Sides<'_>) -> Option<Anomaly> {
     let (side, asked, first) = answers.min_by_key(|(_, _, operation)| operation.completed)?;
     let cast = LabelledOperations::new([first]);
     let because = format!(
-        "{} Then {} was answered by {} while {}, and no majority of the replicas of its key stands \
-         there. However where none can be reached nothing may be answered; {} of {} that were asked \
-         there were: a contradiction.",
+        "{} Then {} was answered by {} while {}, and that side has no majority of the key's \
+         replicas. However requests must fail without a majority, and {} of {} sent there \
+         succeeded: a contradiction.",
         cast.introduction(),
         cast.label(first),
         first.node.as_deref().unwrap_or("a node"),
@@ -102,8 +102,8 @@ impl<'s, 'h> UnansweredRequests<'s, 'h> {
         let first = *open.min_by_key(|operation| operation.completed)?;
         let cast = LabelledOperations::new([first]);
         let because = format!(
-            "{} Then {} was asked of {} while {}, and got no answer ({}). However on that side an answer \
-             is owed: of {} like it asked there {} were answered.",
+            "{} Then {} was sent to {} while {}, and got no answer ({}). However that side must \
+             stay available: of {} like it sent there, {} were answered.",
             cast.introduction(),
             cast.label(first),
             first.node.as_deref().unwrap_or("a node"),

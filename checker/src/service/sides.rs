@@ -83,6 +83,6 @@ impl<'h> Sides<'h> {
         let own = sides.get(*place).map(|side| side.join(" ")).unwrap_or_default();
         let others = sides.iter().enumerate().filter(|(at, _)| at != place);
         let others: Vec<String> = others.map(|(_, side)| side.join(" ")).collect();
-        format!("fault {fault} cut {own} off from {}", enumerate(&others))
+        format!("fault {fault} partitioned {own} from {}", enumerate(&others))
     }
 }

@@ -130,7 +130,7 @@ const NAMES: [(Isolation, [&str; 3]); 10] = [
 ];
 
 /// The other accepted names of levels. Adya's repeatable read differs from serializability only for
-/// reads by predicate, which histories do not have.
+/// predicate reads: see [`Level::is_item_only_alias`].
 const ALIASES: [(&str, &[&str]); 12] = [
     ("read-uncommitted", &["PL-1"]),
     ("strong-session-read-uncommitted", &["strong-session-PL-1"]),
@@ -193,6 +193,12 @@ impl Level {
         ALIASES.iter().find(|(name, _)| *name == self.name()).map_or(&[], |(_, aliases)| aliases)
     }
 
+    /// Whether `name` is Adya's repeatable read, which allows phantoms. It parses as `serializable`, and so
+    /// must be refused for transactions with predicate reads.
+    pub fn is_item_only_alias(name: &str) -> bool {
+        matches!(name, "repeatable-read" | "PL-2.99")
+    }
+
     /// If `name` is a model of Elle that is not checked, returns a message that names the nearest level.
     pub fn suggest_nearest(name: &str) -> Option<String> {
         let (level, relation, _) = NEAREST.iter().find(|(.., models)| models.contains(&name))?;
@@ -222,7 +228,7 @@ impl Display for NoSuchLevel {
             return f.write_str(&suggestion);
         }
         let known: Vec<&str> = Level::all().map(Level::name).collect();
-        write!(f, "no isolation level is called {:?}; known are {}", self.0, known.join(", "))
+        write!(f, "unknown isolation level {:?}; expected one of {}", self.0, known.join(", "))
     }
 }
 

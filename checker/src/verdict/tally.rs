@@ -69,12 +69,12 @@ impl Tally {
         let keys = self.kept + self.open.len() + self.broken.len();
         let sums = format!("{}, {}", count(keys, "key"), count(self.operations, "operation"));
         let summary = match (keys, self.kept) {
-            (0, _) => "nothing was judged: no operation to judge".to_owned(),
+            (0, _) => "nothing was checked: no operations".to_owned(),
             (_, kept) if kept == keys => format!("{sums}: all {good}"),
             (_, kept) => {
                 let mut parts = vec![format!("{kept} {good}")];
                 parts.extend(named(&self.open, "unknown"));
-                parts.extend(named(&self.broken, "broken"));
+                parts.extend(named(&self.broken, "invalid"));
                 format!("{sums}: {}", parts.join(", "))
             }
         };

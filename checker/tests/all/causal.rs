@@ -272,7 +272,11 @@ fn a_key_that_is_no_register_is_left_out_and_said() {
     let history = checker::History::from_events(events).unwrap();
     let finding = Causal::new("k").check(&history);
     assert_eq!(finding.verdict, Verdict::Unknown);
-    assert!(finding.summary.contains("k:1: line 3: no register has append"), "{}", finding.summary);
+    assert!(
+        finding.summary.contains("k:1: line 3: append is not a register operation"),
+        "{}",
+        finding.summary
+    );
 }
 
 #[test]

@@ -76,7 +76,7 @@ fn an_order_that_lies_is_found_out() {
     line 4 cannot follow there
     line 4 invokes nothing on this key, or is named twice
     line 8 invokes nothing on this key, or is named twice
-    line 4 had ended before one that comes earlier in the order
+    line 4 completed before an operation that is ordered before it began
     ");
 }
 
@@ -98,10 +98,13 @@ const STALE: &str = "0 write 1
 #[test]
 fn a_witness_may_leave_out_nothing_that_could_have_helped() {
     let history = history(STALE);
-    assert_eq!(why(broken(&history, Kind::Register, &[1, 3, 7])), "the witness leaves out line 5");
+    assert_eq!(
+        why(broken(&history, Kind::Register, &[1, 3, 7])),
+        "the counterexample leaves out line 5"
+    );
     assert_eq!(
         why(broken(&history, Kind::Register, &[1, 3, 5, 7])),
-        "an order of the witness exists"
+        "the counterexample has a valid order"
     );
     let alone = self::history(&STALE.replace("1 write 1\n    1 info\n", ""));
     assert_eq!(broken(&alone, Kind::Register, &[1, 3, 5]), Ok(Verdict::Invalid));
@@ -112,7 +115,7 @@ fn nothing_is_proven_of_what_no_model_knows() {
     let history =
         history("0 write 1\n 0 ok\n 0 write 2\n 0 ok\n 1 restore 1\n 1 ok\n 0 read\n 0 ok 1");
     let refuted = broken(&history, Kind::Register, &[1, 3, 7]);
-    assert_eq!(why(refuted), "line 5 is nothing that it was judged as does");
+    assert_eq!(why(refuted), "line 5 is not an operation of the key's model");
 }
 
 #[test]
@@ -120,7 +123,7 @@ fn whatever_made_a_compare_and_set_fail_is_not_left_out() {
     for end in ["fail", "ok false"] {
         let lines = format!("0 write 1\n 0 ok\n 0 write 2\n 0 ok\n 0 cas [1, 9]\n 0 {end}");
         let refuted = broken(&history(&lines), Kind::RegisterObserved, &[1, 5]);
-        assert_eq!(why(refuted), "the witness leaves out line 3", "{end}");
+        assert_eq!(why(refuted), "the counterexample leaves out line 3", "{end}");
     }
 }
 
@@ -130,7 +133,7 @@ fn elements_of_which_an_update_is_left_out_are_overlooked() {
     let history = history(lines);
     assert_eq!(broken(&history, Kind::Set, &[1, 5]), Ok(Verdict::Invalid));
     let lost = self::history(&lines.replace("[2, 3]", "[1]"));
-    assert_eq!(why(broken(&lost, Kind::Set, &[1, 5])), "an order of the witness exists");
+    assert_eq!(why(broken(&lost, Kind::Set, &[1, 5])), "the counterexample has a valid order");
     assert_eq!(broken(&lost, Kind::Set, &[3, 5]), Ok(Verdict::Invalid));
 }
 
@@ -145,12 +148,12 @@ fn pieces_of_which_an_update_is_left_out_are_cut_out_of_replies() {
         0 read
         0 ok "ba""#;
     let swapped = history(lines);
-    assert_eq!(why(broken(&swapped, Kind::Kv, &[3, 7])), "an order of the witness exists");
+    assert_eq!(why(broken(&swapped, Kind::Kv, &[3, 7])), "the counterexample has a valid order");
     assert_eq!(broken(&swapped, Kind::Kv, &[1, 3, 7]), Ok(Verdict::Invalid));
     assert_eq!(broken(&swapped, Kind::Kv, &[5, 7]), Ok(Verdict::Invalid));
     // "ba" may be two appends or one, so the verifier cannot know what to remove.
     let blurred = history(&lines.replace("\"c\"", "\"ba\""));
-    assert_eq!(why(broken(&blurred, Kind::Kv, &[1, 7])), "the witness leaves out line 3");
+    assert_eq!(why(broken(&blurred, Kind::Kv, &[1, 7])), "the counterexample leaves out line 3");
 }
 
 #[test]
@@ -169,7 +172,7 @@ fn a_witness_that_nobody_would_try_is_not_claimed() {
     let history = history(&format!("{adds}0 read\n0 ok 7"));
     let certificate = judge(Made::Counter).certificate(&history);
     let Claim::Unknown { why } = &certificate.keys[0].claim else { panic!("{certificate:#?}") };
-    assert!(why.starts_with("the witness "), "{why}");
+    assert!(why.starts_with("the counterexample "), "{why}");
     assert_eq!(verify(&history, &certificate), Ok(Verdict::Unknown));
 }
 
@@ -216,7 +219,7 @@ fn a_delete_that_may_have_made_room_is_not_left_out() {
         0 read
         0 ok "b""#;
     let history = history(lines);
-    assert_eq!(why(broken(&history, Kind::Kv, &[1, 5, 7])), "the witness leaves out line 3");
+    assert_eq!(why(broken(&history, Kind::Kv, &[1, 5, 7])), "the counterexample leaves out line 3");
     let failed = self::history(&lines.replace("1 info", "1 fail"));
     assert_eq!(broken(&failed, Kind::Kv, &[1, 5, 7]), Ok(Verdict::Invalid));
 }
@@ -225,12 +228,15 @@ fn a_delete_that_may_have_made_room_is_not_left_out() {
 fn a_dequeue_without_an_answer_may_have_taken_anything() {
     let lines = "0 enqueue 1\n 0 ok\n 0 enqueue 2\n 0 ok\n 1 dequeue\n 1 info\n 0 dequeue\n 0 ok 2";
     let history = history(lines);
-    assert_eq!(why(broken(&history, Kind::Queue, &[1, 3, 7])), "the witness leaves out line 5");
+    assert_eq!(
+        why(broken(&history, Kind::Queue, &[1, 3, 7])),
+        "the counterexample leaves out line 5"
+    );
     let answered = self::history(&lines.replace("1 info", "1 fail"));
     assert_eq!(broken(&answered, Kind::Queue, &[1, 3, 7]), Ok(Verdict::Invalid));
     assert_eq!(
         broken(&answered, Kind::Queue, &[3, 7]).map_err(|r| r.why),
-        Err("an order of the witness exists".to_owned())
+        Err("the counterexample has a valid order".to_owned())
     );
 }
 
@@ -241,9 +247,9 @@ fn a_certificate_of_another_history_is_refused() {
     let refuted = verify(&other, &certificate(&one, Kind::Register, claim));
     assert_eq!(why(refuted), "line 4 invokes nothing on this key, or is named twice");
     let short = Certificate { operations: 3, ..Certificate::default() };
-    assert_eq!(why(verify(&other, &short)), "it was made of another history");
+    assert_eq!(why(verify(&other, &short)), "it was made for a different history");
     let silent = Certificate { operations: 4, ..Certificate::default() };
-    assert_eq!(why(verify(&other, &silent)), "nothing is said of this key");
+    assert_eq!(why(verify(&other, &silent)), "the certificate has no entry for this key");
 }
 
 #[test]
@@ -328,10 +334,7 @@ fn a_certificate_speaks_of_what_was_judged_and_of_nothing_else() {
     let claim = Claim::Valid { order: vec![1] };
     let counter =
         Certificate { promise: Promise::Sequential, ..certificate(&zero, Kind::Counter, claim) };
-    assert_eq!(
-        why(verify(&zero, &counter)),
-        "only registers are judged by the order of their sessions"
-    );
+    assert_eq!(why(verify(&zero, &counter)), "only registers can be checked against session order");
 
     let failed = history("0 write 1\n0 fail\n0 write 2\n0 info");
     for order in [vec![], vec![1], vec![3]] {
@@ -371,8 +374,8 @@ fn an_order_of_causes_holds_each_behind_its_own() {
         )
     };
     assert_eq!(ordered(&[1, 3, 5]), Ok(Verdict::Valid));
-    assert_eq!(why(ordered(&[3, 1, 5])), "line 1 stands before one of its causes");
-    assert_eq!(why(ordered(&[1, 5, 3])), "line 5 stands before one of its causes");
+    assert_eq!(why(ordered(&[3, 1, 5])), "line 1 is ordered before one of its causes");
+    assert_eq!(why(ordered(&[1, 5, 3])), "line 5 is ordered before one of its causes");
     assert_eq!(why(ordered(&[1, 3])), "the order leaves out line 5");
 }
 

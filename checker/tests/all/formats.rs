@@ -150,7 +150,7 @@ fn mistakes_in_a_log_are_told_with_their_place() {
     insta::assert_snapshot!(refused.join("\n"), @r#"
     line 2, column 1: "x", where a process number or :nemesis was expected
     line 1, column 17: no value: {1
-    line 2: process 1 completes what it never invoked
+    line 2: process 1 completes an operation it never invoked
     "#);
 }
 
@@ -182,7 +182,7 @@ fn mistakes_in_edn_are_told_with_their_place() {
     line 2, column 43: an unexpected ]
     line 1, column 71: :word, where an event was expected: a map of :process, :type, :f and :value
     line 1, column 70: an unexpected }
-    line 2, column 1: an event that never ends: a bracket or a quote is missing
+    line 2, column 1: unterminated event: a bracket or a quote is missing
     line 1, column 170: forms nested more than 128 deep
     "#);
 }
@@ -190,7 +190,7 @@ fn mistakes_in_edn_are_told_with_their_place() {
 #[test]
 fn a_crashed_process_never_speaks_again() {
     let again = REGISTER.replace(":process 6", ":process 1");
-    assert_eq!(refusal(&again), "line 6: process 1 speaks after an operation ended as info");
+    assert_eq!(refusal(&again), "line 6: process 1 is reused after an operation ended as info");
 }
 
 #[test]
@@ -312,7 +312,7 @@ fn a_request_to_etcd_becomes_what_it_did_to_each_key() {
     "#);
     assert_eq!(
         history.warnings(),
-        ["reads of many keys are not judged (1): each key is a register"]
+        ["reads of many keys are not checked (1): each key is a register"]
     );
     let foreign = of_etcd(r#"{"Op":0,"Key":"x"}"#, "{}", 10);
     let refused = History::read(foreign.as_bytes(), &Options::default()).unwrap_err().to_string();
@@ -427,7 +427,7 @@ fn what_is_no_history_is_told_what_it_is() {
     binary, not text: a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), or a log of Jepsen (`0 :invoke :read nil`)
     line 1, column 2: an event without process
     not a history, it begins with "hello, world": a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), or a log of Jepsen (`0 :invoke :read nil`)
-    a binary store of Jepsen, whose history.edn is what is read here: a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), or a log of Jepsen (`0 :invoke :read nil`)
+    a Jepsen binary store; pass its history.edn instead: a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), or a log of Jepsen (`0 :invoke :read nil`)
     "#);
     let mut folder = std::fs::File::open(env!("CARGO_MANIFEST_DIR")).unwrap();
     assert!(folder.read(&mut [0]).is_err());
@@ -455,7 +455,7 @@ fn a_file_cut_short_within_an_event_is_a_history_up_to_there() {
     let whole = r#"{:process 0, :type :invoke, :f :write, :value [-1 "a\"" \a #{1}], :time 1}"#;
     let tagged =
         format!("{whole}\n#jepsen.history.Op{}", whole.replace(":process 0", ":process 1"));
-    let warning = "line 2 is cut short, as by a writer that was stopped: judged without it";
+    let warning = "line 2 is truncated and was ignored";
     for text in [&tagged.replace("\n#", "\n"), &tagged] {
         for cut in 1..whole.len() {
             let expected = "line 1: the file is truncated here, in the middle of an event";

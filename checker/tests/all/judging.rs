@@ -98,7 +98,7 @@ fn a_search_whose_time_is_up_is_unknown() {
     let stopped = Budget { stop: Some(Arc::new(AtomicBool::new(true))), ..Budget::default() };
     let finding = Linearizability::register("r").within(stopped).check(&repeated(0));
     assert_eq!(finding.verdict, Verdict::Unknown);
-    assert!(finding.summary.contains("when its time was up"), "{}", finding.summary);
+    assert!(finding.summary.contains("at its time limit"), "{}", finding.summary);
 }
 
 #[test]
@@ -225,7 +225,7 @@ fn too_few_faults_are_unknown() {
     assert_eq!(Faults::new().at_least(1).check(&history).verdict, Verdict::Valid);
     let finding = Faults::new().at_least(2).check(&history);
     assert_eq!(finding.verdict, Verdict::Unknown);
-    assert!(finding.summary.contains("1 applied where at least 2"), "{}", finding.summary);
+    assert!(finding.summary.contains("1 injected, but at least 2"), "{}", finding.summary);
 }
 
 #[test]
@@ -253,7 +253,7 @@ fn what_may_have_done_anything_leaves_a_key_unknown() {
     ];
     for finding in check_all(&history, &judges) {
         assert_eq!(finding.verdict, Verdict::Unknown, "{finding:?}");
-        assert!(finding.summary.contains("what increment does is unknown"), "{finding:?}");
+        assert!(finding.summary.contains("unknown operation increment"), "{finding:?}");
     }
 }
 
@@ -264,10 +264,7 @@ fn stale_reads_are_counted_and_their_lateness_measured() {
     assert_eq!(finding.verdict, Verdict::Invalid);
     assert_eq!(finding.anomalies[0].name, "stale read");
     // The write was acknowledged at 4 ms, and the read began at 5 ms.
-    assert!(
-        finding.summary.starts_with("1 of 1 read stale, the latest by 1.000 ms"),
-        "{finding:?}"
-    );
+    assert!(finding.summary.starts_with("1 of 1 read stale, the worst by 1.000 ms"), "{finding:?}");
     let initial = recorded("register-nil-after-write.invalid");
     assert_eq!(StaleReads::new("register").check(&initial).verdict, Verdict::Invalid);
     let twin = recorded("register-read-during-write.valid");
@@ -304,4 +301,20 @@ fn whatever_is_linearizable_has_no_stale_read() {
         }
     }
     assert!(stale > scaled(500), "only {stale} histories with a stale read");
+}
+
+#[test]
+fn a_register_with_compare_and_set_and_delete_gets_a_verdict() {
+    for (read, verdict) in [("null", Verdict::Valid), ("2", Verdict::Invalid)] {
+        let operations = [("write", "1"), ("cas", "[1,2]"), ("delete", "null"), ("read", read)];
+        let events = operations.map(|(f, value)| {
+            ["invoke", "ok"].map(|kind| {
+                format!(r#"{{"time":0,"process":0,"type":"{kind}","f":"{f}","key":"x","value":{value}}}"#)
+            })
+        });
+        let history = History::parse(events.concat().join("\n").as_bytes()).unwrap();
+        let checkers = checker::for_history(&history, &checker::Terms::default());
+        let findings = checker::check_all(&history, &checkers);
+        assert_eq!(Verdict::worst(findings.iter().map(|it| it.verdict)), verdict, "{findings:?}");
+    }
 }

@@ -278,8 +278,9 @@ fn every_element_of_a_set_fares_as_the_definitions_say() {
             let Told { stable, stale, lost, never_read, recovered, unexpected, duplicated, .. } =
                 told;
             let words = format!(
-                ": {stable} stable ({stale} of them stale for a while), {lost} lost, {never_read} never \
-                 read; {recovered} recovered, {unexpected} unexpected, {duplicated} duplicated"
+                ": {stable} stable ({stale} of them temporarily stale), {lost} lost, \
+                 {never_read} never read; {recovered} recovered, {unexpected} unexpected, \
+                 {duplicated} duplicated"
             );
             assert!(finding.summary.contains(&words), "{words}\n{}", context());
         }

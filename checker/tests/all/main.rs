@@ -21,7 +21,11 @@ mod keeping;
 #[cfg(test)]
 mod models;
 #[cfg(test)]
+mod objects;
+#[cfg(test)]
 mod oracle;
+#[cfg(test)]
+mod predicates;
 #[cfg(test)]
 mod reading;
 #[cfg(test)]

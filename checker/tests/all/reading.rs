@@ -55,7 +55,7 @@ fn read(text: &[u8]) -> (History, Vec<String>) {
 #[test]
 fn a_history_ends_before_a_last_line_that_is_cut_short() {
     let expected = parse(&format!("{WRITE}\n")).unwrap();
-    let cut = "line 2 is cut short, as by a writer that was stopped: judged without it";
+    let cut = "line 2 is truncated and was ignored";
     for length in 1..WROTE.len() {
         // What can follow a truncated line: nothing, line ends from an editor, or zeros after a
         // power loss.
@@ -159,9 +159,9 @@ fn what_a_single_threaded_process_cannot_do_is_refused() {
     let refused: Vec<String> = all.iter().map(|text| refusal(text)).collect();
     insta::assert_snapshot!(refused.join("\n"), @r#"
     line 2: process 0 invokes while its operation of line 1 is open
-    line 1: process 0 completes what it never invoked
-    line 3: process 0 speaks after an operation ended as info
-    line 3: process 0 speaks after an operation ended as info
+    line 1: process 0 completes an operation it never invoked
+    line 3: process 0 is reused after an operation ended as info
+    line 3: process 0 is reused after an operation ended as info
     line 2: process 0 invoked write but completes add
     line 2: process 0 invoked on r:1 but completes on r:2
     line 2: time goes back from 1 to 0
@@ -207,10 +207,10 @@ fn a_nemesis_that_cannot_be_read_back_is_refused() {
     ];
     let refused: Vec<String> = all.iter().map(|text| refusal(text)).collect();
     insta::assert_snapshot!(refused.join("\n"), @r#"
-    line 1: the nemesis says begin without the number of its fault ("fault")
-    line 1: the nemesis says begin without details
+    line 1: the nemesis event begin has no fault number ("fault")
+    line 1: the nemesis event begin has no details
     line 1: the nemesis marks a phase without a name ("phase")
-    line 1: the nemesis does not write
+    line 1: unknown nemesis operation write
     "#);
 }
 

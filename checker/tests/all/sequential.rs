@@ -128,7 +128,7 @@ fn out_of_budget_the_summary_says_what_is_known_of_each_key() {
     let finding = Sequential::new("k").within(budget).check(&history_of(&deeds));
     assert_eq!(finding.verdict, Verdict::Unknown, "{}", finding.summary);
     assert!(
-        finding.summary.contains("of 2 keys sequentially consistent by itself"),
+        finding.summary.contains("of 2 keys sequentially consistent when checked separately"),
         "{}",
         finding.summary
     );

@@ -101,10 +101,10 @@ fn what_was_served_is_told_by_the_faults_in_force() {
     assert_eq!(finding.verdict, Verdict::Valid);
     assert_eq!(
         finding.summary,
-        "18 operations asked, 17 answered: 10.0/s healthy (1.0 s), 0.0/s during partition (1.0 s), \
-         1.0/s during kill + partition (1.0 s) and 6.0/s healed (1.0 s); longest outage 1500.000 ms, \
-         from 1100.000 ms on; first answer 150.000 ms after the last heal, of every node asked within \
-         1000.000 ms"
+        "18 operations invoked, 17 answered: 10.0/s healthy (1.0 s), 0.0/s during partition (1.0 \
+         s), 1.0/s during kill + partition (1.0 s) and 6.0/s healed (1.0 s); longest outage \
+         1500.000 ms, from 1100.000 ms on; first answer 150.000 ms after the last heal, from \
+         every queried node within 1000.000 ms"
     );
 }
 
@@ -156,7 +156,7 @@ fn a_node_that_never_answers_again_is_not_recovered() {
     script.read(2100, 100, "n1", Kind::Ok);
     script.read(2300, 100, "n2", Kind::Fail);
     let summary = script.served().summary;
-    let end = "first answer 200.000 ms after the last heal, not of every node asked";
+    let end = "first answer 200.000 ms after the last heal, but some nodes never answered";
     assert!(summary.ends_with(end), "{summary}");
 }
 
@@ -166,7 +166,7 @@ fn without_answers_service_is_unknown() {
     script.read(0, 100, "n1", Kind::Fail);
     let finding = script.served();
     assert_eq!(finding.verdict, Verdict::Unknown);
-    assert_eq!(finding.summary, "nothing was measured: 1 operation asked, none answered");
+    assert_eq!(finding.summary, "nothing was measured: 1 operation invoked, none answered");
 }
 
 /// A kill from 1 s to 2 s, so that requests must be answered from 3 s on.
@@ -189,7 +189,7 @@ fn who_is_answered_after_the_deadline_is_alive() {
     script.read(3300, 100, "n1", Kind::Ok);
     let finding = script.lives();
     assert_eq!(finding.verdict, Verdict::Valid, "{finding:#?}");
-    let told = "2 operations asked later than 1000.000 ms after the last heal, 1 answered";
+    let told = "2 operations invoked later than 1000.000 ms after the last heal, 1 answered";
     assert_eq!(finding.summary, told);
 }
 
@@ -246,10 +246,10 @@ fn nothing_is_owed_while_a_fault_holds_or_where_none_was() {
     let mut script = Script::default();
     script.read(9000, 100, "n1", Kind::Fail);
     let told = script.lives();
-    assert_eq!(told.summary, "nothing was judged: no fault was healed");
+    assert_eq!(told.summary, "nothing was checked: no fault was healed");
     script.turn(1000, "kill", "begin");
     let told = script.lives();
-    assert_eq!(told.summary, "nothing was judged: fault 2 (kill) never ended");
+    assert_eq!(told.summary, "nothing was checked: fault 2 (kill) never ended");
     assert_eq!(told.verdict, Verdict::Unknown);
 }
 
@@ -270,5 +270,5 @@ fn a_history_without_times_gives_no_rates_and_no_delays() {
         assert!(finding.summary.ends_with("the events of the history have no times"));
     }
     let staleness = Staleness::new("k").check(&history).summary;
-    assert!(staleness.contains("1 late, by how much is unknown"), "{staleness}");
+    assert!(staleness.contains("1 stale, by how much is unknown"), "{staleness}");
 }

@@ -301,9 +301,9 @@ fn the_second_write_seen_without_the_first_lost_monotonic_writes() {
     let deeds = [&writes[..], &[deed(1, 1, Read(2)), deed(1, 0, Read(0))]].concat();
     assert_eq!(names(&deeds), [("monotonic reads + monotonic writes".to_owned(), 4)]);
     let because = &judge(&deeds, &Promise::ALL, false).anomalies[0].because;
-    let told = "Then process 0 did W1 before W2 (monotonic writes) and process 1 did R1, which returned \
-                2, before R2 (monotonic reads), so that the server of R2 must hold W1. However R2 \
-                returned nil, what the key held before any write: a contradiction.";
+    let told = "Then process 0 did W1 before W2 (monotonic writes) and process 1 did R1, which \
+                returned 2, before R2 (monotonic reads), so that the server of R2 must hold W1. \
+                However R2 returned nil, the key's initial value: a contradiction.";
     assert!(because.ends_with(told), "{because}");
     for alone in Promise::ALL {
         assert_eq!(judge(&deeds, &[alone], false).verdict, Verdict::Valid, "{alone}");

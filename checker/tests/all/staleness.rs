@@ -124,9 +124,9 @@ fn staleness_is_held_against_nobody_unless_a_bound_is_asked_for() {
     assert_eq!(finding.verdict, Verdict::Valid);
     assert_eq!(
         finding.summary,
-        "1 read, within the last versions 1: 0.00 % (expected 33.33 %), 2: 0.00 % (expected 55.56 %), \
-         3: 100.00 % (expected 70.37 %); the most is 2 behind; 1 late, the latest by 3.000 ms; \
-         0 of 1 key 1-atomic; 1 key, 4 operations: all measured"
+        "1 read, within the last versions 1: 0.00 % (expected 33.33 %), 2: 0.00 % (expected \
+         55.56 %), 3: 100.00 % (expected 70.37 %); at most 2 behind; 1 stale, the worst by 3.000 \
+         ms; 0 of 1 key 1-atomic; 1 key, 4 operations: all measured"
     );
     let bounded = |versions, ms| {
         Staleness::new("k").bounded(versions, Duration::from_millis(ms)).check(&history)

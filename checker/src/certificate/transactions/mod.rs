@@ -93,7 +93,7 @@ fn try_every_order(few: &Recorded<'_>, level: Level, work: &mut usize) -> Result
     let (mut open, mut seen) = (vec![Execution::new(level)], BTreeSet::new());
     while let Some(execution) = open.pop() {
         if execution.unexplained(few).is_none() {
-            return Err("the transactions of the witness have an execution".to_owned());
+            return Err("the transactions of the counterexample have an execution".to_owned());
         }
         for transaction in few.all.values() {
             *work += few.all.len();
@@ -106,7 +106,7 @@ fn try_every_order(few: &Recorded<'_>, level: Level, work: &mut usize) -> Result
             }
         }
         if *work > WORK_MOST {
-            return Err("the witness has too many executions to try them all".to_owned());
+            return Err("the counterexample has too many executions to try them all".to_owned());
         }
     }
     Ok(())

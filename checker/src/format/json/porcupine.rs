@@ -123,7 +123,7 @@ impl Operations {
             }
         }
         for (what, count) in &self.unjudged {
-            importer.warn(format!("{what} are not judged ({count}): each key is a register"));
+            importer.warn(format!("{what} are not checked ({count}): each key is a register"));
         }
         self.deeds.write(importer)
     }

@@ -141,7 +141,8 @@ impl Spans {
                 )));
             }
         };
-        let begin = moment(&raw.start).ok_or_else(|| wrong("no time of its begin".to_owned()))?;
+        let begin = moment(&raw.start)
+            .ok_or_else(|| wrong("an operation without a start time".to_owned()))?;
         let end = moment(&raw.end).filter(|_| !is_open);
         if f == "read" && end.is_none() {
             return Ok(());

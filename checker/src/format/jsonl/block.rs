@@ -257,7 +257,7 @@ fn without_place(error: &serde_json::Error) -> String {
     }
     let what = text.split(" at line ").next().unwrap_or_default();
     if what == "expected value" {
-        return "no value of JSON (NaN and Infinity are none)".to_owned();
+        return "not a JSON value (NaN and Infinity are not allowed)".to_owned();
     }
     what.replace("EOF while parsing", "the line ends within")
 }

@@ -170,7 +170,9 @@ impl<'t> Lexer<'t> {
         if self.at >= self.text.len() && !self.whole {
             return Err(Fault::unfinished(begin));
         }
-        self.text.get(begin..self.at).ok_or_else(|| Fault::wrong(begin, "a character without one"))
+        self.text
+            .get(begin..self.at)
+            .ok_or_else(|| Fault::wrong(begin, "an empty character literal"))
     }
 
     fn string(&mut self) -> Result<Token<'t>, Fault> {

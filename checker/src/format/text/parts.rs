@@ -78,7 +78,7 @@ impl<R: Read> Parts<R> {
     /// recognised by the field `name`, which each event has once.
     pub(crate) fn cut(&mut self, begin: usize, name: &[u8]) -> Result<usize, HistoryError> {
         if memchr::memmem::find_iter(&self.text[begin..], name).count() > 1 {
-            let message = "an event that never ends: a bracket or a quote is missing".to_owned();
+            let message = "unterminated event: a bracket or a quote is missing".to_owned();
             return Err(self.mistake(begin, message));
         }
         self.place.go_on(&self.text, begin.max(self.place.counted));

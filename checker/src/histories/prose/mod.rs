@@ -6,6 +6,7 @@
 //!
 //! Source: Kingsbury and Alvaro, "Elle", VLDB 2020, §6 (explanations people can check by hand).
 
+pub(crate) mod objects;
 pub(crate) mod steps;
 
 use std::collections::BTreeMap;
@@ -113,6 +114,8 @@ pub(crate) fn phrase(operation: &Operation) -> String {
     let at = node.map(|node| format!(" at {}", abbreviate(node))).unwrap_or_default();
     let argument = shorten(&operation.argument);
     let results = operation.reply().and_then(|reply| steps::steps(reply, true));
+    let results =
+        results.or_else(|| objects::object_operation(operation).map(|it| abbreviate(&it)));
     if let Some(steps) = results.or_else(|| steps::steps(&operation.argument, false)) {
         return format!("process {} runs {steps}{at} ({})", operation.process, span(operation));
     }
@@ -134,7 +137,7 @@ pub(crate) fn phrase(operation: &Operation) -> String {
         (Function::ReadReplica, Some(value)) => {
             format!("finds {} in the replica{at}", shorten(value))
         }
-        (Function::ReadReplica, None) => format!("looks into the replica{at}"),
+        (Function::ReadReplica, None) => format!("reads the replica{at}"),
         (f, Some(reply)) if !reply.is_nil() && *reply != operation.argument => {
             format!("does {f} {argument}{at} with reply {}", shorten(reply))
         }

@@ -45,6 +45,8 @@ pub(super) fn steps(value: &Value, has_results: bool) -> Option<String> {
         match name.trim_start_matches(':') {
             "r" | "read" if has_results => Some(format!("r({key})={value}")),
             "r" | "read" => Some(format!("r({key})")),
+            "select" if has_results => Some(format!("select({key})={value}")),
+            "select" => Some(format!("select({key})")),
             "w" | "write" => Some(format!("w({key}, {value})")),
             "append" => Some(format!("append({key}, {value})")),
             _ => None,

@@ -6,7 +6,7 @@ use super::edges::in_order;
 use super::{Witness, bare_name, key_name, tell_cycle};
 use crate::event::Value;
 use crate::finding::{Anomaly, Dependency, DependencyKind};
-use crate::histories::prose::{count, enumerate};
+use crate::histories::prose::{count, enumerate, steps};
 use crate::isolation::proof::{Fact, Ground, assumptions};
 use crate::isolation::refutation::Refutation;
 use crate::isolation::table::Table;
@@ -48,9 +48,10 @@ pub(super) fn explain(table: &Table<'_>, refutation: &Refutation) -> Anomaly {
     })
 }
 
-/// Returns `operation` with only its steps on `keys`, if it has any.
+/// Returns `operation` with only its predicate reads and steps on `keys`, if it has any.
 fn only_on(keys: &[Value], mut operation: Operation) -> Operation {
-    let matters = |step: &Value| matches!(step, Value::List(parts) if parts.get(1).is_some_and(|key| keys.contains(key)));
+    let is_select = |parts: &[Value]| parts.first().is_some_and(|it| steps::key(it) == "select");
+    let matters = |step: &Value| matches!(step, Value::List(parts) if is_select(parts) || parts.get(1).is_some_and(|key| keys.contains(key)));
     let reply = if let Outcome::Ok(reply) = &mut operation.outcome { Some(reply) } else { None };
     for value in reply.into_iter().chain([&mut operation.argument]) {
         if let Value::List(steps) = value
@@ -105,20 +106,22 @@ fn reason(witness: &Witness<'_>, fact: &Fact) -> String {
     let (from, to, name) =
         (witness.label(edge.from), witness.label(fact.link.to), key_name(witness.table, key));
     let [old, new] = fact.values.map(|value| witness.show(value));
-    let read =
-        fact.read.map(|read| witness.show_read(read.value, fact.values[0])).unwrap_or_default();
+    let read = fact
+        .read
+        .map(|read| witness.tell_read(read.txn, key, read.value, fact.values[0]))
+        .unwrap_or_default();
     let claim = match (edge.kind, key.is_list) {
         (DependencyKind::WriteRead, true) => {
-            format!("{to} read {read} from {name}, and {from} appended {old}")
+            format!("{read}, and {from} appended {old}")
         }
         (DependencyKind::WriteRead, false) => {
-            format!("{to} read {read} from {name}, and {from} wrote it")
+            format!("{read}, and {from} wrote it")
         }
         (DependencyKind::ReadWrite, true) => {
-            format!("{from} read {read} from {name}, without the {new} that {to} appended")
+            format!("{read}, without the {new} that {to} appended")
         }
         (DependencyKind::ReadWrite, false) => {
-            format!("{from} read {read} from {name}, which {to} overwrote with {new}")
+            format!("{read}, which {to} overwrote with {new}")
         }
         (_, true) => format!("{from} appended {old} to {name} before {to} appended {new}"),
         (_, false) => format!("{from} wrote {old} to {name}, which {to} overwrote with {new}"),
@@ -149,7 +152,7 @@ fn meaning(level: Level) -> String {
             "A transaction missed a write that it depends on"
         }
         Isolation::Prefix | Isolation::Snapshot => {
-            "The transactions read snapshots of no single order of commits"
+            "The transactions read snapshots that match no single commit order"
         }
         _ => "The transactions have no serial order",
     };

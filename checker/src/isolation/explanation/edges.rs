@@ -180,13 +180,9 @@ impl<'t> OnKey<'t> {
         let (from, to) = (witness.label(link.edge.from), witness.label(link.to));
         let (name, old) = (key_name(witness.table, self.key), witness.show(self.earlier.value));
         let is_list = self.key.is_list;
-        let read = self.read.map(|read| {
-            format!(
-                "{} read {} from {name}",
-                witness.label(read.txn),
-                witness.show_read(read.value, self.earlier.value)
-            )
-        });
+        let read = self
+            .read
+            .map(|read| witness.tell_read(read.txn, self.key, read.value, self.earlier.value));
         let read = read.unwrap_or_default();
         let Some((later, basis)) = &self.later else {
             let wrote = if is_list { format!("appended {old}") } else { "wrote it".to_owned() };
@@ -203,6 +199,9 @@ impl<'t> OnKey<'t> {
                 "{from} wrote {old} to {name} as version {low}, and {to} wrote {new} as version {high}"
             ),
             (_, Basis::List) => format!("{read}, without the {new} that {to} appended"),
+            (_, Basis::Initial) if witness.table.only_selects(link.edge.from, self.key) => {
+                format!("{read}, to which {to} wrote the matching value {new}")
+            }
             (_, Basis::Initial) if self.earlier.value != witness.table.ledger.initial(None) => {
                 format!(
                     "{read}, which no transaction wrote, so that it is at best the initial value, and {to} wrote {new}"

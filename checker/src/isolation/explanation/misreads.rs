@@ -1,18 +1,27 @@
 //! The sentences for anomalies on one key.
 
-use super::{Witness, key_name};
+use super::Witness;
 use crate::isolation::misread::{Misread, MisreadKind};
 use crate::isolation::table::Key;
+use crate::ledger::Datum;
 
 /// Explains `misread` of `key`.
 pub(super) fn tell(witness: &Witness<'_>, key: &Key, misread: &Misread) -> String {
-    let (name, read) =
-        (key_name(witness.table, key), witness.show_read(misread.read, misread.values[0]));
+    let read = witness.show_read(misread.read, misread.values[0]);
     let [first, second] = misread.values.map(|value| witness.show(value));
     let reader = witness.label(misread.reader);
     let label = |at: usize| misread.others.get(at).map_or("", |txn| witness.label(*txn));
     let (other, third) = (label(0), label(1));
+    let is_repeated_row =
+        matches!(misread.read, Datum::List(_)) && witness.table.only_selects(misread.reader, key);
     let reason = match misread.kind {
+        MisreadKind::Garbage | MisreadKind::Internal if is_repeated_row => {
+            "and did so twice in one result".to_owned()
+        }
+        MisreadKind::Phantom => {
+            let verb = if misread.values[0] == key.initial { "missed" } else { "returned" };
+            format!("which {other} wrote, although an earlier select of {reader} had {verb} it")
+        }
         MisreadKind::Garbage => format!("but no transaction wrote {first} to that key"),
         MisreadKind::Duplicate => {
             format!("which has {first} twice, although {other} appended it once")
@@ -56,7 +65,6 @@ pub(super) fn tell(witness: &Witness<'_>, key: &Key, misread: &Misread) -> Strin
         ),
     };
     let level = misread.kind.forbidden_by();
-    format!(
-        "{reader} read {read} from {name}, {reason}. That rules out {level} and all stronger levels."
-    )
+    let observation = witness.tell_read(misread.reader, key, misread.read, misread.values[0]);
+    format!("{observation}, {reason}. That rules out {level} and all stronger levels.")
 }

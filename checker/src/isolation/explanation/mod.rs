@@ -68,6 +68,18 @@ impl Witness<'_> {
         steps::shown_around(&result, &element)
     }
 
+    /// `T1 read [1 2] from key 7`, with `element` visible, or `T1's select missed key 7`.
+    fn tell_read(&self, txn: Txn, key: &Key, result: Datum, element: Datum) -> String {
+        let (reader, name) = (self.label(txn), key_name(self.table, key));
+        if !self.table.only_selects(txn, key) {
+            format!("{reader} read {} from {name}", self.show_read(result, element))
+        } else if result == self.table.ledger.initial(None) {
+            format!("{reader}'s select missed {name}")
+        } else {
+            format!("{reader}'s select returned {name}")
+        }
+    }
+
     /// `T1 was acknowledged at 2.000 ms, before T2 began at 3.000 ms`.
     fn before(&self, first: Txn, second: Txn) -> String {
         let operation = |txn| self.table.ledger.operation(self.table.number(txn));
@@ -140,10 +152,12 @@ fn meaning(cycle: &Cycle) -> String {
         (Some(Shape::LongFork), _) => "Two readers saw two commits in opposite orders",
         (Some(Shape::WriteSkew), _) => "Each of two transactions missed a write of the other",
         (_, Class::G0) => "The writes took effect in no single order",
-        (_, Class::G1c) => "Information flowed in a circle",
+        (_, Class::G1c) => "Information flowed in a cycle",
         (_, Class::Single) => "A transaction missed a write that came before it",
-        (_, Class::Nonadjacent) => "The transactions read snapshots of no single order of commits",
-        (_, Class::G2) => "The transactions missed writes of each other",
+        (_, Class::Nonadjacent) => {
+            "The transactions read snapshots that match no single commit order"
+        }
+        (_, Class::G2) => "The transactions missed each other's writes",
     };
     format!("{meaning}, which {} and all stronger levels forbid.", cycle.forbidden_by())
 }

@@ -29,6 +29,7 @@ impl<'l> Table<'l> {
     ) -> Result<Table<'l>, String> {
         let mut parser = StepParser::new(ledger);
         let scope = Scope::of(ledger, keyspace, &mut parser);
+        let unchecked_selects = parser.index_predicates(&scope.entries);
         let table = Table::without_keys(ledger, scope.entries, parser.into());
         let mut builder = Builder { table, unwritten, buffers: Vec::new() };
         let (mut steps, mut unparsed, mut is_answered) = (Vec::new(), Vec::new(), false);
@@ -52,7 +53,9 @@ impl<'l> Table<'l> {
             );
         }
         let mut table = builder.finish();
-        table.unchecked = first_unparsed.or_else(|| outside_transactions(ledger, scope.unchecked));
+        table.unchecked = first_unparsed
+            .or_else(|| outside_transactions(ledger, scope.unchecked))
+            .or(unchecked_selects);
         unknown_writes::apply(&mut table, &unparsed, &scope.suspects);
         initial::infer(&mut table);
         Ok(table)
@@ -64,7 +67,7 @@ impl<'l> Builder<'l> {
         let Builder { table, unwritten, buffers } = self;
         let (database, initial) =
             (table.parser.database(table.entry(txn)), table.ledger.initial(None));
-        for (step, &Step { action, key, value, version }) in (0..=u16::MAX).zip(steps) {
+        for (step, &Step { action, key, value, version, .. }) in (0..=u16::MAX).zip(steps) {
             if action != Action::Read || has_results {
                 let (id, has_version) = ((database, key), has_results && version.is_some());
                 let index = table.index(id, || Key::new(id, initial, *unwritten));
@@ -109,8 +112,8 @@ fn outside_transactions(ledger: &Ledger, mut numbers: Vec<u32>) -> Option<String
 
 fn no_transaction(ledger: &Ledger, entry: &Entry) -> String {
     format!(
-        "the {} of line {} is no list of steps such as [\"append\", key, 1], [\"w\", key, 1] and \
-         [\"r\", key, null], or its reply does not repeat them all, with versions as integers",
+        "the {} of line {} is not a list of steps such as [\"append\", key, 1], [\"w\", key, 1] \
+         and [\"r\", key, null], or its reply does not repeat them all, with versions as integers",
         ledger.function(entry),
         entry.invoked + 1
     )

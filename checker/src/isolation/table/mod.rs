@@ -276,6 +276,35 @@ impl<'l> Table<'l> {
         self.shared_keys(txns[0], txns[1]).any(|key| txns.iter().all(|txn| is_written(key, txn)))
     }
 
+    /// Whether any predicate read has a result.
+    pub(crate) fn has_predicates(&self) -> bool {
+        self.parser.has_predicates()
+    }
+
+    /// Whether `txn` reads `key`, and only through predicates.
+    pub(super) fn only_selects(&self, txn: Txn, key: &Key) -> bool {
+        if !self.has_predicates() {
+            return false;
+        }
+        let mut steps = Vec::new();
+        self.parser.parse(self.entry(txn), &mut steps);
+        steps.retain(|it| it.key == key.name && it.action == Action::Read);
+        !steps.is_empty() && steps.iter().all(|it| it.is_select)
+    }
+
+    /// Whether `reader` depends on the writes of `writer` only through predicates.
+    pub(super) fn is_predicate_dependency(&self, reader: Txn, writer: Txn) -> bool {
+        let is_cause = |key: &&Key| {
+            key.steps_of(writer).iter().any(Access::is_write)
+                && !key.steps_of(reader).iter().all(Access::is_write)
+        };
+        self.has_predicates()
+            && self
+                .shared_keys(writer, reader)
+                .filter(is_cause)
+                .all(|key| self.only_selects(reader, key))
+    }
+
     /// Returns the version that the store gave the value of `access`, if any.
     pub(crate) fn version(&self, access: &Access) -> Option<i64> {
         let steps = access

@@ -167,8 +167,8 @@ impl List<'_> {
                     self.versions.doubt.get_or_insert_with(|| {
                         let element = shown(&self.table.ledger.value(element));
                         format!(
-                            "it begins with {element}, which no transaction appended; \
-                             say --initial nil if all lists were empty at first"
+                            "it begins with {element}, which no transaction appended; pass \
+                             --initial nil if all lists were empty at first"
                         )
                     });
                     continue;

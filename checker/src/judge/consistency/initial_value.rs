@@ -186,11 +186,11 @@ impl Guess {
         let key = first.key.map_or("", |key| ledger.words().str(key));
         let more = match guesses.len() - 1 {
             0 => String::new(),
-            more => format!("; so of {}", count(more, "other key")),
+            more => format!("; likewise for {}", count(more, "other key")),
         };
         format!(
-            "possible initial value: {}: if it is the initial value, say --initial {value}, and if there was \
-             none, --initial nil{more}",
+            "possible initial value: {}: if it is the initial value, pass --initial {value}, and \
+             if there was none, --initial nil{more}",
             of_key(key, &read)
         )
     }

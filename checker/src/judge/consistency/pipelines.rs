@@ -47,7 +47,7 @@ impl Pipelines {
                 _ => true,
             };
             if !is_readable && keys.contains(key) {
-                return Err(format!("a reply for {key} is not a text"));
+                return Err(format!("a reply for {key} is not a string"));
             }
         }
         Ok(())
@@ -65,7 +65,7 @@ impl Checker for Pipelines {
 
     fn check(&self, history: &History) -> Finding {
         if let Err(why) = self.validate(history) {
-            return self.finding(Verdict::Unknown, format!("nothing was judged: {why}"));
+            return self.finding(Verdict::Unknown, format!("nothing was checked: {why}"));
         }
         let (mut anomalies, mut complete) = (Vec::new(), BTreeMap::new());
         for operation in history.operations() {
@@ -102,7 +102,7 @@ impl Checker for Pipelines {
 /// Checks that a [`Map`] knows all commands of the pipeline of `key`.
 fn validate_commands(key: &str, pipeline: &Operation) -> Result<(), String> {
     let mut commands = pipeline::commands(pipeline)
-        .ok_or_else(|| format!("the commands for {key} are not a text"))?;
+        .ok_or_else(|| format!("the commands for {key} are not a string"))?;
     match commands.find(|it| it.contains(';') || Map::default().apply(it).is_none()) {
         Some(unknown) => Err(format!("the command {unknown:?} for {key} is unknown")),
         None => Ok(()),
@@ -263,11 +263,11 @@ mod tests {
         for (operation, why) in [
             (json!(["pipeline", null, "GET a", "1"]), "has no key"),
             (json!(["pipeline", "x", "GET a", "1"]), "two pipelines have the key x"),
-            (json!(["pipeline", "y", 1, "1"]), "the commands for y are not a text"),
+            (json!(["pipeline", "y", 1, "1"]), "the commands for y are not a string"),
             (json!(["pipeline", "y", "get a", "1"]), "\"get a\" for y is unknown"),
             (json!(["pipeline", "y", "GET a;GET b", "nil;nil"]), "for y is unknown"),
-            (json!(["pipeline", "y", "GET a", null]), "a reply for y is not a text"),
-            (json!(["read-replica", "x", null, 7]), "a reply for x is not a text"),
+            (json!(["pipeline", "y", "GET a", null]), "a reply for y is not a string"),
+            (json!(["read-replica", "x", null, 7]), "a reply for x is not a string"),
         ] {
             let text = [sound.clone(), lines(operation)].concat().join("\n");
             let history = History::parse(text.as_bytes()).unwrap();

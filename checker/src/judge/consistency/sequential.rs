@@ -71,7 +71,7 @@ impl Sequential {
                 }
                 (Sequence::Open(why), _) | (_, Some(why)) => Claim::Unknown { why },
                 (Sequence::Order(_), None) if is_idle => {
-                    Claim::Unknown { why: "nothing was judged".to_owned() }
+                    Claim::Unknown { why: "nothing was checked".to_owned() }
                 }
                 (Sequence::Order(order), None) => {
                     Claim::Valid { order: order.into_iter().map(line).collect() }
@@ -135,7 +135,9 @@ impl Checker for Sequential {
                     }
                 }
                 let keys = count(judged, "key");
-                ruling.note(format!("{kept} of {keys} sequentially consistent by itself"));
+                ruling.note(format!(
+                    "{kept} of {keys} sequentially consistent when checked separately"
+                ));
             }
         }
         ruling.finding(self.name(), &self.keyspace, "sequentially consistent")

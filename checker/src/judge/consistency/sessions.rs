@@ -8,6 +8,9 @@
 //! the assumptions, the algorithm, and what it cannot find.
 //!
 //! Source: Terry et al., "Session Guarantees for Weakly Consistent Replicated Data", 1994.
+//!
+//! By default real time does not order writes, which suits stores that order versions by a clock or a quorum.
+//! Under clock skew, a lost update appears as a violated session guarantee.
 
 use crate::finding::{Checker, Finding};
 use crate::history::History;
@@ -70,10 +73,10 @@ impl Checker for Sessions {
         ruling.broken(thin_air_reads(&registers));
         match versions::broken(&registers, &self.promises, self.is_real_time, &self.budget) {
             Ok(anomalies) => ruling.broken(anomalies),
-            Err(halted) => ruling.open(format!("the walk gave up {halted}")),
+            Err(halted) => ruling.open(format!("the graph traversal gave up {halted}")),
         }
         let names: Vec<String> = self.promises.iter().map(Promise::to_string).collect();
-        let good = format!("in keeping with {}", names.join(", "));
+        let good = format!("consistent with {}", names.join(", "));
         ruling.finding(self.name(), &self.keyspace, &good)
     }
 }

@@ -89,7 +89,7 @@ impl Checker for StaleReads {
 /// Formats the counts: `2 of 1 000 reads stale, the latest by 31.000 ms`.
 fn counted(stale: &[Stale<'_>], reads: usize) -> String {
     let latest = stale.iter().map(Stale::late).max().unwrap_or_default();
-    format!("{} of {} stale, the latest by {}", stale.len(), count(reads, "read"), ms(latest))
+    format!("{} of {} stale, the worst by {}", stale.len(), count(reads, "read"), ms(latest))
 }
 
 /// A read that misses an update acknowledged before it began.

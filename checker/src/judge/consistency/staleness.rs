@@ -93,12 +93,12 @@ impl Distribution {
         let within: Vec<String> = within.collect();
         let late: usize = self.late.values().sum();
         let latest = if has_times {
-            format!("the latest by {}", ms(self.latest))
+            format!("the worst by {}", ms(self.latest))
         } else {
             "by how much is unknown, as the history has no times".to_owned()
         };
         format!(
-            "{}, within the last versions {}; the most is {} behind; {late} late, {latest}",
+            "{}, within the last versions {}; at most {} behind; {late} stale, {latest}",
             count(self.reads, "read"),
             within.join(", "),
             self.most(),
@@ -205,15 +205,15 @@ fn anomaly(ledger: &Ledger, lag: &Lag, bound: &Bound) -> Anomaly {
     let [newer, shown, read] = [lag.newer, lag.shown, lag.read].map(operation);
     let older = lag.writer.map(operation);
     let value = older.as_ref().map_or_else(
-        || "what the key held before any write".to_owned(),
+        || "the key's initial value".to_owned(),
         |older| format!("the value of {}", cast.label(older)),
     );
     Anomaly {
         name: "stale read".to_owned(),
         key: read.key.clone(),
         because: format!(
-            "{} Then {} returned {value}, although {} began after that had been settled, and {}: {} later. \
-             {} surely came in between. At most {} and {} were to be allowed.",
+            "{} Then {} returned {value}, although {} began after that had taken effect, and {}: \
+             {} later. {} definitely came in between. At most {} and {} are allowed.",
             cast.introduction(),
             cast.label(&read),
             cast.label(&newer),

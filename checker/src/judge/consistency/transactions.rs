@@ -1,4 +1,8 @@
 //! Checks transactions against an isolation level, and says which other levels they allow.
+//!
+//! Reported cycles are the shortest that a bounded search finds. Where cycles share transactions, only the
+//! worse may be named; verdicts do not depend on that. A cycle of more than twelve transactions is explained
+//! only if there is no shorter anomaly, and one of hundreds may be too long for a certificate.
 
 use crate::certificate::{Certificate, Kind};
 use crate::finding::{Checker, Finding, Verdict};
@@ -38,6 +42,12 @@ impl Transactions {
         Transactions { is_initial_unknown, ..self }
     }
 
+    /// Whether a committed transaction of `history` has a `select` step.
+    pub fn has_predicate_reads(history: &History) -> bool {
+        Table::of(history.ledger(), &Keyspace::all(), Unwritten::Garbage)
+            .is_ok_and(|it| it.has_predicates())
+    }
+
     /// Returns a certificate that proves the verdict. *Requires* that all keys are checked.
     pub(crate) fn certificate(&self, history: &History) -> Certificate {
         let analysis = self.analyse(history);
@@ -62,7 +72,7 @@ impl Transactions {
         };
         let analysis = match analysis {
             Ok(analysis) => analysis,
-            Err(why) => return finding(Verdict::Unknown, format!("nothing was judged: {why}")),
+            Err(why) => return finding(Verdict::Unknown, format!("nothing was checked: {why}")),
         };
         let (verdict, anomalies) = (analysis.verdict(self.level), analysis.anomalies(self.level));
         let result = match verdict {

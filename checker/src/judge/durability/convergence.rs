@@ -82,8 +82,8 @@ impl Checker for Convergence {
         if let Some((took, key)) = latest {
             let (summary, took) = (finding.summary, ms(took));
             finding.summary = format!(
-                "{summary}; seen equal at most {took} after the last fault had ended or the key had \
-                 changed ({key})"
+                "{summary}; converged at most {took} after the last fault had ended or the key \
+                 had changed ({key})"
             );
         }
         finding
@@ -123,8 +123,8 @@ fn divergence(copies: &Copies<'_>, was_deleted: bool) -> Option<Anomaly> {
         key: first.key.clone(),
         witness: cast.witness(),
         because: format!(
-            "{} In the end {}. However all replicas of a key must hold the same: their {differ} \
-             differ.",
+            "{} In the end {}. However all replicas of a key must hold the same data: their \
+             {differ} differ.",
             cast.introduction(),
             enumerate(&held)
         ),

@@ -45,7 +45,11 @@ impl Checker for Eventual {
     fn check(&self, history: &History) -> Finding {
         let keys = Key::all(history, &self.keyspace);
         let judged = keys.iter().map(|key| (key.name().to_owned(), key.len(), judge(key)));
-        Tally::of(judged).finding(self.name(), &self.keyspace, "with every update in the end")
+        Tally::of(judged).finding(
+            self.name(),
+            &self.keyspace,
+            "with every update in the final reads",
+        )
     }
 }
 
@@ -56,7 +60,7 @@ fn judge(key: &Key<'_>) -> Judgement {
         Taken::For(ModelName::Set) => wrong_elements,
         Taken::Foreign(foreign) => return Judgement::Open(foreign.why().to_owned()),
         other => {
-            let why = format!("it was taken for {other}; counters and sets are judged");
+            let why = format!("its inferred model is {other}; only counters and sets are checked");
             return Judgement::Open(why);
         }
     };
@@ -70,7 +74,7 @@ fn judge(key: &Key<'_>) -> Judgement {
         .filter(Act::may_have_happened)
         .find(|act| !matches!(act.role, Role::Read | Role::ReplicaRead | Role::Add));
     if let Some(strange) = strange {
-        return Judgement::Open(format!("what {} does to it is unknown", strange.function()));
+        return Judgement::Open(format!("the effect of {} on it is unknown", strange.function()));
     }
     if let Some(anomaly) = reads.iter().find_map(|read| misses(key, read)) {
         return Judgement::Broken(vec![anomaly]);
@@ -81,7 +85,7 @@ fn judge(key: &Key<'_>) -> Judgement {
         members
     };
     if reads.iter().any(|read| held(read) != held(first)) {
-        let why = "its final reads differ in what updates without an answer may have added";
+        let why = "its final reads differ in what indeterminate updates may have added";
         return Judgement::Open(why.to_owned());
     }
     Judgement::Kept
@@ -137,8 +141,8 @@ fn wrong_elements(key: &Key<'_>, read: &Act<'_>) -> Option<Anomaly> {
         let add = add.operation();
         let cast = LabelledOperations::new([&add, &operation]);
         let sentence = format!(
-            "Then {} comes before {read}, because {}, and nothing removes {element}. However {read} misses \
-             {element} when all was at rest: it is lost, a contradiction.",
+            "Then {} comes before {read}, because {}, and nothing removes {element}. However \
+             {read} misses {element} in the quiescent cluster: it is lost, a contradiction.",
             cast.label(&add),
             cast.before(&add, &operation),
             read = cast.label(&operation),
@@ -150,7 +154,7 @@ fn wrong_elements(key: &Key<'_>, read: &Act<'_>) -> Option<Anomaly> {
     let phantom: &Value = &read.value(*shown.difference(&added).next()?);
     let cast = LabelledOperations::new([&operation]);
     let sentence = format!(
-        "Then {} shows {phantom}, however nobody can have added it by then: a contradiction.",
+        "Then {} shows {phantom}, however no operation can have added it by then: a contradiction.",
         cast.label(&operation)
     );
     Some(anomaly("read of a value never written", &cast, &operation, &sentence))

@@ -67,11 +67,8 @@ impl Checker for FalseSiblings {
                 judged.push((key.name().to_owned(), key.len(), judge(&key, &mut sum)));
             }
         }
-        let mut finding = Tally::of(judged).finding(
-            self.name(),
-            &self.keyspace,
-            "with concurrent siblings alone",
-        );
+        let mut finding =
+            Tally::of(judged).finding(self.name(), &self.keyspace, "with only concurrent siblings");
         if sum.shows > 0 {
             finding.summary = format!(
                 "{}; at most {} at once, {} of {} with one that had been replaced",
@@ -134,9 +131,9 @@ fn explain(pair: &Pair<'_>) -> Anomaly {
         key: read.key.clone(),
         witness: cast.witness(),
         because: format!(
-            "{} Then {newer} replaced {value}, because {} had read {value}, which only {} wrote, and who \
-             holds {newer} knows what its writer had read. However {} shows {value} beside {newer}: a \
-             contradiction.",
+            "{} Then {newer} replaced {value}, because {} had read {value}, which only {} wrote, \
+             and the context of {newer} covers what its writer had read. However {} shows {value} \
+             beside {newer}: a contradiction.",
             cast.introduction(),
             cast.label(&by),
             cast.label(&write),

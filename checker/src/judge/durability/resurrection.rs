@@ -61,10 +61,10 @@ impl Checker for Resurrection {
             removals += here;
         }
         let mut finding =
-            Tally::of(judged).finding(self.name(), &self.keyspace, "free of what was deleted");
+            Tally::of(judged).finding(self.name(), &self.keyspace, "free of resurrected values");
         if removals > 0 {
             let (removals, shown) = (count(removals, "removal"), count(shown, "read"));
-            finding.summary = format!("{}; {removals}, {shown} of what was gone", finding.summary);
+            finding.summary = format!("{}; {removals}, {shown} of removed values", finding.summary);
         }
         finding
     }
@@ -116,8 +116,8 @@ fn explain(found: &Return<'_>) -> Anomaly {
         key: read.key.clone(),
         witness: cast.witness(),
         because: format!(
-            "{} Then {gone} took {value} away, because {why}; and {gone} comes before {late}, because \
-             {}. However {late} shows {}: {value} is back.",
+            "{} Then {gone} removed {value}, because {why}; and {gone} comes before {late}, \
+             because {}. However {late} shows {}: {value} was resurrected.",
             cast.introduction(),
             cast.before(&removal, &read),
             read.reply().map(shorten).unwrap_or_default(),

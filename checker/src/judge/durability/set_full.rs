@@ -94,7 +94,7 @@ impl SetFull {
             (false, _) => Judgement::Broken(anomalies),
             (true, true) => Judgement::Kept,
             (true, false) if elements.were_read() => {
-                Judgement::Open("no element was read to stay".to_owned())
+                Judgement::Open("no read showed a stable element".to_owned())
             }
             (true, false) => Judgement::Open("no read was answered".to_owned()),
         }
@@ -266,7 +266,7 @@ impl Sum {
             return None;
         }
         let told = format!(
-            "{}: {} stable ({} of them stale for a while), {} lost, {} never read; {} recovered, \
+            "{}: {} stable ({} of them temporarily stale), {} lost, {} never read; {} recovered, \
              {} unexpected, {} duplicated",
             count(elements, "element"),
             grouped(stable),
@@ -284,8 +284,8 @@ impl Sum {
         let quantile = |permille: usize| ms(self.stable_after[(stable - 1) * permille / 1000]);
         let [least, half, most, nearly, worst] = [0, 500, 950, 990, 1000].map(quantile);
         Some(format!(
-            "{told}; known and missed for {least} (least), {half} (half), {most} (95 %), \
-             {nearly} (99 %), {worst} (worst)"
+            "{told}; stale for {least} (min), {half} (p50), {most} (p95), {nearly} (p99), {worst} \
+             (max)"
         ))
     }
 }

@@ -66,15 +66,15 @@ impl Checker for Activity {
         let (verdict, summary) = if let Some(why) = seen.idle(self.needs_updates) {
             let errors = self.most_frequent_error(history);
             let errors = errors.map(|error| format!("; most often: {error}")).unwrap_or_default();
-            (Verdict::Unknown, format!("nothing was judged: {asked} asked, {why}{errors}"))
+            (Verdict::Unknown, format!("nothing was checked: {asked} invoked, {why}{errors}"))
         } else if seen.has_transactions {
-            (Verdict::Valid, format!("{asked} asked, {} acknowledged", grouped(seen.all.ok)))
+            (Verdict::Valid, format!("{asked} invoked, {} acknowledged", grouped(seen.all.ok)))
         } else {
             let (updates, reads) =
                 (count(seen.all.ok - seen.reads.ok, "update"), count(seen.reads.ok, "read"));
-            (Verdict::Valid, format!("{asked} asked, {updates} and {reads} acknowledged"))
+            (Verdict::Valid, format!("{asked} invoked, {updates} and {reads} acknowledged"))
         };
-        let taken = self.taken.map(|it| format!("; taken for: {it}; -m … to say otherwise"));
+        let taken = self.taken.map(|it| format!("; inferred model: {it}; override with -m"));
         let summary = summary + &taken.unwrap_or_default();
         Finding::new(self.name(), verdict, summary).in_keyspace(&self.keyspace)
     }
@@ -102,6 +102,8 @@ struct Seen {
     all: Sort,
     reads: Sort,
     updates: Sort,
+    /// The acknowledged reads that returned nil.
+    nil_reads: usize,
     /// If there are transactions, `reads` and `updates` count steps, until one of each was acknowledged.
     has_transactions: bool,
 }
@@ -115,6 +117,10 @@ impl Seen {
                 Function::ReadReplica => continue,
                 Function::Txn => seen.add_transaction(ledger, entry),
                 Function::Read | Function::Dequeue | Function::Drain => {
+                    seen.reads.add(ledger, entry);
+                    seen.nil_reads += usize::from(entry.is_ok() && entry.reply == Datum::Nil);
+                }
+                Function::Other(name) if matches!(&**name, "poll" | "watch" | "read-at") => {
                     seen.reads.add(ledger, entry);
                 }
                 Function::Other(_) => others.add(ledger, entry),
@@ -135,7 +141,7 @@ impl Seen {
         let steps = [entry.argument, entry.reply].map(|it| words.members(it).unwrap_or_default());
         for step in steps.into_iter().flatten() {
             let is_read = matches!(words.members(*step), Some([Datum::Text(name) | Datum::Literal(name), ..])
-                if matches!(words.str(*name), "r" | ":r" | "read" | ":read"));
+                if matches!(words.str(*name), "r" | ":r" | "read" | ":read" | "select" | ":select"));
             if is_read { &mut self.reads } else { &mut self.updates }.add(ledger, entry);
         }
     }
@@ -150,6 +156,13 @@ impl Seen {
             Some("and every update failed")
         } else if needs_updates && self.updates.asked > 0 && self.updates.ok == 0 {
             Some("and no update was acknowledged")
+        } else if needs_updates
+            && self.updates.ok > 0
+            && self.nil_reads == self.reads.ok
+            && self.reads.ok < self.reads.asked
+        {
+            // Typical of a client that fails to parse values.
+            Some("and every read failed or returned nil")
         } else {
             None
         }

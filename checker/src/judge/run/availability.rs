@@ -155,8 +155,8 @@ fn summary(sides: &Sides<'_>, judged: usize) -> String {
     let asked = |duty| sides.count(duty, |_| true);
     let answered = |duty| grouped(sides.count(duty, Operation::is_ok));
     let told = format!(
-        "{judged} of {} with enough asked on every side; where an answer was owed {} of {} answered",
-        count(sides.cuts().len(), "clean cut"),
+        "{judged} of {} with enough requests on every side; where availability is required, {} of {} answered",
+        count(sides.cuts().len(), "complete partition"),
         answered(Duty::Answer),
         count(asked(Duty::Answer), "operation"),
     );
@@ -165,7 +165,7 @@ fn summary(sides: &Sides<'_>, judged: usize) -> String {
     }
     let certain = sides.count(Duty::Refuse, |operation| operation.outcome == Outcome::Fail);
     format!(
-        "{told}, elsewhere {} of {} ({} refused for certain)",
+        "{told}, elsewhere {} of {} ({} definitely failed)",
         answered(Duty::Refuse),
         grouped(asked(Duty::Refuse)),
         grouped(certain)
@@ -303,8 +303,8 @@ mod tests {
         assert_eq!((verdict, names), (Verdict::Valid, vec![]), "{summary}");
         assert_eq!(
             summary,
-            "1 of 1 clean cut with enough asked on every side; where an answer was owed 30 of 30 \
-             operations answered, elsewhere 0 of 30 (30 refused for certain)"
+            "1 of 1 complete partition with enough requests on every side; where availability is \
+             required, 30 of 30 operations answered, elsewhere 0 of 30 (30 definitely failed)"
         );
         let (verdict, _, names) = consistent().total();
         assert_eq!(verdict, Verdict::Invalid);
@@ -369,8 +369,8 @@ mod tests {
         let script = slow_disk(script, 700);
         let (verdict, summary, names) = script.total();
         assert_eq!((verdict, names), (Verdict::Unknown, vec![]), "{summary}");
-        let told = "only 30 of 36 operations were answered while fault 1 cut n1 off from n2 n3, but the disk \
-                    took 700 ms for a sync";
+        let told = "only 30 of 36 operations were answered while fault 1 partitioned n1 from n2 \
+                    n3, but an fsync took 700 ms";
         assert!(summary.ends_with(told), "{summary}");
         assert_eq!(script.majority().2, ["answer without a majority"]);
     }
@@ -408,7 +408,7 @@ mod tests {
         script.read("k:1", 19);
         let (verdict, summary, _) = script.majority();
         assert_eq!(verdict, Verdict::Valid);
-        assert!(summary.ends_with("elsewhere 0 of 30 (10 refused for certain)"), "{summary}");
+        assert!(summary.ends_with("elsewhere 0 of 30 (10 definitely failed)"), "{summary}");
     }
 
     #[test]
@@ -430,7 +430,7 @@ mod tests {
         script.fault(2, "kill", [1500, 1600, 4500, 4600], "");
         let (verdict, summary, _) = script.majority();
         assert_eq!(verdict, Verdict::Unknown);
-        assert!(summary.starts_with("0 of 1 clean cut"), "{summary}");
+        assert!(summary.starts_with("0 of 1 complete partition"), "{summary}");
     }
 
     #[test]

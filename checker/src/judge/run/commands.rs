@@ -39,13 +39,16 @@ impl Checker for Commands {
             unfinished.remove(program(run));
         }
         let (verdict, how) = match (anomalies.len(), ended) {
-            (0, 0) => (Verdict::Unknown, "none ended".to_owned()),
+            (0, 0) => (Verdict::Unknown, "none finished".to_owned()),
             (0, _) if !unfinished.is_empty() => {
                 let names = Vec::from_iter(unfinished).join(", ");
-                (Verdict::Unknown, format!("{names} never ended within the template's `seconds`"))
+                (
+                    Verdict::Unknown,
+                    format!("{names} never finished within the template's `seconds`"),
+                )
             }
-            (0, _) if ended == runs.len() => (Verdict::Valid, "all ended well".to_owned()),
-            (0, _) => (Verdict::Valid, format!("{ended} ended well, and no other in time")),
+            (0, _) if ended == runs.len() => (Verdict::Valid, "all succeeded".to_owned()),
+            (0, _) => (Verdict::Valid, format!("{ended} succeeded, and no other finished in time")),
             (failed, _) => (Verdict::Invalid, format!("{failed} failed")),
         };
         let (all, of) = (count(runs.len(), "run"), count(programs.len(), "program"));
@@ -60,7 +63,7 @@ fn program(run: &Operation) -> &str {
 
 fn anomaly(run: &Operation) -> Anomaly {
     let name = program(run);
-    let said = run.error.as_deref().unwrap_or("it said nothing");
+    let said = run.error.as_deref().unwrap_or("no output");
     Anomaly {
         name: "failed test command".to_owned(),
         key: Some(name.to_owned()),

@@ -24,11 +24,10 @@ impl Checker for Crashes {
     fn check(&self, history: &History) -> Finding {
         let anomalies: Vec<Anomaly> = crashes(history).map(anomaly).collect();
         let (verdict, summary) = match anomalies.len() {
-            0 => (Verdict::Valid, "no node ended without being asked to".to_owned()),
-            crashed => (
-                Verdict::Invalid,
-                format!("{} ended without being asked to", count(crashed, "node")),
-            ),
+            0 => (Verdict::Valid, "no node exited unexpectedly".to_owned()),
+            crashed => {
+                (Verdict::Invalid, format!("{} exited unexpectedly", count(crashed, "node")))
+            }
         };
         Finding::new(self.name(), verdict, summary).with_anomalies(anomalies)
     }
@@ -47,8 +46,7 @@ fn crashes(history: &History) -> impl Iterator<Item = (&Note, u64)> {
 fn anomaly((note, time): (&Note, u64)) -> Anomaly {
     let said = |name: &str| note.get(name).and_then(|value| value.as_str()).unwrap_or("unknown");
     let because = format!(
-        "Node {} was running, and nobody had asked it to end; {:.3} s into the run it {}. Its last \
-         words were: {}",
+        "Node {} stopped unexpectedly: {:.3} s into the run it {}. Its last output was: {}",
         said("node"),
         time as f64 / 1e9,
         said("status"),

@@ -7,7 +7,8 @@
 //! Two cases are tolerated. A fault may be called off with a reason, if others of its kind took
 //! effect: the run still tests what the suite is about. And a fault may end without effect if most
 //! faults from the same suite entry had one: of a hundred short faults, some find their node
-//! already down, or too little traffic to affect.
+//! already down, or too little traffic to affect. Each step of a scenario counts as an entry. An
+//! optional step needs an effect only once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -57,21 +58,21 @@ impl Checker for Faults {
         let (off, due): (Vec<&FaultWindow>, Vec<&FaultWindow>) = faults.iter().partition(excused);
         let (idle, due) = without_ineffective(due);
         let mut open: Vec<String> = due.iter().copied().filter_map(lack).collect();
-        open.extend(self.left_out.iter().map(|it| format!("there was no room for {it}")));
+        open.extend(
+            self.left_out.iter().map(|it| format!("the fault schedule had no room for {it}")),
+        );
         if faults.len() < self.least {
             let (found, least) = (faults.len(), self.least);
-            open.push(format!("{found} applied where at least {least} were asked for"));
+            open.push(format!("{found} injected, but at least {least} required"));
         }
         let sums = count(faults.len(), "fault");
         let (verdict, summary) = match open.as_slice() {
-            [] if faults.is_empty() => {
-                (Verdict::Valid, "no fault, and none was asked for".to_owned())
-            }
+            [] if faults.is_empty() => (Verdict::Valid, "no faults were requested".to_owned()),
             [] if off.is_empty() && idle == 0 => {
                 (Verdict::Valid, format!("{sums}: all took effect, left evidence and ended"))
             }
             [] => {
-                let told = [(off.len(), "called off"), (idle, "found nothing to strike")];
+                let told = [(off.len(), "cancelled"), (idle, "found no target")];
                 let rest = told.into_iter().filter(|(count, _)| *count > 0);
                 let rest: Vec<String> =
                     rest.map(|(count, what)| format!(", {count} {what}")).collect();
@@ -91,14 +92,22 @@ impl Checker for Faults {
 /// many were removed, and the others.
 fn without_ineffective(due: Vec<&FaultWindow>) -> (usize, Vec<&FaultWindow>) {
     let is_idle = |fault: &FaultWindow| fault.begin.is_some() && fault.end.is_some() && !fault.bit;
-    let alike = |fault: &FaultWindow| (fault.kind.clone(), fault.entry);
+    let is_optional = |fault: &FaultWindow| fault.evidence.contains_key(FaultWindow::OPTIONAL);
+    let alike = |fault: &FaultWindow| {
+        let step = fault.evidence.get(FaultWindow::STEP).and_then(serde_json::Value::as_u64);
+        // An entry may choose among several commands, and one that works must not excuse the others.
+        let command = fault.description.split_once(": ").filter(|_| fault.kind == "command");
+        (fault.kind.clone(), fault.entry, step, command.map(|it| it.1.to_owned()))
+    };
     let mut counts = BTreeMap::<_, [usize; 2]>::new();
     for &fault in &due {
         counts.entry(alike(fault)).or_default()[usize::from(is_idle(fault))] += 1;
     }
     let is_excused = |fault: &FaultWindow| {
         let [rest, idle] = counts[&alike(fault)];
-        is_idle(fault) && idle < rest && fault.incomplete().is_none()
+        is_idle(fault)
+            && (idle < rest || is_optional(fault) && rest > 0)
+            && fault.incomplete().is_none()
     };
     let (idle, due): (Vec<_>, Vec<_>) = due.into_iter().partition(|&fault| is_excused(fault));
     (idle.len(), due)
@@ -108,17 +117,20 @@ fn without_ineffective(due: Vec<&FaultWindow>) -> (usize, Vec<&FaultWindow>) {
 fn lack(fault: &FaultWindow) -> Option<String> {
     let lack = match (fault.begin, fault.end, fault.bit) {
         (None, _, _) => match fault.called_off() {
-            Some(why) => format!("was called off, and none of its kind took effect: {why}"),
+            Some(why) => format!("was cancelled, and none of its kind took effect: {why}"),
             None => "never took effect".to_owned(),
         },
         (Some(_), None, _) => "never ended".to_owned(),
         (Some(_), Some(_), has_effect) => match fault.incomplete() {
             Some(why) => format!("was not completed: {why}"),
             None if has_effect => return None,
-            None => "left no evidence that it took effect".to_owned(),
+            None => match fault.evidence.get(FaultWindow::REASON).and_then(|it| it.as_str()) {
+                Some(why) => format!("was not completed: {why}"),
+                None => "left no evidence that it took effect".to_owned(),
+            },
         },
     };
-    let about = match (fault.kind.as_str(), fault.description.as_str()) {
+    let about = match (crate::display_name::fault(&fault.kind), fault.description.as_str()) {
         (kind, "") => kind.to_owned(),
         (kind, description) => format!("{kind} {description}"),
     };
@@ -158,7 +170,7 @@ mod tests {
     fn a_fault_called_off_is_excused_where_another_of_its_kind_has_bitten() {
         let (verdict, summary) = judged(&(struck(1, true) + &called_off(2)));
         assert_eq!(verdict, Verdict::Valid, "{summary}");
-        assert_eq!(summary, "2 faults: 1 took effect, left evidence and ended, 1 called off");
+        assert_eq!(summary, "2 faults: 1 took effect, left evidence and ended, 1 cancelled");
     }
 
     #[test]
@@ -186,7 +198,7 @@ mod tests {
         let with = |count| judged(&(struck(1, false) + &some(count).collect::<String>()));
         let (verdict, summary) = with(2);
         assert_eq!(verdict, Verdict::Valid, "{summary}");
-        let told = "3 faults: 2 took effect, left evidence and ended, 1 found nothing to strike";
+        let told = "3 faults: 2 took effect, left evidence and ended, 1 found no target";
         assert_eq!(summary, told);
         assert_eq!(with(1).0, Verdict::Unknown);
     }
@@ -196,7 +208,7 @@ mod tests {
         let history = History::parse(struck(1, true).as_bytes()).unwrap();
         let finding = Faults::new().left_out(vec!["kill (faults[1])".into()]).check(&history);
         assert_eq!(finding.verdict, Verdict::Unknown);
-        assert_eq!(finding.summary, "1 fault: there was no room for kill (faults[1])");
+        assert_eq!(finding.summary, "1 fault: the fault schedule had no room for kill (faults[1])");
     }
 
     #[test]

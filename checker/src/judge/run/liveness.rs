@@ -58,12 +58,12 @@ impl Liveness {
         let answered: Vec<Act<'_>> = asked.iter().filter(since).copied().collect();
         if told.is_empty() {
             return Err(format!(
-                "nothing was asked and over more than {} after the last heal",
+                "no operation was invoked and completed more than {} after the last heal",
                 ms(self.deadline)
             ));
         }
         let summary = format!(
-            "{} asked later than {} after the last heal, {} answered",
+            "{} invoked later than {} after the last heal, {} answered",
             count(told.len(), "operation"),
             ms(self.deadline),
             told.iter().filter(|act| is_answered(act)).count()
@@ -77,12 +77,12 @@ impl Liveness {
     /// or else on one node and on one key.
     fn stuck(&self, told: &[Act<'_>], answered: &[Act<'_>]) -> Vec<Anomaly> {
         if let Some(first) = stuck(told, answered, |_| None, 1) {
-            return vec![self.explain(&first, "by anybody")];
+            return vec![self.explain(&first, "by any node")];
         }
         let node = stuck(told, answered, |act| act.entry.node, ASKED_MIN);
         let node = node.map(|first| self.explain(&first, &format!("by {}", first.node())));
         let key = stuck(told, answered, |act| act.entry.key, ASKED_MIN);
-        let key = key.map(|first| self.explain(&first, "of its key"));
+        let key = key.map(|first| self.explain(&first, "for its key"));
         node.into_iter().chain(key).collect()
     }
 
@@ -101,9 +101,9 @@ impl Liveness {
             key: told.key.clone(),
             witness: cast.witness(),
             because: format!(
-                "{} Then {label} began more than {} after the last fault had been healed, and got no \
-                 answer{why}; and nothing that was asked since was answered {by_whom}. However a system \
-                 that is whole again must answer: a contradiction.",
+                "{} Then {label} began more than {} after the last fault had been healed, and got \
+                 no answer{why}; and no later request was answered {by_whom}. However a healed \
+                 system must answer: a contradiction.",
                 cast.introduction(),
                 ms(self.deadline),
             ),
@@ -149,7 +149,7 @@ impl Checker for Liveness {
 
     fn check(&self, history: &History) -> Finding {
         let (verdict, summary, anomalies) = match self.judge(history) {
-            Err(why) => (Verdict::Unknown, format!("nothing was judged: {why}"), Vec::new()),
+            Err(why) => (Verdict::Unknown, format!("nothing was checked: {why}"), Vec::new()),
             Ok((summary, anomalies)) if anomalies.is_empty() => {
                 (Verdict::Valid, summary, anomalies)
             }

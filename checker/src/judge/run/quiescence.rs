@@ -26,17 +26,17 @@ impl Checker for Quiescence {
 
     fn check(&self, history: &History) -> Finding {
         let (verdict, summary) = match history.notes("quiesce").last() {
-            None => (Verdict::Unknown, "not observed whether the replicas came to rest".to_owned()),
+            None => (Verdict::Unknown, "quiescence was not observed".to_owned()),
             Some(note) if note.get("compared").is_some_and(|compared| compared == false) => (
                 Verdict::Valid,
                 "every node was ready at the end; no replicas were compared".to_owned(),
             ),
             Some(note) if note.get("at rest").is_some_and(|rest| rest == true) => {
-                (Verdict::Valid, "the replicas were at rest before they were read".to_owned())
+                (Verdict::Valid, "the replicas were quiescent before they were read".to_owned())
             }
             Some(note) => {
                 let why = note.get("because").and_then(|why| why.as_str()).unwrap_or("unknown why");
-                (Verdict::Unknown, format!("the replicas never came to rest: {why}"))
+                (Verdict::Unknown, format!("the replicas did not converge: {why}"))
             }
         };
         Finding::new(self.name(), verdict, summary)
@@ -60,7 +60,7 @@ mod tests {
         assert_eq!(judged(r#"{"at rest":true}"#).0, Verdict::Valid);
         let (verdict, why) = judged(r#"{"at rest":false,"because":"n2 believes 1 nodes down"}"#);
         assert_eq!(verdict, Verdict::Unknown);
-        assert!(why.ends_with("never came to rest: n2 believes 1 nodes down"), "{why}");
+        assert!(why.ends_with("did not converge: n2 believes 1 nodes down"), "{why}");
         assert_eq!(judged("{}").0, Verdict::Unknown);
     }
 

@@ -27,7 +27,7 @@ impl Checker for Reaping {
 
     fn check(&self, history: &History) -> Finding {
         let (verdict, summary) = match noted(history).map(reaped) {
-            None => (Verdict::Unknown, "not observed whether tombstones were reaped".to_owned()),
+            None => (Verdict::Unknown, "tombstone reaping was not observed".to_owned()),
             Some(0) => (Verdict::Unknown, "no tombstone was reaped".to_owned()),
             Some(reaped) => (Verdict::Valid, format!("{} reaped", count(reaped, "tombstone"))),
         };

@@ -7,6 +7,9 @@
 //! ```text
 //! info unserved {"node":"n2","key":"register:7","error":"UNAVAILABLE …"}
 //! ```
+//!
+//! A post-recovery outage is probed with eight keys that each workload has read, and not on targets where only
+//! a primary serves clients.
 
 use super::starvation::stalled;
 use crate::event::Note;
@@ -34,8 +37,14 @@ impl Checker for Recovery {
             let summary = format!("the cluster missed its deadline, but {stall}");
             return Finding::new(self.name(), Verdict::Unknown, summary);
         }
+        if !anomalies.is_empty()
+            && history.faults().iter().any(|it| it.kind == "command" && it.incomplete().is_some())
+        {
+            let summary = "the cluster did not recover, but a `command` may still be in effect";
+            return Finding::new(self.name(), Verdict::Unknown, summary.to_owned());
+        }
         let (verdict, summary) = match (rest, anomalies.is_empty()) {
-            (None, _) => (Verdict::Unknown, "not observed whether the cluster recovered"),
+            (None, _) => (Verdict::Unknown, "recovery was not observed"),
             (_, true) => (Verdict::Valid, "the cluster recovered after the last fault"),
             (_, false) => (Verdict::Invalid, "the cluster did not recover after the last fault"),
         };
@@ -45,7 +54,7 @@ impl Checker for Recovery {
 
 fn restless(note: &Note) -> Anomaly {
     let because = format!(
-        "All faults were healed, and the time for repairs was over, but {}.",
+        "All faults were healed, and the recovery timeout had passed, but {}.",
         text(note, "because")
     );
     Anomaly {
@@ -60,7 +69,7 @@ fn restless(note: &Note) -> Anomaly {
 fn unserved(note: &Note) -> Anomaly {
     let [through, key, error] = ["node", "key", "error"].map(|field| text(note, field));
     let because =
-        format!("The cluster was at rest, but every read through {through} failed: {error}");
+        format!("The cluster was quiescent, but every read through {through} failed: {error}");
     Anomaly {
         name: "lasting refusal".to_owned(),
         key: Some(key.to_owned()),

@@ -35,7 +35,7 @@ impl Checker for Service {
         let answered = asked.iter().filter(|act| act.is_ok()).count();
         let (verdict, summary) = if answered == 0 {
             let asked = count(asked.len(), "operation");
-            (Verdict::Unknown, format!("nothing was measured: {asked} asked, none answered"))
+            (Verdict::Unknown, format!("nothing was measured: {asked} invoked, none answered"))
         } else if !history.has_times() {
             (Verdict::Unknown, format!("nothing was measured: {NO_TIMES}"))
         } else {
@@ -50,7 +50,7 @@ impl Checker for Service {
 fn figures(history: &History, asked: &[Act<'_>], answered: usize) -> String {
     let rates: Vec<String> = stretches(asked, &history.faults()).iter().map(rate).collect();
     let mut told = vec![format!(
-        "{} asked, {answered} answered: {}",
+        "{} invoked, {answered} answered: {}",
         count(asked.len(), "operation"),
         enumerate(&rates)
     )];
@@ -72,7 +72,10 @@ fn rate(stretch: &Stretch) -> String {
     let seconds = tenths(u128::from(stretch.length) / 100_000_000);
     let when = match stretch.name.as_str() {
         name @ ("healthy" | "healed") => name.to_owned(),
-        kinds => format!("during {kinds}"),
+        kinds => {
+            let names: Vec<_> = kinds.split(" + ").map(crate::display_name::fault).collect();
+            format!("during {}", names.join(" + "))
+        }
     };
     format!("{per_second}/s {when} ({seconds} s)")
 }
@@ -82,8 +85,8 @@ fn recovery(recovery: Recovery) -> String {
         return "no answer after the last heal".to_owned();
     };
     let all = recovery.all.map_or_else(
-        || "not of every node asked".to_owned(),
-        |all| format!("of every node asked within {}", ms(all)),
+        || "but some nodes never answered".to_owned(),
+        |all| format!("from every queried node within {}", ms(all)),
     );
     format!("first answer {} after the last heal, {all}", ms(first))
 }

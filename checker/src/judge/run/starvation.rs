@@ -44,16 +44,16 @@ impl Checker for Starvation {
         let summary = match (starved(history), note.and_then(worst)) {
             (Some(why), _) => {
                 format!(
-                    "the machine was busy: {why}; delays and outages may be its own, not the store's"
+                    "the machine was busy: {why}; delays and outages may be caused by the machine, not the store"
                 )
             }
             (None, None) => "not measured".to_owned(),
             (None, Some(Wait { share, stretch_ms, .. })) => {
                 let disk = note.and_then(slowest_sync_ms);
-                let disk = disk.map(|ms| format!("; no sync of the disk took longer than {ms} ms"));
+                let disk = disk.map(|ms| format!("; no fsync took longer than {ms} ms"));
                 format!(
-                    "no node waited for a processor longer than {stretch_ms} ms at a stretch, {share} % of \
-                     the time{}",
+                    "no node waited for a CPU longer than {stretch_ms} ms at a stretch, {share} % \
+                     of the time{}",
                     disk.unwrap_or_default()
                 )
             }
@@ -66,10 +66,10 @@ impl Checker for Starvation {
 pub(crate) fn starved(history: &History) -> Option<String> {
     let note = noted(history)?;
     let processor = worst(note).filter(Wait::is_much).map(|Wait { node, share, stretch_ms }| {
-        format!("{node} waited for a processor {share} % of the time, {stretch_ms} ms at a stretch")
+        format!("{node} waited for a CPU {share} % of the time, {stretch_ms} ms at a stretch")
     });
     let disk = slowest_sync_ms(note).filter(|&took| took >= LONG_MS);
-    let disk = disk.map(|took| format!("the disk took {took} ms for a sync"));
+    let disk = disk.map(|took| format!("an fsync took {took} ms"));
     let link = note.get("latest host ms").and_then(Json::as_u64).filter(|&late| late >= LONG_MS);
     let link = link.map(|late| format!("a host answered the harness {late} ms late"));
     let why: Vec<String> =
@@ -145,12 +145,11 @@ mod tests {
             ))
         };
         assert!(
-            of(300).starts_with("the machine was busy: n2 waited for a processor 31 %"),
+            of(300).starts_with("the machine was busy: n2 waited for a CPU 31 %"),
             "{}",
             of(300)
         );
-        let calm =
-            "no node waited for a processor longer than 20 ms at a stretch, 31 % of the time";
+        let calm = "no node waited for a CPU longer than 20 ms at a stretch, 31 % of the time";
         assert_eq!(of(20), calm);
     }
 
@@ -162,10 +161,10 @@ mod tests {
                  \"slowest sync ms\":{sync}}}"
             ))
         };
-        let calm = "no node waited for a processor longer than 9 ms at a stretch, 9 % of the time";
-        assert_eq!(of(12), format!("{calm}; no sync of the disk took longer than 12 ms"));
+        let calm = "no node waited for a CPU longer than 9 ms at a stretch, 9 % of the time";
+        assert_eq!(of(12), format!("{calm}; no fsync took longer than 12 ms"));
         assert!(
-            of(700).starts_with("the machine was busy: the disk took 700 ms for a sync; delays"),
+            of(700).starts_with("the machine was busy: an fsync took 700 ms; delays"),
             "{}",
             of(700)
         );

@@ -40,12 +40,12 @@ impl Uninterrupted {
         let asked = asked(history, &self.keyspace);
         let longest = Outage::longest(&asked).filter(|_| history.has_times());
         let Some(outage) = longest else {
-            let why = if asked.is_empty() { "nothing was asked" } else { NO_TIMES };
-            return (Verdict::Unknown, format!("nothing was judged: {why}"), Vec::new());
+            let why = if asked.is_empty() { "no operation was invoked" } else { NO_TIMES };
+            return (Verdict::Unknown, format!("nothing was checked: {why}"), Vec::new());
         };
         let answered = asked.iter().filter(|act| act.is_ok()).count();
         let summary = format!(
-            "{} asked, {answered} answered; longest outage {}",
+            "{} invoked, {answered} answered; longest outage {}",
             count(asked.len(), "operation"),
             ms(outage.length())
         );
@@ -63,8 +63,8 @@ impl Uninterrupted {
         let first = asked.iter().find(is_open).expect("an outage has an open request").operation();
         let cast = LabelledOperations::new([&first]);
         let because = format!(
-            "{} From {} to {}, clients had requests open such as {}, and none was answered. However \
-             they must be served within {}, whichever faults are in force: a contradiction.",
+            "{} From {} to {}, clients had requests open such as {}, and none was answered. \
+             However they must be served within {}, whichever faults are active: a contradiction.",
             cast.introduction(),
             ms(outage.from),
             ms(outage.to),

@@ -265,7 +265,7 @@ impl Model for KeyValue {
 
     fn describe(&self, ledger: &Ledger, node: &Node) -> String {
         if *node == UNREAD {
-            return "what nobody reads".to_owned();
+            return "a value that is never read".to_owned();
         }
         let pieces = self.texts.pieces(*node);
         let words: Vec<String> =

@@ -224,7 +224,7 @@ impl Shown {
 pub fn no_such<T>(ledger: &Ledger, entry: &Entry) -> Result<T, String> {
     let f = ledger.function(entry);
     match f {
-        crate::Function::Other(_) => Err(format!("what {f} does is unknown")),
+        crate::Function::Other(_) => Err(format!("unknown operation {f}")),
         _ => Err(format!("line {}: this model has no {f} of this shape", entry.invoked + 1)),
     }
 }

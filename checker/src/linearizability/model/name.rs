@@ -72,7 +72,7 @@ impl std::fmt::Display for ModelName {
 
 /// No model has this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("no model is called {0:?}; known are {known}", known = known())]
+#[error("unknown model {0:?}; expected one of {known}", known = known())]
 pub struct NoSuchModel(String);
 
 fn known() -> String {

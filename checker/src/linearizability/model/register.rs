@@ -173,7 +173,7 @@ impl Model for Register {
     fn describe(&self, ledger: &Ledger, held: &Content) -> String {
         match held {
             Content::Held(value) => ledger.value(*value).to_string(),
-            Content::Unseen => "a value that nobody reads".to_owned(),
+            Content::Unseen => "a value that is never read".to_owned(),
         }
     }
 }

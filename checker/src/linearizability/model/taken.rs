@@ -61,30 +61,32 @@ impl Foreign {
     pub fn why(self) -> &'static str {
         match self {
             Foreign::Transactions | Foreign::GroupReads => {
-                "transactions are judged by isolation levels: say -p strict-serializable, or a weaker one"
+                "transactions are checked by isolation levels: pass -p strict-serializable, or a weaker one"
             }
-            Foreign::Balances => "maps were read: say -p bank if they are the balances of accounts",
+            Foreign::Balances => {
+                "maps were read: pass -p bank if they are the balances of accounts"
+            }
             Foreign::Fields => {
-                "maps of several fields were written, and no model here knows what an update leaves of the others"
+                "maps of several fields were written, and no built-in model supports partial updates"
             }
             Foreign::ReentrantLocks => {
-                "a client took a lock that it held already: reentrant locks are not judged; say -m mutex or -m lock \
-                 if it should have been refused"
+                "a client took a lock that it held already: reentrant locks are not checked; pass \
+                 -m mutex or -m lock if it should have been refused"
             }
             Foreign::Inserts => {
-                "what is written one by one is read as a list: say -m set if every write adds an element"
+                "what is written one by one is read as a list: pass -m set if every write adds an element"
             }
             Foreign::Lists => {
-                "lists were read, and nothing tells what they hold: say -m set if they are sets"
+                "lists were read, and nothing tells what they hold: pass -m set if they are sets"
             }
             Foreign::Functions => {
-                "no model here has all of its operations; say -m if you know one that fits the others"
+                "no model here has all of its operations; pass -m if you know one that fits the others"
             }
             Foreign::Batches => {
-                "several elements were added or taken by one operation, and no model here has such operations"
+                "several elements were added or taken by one operation, and no built-in model has such operations"
             }
             Foreign::NoValues => {
-                "no write has a value, so reads cannot be compared with them; values belong into the field `value`"
+                "no write has a value, so reads cannot be compared with them; values belong in the field `value`"
             }
         }
     }
@@ -104,7 +106,7 @@ impl Display for Taken {
             Taken::Foreign(Foreign::ReentrantLocks) => "reentrant locks",
             Taken::Foreign(Foreign::Inserts) => "inserts",
             Taken::Foreign(Foreign::Lists) => "lists",
-            Taken::Foreign(Foreign::Functions) => "operations unknown here",
+            Taken::Foreign(Foreign::Functions) => "unknown operations",
             Taken::Foreign(Foreign::Batches) => "batches of elements",
             Taken::Foreign(Foreign::NoValues) => "writes without values",
         })

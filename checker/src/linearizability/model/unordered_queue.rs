@@ -85,8 +85,8 @@ impl UnorderedQueue {
         }
         match (empty, taken, twice) {
             (Some(empty), Some(taken), Some(twice)) => Err(format!(
-                "line {empty} found the queue empty, and whether it was cannot be told: line {taken} has \
-                 no answer, and line {twice} puts in a value for the second time"
+                "line {empty} found the queue empty, which cannot be verified: line {taken} has \
+                 no answer, and line {twice} enqueues a value for the second time"
             )),
             _ => Ok(UnorderedQueue),
         }

@@ -52,7 +52,7 @@ fn double(witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
     }
     let times = if puts == 1 { "once".to_owned() } else { format!("{puts} times") };
     let sentence = format!(
-        "Then {value} was put in {times}. However it was taken out {} times: a contradiction.",
+        "Then {value} was enqueued {times}. However it was dequeued {} times: a contradiction.",
         takes.len()
     );
     Some(witness.anomaly("double dequeue", &sentence))
@@ -115,8 +115,8 @@ fn lost(witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
         }
         [empty] if empty.reply().is_some_and(crate::Value::is_nil) && put.precedes(empty) => {
             format!(
-                "Then {} comes before {empty}, because {}, and nobody takes {}. However {empty} \
-                 finds nothing: a contradiction.",
+                "Then {} comes before {empty}, because {}, and no operation dequeues {}. However \
+                 {empty} finds nothing: a contradiction.",
                 cast.label(put),
                 cast.before(put, empty),
                 put.argument,
@@ -124,8 +124,8 @@ fn lost(witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
             )
         }
         [other, taken] if put.precedes(other) && taken.reply() == Some(&other.argument) => format!(
-            "Then {} is in front of {}, because {}, and nobody takes it. However {} takes {}, \
-             which is behind it: a contradiction.",
+            "Then {} is in front of {}, because {}, and no operation dequeues it. However {} \
+             takes {}, which is behind it: a contradiction.",
             put.argument,
             other.argument,
             cast.before(put, other),
@@ -158,8 +158,8 @@ impl Explained for Lock {
         }
         let cast = witness.cast();
         let sentence = format!(
-            "Then {one} was acknowledged and its client had not begun to give the lock back when \
-             {two} was; and likewise the other way round. However only one of both can hold it: a \
+            "Then {one} was acknowledged and its client had not begun to release the lock when \
+             {two} was; and likewise the other way round. However only one of them can hold it: a \
              contradiction.",
             one = cast.label(one),
             two = cast.label(two),

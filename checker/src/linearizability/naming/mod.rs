@@ -69,9 +69,9 @@ fn lost_update(witness: &Witness<'_, register::Call>) -> Option<Anomaly> {
     }
     let cast = witness.cast();
     let sentence = format!(
-        "Then the one of {one} and {two} that comes first replaced {value}, and nothing brought it \
+        "Then whichever of {one} and {two} comes first replaced {value}, and nothing brought it \
          back. However the other found {value} as well, as if the first had not happened: one of \
-         both updates is lost, a contradiction.",
+         the two updates is lost, a contradiction.",
         one = cast.label(one),
         two = cast.label(two),
         value = witness.ledger.value(value),

@@ -162,8 +162,8 @@ impl OverwrittenRead<'_> {
             format!("{} comes before {middle}, because {before}; and ", cast.label(last))
         });
         let why = last.as_ref().map_or_else(
-            || "which is what the key held before any write".to_owned(),
-            |last| format!("which nobody left there after {}", cast.label(last)),
+            || "which is the key's initial value".to_owned(),
+            |last| format!("which no operation wrote after {}", cast.label(last)),
         );
         let value = shown(&self.reader.call).map(|value| shorten(&ledger.value(value)));
         let because = format!(

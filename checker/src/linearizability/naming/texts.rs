@@ -87,8 +87,8 @@ fn duplicated(
         return None;
     }
     let sentence = format!(
-        "Then {} appended {piece}, and nobody else did. However {} shows it {times} times: a \
-         contradiction.",
+        "Then {} appended {piece}, and no other operation did. However {} shows it {times} times: \
+         a contradiction.",
         cast.label(append),
         cast.label(read),
         piece = witness.ledger.value(*piece),

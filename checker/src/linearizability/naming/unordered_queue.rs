@@ -78,7 +78,7 @@ fn double(ledger: &Ledger, all: &[Interval<Call>]) -> Option<Anomaly> {
     let witness = witness(ledger, all.iter().filter(is_told).cloned());
     let puts = witness.members.iter().filter(|(_, i)| matches!(i.call, Call::Enqueue(_))).count();
     let sentence = format!(
-        "Then {value} was put in {}. However it was taken out {}: a contradiction.",
+        "Then {value} was enqueued {}. However it was dequeued {}: a contradiction.",
         times(puts),
         times(witness.members.len() - puts),
         value = ledger.value(value),
@@ -121,16 +121,16 @@ pub(crate) fn lost(ledger: &Ledger, all: &[Interval<Call>]) -> Option<Anomaly> {
     let [(put, _), (drain, _)] = &witness.members[..] else { return None };
     let more = match lost.len() - 1 {
         0 => String::new(),
-        1 => " One more element never comes out.".to_owned(),
-        more => format!(" {more} more elements never come out."),
+        1 => " One more element is never dequeued.".to_owned(),
+        more => format!(" {more} more elements are never dequeued."),
     };
     let unanswered = match may_be_taken {
         0 => String::new(),
         some => format!(" ({} without an answer took one each at most.)", count(some, "dequeue")),
     };
     let sentence = format!(
-        "Then {} comes before {drain}, which takes all there is, because {}. However {} never comes out, \
-         neither there nor anywhere else: it is lost, a contradiction.{more}{unanswered}",
+        "Then {} comes before {drain}, which drains the queue, because {}. However {} is never \
+         dequeued: it is lost, a contradiction.{more}{unanswered}",
         cast.label(put),
         cast.before(put, drain),
         put.argument,
@@ -154,7 +154,7 @@ fn filled(witness: &Witness<'_, Call>) -> Option<Anomaly> {
     }
     let cast = witness.cast();
     let late = take.map_or_else(
-        || format!("nobody takes {}", put.argument),
+        || format!("no operation dequeues {}", put.argument),
         |take| {
             format!(
                 "{} takes it only later, because {}",

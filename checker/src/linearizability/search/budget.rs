@@ -53,7 +53,7 @@ impl std::fmt::Display for Spent {
         match self {
             Spent::Configurations(limit) => write!(f, "after {limit} configurations"),
             Spent::Bytes(limit) => write!(f, "after {limit} bytes of configurations"),
-            Spent::Stopped => f.write_str("when its time was up"),
+            Spent::Stopped => f.write_str("at its time limit"),
         }
     }
 }

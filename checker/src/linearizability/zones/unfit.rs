@@ -35,7 +35,7 @@ pub enum Unfit {
         line: usize,
     },
     /// A register has only read, write, delete and compare-and-set.
-    #[error("line {line}: {function} is nothing a register does")]
+    #[error("line {line}: {function} is not a register operation")]
     Foreign {
         /// Line of the operation.
         line: usize,

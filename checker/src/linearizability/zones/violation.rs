@@ -204,8 +204,8 @@ impl<'w> Telling<'w> {
                 let labels: Vec<String> =
                     swaps.map(|operation| self.cast.label(operation).to_owned()).collect();
                 format!(
-                    "each of {} found what another of them left, and nobody else wrote it: so each comes \
-                     after itself, a contradiction.",
+                    "each of {} found what another of them left, and no other operation wrote it: \
+                     so each comes after itself, a contradiction.",
                     enumerate(&labels)
                 )
             }
@@ -235,12 +235,12 @@ impl<'w> Telling<'w> {
         let shows = if operation.f == Function::Cas { "found" } else { "shows" };
         match failed {
             Some(writer) => format!(
-                "{} wrote {value} but failed, which says that it never happened. However {reader} {shows} \
-                 {value}, and nobody else wrote it: a contradiction.",
+                "{} wrote {value} but failed, so it never took effect. However {reader} {shows} \
+                 {value}, and no other operation wrote it: a contradiction.",
                 self.label(writer)
             ),
             None => format!(
-                "{reader} {shows} {value}, however nobody ever wrote {value}: a contradiction."
+                "{reader} {shows} {value}, however no operation ever wrote {value}: a contradiction."
             ),
         }
     }
@@ -260,8 +260,8 @@ impl<'w> Telling<'w> {
         }
         let value = shorten(&value);
         format!(
-            "{finder} had ended by {ended} and rests on {value}, however {label}, the first to write \
-             {value}, began only at {began}: a contradiction."
+            "{finder} had ended by {ended} and depends on {value}, however {label}, the first to \
+             write {value}, began only at {began}: a contradiction."
         )
     }
 
@@ -307,8 +307,8 @@ impl<'w> Telling<'w> {
                 let shown = self.cast.before(self.operation(ended), self.operation(observer));
                 let (newer, reader) = (self.label(newer), self.label(observer));
                 format!(
-                    "{newer} comes before {reader}, because {shown}. However {reader} {}, to which {} \
-                     lead{} without a gap from what the key held before any write: a contradiction.",
+                    "{newer} comes before {reader}, because {shown}. However {reader} {}, to \
+                     which {} lead{} without a gap from the key's initial value: a contradiction.",
                     self.deed(observer),
                     enumerate(&self.swaps()),
                     if self.swaps().len() == 1 { "s" } else { "" },
@@ -335,8 +335,8 @@ impl<'w> Telling<'w> {
                  happened yet: a contradiction."
             ),
             None => format!(
-                "{newer} comes before {reader}, because {shown}. However {reader} {deed}, which is what \
-                 the key held before any write: a contradiction."
+                "{newer} comes before {reader}, because {shown}. However {reader} {deed}, which \
+                 is the key's initial value: a contradiction."
             ),
         }
     }

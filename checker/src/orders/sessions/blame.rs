@@ -122,7 +122,7 @@ impl<'r, 'l> Blame<'r, 'l> {
         let steps = [write, read].into_iter().chain(steps_of(registers, &links));
         self.push(telling::anomaly(registers, &name(&broken), steps, |telling| {
             format!(
-                "Then {}. However {} returned {}, what the key held before any write: a contradiction.",
+                "Then {}. However {} returned {}, the key's initial value: a contradiction.",
                 holds(telling, write, read, &links),
                 telling.label(read),
                 telling.value(read)
@@ -211,9 +211,9 @@ fn before_initial(registers: &Registers<'_>, Fault { promise, first, read }: Fau
     telling::anomaly(registers, promise.name(), steps, |telling| {
         let (before, reader) = (telling.label(first), telling.label(read));
         format!(
-            "Then {reader} must return what {before} {} or something newer, because {} did {before} \
-                 first ({promise}). However {reader} returned {}, what the key held before any write: a \
-                 contradiction.",
+            "Then {reader} must return what {before} {} or something newer, because {} did \
+                 {before} first ({promise}). However {reader} returned {}, the key's initial \
+                 value: a contradiction.",
             if source.is_some() { "returned," } else { "wrote," },
             telling.session(read),
             telling.value(read)

@@ -233,7 +233,7 @@ fn a_step_of_another_kind_leaves_all_unjudged() {
     let finding = judge(&history, Level::STRICT_SERIALIZABLE);
     assert_eq!(finding.verdict, Verdict::Unknown);
     assert!(
-        finding.summary.contains("the txn of line 3 is no list of steps"),
+        finding.summary.contains("the txn of line 3 is not a list of steps"),
         "{}",
         finding.summary
     );

@@ -35,7 +35,7 @@ fn a_witness_without_a_writer_proves_nothing() {
     assert_eq!(proves(&[1, 2, 3, 4]), Ok(Verdict::Invalid));
     assert_eq!(
         proves(&[2, 3, 4]).unwrap_err(),
-        "the transactions of the witness have an execution"
+        "the transactions of the counterexample have an execution"
     );
 }
 

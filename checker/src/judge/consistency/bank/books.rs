@@ -44,7 +44,7 @@ impl Books {
                 _ if !entry.may_have_happened() => {}
                 _ => {
                     return Err(format!(
-                        "the {f} of line {line} may change the total: it is no transfer with from, to and amount"
+                        "the {f} of line {line} may change the total: it is not a transfer with from, to and amount"
                     ));
                 }
             }

@@ -97,7 +97,7 @@ impl Bank {
         match overdrawn {
             _ if !anomalies.is_empty() => Judgement::Broken(anomalies),
             Some(read) if self.overdrafts == Overdrafts::Unknown => Judgement::Open(format!(
-                "the total is constant, but a balance is {}: say -p bank if that is forbidden, else -p constant-sum",
+                "the total is constant, but a balance is {}: pass -p bank if that is forbidden, else -p constant-sum",
                 read.lowest
             )),
             _ => self.doubt(reads).map_or(Judgement::Kept, |why| Judgement::Open(why.to_owned())),
@@ -114,7 +114,7 @@ impl Bank {
         if reads.iter().any(is_inexact) {
             Some("a total or a balance is off by less than 0.001, which may be a rounding error")
         } else if total == Amount::ZERO && reads.iter().all(|read| read.lowest == Amount::ZERO) {
-            Some("no read shows any money: say --total if the bank had some")
+            Some("no read shows any money: pass --total if the bank had some")
         } else {
             None
         }

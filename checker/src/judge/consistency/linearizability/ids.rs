@@ -42,7 +42,7 @@ impl Key<'_> {
         let told = [first, second].map(|number| self.ledger.operation(number));
         let cast = LabelledOperations::new(&told);
         let because = format!(
-            "{} Then {} and {} were both given {}. However an id is given once: a contradiction.",
+            "{} Then {} and {} were both given {}. However ids must be unique: a contradiction.",
             cast.introduction(),
             cast.label(&told[0]),
             cast.label(&told[1]),

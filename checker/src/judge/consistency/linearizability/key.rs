@@ -69,8 +69,8 @@ impl Key<'_> {
             (Judgement::Broken(anomalies), Judgement::Kept) => {
                 let name = anomalies.first().map(|anomaly| anomaly.name.as_str());
                 Ruling::open(format!(
-                    "an unordered queue allows this, a FIFO queue does not ({}): say -m unordered-queue \
-                     or -m fifo-queue",
+                    "an unordered queue allows this, a FIFO queue does not ({}): pass -m \
+                     unordered-queue or -m fifo-queue",
                     name.unwrap_or_default()
                 ))
             }
@@ -91,8 +91,8 @@ impl Key<'_> {
         match intervals.map(|all| lost(self.ledger, &all)) {
             Ok(Some(lost)) => Ruling::broken(lost, By::Sight),
             _ => Ruling::open(format!(
-                "a value was delivered more than once ({DOUBLE_DEQUEUE}), and nothing was lost: say -m \
-                 unordered-queue if it had to be delivered only once"
+                "a value was delivered more than once ({DOUBLE_DEQUEUE}), and nothing was lost: \
+                 pass -m unordered-queue if it had to be delivered only once"
             )),
         }
     }

@@ -1,0 +1,238 @@
+//! Tests the checkers of logs, queues, counters and leased locks.
+
+use checker::{Finding, History, Options, Promise, Terms, Verdict};
+
+/// Parses operations separated by `;`: `PROCESS F ARGUMENT > OUTCOME RESULT`. An invocation may stand alone,
+/// and be completed by `PROCESS F > OUTCOME RESULT`. Events are 10 ms apart.
+pub(crate) fn history(text: &str) -> History {
+    let mut lines = Vec::new();
+    for operation in text.split(';') {
+        let (call, completion) = operation.split_once('>').unwrap_or((operation, ""));
+        let words: Vec<_> = call.trim().splitn(3, ' ').collect();
+        let invocation = words.get(2).map(|argument| ("invoke", *argument));
+        for (kind, value) in invocation.into_iter().chain(completion.trim().split_once(' ')) {
+            let (time, process, f) = (lines.len() * 10_000_000, words[0], words[1]);
+            let value = value.replace("FINAL", ":final? true");
+            lines.push(format!(
+                "{{:time {time} :process {process} :type :{kind} :f :{f} :value {value}}}\n"
+            ));
+        }
+    }
+    History::read(lines.concat().as_bytes(), &Options::default()).unwrap()
+}
+
+/// Returns the names of the anomalies, or else the verdict.
+fn outcome(findings: &[Finding]) -> String {
+    let names: Vec<_> = findings.iter().flat_map(|it| &it.anomalies).map(|it| &*it.name).collect();
+    let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
+    if names.is_empty() { verdict.to_string() } else { names.join(", ") }
+}
+
+/// Checks `prefix` followed by each line of `cases`: `EXPECTED = OPERATIONS`. `None` infers the property.
+fn assert_cases(property: Option<Promise>, prefix: &str, cases: &str) {
+    for (expected, operations) in cases.lines().map(|it| it.split_once('=').unwrap()) {
+        let (history, terms) = (history(&format!("{prefix}{operations}")), Terms::default());
+        let checkers = property
+            .map_or_else(|| checker::for_history(&history, &terms), |it| vec![it.checker(&terms)]);
+        let findings = checker::check_all(&history, &checkers);
+        assert_eq!(outcome(&findings), expected.trim(), "{operations}\n{findings:#?}");
+    }
+}
+
+#[test]
+fn a_log_is_checked_against_the_offsets_that_polls_ask_for() {
+    assert_cases(
+        Some(Promise::Log),
+        "0 send 1 > ok 10; 0 send 2 > ok 20;",
+        "valid = 1 poll 0 > ok []; 1 poll 11 > ok [[20 2]]; 1 poll 0 > ok [[10 1]]
+        valid = 0 send 3 > info 3; 1 poll 0 > ok [[10 1] [20 2]]; 1 poll 21 FINAL > ok []
+        unknown = 1 poll 20 > ok [[20 2]]
+        unknown = 0 send 1 > ok 30; 1 poll 0 > ok [[10 1] [20 2] [30 1]]
+        unknown = 1 truncate 20 > ok 20; 1 poll 0 > ok [[20 2]]
+        lost record = 1 poll 10 > ok [[20 2]]
+        lost record = 1 poll 0 > ok [[10 1] [20 2]]; 1 poll 20 FINAL > ok []
+        valid = 1 poll 0 FINAL > ok []; 1 poll 0 FINAL > ok [[10 1] [20 2]]
+        unknown = 1 poll 0 FINAL :node 1 > ok []; 1 poll 0 FINAL :node 2 > ok [[10 1] [20 2]]
+        skipped record = 1 poll 0 > ok [[20 2]]; 1 poll 0 > ok [[10 1]]
+        nonmonotonic poll = 1 poll 11 > ok [[10 1]]
+        nonmonotonic poll = 1 poll 0 > ok [[10 1] [10 1]]
+        conflicting offsets = 1 send 3 > ok 20
+        duplicate record = 1 poll 21 > ok [[30 2]]
+        reordered sends = 0 send 3 > ok 15
+        aborted read = 0 send 3 > fail 3; 1 poll 21 > ok [[30 3]]
+        read from the future = 1 poll 21 > ok [[30 3]]; 0 send 3 > ok 30
+        read of a value never written = 1 poll 21 > ok [[30 3]]",
+    );
+}
+
+#[test]
+fn the_consumers_of_a_kafka_history_continue_where_they_left_off() {
+    let prefix = "0 txn [[:send 7 1] [:send 7 2]] > ok [[:send 7 [0 1]] [:send 7 [2 2]]];
+        0 send [[:send 7 3]] > ok [[:send 7 [4 3]]]; 1 assign [7] > ok [7]; 1 POLL [0 1] END;";
+    let cases = "valid = 1 POLL [2 2] [4 3] END; 1 crash nil > info nil
+        valid = 1 poll [[:poll]] > ok [[:poll {\"7\" [[2 2] [4 3]]}]]
+        unknown = 1 POLL [2 2] END
+        unknown = 2 send [[:send :a 1]] > ok [[:send :a [0 1]]]; 2 poll [[:poll]] > ok [[:poll {\"a\" [[0 1]]}]]
+        valid = 1 crash nil > ok nil; 1 POLL [0 1] [2 2] [4 3] END
+        lost record = 2 POLL [4 3] END
+        skipped record = 1 POLL [4 3] END; 2 POLL [2 2] END
+        nonmonotonic poll = 1 POLL [0 1] END
+        valid = 1 assign [7] > ok [7]; 1 POLL [0 1] [2 2] [4 3] END
+        valid = 1 subscribe [7] > ok [7]; 1 POLL [4 3] END; 1 POLL [2 2] END
+        valid = 1 poll [[:poll]] > fail [[:poll {7 [[2 2]]}]]; 1 POLL [4 3] END
+        precommitted read = 2 txn [[:send 8 1] [:poll]] > ok [[:send 8 [0 1]] [:poll {8 [[0 1]]}]]
+        valid = TORN; 2 POLL [2 2] [4 3] END
+        lost record = TORN; 2 POLL [2 2] [4 3] [6 5] END";
+    let expand = |text: &str| {
+        text.replace("POLL", "poll [[:poll]] > ok [[:poll {7 [").replace("END", "]}]]").replace(
+            "TORN",
+            "3 txn [[:send 7 4] [:send 7 5]] > info [[:send 7 [5 4]] [:send 7 [6 5]]]",
+        )
+    };
+    assert_cases(None, &expand(prefix), &expand(cases));
+    assert_cases(None, "", &expand("unknown = TORN; 1 POLL END"));
+}
+
+#[test]
+fn a_queue_may_lose_only_what_indeterminate_dequeues_explain() {
+    assert_cases(
+        Some(Promise::AtLeastOnce),
+        "0 enqueue 1 > ok 1; 0 enqueue 2 > ok 2; 0 enqueue 3 > fail 3; 0 enqueue 4 > info 4;",
+        "valid = 1 dequeue nil > ok nil; 1 drain nil > ok [2 1 1 4]
+        unknown = 1 dequeue nil > ok nil
+        unknown = 1 dequeue nil FINAL > ok 1
+        unknown = 1 drain nil > info nil; 2 drain nil > ok []
+        unknown = 1 drain nil > ok [1 2]; 1 enqueue 5 > ok 5
+        lost element = 1 dequeue nil > ok 1; 1 dequeue nil FINAL > ok nil
+        valid = 1 dequeue nil > info nil; 2 drain nil > ok [1]
+        lost element = 1 dequeue nil > info nil; 2 drain nil > ok []
+        unknown = 1 dequeue nil > info nil; 2 dequeue nil > info nil; 3 drain nil > ok []
+        unknown = 1 drain nil > ok []; 1 dequeue nil > ok 1
+        aborted read = 1 dequeue nil > ok 3",
+    );
+}
+
+#[test]
+fn duplicates_and_order_are_separate_properties_of_a_queue() {
+    let prefix = "1 enqueue 3; 0 enqueue 1 > ok 1; 0 enqueue 2 > ok 2; 1 enqueue > ok 3;";
+    assert_cases(
+        Some(Promise::AtMostOnce),
+        prefix,
+        "valid = 1 dequeue nil > ok 2; 1 dequeue nil > ok 1
+        unknown = 0 enqueue 2 > ok 2; 1 drain nil > ok [2 2]
+        unknown = 1 dequeue nil > ok nil
+        double dequeue = 1 dequeue nil > ok 2; 1 dequeue nil > ok 2",
+    );
+    assert_cases(
+        Some(Promise::Fifo),
+        prefix,
+        "valid = 1 dequeue nil > ok 1; 1 dequeue nil > ok 2; 1 dequeue nil > ok 1; 1 dequeue nil > ok 3
+        valid = 2 dequeue nil; 1 dequeue nil > ok 2; 2 dequeue > ok 1
+        unknown = 1 dequeue nil > ok nil
+        unknown = 1 drain nil > ok [2 1]
+        valid = 2 dequeue nil > info nil; 1 dequeue nil > ok 2; 1 dequeue nil > ok 1
+        reordered dequeue = 1 dequeue nil > ok 2; 1 dequeue nil > ok 1; 2 dequeue nil > info nil
+        reordered dequeue = 1 dequeue nil > ok 2; 1 dequeue nil > ok 3; 1 dequeue nil > ok 1",
+    );
+}
+
+#[test]
+fn a_counter_stays_within_its_possible_sums() {
+    assert_cases(
+        Some(Promise::Counter),
+        "0 add 11 > ok 11; 0 add -1 > ok -1; 0 add 50 > fail 50; 0 add -2 > info -2; 1 add 3;",
+        "valid = 2 read nil > ok 13; 2 read nil; 1 add > ok 3; 2 read > ok 8
+        unknown = 2 read nil > fail nil
+        counter below its adds = 2 read nil > ok 7
+        counter below its adds = 1 add > ok 3; 2 read nil > ok 10
+        counter above its adds = 2 read nil > ok 14; 2 add 1 > ok 1",
+    );
+}
+
+#[test]
+fn a_lock_changes_hands_only_after_a_release_or_the_end_of_its_lease() {
+    let expand = |text: &str| {
+        let text = text.replace("WAIT", "1 acquire B > ok false");
+        text.replace('A', "{:owner 1 :lease_ms 45}").replace('B', "{:owner 2 :lease_ms 45}")
+    };
+    let prefix = expand("0 acquire A > ok 5;");
+    let leases = "overlapping leases = 1 acquire B > ok 6
+        unknown = 1 acquire B > ok nil
+        unknown = 0 renew A > ok nil; 1 acquire B > ok 6
+        valid = 0 release A; 1 acquire B > ok 6
+        valid = WAIT; 1 acquire B > ok 6; 0 release A > ok false
+        overlapping leases = 0 renew A > ok true; 1 acquire B > ok 6
+        overlapping leases = WAIT; 1 acquire B > ok 6; 0 renew A > ok true
+        valid = 0 renew A > info A; 1 acquire B > ok 6
+        overlapping leases = 0 renew A; 1 acquire B > ok 6; 0 renew > info A
+        overlapping leases = 0 renew A > fail A; 0 renew A > ok true; 1 acquire B > ok 6
+        duplicate fencing token = WAIT; 1 acquire B > ok 5
+        nonmonotonic fencing token = WAIT; 1 acquire B > ok 4
+        unknown = WAIT; 1 acquire B > ok true";
+    assert_cases(None, &prefix, &expand(leases));
+    let late_reply =
+        "valid = 1 acquire B; 0 acquire A > ok 5; 0 renew A > ok true; 1 acquire > ok 4";
+    assert_cases(None, "", &expand(late_reply));
+    let plain = "valid = 0 acquire A > ok A; 0 release nil > ok nil; 1 acquire B > ok B";
+    assert_cases(None, "", &expand(plain));
+    let exclusion = "lock held twice = WAIT; 1 acquire B > ok 6; 0 release A > ok false
+        valid = WAIT; 1 acquire B > ok 6
+        valid = 0 renew A > ok false; 1 acquire B > ok 6; 0 release A > ok false";
+    assert_cases(Some(Promise::MutualExclusion), &prefix, &expand(exclusion));
+}
+
+#[test]
+fn watches_and_historical_reads_agree_with_the_revisions_of_updates() {
+    assert_cases(
+        None,
+        "0 write 1 > ok 10; 0 delete nil > ok 20; 0 write 2 > ok 30; 1 watch {:revision 1} > ok [[10 1]];",
+        "valid = 1 watch {:revision 11} > ok [[5] [19] [20 nil] [20] [30 2] [35]]
+        valid = 1 watch {:revision 1} > ok :compacted; 1 read-at 31 > ok :future
+        valid = 1 read-at 9 > ok nil; 1 read-at 19 > ok 1; 1 read-at 20 > ok nil
+        valid = 2 write 3 > info 3; 3 delete nil > info nil; 1 read-at 40 > ok 3; 1 read-at 50 > ok nil
+        valid = 3 delete nil > info nil; 1 watch {:revision 31} > ok [[40 nil]]
+        read of a value never written = 1 watch {:revision 31} > ok [[40 nil]]
+        delete missed a value = 1 delete nil > ok nil
+        delete missed a value = 1 delete nil > ok nil; 2 delete nil > ok 40; 3 delete nil > info nil
+        valid = 2 delete nil > ok 40; 2 write 3; 1 delete nil; 2 write > ok 50; 1 delete > ok nil
+        delete missed a value = 4 watch {:revision 31}; 1 delete nil > ok nil; 2 delete nil > info nil; 4 watch > ok [[40 nil]]
+        valid = 2 delete nil; 1 delete nil > ok nil; 2 delete > ok 40
+        valid = 2 delete nil > info nil; 1 write 3 > ok 40; 1 delete nil > ok nil
+        valid = 2 delete nil > info nil; 1 delete nil > ok nil; 1 watch {:revision 31} > ok [[40 nil]]
+        delete missed a value = 2 delete nil > info nil; 1 delete nil > ok nil; 1 write 3 > ok 40; 1 delete nil > ok nil
+        delete of an absent value = 1 delete nil > ok 40; 1 delete nil > ok 50
+        valid = 2 write 3 > info 3; 1 delete nil > ok 40; 1 delete nil > ok 50
+        read from the future = 1 write {:value 3 :read_revision 99} > ok 40
+        read from the future = 1 watch {:revision 31} > ok [[40 nil]]; 1 delete nil > ok 40
+        nonmonotonic revision = 2 write 3 > info 3; 1 watch {:revision 21} > ok [[25 3]]
+        missed event = 1 watch {:revision 20} > ok [[30 2]]
+        early progress notification = 1 watch {:revision 20} > ok [[20]]
+        nonmonotonic watch = 1 watch {:revision 30} > ok [[30 2] [30 2]]
+        valid = 2 write {:value 3 :read_revision 5} > ok 40; 1 read-at 40 > ok 3
+        aborted read = 2 write {:value 3 :read_revision 5} > fail nil; 1 watch {:revision 31} > ok [[40 3]]
+        event before the start = 1 watch {:revision 31} > ok [[30 2]]
+        nonmonotonic watch = 1 watch {:revision 30} > ok [[30 2] [29]]
+        conflicting revisions = 1 watch {:revision 31} > ok [[31 2]]
+        conflicting revisions = 1 watch {:revision 30} > ok [[30 nil]]
+        nonmonotonic revision = 1 write 3 > ok 25
+        wrong historical read = 1 read-at 20 > ok 1
+        unknown = 1 read-at 0 > ok 2
+        unknown = 1 watch {:revision 0} > ok [[30]]
+        wrong historical read = 2 delete nil > info nil; 1 read-at 15 > ok nil
+        wrong historical read = 2 write 3 > info 3; 1 read-at 30 > ok 3
+        wrong historical read = 2 write 3 > info 3; 1 read-at 40 > ok 3; 1 read-at 40 > ok 2
+        wrong historical read = 1 read-at 5 > ok 1
+        wrong historical read = 1 read-at 30 > ok nil
+        wrong historical read = 1 read-at 30 > ok :future",
+    );
+}
+
+#[test]
+fn a_value_is_not_lost_while_a_node_refuses_the_drain() {
+    assert_cases(
+        Some(Promise::AtLeastOnce),
+        "0 enqueue 1 > ok 1; 1 dequeue nil FINAL :node 1 > ok nil;",
+        "unknown = 2 dequeue nil FINAL :node 2 > fail nil
+        lost element = 2 dequeue nil FINAL :node 2 > ok nil",
+    );
+}
