@@ -61,6 +61,7 @@ pub struct Operations {
 /// How clients run operations. A driver ignores the options that its database lacks.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "the options are independent")]
 pub struct ClientOptions {
     /// Whether values are padded to some kilobytes.
     pub long_values: bool,
@@ -70,6 +71,8 @@ pub struct ClientOptions {
     pub isolation: Option<SqlIsolation>,
     /// Whether the keys of transactions hold lists, and not single values.
     pub has_lists: bool,
+    /// Whether transactions select registers by value.
+    pub has_predicates: bool,
     /// Whether a read-only transaction of SQL is a single statement.
     pub batches_reads: bool,
     /// The accounts of transfers.
@@ -108,6 +111,12 @@ impl std::fmt::Display for Unsupported {
             Datatype::Set => "on sets",
             Datatype::Transactional => "as transactions over several keys",
             Datatype::Custom => "as custom operations",
+            Datatype::Counter => "on counters",
+            Datatype::UniqueIds => "for unique ids",
+            Datatype::Queue => "on queues",
+            Datatype::Lock => "on locks",
+            Datatype::Log => "on logs",
+            Datatype::Watch => "with revisions",
         };
         write!(f, "`{workload}` needs `{names}` {data}, which the client does not support")
     }

@@ -12,6 +12,9 @@
 //!
 //! Source: Horn and Kroening, "Faster linearizability checking via P-compositionality", 2015 (a
 //! history is linearizable if and only if its part for each key is); Jepsen's `independent` keys.
+//!
+//! The idle period is counted in lives, not in time. At a high rate, or with a long `reap-every`, it can be too
+//! short for a tombstone to be collected.
 
 use std::collections::VecDeque;
 

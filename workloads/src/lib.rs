@@ -19,6 +19,7 @@
 //! | [`set`] | a set for each key, which grows by read, merge and write-back |
 //! | [`pipeline`] | many commands in one packet, which must take effect in their order |
 //! | [`transactions`] | transactions on lists, registers and accounts, for servers that have them |
+//! | [`objects`] | counters, unique ids, queues, leased locks, logs and watches |
 //! | [`custom`] | operations that a suite declares, for a subprocess client |
 //! | [`test_template`] | programs of the user that judge the store themselves |
 //! | [`mod@bench`] | operations and pipelined connections of benchmarks, which record no history |
@@ -46,6 +47,7 @@ mod json;
 mod keys;
 pub mod mv_register;
 mod name_parser;
+pub mod objects;
 pub mod options;
 mod overwriting;
 pub mod pipeline;
@@ -80,7 +82,7 @@ pub use set::{Adds, SetOptions};
 pub use spec::WorkloadSpec;
 pub use test_template::TestTemplateOptions;
 pub use transactions::{
-    AppendOptions, BankOptions, LongForkOptions, RwRegisterOptions, SqlIsolation,
+    AppendOptions, BankOptions, LongForkOptions, PredicateOptions, RwRegisterOptions, SqlIsolation,
     TransactionPromise, WriteSkewOptions,
 };
 pub use trouble::{Trouble, classify};

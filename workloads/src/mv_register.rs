@@ -38,16 +38,16 @@ pub struct MvRegisterOptions {
     /// How many keys are in use at a time.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub keys: u64,
-    /// Operations on a key in each of its lives.
+    /// Operations on a key in each write-delete cycle.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub ops_per_key: u64,
-    /// Lives of a key. Each ends with a delete, and between two of them the key rests.
+    /// Write-delete cycles per key. Each ends with a delete, and the key is idle between them.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub lives: u64,
     /// The share of reads among all operations, from 0 to 1.
     #[schemars(range(min = 0, max = 1))]
     pub read_ratio: f64,
-    /// The share of deletes among all updates, from 0 to 1, besides those that end a life.
+    /// The share of deletes among all updates, from 0 to 1, besides those that end a cycle.
     #[schemars(range(min = 0, max = 1))]
     pub delete_ratio: f64,
     /// The properties to check. Replaces the default list.

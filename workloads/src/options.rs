@@ -57,7 +57,7 @@ pub(crate) fn properties<T: Copy + PartialEq + Into<Property>>(
     found: &[T],
     known: &[T],
 ) -> Result<(), OptionsError> {
-    refuse_unless(!found.is_empty(), "checkers", "one promise at least", "none")?;
+    refuse_unless(!found.is_empty(), "checkers", "at least one property", "none")?;
     known_properties(found, known)?;
     let can_fail = |it: &T| !matches!((*it).into(), Property::Service | Property::Staleness);
     refuse_unless(

@@ -41,6 +41,7 @@ key_properties! {
     Linearizability StaleReads LostWrites Resurrection FalseSiblings Convergence
     MajorityAvailability TotalAvailability Liveness Uninterrupted
     Sequential Causal Sessions Set Staleness Service
+    Log Counter AtLeastOnce AtMostOnce Fifo Leases Fencing MutualExclusion Watch
 }
 
 impl<'de> Deserialize<'de> for Promise {
@@ -105,6 +106,18 @@ pub enum Datatype {
     Transactional,
     /// Data that only the workload and the client know.
     Custom,
+    /// A sum of amounts.
+    Counter,
+    /// A generator of ids.
+    UniqueIds,
+    /// A queue.
+    Queue,
+    /// A lock with a lease.
+    Lock,
+    /// An append-only log with offsets.
+    Log,
+    /// A value whose changes have revisions, and can be watched.
+    Watch,
 }
 
 /// Returns the checkers of `promises` for `keyspace`, whose keys have `replicas` copies each.

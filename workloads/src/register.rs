@@ -41,7 +41,7 @@ pub struct RegisterOptions {
     /// How many keys are in use at a time.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub keys: u64,
-    /// Operations on a key before it is retired, or deleted and left to rest.
+    /// Operations on a key before it is retired, or deleted and left idle.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub ops_per_key: u64,
     /// Writes with unknown outcome on a key before it is retired.
@@ -53,12 +53,12 @@ pub struct RegisterOptions {
     /// The share of deletes among all updates, from 0 to 1.
     #[schemars(range(min = 0, max = 1))]
     pub delete_ratio: f64,
-    /// Lives of a key. With more than one, each ends with a delete, and between two of them the key
-    /// rests.
+    /// Write-delete cycles per key. With more than one, each ends with a delete, and the key is
+    /// idle between them.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub lives: u64,
     /// Whether values are long: some kilobytes of letters follow each number, and each read
-    /// verifies them. Most of the data on disk then comes from clients, so damaged disks are
+    /// verifies them. Most of the data on disk then comes from clients, so disk corruption is
     /// detected.
     pub long_values: bool,
     /// The properties to check. Replaces the default list.

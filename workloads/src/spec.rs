@@ -71,7 +71,7 @@ macro_rules! built_in {
 
             fn parse<'de, A: VariantAccess<'de>>(entry: Entry, options: A) -> Result<Self, A::Error> {
                 match (entry.name(), entry.parser) {
-                    $((<$options>::NAME, _) => options.newtype_variant().map(Self::$variant),)*
+                    $((<$options>::NAME, None) => options.newtype_variant().map(Self::$variant),)*
                     (_, Some(parser)) => options.newtype_variant_seed(parser).map(Self::Registered),
                     (name, None) => unreachable!("`{name}` was registered without a parser"),
                 }
@@ -104,6 +104,13 @@ built_in! {
     Bank(crate::transactions::BankOptions),
     Custom(crate::custom::CustomOptions),
     CasRegister(crate::cas_register::CasRegisterOptions),
+    Counter(crate::objects::CounterOptions),
+    UniqueIds(crate::objects::UniqueIdsOptions),
+    Queue(crate::objects::QueueOptions),
+    Lock(crate::objects::LockOptions),
+    Log(crate::objects::LogOptions),
+    Watch(crate::objects::WatchOptions),
+    Predicate(crate::transactions::PredicateOptions),
 }
 
 impl WorkloadSpec {
@@ -238,8 +245,8 @@ mod tests {
     fn an_unknown_option_or_workload_is_refused_by_name() {
         let refused = refusal("workloads:\n  - set: { key: 2 }\n");
         assert!(refused.contains("`key`") && refused.contains("`ops-per-key`"), "{refused}");
-        let refused = refusal("workloads:\n  - queue: {}\n");
-        assert!(refused.contains("`queue`") && refused.contains("`register`"), "{refused}");
+        let refused = refusal("workloads:\n  - stack: {}\n");
+        assert!(refused.contains("`stack`") && refused.contains("`register`"), "{refused}");
     }
 
     #[test]

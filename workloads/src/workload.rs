@@ -78,6 +78,15 @@ pub trait Workload: Send + Sync {
     fn final_transactions(&self, _history: &History) -> Vec<Invocation> {
         Vec::new()
     }
+    /// Returns the operations that start the final drain, each of which is sent to every node. Unlike
+    /// final reads, they may change data, and their results may differ between nodes.
+    fn start_drain(&self, _history: &History) -> Vec<Invocation> {
+        Vec::new()
+    }
+    /// Returns the operation that follows `last` on the same node, or `None` if its key is drained.
+    fn continue_drain(&self, _last: &Invocation, _result: &Value) -> Option<Invocation> {
+        None
+    }
     /// Returns its checkers, limited to its keyspace. Each key has `replicas` copies (0: not
     /// known), and `budget` limits the search of each key.
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>>;

@@ -18,7 +18,7 @@ pub(crate) fn supports(datatype: Datatype, f: &Function) -> bool {
         Datatype::Register if is_pipeline(f) => true,
         Datatype::Register | Datatype::Siblings => matches!(f, Read | Write | Delete | ReadReplica),
         Datatype::Set => matches!(f, Read | Add | ReadReplica),
-        Datatype::Transactional | Datatype::Custom => false,
+        _ => false,
     }
 }
 

@@ -82,7 +82,7 @@ pub struct CustomOptions {
 struct CustomOperation {
     /// The `type` of its requests, and its `f` in the history.
     name: String,
-    /// How often it is drawn, relative to the others.
+    /// How often it is chosen, relative to the others.
     #[serde(default = "one")]
     weight: u32,
     /// Its argument: any JSON, with the placeholders `$unique`, `$between` and `$one-of`.

@@ -19,7 +19,7 @@ const VALUE: i32 = 3;
 
 /// A connection to one member. Clones share it.
 #[derive(Clone)]
-pub struct EtcdClient(Grpc);
+pub struct EtcdClient(pub(super) Grpc);
 
 /// From where a member answers reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -139,7 +139,7 @@ impl EtcdClient {
         if self.set_all_if(&[], &[(key.clone(), value.clone())], conditions).await?.is_some() {
             return Ok(());
         }
-        Err(CallError::Garbled("a condition did not hold that always does".to_owned()))
+        Err(CallError::Garbled("a condition that is always true failed".to_owned()))
     }
 
     /// Writes `to` if the key holds `from`, and returns whether it did.

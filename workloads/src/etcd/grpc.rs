@@ -1,4 +1,4 @@
-//! A call of gRPC: a request and its reply, each one message, on one HTTP/2 connection.
+//! Unary and streaming gRPC calls on one HTTP/2 connection.
 //!
 //! ```text
 //! HEADERS :path /service/method, content-type application/grpc, te trailers
@@ -88,7 +88,23 @@ impl Grpc {
         A::decode(unframed(bytes)?).map_err(garbled)
     }
 
-    async fn exchange(&mut self, method: &str, message: Bytes) -> Result<Bytes> {
+    /// Calls a streaming method with `queries`. Dropping the stream cancels the call.
+    pub(super) async fn open_stream(
+        &mut self,
+        method: &str,
+        queries: &[impl Message],
+    ) -> Result<Stream> {
+        let (response, requests) =
+            self.send(method, queries.iter().flat_map(framed).collect(), false).await?;
+        Ok(Stream { _requests: requests, body: response.into_body(), buffer: BytesMut::new() })
+    }
+
+    async fn send(
+        &mut self,
+        method: &str,
+        message: Bytes,
+        is_last: bool,
+    ) -> Result<(http::Response<RecvStream>, h2::SendStream<Bytes>)> {
         let request = Request::post(format!("http://{}{method}", self.address))
             .header("content-type", "application/grpc")
             .header("te", "trailers")
@@ -96,17 +112,47 @@ impl Grpc {
             .map_err(unsent)?;
         let mut requests = self.requests.clone().ready().await.map_err(unsent)?;
         let (response, mut stream) = requests.send_request(request, false).map_err(unsent)?;
-        stream.send_data(message, true).map_err(lost)?;
+        stream.send_data(message, is_last).map_err(lost)?;
         let response = response.await.map_err(lost)?;
         if response.status() != 200 {
             return Err(garbled(format!("HTTP status {}", response.status())));
         }
+        Ok((response, stream))
+    }
+
+    async fn exchange(&mut self, method: &str, message: Bytes) -> Result<Bytes> {
+        let (response, _requests) = self.send(method, message, true).await?;
         let (head, mut body) = response.into_parts();
         let message = collect(&mut body).await?;
         let trailers = body.trailers().await.map_err(lost)?;
         // A reply without a message has its trailers in place of the headers.
         succeeded(trailers.as_ref().unwrap_or(&head.headers))?;
         Ok(message)
+    }
+}
+
+/// The replies of a streaming call.
+pub(super) struct Stream {
+    _requests: h2::SendStream<Bytes>,
+    body: RecvStream,
+    buffer: BytesMut,
+}
+
+impl Stream {
+    /// Waits for the next reply. The end of the stream is an error.
+    pub(super) async fn next<A: Message + Default>(&mut self) -> Result<A> {
+        loop {
+            let length =
+                self.buffer.get(1..PREFIX_BYTES).map(|mut it| PREFIX_BYTES + it.get_u32() as usize);
+            if let Some(length) = length.filter(|it| *it <= self.buffer.len()) {
+                return A::decode(unframed(self.buffer.split_to(length).freeze())?)
+                    .map_err(garbled);
+            }
+            let data =
+                self.body.data().await.ok_or_else(|| lost("the stream ended"))?.map_err(lost)?;
+            self.body.flow_control().release_capacity(data.len()).map_err(lost)?;
+            self.buffer.extend_from_slice(&data);
+        }
     }
 }
 
@@ -139,7 +185,10 @@ fn unframed(mut frame: Bytes) -> Result<Bytes> {
     }
     let length = frame.get_u32() as usize;
     if frame.len() != length {
-        return Err(garbled(format!("{} bytes that say to be {length}", frame.len())));
+        return Err(garbled(format!(
+            "a message of {} bytes declares a length of {length}",
+            frame.len()
+        )));
     }
     Ok(frame)
 }

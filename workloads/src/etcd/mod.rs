@@ -6,7 +6,9 @@
 
 mod client;
 mod grpc;
+mod lock;
 mod messages;
+mod watch;
 
 pub use client::{EtcdClient, Found, Reads};
 pub use grpc::CallError;

@@ -43,6 +43,9 @@ const REDIS: &[&str] = &[
 /// applied (`server/etcdserver/apply/quota.go`), and `raft: stopped` can follow a proposal that was
 /// accepted (`node.go` of etcd-io/raft).
 const ETCD: &[&str] = &[
+    // `Txn` in `etcdserver/apply.go` checks the revisions of all ranges before it applies any request.
+    "etcdserver: mvcc: required revision has been compacted",
+    "etcdserver: mvcc: required revision is a future revision",
     // `processInternalRaftRequestOnce` in `server/etcdserver/v3_server.go`, before it proposes.
     "etcdserver: too many requests",
     "etcdserver: request is too large",

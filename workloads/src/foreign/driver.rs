@@ -18,14 +18,24 @@ impl Driver for Speaks {
     fn supports(&self, datatype: Datatype, f: &Function) -> bool {
         match (self, datatype) {
             (Speaks::Schism, _) => bundled::supports(datatype, f),
-            (Speaks::Command(_), Datatype::Custom) => true,
+            (Speaks::Nats, Datatype::Log) => matches!(f.name(), "send" | "poll"),
+            (
+                Speaks::Etcd | Speaks::EtcdSerializable | Speaks::EtcdTransactions,
+                Datatype::Lock,
+            ) => matches!(f.name(), "acquire" | "renew" | "release"),
+            (
+                Speaks::Etcd | Speaks::EtcdSerializable | Speaks::EtcdTransactions,
+                Datatype::Watch,
+            ) => matches!(f.name(), "write" | "delete" | "watch" | "read-at" | "compact"),
             (_, Datatype::Set) => matches!(f, Read | Add | ReadReplica),
             // A transaction of Redis Cluster is limited to one hash slot.
-            (Speaks::RedisCluster, Datatype::Transactional)
-            | (Speaks::Nats, _)
-            | (_, Datatype::Siblings | Datatype::Custom) => false,
+            (Speaks::RedisCluster, Datatype::Transactional) | (Speaks::Nats, _) => false,
             (_, Datatype::Register) => matches!(f, Read | Write | Cas | Delete | ReadReplica),
+            (_, Datatype::Transactional) if f.name() == "select" => {
+                matches!(self, Speaks::Postgres | Speaks::PostgresImpatient | Speaks::Command(_))
+            }
             (_, Datatype::Transactional) => matches!(f, Txn | Read | Transfer),
+            _ => matches!(self, Speaks::Command(_)),
         }
     }
 
@@ -37,7 +47,7 @@ impl Driver for Speaks {
         let Operations { datatype, options, replica_reads, .. } = *operations;
         if datatype == Datatype::Transactional {
             let command = match self {
-                Speaks::Command(words) => Some(CommandConnector::new(words, false)),
+                Speaks::Command(words) => Some(CommandConnector::new(words, datatype)),
                 _ => None,
             };
             return Arc::new(TransactionConnector {
@@ -48,7 +58,7 @@ impl Driver for Speaks {
             });
         }
         let has_sets = datatype == Datatype::Set;
-        let etcd = |reads, conditions| Arc::new(EtcdConnector { has_sets, reads, conditions });
+        let etcd = |reads, conditions| Arc::new(EtcdConnector { datatype, reads, conditions });
         let postgres = |is_impatient| Arc::new(PostgresConnector { has_sets, is_impatient });
         match self {
             Speaks::Schism => bundled::connector(operations),
@@ -61,9 +71,7 @@ impl Driver for Speaks {
             Speaks::EtcdTransactions => etcd(Reads::Linearizable, CONDITIONS),
             Speaks::Postgres => postgres(false),
             Speaks::PostgresImpatient => postgres(true),
-            Speaks::Command(words) => {
-                Arc::new(CommandConnector::new(words, datatype == Datatype::Custom))
-            }
+            Speaks::Command(words) => Arc::new(CommandConnector::new(words, datatype)),
         }
     }
 }

@@ -7,7 +7,10 @@
 //! | `cas` | a transaction that compares the value | |
 //! | `delete` | delete | |
 //! | `read-replica` | as `read`, from the member's own copy | the same |
+//!
+//! Locks use the lock service, with one lease for each owner.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -19,12 +22,13 @@ use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::elements::integer;
 use crate::etcd::{CallError, EtcdClient, Found, Reads};
 use crate::generator::Invocation;
+use crate::objects::fields;
+use crate::promise::Datatype;
 use crate::trouble::unanswered;
 
 /// Opens clients of etcd.
 pub(super) struct EtcdConnector {
-    /// Whether keys hold sets, and not single values.
-    pub(super) has_sets: bool,
+    pub(super) datatype: Datatype,
     /// From where members answer reads.
     pub(super) reads: Reads,
     /// How many conditions each write has. 0: it is no transaction.
@@ -33,7 +37,7 @@ pub(super) struct EtcdConnector {
 
 struct KeyClient {
     etcd: EtcdClient,
-    has_sets: bool,
+    datatype: Datatype,
     reads: Reads,
     conditions: usize,
     timeout: Duration,
@@ -52,8 +56,8 @@ impl Connector for EtcdConnector {
         Box::pin(async move {
             let etcd = tokio::time::timeout(timeout, EtcdClient::connect(address)).await?;
             let etcd = etcd.map_err(std::io::Error::other)?;
-            let EtcdConnector { has_sets, reads, conditions } = *self;
-            let client = KeyClient { etcd, has_sets, reads, conditions, timeout, is_usable: true };
+            let EtcdConnector { datatype, reads, conditions } = *self;
+            let client = KeyClient { etcd, datatype, reads, conditions, timeout, is_usable: true };
             Ok(Box::new(client) as Box<dyn Client>)
         })
     }
@@ -75,7 +79,8 @@ impl Client for KeyClient {
                 }
                 Err(_) => CallError::Lost("no reply in time".to_owned()),
             };
-            unanswered(&invocation.f, why.to_string(), definite::in_etcd(&why))
+            let is_read = matches!(invocation.f.name(), "watch" | "read-at");
+            unanswered(&invocation.f, why.to_string(), is_read || definite::in_etcd(&why))
         })
     }
 
@@ -91,6 +96,12 @@ impl KeyClient {
         if let Some(pair) = invocation.cas() {
             let pair = pair.map(|it| it.to_string().into());
             return Ok((invocation.cas_result(self.etcd.compare_and_set(name, pair).await?), None));
+        }
+        if self.datatype == Datatype::Watch {
+            return Ok((self.etcd.invoke_with_revisions(invocation).await?, None));
+        }
+        if let Some(owner) = fields::number(value, "owner") {
+            return Ok((self.use_lock(invocation, owner).await?, None));
         }
         match (f, value) {
             (Function::Read, _) => Ok((self.read(&name, self.reads).await?.0, None)),
@@ -118,9 +129,22 @@ impl KeyClient {
         }
     }
 
+    async fn use_lock(&mut self, invocation: &Invocation, owner: i64) -> Result<Value, CallError> {
+        let Invocation { f, key, value } = invocation;
+        // Lease ids are global, and every connection must derive the same positive one.
+        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one((key, owner));
+        let lease = (hash >> 1).cast_signed().max(1);
+        let seconds = fields::number(value, "lease_ms").unwrap_or(0).saturating_add(999) / 1000;
+        match f {
+            Function::Acquire => self.etcd.lock(key, lease, seconds).await.map(Value::Int),
+            Function::Release => self.etcd.revoke(lease).await.map(Value::Bool),
+            _ => self.etcd.renew(lease).await.map(Value::Bool),
+        }
+    }
+
     /// Returns what a key holds, and the revisions of that.
     async fn read(&mut self, key: &Bytes, reads: Reads) -> Result<(Value, String), CallError> {
-        if !self.has_sets {
+        if self.datatype != Datatype::Set {
             let found = self.etcd.get(key, reads).await?;
             let version = found.as_ref().map_or(0, |found| found.revision).to_string();
             return Ok((found.map_or(Value::Nil, |it| Value::Int(integer(&it.value))), version));

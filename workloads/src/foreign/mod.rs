@@ -53,8 +53,8 @@ pub enum Speaks {
     /// PostgreSQL. Clients look for the primary, and a write counts only if it was replicated as
     /// asked for.
     Postgres,
-    /// As `postgres`, with clients that cancel a write after half of their timeout, and believe what
-    /// the server then says.
+    /// As `postgres`, with clients that cancel a write after half of their timeout, and trust the
+    /// server's reply.
     PostgresImpatient,
     /// Streams of NATS JetStream, as sets of messages.
     Nats,

@@ -215,7 +215,7 @@ pub(super) async fn ask(connection: &mut Connection, words: &[&str]) -> std::io:
             let told =
                 other.map_or_else(|trouble| trouble.to_string(), |reply| format!("{reply:?}"));
             let what =
-                format!("{} was answered with: {told}; does it speak as Redis does?", words[0]);
+                format!("{} was answered with: {told}; is the server Redis-compatible?", words[0]);
             Err(std::io::Error::other(what))
         }
     }

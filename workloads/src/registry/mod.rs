@@ -128,16 +128,25 @@ impl Entry {
 
 /// Returns every workload, the built-in ones first.
 pub fn all() -> Vec<Entry> {
-    [BUILT_IN, &REGISTERED.lock().unwrap_or_else(PoisonError::into_inner)].concat()
+    let registered = REGISTERED.lock().unwrap_or_else(PoisonError::into_inner);
+    let built_in = BUILT_IN.iter().filter(|it| registered.iter().all(|own| own.name != it.name));
+    built_in.chain(&*registered).copied().collect()
 }
 
 /// Adds a workload for this process. Call it before a suite is parsed; a second call does nothing.
 ///
-/// *Panics* if another workload has the same name.
+/// It replaces a built-in workload of the same name, so that a release which adds one breaks no crate.
+///
+/// *Panics* if another registered workload has the same name.
 pub fn register<T: WorkloadOptions>() {
     let mut registered = REGISTERED.lock().unwrap_or_else(PoisonError::into_inner);
     let entry = Entry { parser: Some(OptionsParser::of::<T>()), ..Entry::of::<T>() };
-    match BUILT_IN.iter().chain(&*registered).find(|it| it.name == entry.name) {
+    match BUILT_IN
+        .iter()
+        .filter(|it| it.type_id == entry.type_id)
+        .chain(&*registered)
+        .find(|it| it.name == entry.name)
+    {
         Some(it) => assert!(it.type_id == entry.type_id, "two workloads are named `{}`", it.name),
         None => registered.push(entry),
     }

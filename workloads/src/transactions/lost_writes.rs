@@ -4,6 +4,9 @@
 //! database that has lost everything. The final reads begin after quiescence, when a list must have
 //! every committed element and a written register a value. Which value is left to the level, because
 //! the order of versions need not follow real time.
+//!
+//! With a subprocess client, final reads are repeated until they show every committed write, for at most
+//! `phases.quiesce`. `long-fork` and `write-skew` get final reads only with this checker.
 
 use std::collections::BTreeMap;
 
@@ -66,7 +69,9 @@ impl LostWrites {
                 let key = keys.entry((database, step.key)).or_default();
                 if !step.is_read() {
                     key.writes.push((operation, step));
-                } else if start.is_some_and(|start| operation.began >= start) {
+                } else if step.action == Action::Read
+                    && start.is_some_and(|start| operation.began >= start)
+                {
                     key.reads.insert(operation.node.as_deref(), (operation, step));
                 }
             }

@@ -6,6 +6,7 @@
 //! ```
 //!
 //! A fourth member is the version that the server gave to the value of a register.
+//! `["select", 5, [3]]` is a predicate read: it has a value in place of a key, and returns the registers with it.
 
 use checker::{Function, Value};
 
@@ -17,6 +18,7 @@ pub(crate) enum Action {
     Read,
     Write,
     Append,
+    Select,
 }
 
 /// One step of a transaction.
@@ -31,13 +33,14 @@ pub(crate) struct MicroOp {
 }
 
 impl Action {
-    const ALL: [Action; 3] = [Action::Read, Action::Write, Action::Append];
+    const ALL: [Action; 4] = [Action::Read, Action::Write, Action::Append, Action::Select];
 
     fn name(self) -> &'static str {
         match self {
             Action::Read => "r",
             Action::Write => "w",
             Action::Append => "append",
+            Action::Select => "select",
         }
     }
 }
@@ -52,7 +55,7 @@ impl MicroOp {
     }
 
     pub(crate) fn is_read(&self) -> bool {
-        self.action == Action::Read
+        matches!(self.action, Action::Read | Action::Select)
     }
 
     /// Returns the number that is written. *Panics* for a read without one.
@@ -77,7 +80,7 @@ impl MicroOp {
             [Value::Int(version)] => Some(*version),
             _ => return None,
         };
-        let fits = action == Action::Read || value.number().is_some();
+        let fits = matches!(action, Action::Read | Action::Select) || value.number().is_some();
         fits.then(|| MicroOp { action, key: *key, value: value.clone(), version })
     }
 }

@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | `append` | random reads of lists and appends to them | every anomaly, because a list shows the order of its writes |
 //! | `rw-register` | random reads and writes of registers | fewer, unless the server reports versions |
+//! | `predicate` | random inserts of rows, and selects by value | phantoms, and cycles through rows that a select missed |
 //! | `long-fork` | single writes, and reads of the latest keys | two readers that see two writes in opposite orders |
 //! | `write-skew` | two transactions read a pair of keys, and write one each | both miss the write of the other |
 //! | `bank` | transfers, and reads of all balances | a total that changes, a negative balance |
@@ -30,7 +31,8 @@ use rand::rngs::ChaCha8Rng;
 pub(crate) use self::bank::{Accounts, Transfer};
 use self::micro_op::{Action, MicroOp};
 pub use self::options::{
-    AppendOptions, BankOptions, LongForkOptions, RwRegisterOptions, SqlIsolation, WriteSkewOptions,
+    AppendOptions, BankOptions, LongForkOptions, PredicateOptions, RwRegisterOptions, SqlIsolation,
+    WriteSkewOptions,
 };
 pub use self::promise::TransactionPromise;
 use crate::driver::ClientOptions;
@@ -69,6 +71,10 @@ impl Pattern {
     /// Whether keys hold lists, and not single values.
     pub(crate) fn has_lists(self) -> bool {
         matches!(self, Pattern::Random(mix) if mix.write == Action::Append)
+    }
+
+    fn has_predicates(self) -> bool {
+        matches!(self, Pattern::Random(mix) if mix.read == Action::Select)
     }
 
     /// Returns the accounts, if this is a bank.
@@ -134,6 +140,10 @@ impl Workload for TransactionWorkload {
     fn operations(&self) -> Vec<Function> {
         match self.pattern {
             Pattern::Bank { .. } => vec![Function::Read, Function::Transfer],
+            // `select` is only a step, but drivers must declare that they support it.
+            _ if self.pattern.has_predicates() => {
+                vec![Function::Txn, Function::Other("select".into())]
+            }
             _ => vec![Function::Txn],
         }
     }
@@ -145,6 +155,7 @@ impl Workload for TransactionWorkload {
             batches_reads,
             isolation: self.isolation,
             has_lists,
+            has_predicates: self.pattern.has_predicates(),
             accounts,
             ..ClientOptions::default()
         }
@@ -176,7 +187,7 @@ impl Workload for TransactionWorkload {
     fn not_checked(&self, _: &History) -> Vec<String> {
         let gap = match self.pattern {
             Pattern::Bank { .. } => "lost transfers, which leave the total unchanged",
-            Pattern::Random(_) if !self.pattern.has_lists() => {
+            Pattern::Random(_) if !self.pattern.has_lists() && !self.pattern.has_predicates() => {
                 "a register that falls back to an older value, unless the isolation level forbids it"
             }
             _ if self.promises().contains(&TransactionPromise::LostWrites) => return Vec::new(),

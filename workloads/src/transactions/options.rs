@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::micro_op::Action;
-use super::random::Mix;
+use super::promise::NamedProperty;
+use super::random::{Mix, WRITES_PER_KEY_MAX};
 use super::{Accounts, Pattern, TransactionPromise, TransactionWorkload};
 use crate::options::{self, OptionsError};
 use crate::{Variation, Workload, WorkloadOptions};
@@ -31,10 +32,11 @@ pub enum SqlIsolation {
 /// Defines the options of one workload: those that all have, and its own with their defaults.
 /// `serde(flatten)` would lose the position and the list of known names in the error for a misspelt option.
 macro_rules! workload_options {
-    ($options:ident, $name:literal, $summary:literal, { $($(#[$($attribute:tt)*])* $field:ident: $type:ty = $default:expr,)* }) => {
+    ($(#[$($outer:tt)*])* $options:ident, $name:literal, $summary:literal, { $($(#[$($attribute:tt)*])* $field:ident: $type:ty = $default:expr,)* }) => {
         #[doc = concat!("Options of the `", $name, "` workload.")]
         #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
         #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+        $(#[$($outer)*])*
         pub struct $options {
             /// The keyspace of its database.
             pub keyspace: String,
@@ -96,10 +98,37 @@ macro_rules! workload_options {
     };
 }
 
-/// Defines the options of a workload of random transactions, whose writes are `$write`.
+/// The options of random transactions as they are written, because the default of `varying` depends on
+/// which others are present. Plans have all of those, so one without `varying` keeps its fixed shape.
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case", expecting = "a map of options")]
+struct RandomInput {
+    #[serde(deserialize_with = "present")]
+    keyspace: Option<String>,
+    #[serde(deserialize_with = "present")]
+    keys: Option<u64>,
+    #[serde(deserialize_with = "present")]
+    writes_per_key: Option<u64>,
+    #[serde(deserialize_with = "present")]
+    max_length: Option<u64>,
+    #[serde(deserialize_with = "present")]
+    read_ratio: Option<f64>,
+    #[serde(deserialize_with = "present")]
+    varying: Option<bool>,
+    isolation: Option<SqlIsolation>,
+    replica_reads: bool,
+    checkers: Option<Vec<NamedProperty>>,
+}
+
+/// Parses an option that may be absent, but not null.
+fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Result<Option<T>, D::Error> {
+    T::deserialize(from).map(Some)
+}
+
+/// Defines the options of a workload of random transactions, whose steps are `$read` and `$write`.
 macro_rules! random_options {
-    ($options:ident, $name:literal, $write:expr, $summary:literal) => {
-        workload_options!($options, $name, $summary, {
+    ($(#[$($outer:tt)*])* $options:ident, $name:literal, $read:expr, $write:expr, $summary:literal) => {
+        workload_options!($(#[$($outer)*])* #[serde(try_from = "RandomInput")] #[schemars(!try_from)] $options, $name, $summary, {
             /// How many keys are in use at a time.
             #[schemars(range(min = 1, max = 1_000_000))]
             keys: u64 = 8,
@@ -112,15 +141,46 @@ macro_rules! random_options {
             /// The share of reads among all steps, from 0 to 1.
             #[schemars(range(min = 0, max = 1))]
             read_ratio: f64 = 0.5,
+            /// Whether `keys`, `writes-per-key` and `max-length` are upper limits, below which the values
+            /// change during a run. Absent: true for an `append` or `predicate` that sets none of the three.
+            #[serde(skip_serializing_if = "options::is_default")]
+            varying: bool = false,
         });
+
+        impl TryFrom<RandomInput> for $options {
+            type Error = &'static str;
+
+            fn try_from(input: RandomInput) -> Result<$options, Self::Error> {
+                let has_predicates = matches!($read, Action::Select);
+                if has_predicates && input.checkers.iter().flatten().any(|it| it.is_item_only) {
+                    return Err("`repeatable-read` is not checked for predicate reads; use \
+                        `read-committed`, `snapshot-isolation` or `serializable`");
+                }
+                let may_vary = has_predicates || matches!($write, Action::Append);
+                let default = $options::default();
+                let has_shape = input.keys.or(input.writes_per_key).or(input.max_length).is_some();
+                Ok($options {
+                    keyspace: input.keyspace.unwrap_or(default.keyspace),
+                    keys: input.keys.unwrap_or(default.keys),
+                    writes_per_key: input.writes_per_key.unwrap_or(default.writes_per_key),
+                    max_length: input.max_length.unwrap_or(default.max_length),
+                    read_ratio: input.read_ratio.unwrap_or(default.read_ratio),
+                    varying: input.varying.unwrap_or(may_vary && !has_shape),
+                    isolation: input.isolation,
+                    replica_reads: input.replica_reads,
+                    checkers: input.checkers.map(|all| all.into_iter().map(|it| it.property).collect()),
+                })
+            }
+        }
 
         impl $options {
             fn pattern(&self) -> Pattern {
-                let $options { keys, writes_per_key, max_length, read_ratio, .. } = *self;
-                Pattern::Random(Mix { write: $write, keys, writes_per_key, max_length, read_ratio })
+                let $options { keys, writes_per_key, max_length, read_ratio, varying, .. } = *self;
+                Pattern::Random(Mix { read: $read, write: $write, keys, writes_per_key, max_length, read_ratio, varying })
             }
 
             fn vary_pattern(&mut self, variation: &mut Variation<'_>) {
+                self.varying = false;
                 self.keys = variation.one_of("keys of transactions", [2, 8, 40]);
                 self.max_length = variation.one_of("length of transactions", [2, 4, 10]);
                 self.read_ratio = variation.read_ratio();
@@ -132,14 +192,24 @@ macro_rules! random_options {
 random_options!(
     AppendOptions,
     "append",
+    Action::Read,
     Action::Append,
     "Transactions that read lists and append to them."
 );
 random_options!(
     RwRegisterOptions,
     "rw-register",
+    Action::Read,
     Action::Write,
     "Transactions that read and write registers."
+);
+random_options!(
+    #[non_exhaustive]
+    PredicateOptions,
+    "predicate",
+    Action::Select,
+    Action::Write,
+    "Transactions that insert rows and select them by value."
 );
 
 workload_options!(LongForkOptions, "long-fork", "Single writes, and reads that must agree on their order.", {
@@ -229,7 +299,7 @@ impl Pattern {
         match self {
             Pattern::Random(mix) => {
                 options::count("keys", mix.keys, 1_000_000)?;
-                options::count("writes-per-key", mix.writes_per_key, 1000)?;
+                options::count("writes-per-key", mix.writes_per_key, WRITES_PER_KEY_MAX)?;
                 options::count("max-length", mix.max_length, KEYS_MAX)?;
                 options::ratio("read-ratio", mix.read_ratio)
             }

@@ -7,11 +7,11 @@ use super::SqlIsolation;
 use super::lost_writes::LostWrites;
 use crate::promise;
 
-/// A promise about transactions. In YAML it has the name of its checker.
+/// A property of transactions. In YAML it has the name of its checker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "&str", try_from = "String")]
 pub enum TransactionPromise {
-    /// Transactions keep this isolation level.
+    /// Transactions satisfy this isolation level.
     Level(Level),
     /// Every read of a bank sums to its total, and no balance is negative.
     Bank,
@@ -116,11 +116,29 @@ impl TryFrom<String> for TransactionPromise {
             || {
                 let known: Vec<&str> = Self::all().map(Self::name).collect();
                 format!(
-                    "no checker of transactions is called `{name}`; there are {}",
+                    "unknown transaction checker `{name}`; expected one of {}",
                     known.join(", ")
                 )
             },
         )
+    }
+}
+
+/// A property as a suite names it.
+#[derive(Deserialize)]
+#[serde(try_from = "String")]
+pub(super) struct NamedProperty {
+    pub(super) property: TransactionPromise,
+    /// Whether the name means `property` only without predicate reads.
+    pub(super) is_item_only: bool,
+}
+
+impl TryFrom<String> for NamedProperty {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<NamedProperty, String> {
+        let is_item_only = Level::is_item_only_alias(&name);
+        Ok(NamedProperty { property: name.try_into()?, is_item_only })
     }
 }
 

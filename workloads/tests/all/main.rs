@@ -9,5 +9,6 @@ mod external;
 mod fake;
 mod generators;
 mod multiplexing;
+mod objects;
 mod registry;
 mod transactions;

@@ -45,7 +45,7 @@ async fn a_protocol_violation_breaks_every_connection() {
     for (action, error) in [
         ("reply 1 init_ok", "which is not open"),
         ("echo hello", "wrote \"hello\""),
-        ("exit", "has ended"),
+        ("exit", "has exited"),
     ] {
         let script = format!("{TWO_CONNECTIONS}; expect read; {action}; read -r line");
         let open = || connect("register:", &script, LONG);

@@ -64,7 +64,7 @@ fn a_registered_workload_is_parsed_varied_and_described() {
     assert_eq!(json!(spec), json!({"locks": {"count": 9, "fair": false}}));
     let error = parse("\nlocks: { count: 1, fair: 3 }").unwrap_err();
     assert!(error.contains("fair: invalid type") && error.contains("line 2"), "{error}");
-    assert!(parse("lock: {}").unwrap_err().contains("`locks`"));
+    assert!(parse("latch: {}").unwrap_err().contains("`locks`"));
     let schema = &json!(schemars::schema_for!(WorkloadSpec))["properties"];
     assert_eq!(schema["locks"]["properties"]["fair"]["type"], "boolean");
     assert_eq!(schema["bank"]["properties"]["accounts"]["minimum"], 2);

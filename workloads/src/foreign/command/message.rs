@@ -22,18 +22,25 @@ pub(crate) struct Reply {
     pub(super) code: u32,
     #[serde(default)]
     pub(super) text: String,
+    /// The causal context of the siblings that were read.
+    #[serde(default)]
+    pub(super) context: Json,
     /// The steps of a transaction, with their results.
     #[serde(default)]
     pub(crate) txn: Value,
     /// In the reply to the first `init`: whether this process serves all connections.
     #[serde(default)]
     pub(super) multiplex: bool,
+    /// With an error: whether the connection is lost.
+    #[serde(default)]
+    pub(crate) reconnect: bool,
 }
 
 impl Reply {
     pub(super) fn parse(line: &str) -> Result<Reply, String> {
-        serde_json::from_str(line)
-            .map_err(|error| format!("wrote {line:?}, where a reply was expected: {error}"))
+        serde_json::from_str(line).map_err(|error| {
+            format!("wrote {line:?}, where a reply was expected: {error}; log to standard error")
+        })
     }
 
     /// Returns the indefinite error that stands for a missing reply.

@@ -20,6 +20,7 @@
 //! Source: jepsen-io/maelstrom, `doc/protocol.md`.
 
 mod message;
+mod objects;
 mod process;
 mod shared;
 
@@ -37,6 +38,7 @@ use self::shared::{Mode, Program, SharedConnection, SharedProcess};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::generator::Invocation;
 use crate::json::{EXACT, exact};
+use crate::promise::Datatype;
 use crate::trouble::{is_read, unanswered};
 
 /// In reply to a read, this error is an observation: the key has no value.
@@ -66,15 +68,14 @@ impl BrokenClient {
 /// Opens connections through a program of the user.
 pub(super) struct CommandConnector {
     program: Arc<Program>,
-    /// Whether names and results of operations pass through unchanged.
-    is_custom: bool,
+    datatype: Datatype,
 }
 
 pub(super) struct CommandClient {
     program: Arc<Program>,
     channel: Channel,
     timeout: Duration,
-    is_custom: bool,
+    datatype: Datatype,
     is_usable: bool,
     broken: Option<BrokenClient>,
 }
@@ -115,8 +116,8 @@ impl Connector for CommandConnector {
 }
 
 impl CommandConnector {
-    pub(super) fn new(words: &[String], is_custom: bool) -> CommandConnector {
-        CommandConnector { program: Program::of(words), is_custom }
+    pub(super) fn new(words: &[String], datatype: Datatype) -> CommandConnector {
+        CommandConnector { program: Program::of(words), datatype }
     }
 
     pub(super) async fn open(
@@ -124,14 +125,14 @@ impl CommandConnector {
         address: SocketAddr,
         timeout: Duration,
     ) -> io::Result<CommandClient> {
-        let (program, is_custom) = (Arc::clone(&self.program), self.is_custom);
+        let (program, datatype) = (Arc::clone(&self.program), self.datatype);
         let broken = |what| io::Error::other(BrokenClient::new(&program.words.join(" "), what));
         let (channel, reply) = self.init(address, timeout).await.map_err(broken)?;
         if reply.error().is_some() {
             // The node cannot be reached, so another may be tried.
             return Err(io::Error::new(ErrorKind::ConnectionRefused, reply.text));
         }
-        Ok(CommandClient { program, channel, timeout, is_custom, is_usable: true, broken: None })
+        Ok(CommandClient { program, channel, timeout, datatype, is_usable: true, broken: None })
     }
 
     /// Sends `init` on a new channel. The program's first reply decides whether its process is shared.
@@ -210,8 +211,11 @@ impl CommandClient {
     }
 
     async fn carry_out(&mut self, invocation: &Invocation) -> Result<Completion, BrokenClient> {
+        if objects::datatype_name(self.datatype).is_some() {
+            return self.invoke_on_object(invocation).await;
+        }
         let Invocation { f, key, value } = invocation;
-        let is_custom = self.is_custom && *f != Function::ReadReplica;
+        let is_custom = self.datatype == Datatype::Custom && *f != Function::ReadReplica;
         let name = if is_custom { f.name().to_owned() } else { f.name().replace('-', "_") };
         let mut message = json!({"key": key});
         let cas = invocation.cas().filter(|_| !is_custom);
@@ -244,7 +248,7 @@ impl CommandClient {
                 .then(|| reply.version.unwrap_or_else(|| value.to_string()));
             return Ok(Completion::Ok(value, version));
         };
-        self.is_usable = is_definite;
+        self.is_usable = is_definite && !reply.reconnect;
         Ok(unanswered(f, said, is_definite))
     }
 }

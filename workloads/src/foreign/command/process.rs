@@ -15,7 +15,7 @@ const GRACE: Duration = Duration::from_secs(5);
 /// An interpreter that loads a driver on a busy machine takes seconds.
 const START_GRACE: Duration = Duration::from_secs(20);
 
-pub(super) const ENDED: &str = "has ended; see its messages above";
+pub(super) const ENDED: &str = "has exited; see its messages above";
 
 pub(super) struct Process {
     /// Killed when dropped.

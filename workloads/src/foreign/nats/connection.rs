@@ -52,6 +52,8 @@ impl Error {
 pub(super) struct ApiError {
     pub(super) code: u16,
     #[serde(default)]
+    pub(super) err_code: u32,
+    #[serde(default)]
     description: String,
 }
 

@@ -1,16 +1,21 @@
-//! Clients of NATS JetStream, which keep each set as messages of one stream.
+//! Clients of NATS JetStream, which keep each set or log as messages of one stream.
 //!
 //! | operation | requests |
 //! |---|---|
 //! | `add` | publishes to `schism.KEY.ELEMENT` |
 //! | `read` | publishes a barrier, then lists the key's subjects with `STREAM.INFO` |
 //! | `read-replica` | consumes the key's messages from the server's own [`replica`] |
+//! | `send` | as `add`; the offset is the sequence number in the stream |
+//! | `poll` | `STREAM.MSG.GET` for each of the key's next messages |
 //!
 //! `STREAM.INFO` promises no fresh reply: deposed leaders and members without a leader answer from
 //! their own store (`jsStreamInfoRequest` in `server/jetstream_api.go`). A store that has the barrier
 //! must also have every message that was acknowledged before the read began.
 //!
 //! A message that is stored twice is listed twice.
+//!
+//! If the cluster no longer knows the stream, every replica counts as empty and `convergence` is unknown. The
+//! default checkers report a duplicated message only if replicas differ.
 
 mod connection;
 mod replica;
@@ -33,6 +38,9 @@ use connection::{Connection, Error};
 
 /// The most replicas that a stream can have.
 pub(super) const REPLICAS_MAX: usize = 5;
+
+/// The most records that one poll returns.
+const POLL_RECORDS: usize = 8;
 
 /// Opens clients of NATS JetStream.
 pub(super) struct NatsConnector;
@@ -69,7 +77,11 @@ impl Client for NatsClient {
             let is_refused = matches!(error, Error::Status(status) if definite::in_nats(status));
             // A final read is retried only if its client has become unusable.
             self.is_usable = is_unsent || (is_refused && invocation.f != Function::ReadReplica);
-            unanswered(&invocation.f, error.to_string(), is_unsent || is_refused)
+            unanswered(
+                &invocation.f,
+                error.to_string(),
+                is_unsent || is_refused || invocation.f.name() == "poll",
+            )
         })
     }
 
@@ -88,8 +100,27 @@ impl NatsClient {
                 stream::publish(&mut self.connection, &format!("{key}.{element}")).await?;
                 Ok((value.clone(), None))
             }
+            (_, Value::Int(record)) if f.name() == "send" => {
+                let seq = stream::publish(&mut self.connection, &format!("{key}.{record}")).await?;
+                Ok((Value::Int(seq.cast_signed()), None))
+            }
+            (_, Value::Int(offset)) if f.name() == "poll" => {
+                Ok((self.poll(key, *offset).await?, None))
+            }
             _ => Err(Error::Unsent(format!("these clients have no {f}"))),
         }
+    }
+
+    async fn poll(&mut self, key: &str, mut offset: i64) -> Result<Value, Error> {
+        let mut records = Vec::new();
+        while records.len() < POLL_RECORDS
+            && let Some(message) = stream::next_message(&mut self.connection, key, offset).await?
+        {
+            let token = message.subject.rsplit('.').next().unwrap_or_default();
+            records.push(Value::Set(vec![message.seq, integer(token.as_bytes())]));
+            offset = message.seq.saturating_add(1);
+        }
+        Ok(Value::List(records))
     }
 
     async fn read(&mut self, key: &str) -> Result<Value, Error> {

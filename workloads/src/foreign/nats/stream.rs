@@ -96,6 +96,33 @@ pub(super) async fn publish(connection: &mut Connection, subject: &str) -> Resul
     Ok(connection.request::<Ack>(&format!("{STREAM}.{subject}"), "").await?.seq.get())
 }
 
+/// A message of the stream.
+#[derive(Deserialize)]
+pub(super) struct Stored {
+    pub(super) seq: i64,
+    pub(super) subject: String,
+}
+
+/// Returns the first message of `key` whose sequence number is at least `seq`.
+pub(super) async fn next_message(
+    connection: &mut Connection,
+    key: &str,
+    seq: i64,
+) -> Result<Option<Stored>, Error> {
+    const NO_MESSAGE_FOUND: u32 = 10037;
+    #[derive(Deserialize)]
+    struct Reply {
+        message: Stored,
+    }
+    let request = json!({ "seq": seq.max(1), "next_by_subj": filter(key) }).to_string();
+    match connection.request(&format!("$JS.API.STREAM.MSG.GET.{STREAM}"), &request).await {
+        Ok(Reply { message }) => Ok(Some(message)),
+        Err(Error::Api(error)) if error.err_code == NO_MESSAGE_FOUND => Ok(None),
+        Err(Error::Api(error)) if error.code == 404 && !exists(connection).await? => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
 /// Returns the filter that matches the elements of `key`.
 pub(super) fn filter(key: &str) -> String {
     format!("{STREAM}.{key}.*")

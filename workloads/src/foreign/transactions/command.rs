@@ -18,7 +18,7 @@ use serde_json::json;
 
 use super::{Attempt, Failure, Session, TransactionConnector, has_writes};
 use crate::foreign::command::{BrokenClient, CommandClient, CommandConnector, Reply};
-use crate::transactions::micro_op::{self, MicroOp};
+use crate::transactions::micro_op::{self, Action, MicroOp};
 use crate::transactions::{SqlIsolation, Transfer};
 
 pub(super) struct CommandSession {
@@ -51,6 +51,7 @@ impl CommandSession {
         let reply = self.program.request(name, fields).await.map_err(|it| self.give_up(it))?;
         match reply.error() {
             None => Ok(reply),
+            Some((error, true)) if reply.reconnect => Err(Failure::Disconnected(error)),
             Some((said, true)) => Err(Failure::Aborted(said)),
             Some((said, false)) => Err(Failure::Unknown(said)),
         }
@@ -64,6 +65,7 @@ impl CommandSession {
     fn answers(&self, asked: &MicroOp, answered: &MicroOp) -> bool {
         let fits = match &answered.value {
             value if !asked.is_read() => *value == asked.value,
+            value if asked.action == Action::Select => matches!(value, Value::Set(_)),
             Value::Nil => true,
             Value::Int(_) => !self.has_lists,
             Value::Set(_) => self.has_lists,
@@ -82,9 +84,11 @@ impl Session for CommandSession {
         let is_complete = answered.len() == ops.len();
         if !is_complete || !ops.iter().zip(&answered).all(|(op, it)| self.answers(op, it)) {
             let results = if self.has_lists { "a list of numbers" } else { "a number" };
+            let has_select = ops.iter().any(|op| op.action == Action::Select);
+            let selects = if has_select { ", and each select with a list of keys" } else { "" };
             return Err(self.give_up(self.program.blame(format!(
                 "replied to {asked} with the `txn` {}, where the same steps were expected, each read \
-                 with {results} or null",
+                 with {results} or null{selects}",
                 json!(reply.txn)
             ))));
         }

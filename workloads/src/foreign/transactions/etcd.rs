@@ -51,6 +51,7 @@ impl Workspace {
                     op.value = value.clone();
                     continue;
                 }
+                Action::Select => unreachable!("the driver does not declare `select`"),
                 Action::Write => *value = op.value.clone(),
                 Action::Append => {
                     let before = value.elements().unwrap_or_default();

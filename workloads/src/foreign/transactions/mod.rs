@@ -50,6 +50,8 @@ enum Failure {
     Aborted(String),
     /// It had no effect, because this server takes no writes.
     NotPrimary(String),
+    /// The transaction had no effect, and the connection is lost.
+    Disconnected(String),
     /// Its state is unknown, and so is that of the connection.
     Unknown(String),
 }
@@ -168,9 +170,12 @@ impl<S: Session> Client for TransactionClient<S> {
             match result {
                 Ok(value) => Completion::Ok(value, None),
                 Err(Failure::Unknown(why)) if attempt.is_commit_sent => Completion::Info(why),
-                Err(Failure::Aborted(why) | Failure::NotPrimary(why) | Failure::Unknown(why)) => {
-                    Completion::Fail(why)
-                }
+                Err(
+                    Failure::Aborted(why)
+                    | Failure::NotPrimary(why)
+                    | Failure::Disconnected(why)
+                    | Failure::Unknown(why),
+                ) => Completion::Fail(why),
             }
         })
     }
@@ -226,7 +231,12 @@ impl<S: Session> TransactionClient<S> {
 
     /// Whether the keys of this workload take `op`. A script that was edited by hand may have others.
     fn fits(&self, op: &MicroOp) -> bool {
-        op.is_read() || (op.action == Action::Append) == self.options.has_lists
+        match op.action {
+            Action::Read => true,
+            Action::Select => self.options.has_predicates,
+            Action::Append => self.options.has_lists,
+            Action::Write => !self.options.has_lists,
+        }
     }
 }
 

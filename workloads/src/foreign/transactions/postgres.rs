@@ -2,14 +2,18 @@
 //!
 //! | step | statement |
 //! |---|---|
-//! | `r` | `SELECT` |
+//! | `r`, `select` | `SELECT` by key, by value |
 //! | `w`, `append` | `INSERT … ON CONFLICT DO UPDATE` |
 //!
 //! A transaction of one statement is sent without `BEGIN` and `COMMIT`. The reads of `long-fork` are
 //! one `SELECT`, because the more snapshots are taken, the more fall between two commits.
 //!
 //! The tables are `txn_register (db text, key bigint, value bigint, primary key (db, key))` and
-//! `txn_list`, whose `value` is a `bigint[]`.
+//! `txn_list`, whose `value` is a `bigint[]`. `predicate` uses plain inserts into `txn_row`, which is like
+//! `txn_register` with an index on `value`.
+//!
+//! Sessions wait for a lock for a quarter of the client's timeout, look for deadlocks after 10 ms, and avoid
+//! sequential scans.
 
 use std::io;
 use std::net::SocketAddr;
@@ -26,7 +30,7 @@ use super::{Attempt, Failure, OVERDRAWN, Session, TransactionConnector, has_writ
 use crate::driver::ClientOptions;
 use crate::foreign::postgres::{self, NOT_REPLICATED, SHOW_WARNINGS, told};
 use crate::foreign::{Speaks, definite};
-use crate::transactions::micro_op::MicroOp;
+use crate::transactions::micro_op::{Action, MicroOp};
 use crate::transactions::{SqlIsolation, Transfer};
 
 const READ_REGISTERS: &str = "SELECT key, value FROM txn_register WHERE db = $1 AND key = ANY($2)";
@@ -35,6 +39,9 @@ const WRITE: &str = "INSERT INTO txn_register VALUES ($1, $2, $3) \
     ON CONFLICT (db, key) DO UPDATE SET value = excluded.value";
 const APPEND: &str = "INSERT INTO txn_list VALUES ($1, $2, ARRAY[$3::bigint]) \
     ON CONFLICT (db, key) DO UPDATE SET value = txn_list.value || excluded.value";
+const READ_ROWS: &str = "SELECT key, value FROM txn_row WHERE db = $1 AND key = ANY($2)";
+const SELECT: &str = "SELECT key FROM txn_row WHERE db = $1 AND value = $2";
+const INSERT: &str = "INSERT INTO txn_row VALUES ($1, $2, $3)";
 /// How often a client of a replica asks whether it was promoted, which leaves connections open.
 const ROLE_CHECK_EVERY: Duration = Duration::from_millis(500);
 
@@ -42,6 +49,8 @@ pub(super) struct PostgresSession {
     client: tokio_postgres::Client,
     read: Statement,
     write: Statement,
+    /// Prepared only if the workload has predicate reads.
+    select: Option<Statement>,
     options: ClientOptions,
     /// When the server was last seen to be a replica. `None`: it is the primary.
     replica_at: Option<Instant>,
@@ -66,13 +75,32 @@ impl PostgresSession {
         // for others the lock timeout ends it.
         drop(client.batch_execute("SET deadlock_timeout = '10ms'").await);
         let options = connector.options;
-        let (read, write) =
-            if options.has_lists { (READ_LISTS, APPEND) } else { (READ_REGISTERS, WRITE) };
+        let (read, write) = if options.has_lists {
+            (READ_LISTS, APPEND)
+        } else if options.has_predicates {
+            (READ_ROWS, INSERT)
+        } else {
+            (READ_REGISTERS, WRITE)
+        };
         let (read, write) =
             tokio::try_join!(client.prepare(read), client.prepare(write)).map_err(failed)?;
+        let select = if options.has_predicates {
+            Some(client.prepare(SELECT).await.map_err(failed)?)
+        } else {
+            None
+        };
         let replica_at = is_replica.then(Instant::now);
         let patience = (connector.server == Speaks::PostgresImpatient).then_some(timeout / 2);
-        Ok(PostgresSession { client, read, write, options, replica_at, patience, is_warned })
+        Ok(PostgresSession {
+            client,
+            read,
+            write,
+            select,
+            options,
+            replica_at,
+            patience,
+            is_warned,
+        })
     }
 
     async fn transaction(
@@ -122,6 +150,16 @@ impl PostgresSession {
 
     /// Fills in the results of `reads` with one statement.
     async fn read(&self, database: &str, reads: &mut [MicroOp]) -> Result<(), Error> {
+        if let ([op], Some(select)) = (&mut *reads, &self.select)
+            && op.action == Action::Select
+        {
+            let rows = self.client.query(select, &[&database, &op.key]).await?;
+            let mut keys =
+                rows.iter().map(|row| row.try_get(0)).collect::<Result<Vec<i64>, _>>()?;
+            keys.sort_unstable();
+            op.value = Value::Set(keys);
+            return Ok(());
+        }
         let keys: Vec<i64> = reads.iter().map(|read| read.key).collect();
         let rows = self.client.query(&self.read, &[&database, &keys]).await?;
         for read in reads {

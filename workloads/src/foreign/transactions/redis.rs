@@ -55,6 +55,7 @@ impl RedisSession {
         match op.action {
             Action::Read if self.has_lists => vec!["LRANGE".into(), key, "0".into(), "-1".into()],
             Action::Read => vec!["GET".into(), key],
+            Action::Select => unreachable!("the driver does not declare `select`"),
             Action::Write => vec!["SET".into(), key, op.number().to_string()],
             Action::Append => vec!["RPUSH".into(), key, op.number().to_string()],
         }

@@ -1,0 +1,92 @@
+//! Counters that are incremented, decremented and read.
+//!
+//! Each indeterminate add widens the range of valid reads for good, so keys are retired after a few.
+
+use checker::model::ModelName;
+use checker::{Budget, Checker, Event, Function, History, Terms, Value};
+use rand::RngExt;
+
+use crate::keys::ActiveKeys;
+use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
+
+object_options! {
+    CounterOptions, "counter", "Counters whose reads must match the sum of their adds.",
+    checkers: [Counter] or [Linearizability],
+    /// How many keys are in use at a time.
+    keys as "keys": u64 = 4 in 1..=1_000_000,
+    /// Operations on a key before a new one replaces it.
+    ops_per_key as "ops-per-key": u64 = 200 in 1..=1_000_000,
+    /// Adds with an unknown outcome before a key is replaced.
+    infos_per_key as "infos-per-key": u64 = 5 in 1..=1_000_000,
+    /// The share of reads among all operations.
+    read_ratio as "read-ratio": f64 = 0.4 in 0.0..=1.0,
+    /// The share of adds with a negative amount.
+    decrement_ratio as "decrement-ratio": f64 = 0.0 in 0.0..=1.0,
+}
+
+impl CounterOptions {
+    fn vary_options(&mut self, variation: &mut Variation<'_>) {
+        (self.keys, self.ops_per_key) = variation.keys();
+        self.read_ratio = variation.read_ratio();
+        variation.is_searched = self.checkers.contains(&crate::Promise::Linearizability);
+    }
+}
+
+impl Workload for CounterOptions {
+    fn name(&self) -> &'static str {
+        Self::NAME
+    }
+
+    fn keyspace(&self) -> &str {
+        &self.keyspace
+    }
+
+    fn datatype(&self) -> Datatype {
+        Datatype::Counter
+    }
+
+    fn operations(&self) -> Vec<Function> {
+        vec![Function::Add, Function::Read]
+    }
+
+    fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
+        let keys = ActiveKeys::new(&self.keyspace, self.keys as usize, self.ops_per_key);
+        Box::new(CounterGenerator { rng, keys, options: self.clone() })
+    }
+
+    fn final_transactions(&self, history: &History) -> Vec<Invocation> {
+        super::for_each_key(history, &self.keyspace, &Function::Read, &Value::Nil)
+    }
+
+    fn checkers(&self, _: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
+        let terms =
+            Terms { model: Some(ModelName::Counter), budget: budget.clone(), ..Terms::default() };
+        super::checkers(&self.keyspace, &self.checkers, &terms)
+    }
+}
+
+struct CounterGenerator {
+    rng: ChaCha8Rng,
+    keys: ActiveKeys,
+    options: CounterOptions,
+}
+
+impl Generator for CounterGenerator {
+    fn next(&mut self, _worker: u32) -> Option<Invocation> {
+        let CounterGenerator { rng, keys, options } = self;
+        let key = keys.pick(rng).name.clone();
+        if rng.random_bool(options.read_ratio) {
+            return Some(Invocation { f: Function::Read, key, value: Value::Nil });
+        }
+        let sign: i64 = if rng.random_bool(options.decrement_ratio) { -1 } else { 1 };
+        Some(Invocation {
+            f: Function::Add,
+            key,
+            value: Value::Int(sign * rng.random_range(1..=5)),
+        })
+    }
+
+    fn observe(&mut self, event: &Event) {
+        self.keys.count_info(event, self.options.infos_per_key);
+    }
+}

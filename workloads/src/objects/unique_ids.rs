@@ -1,0 +1,61 @@
+//! Generators of ids, which must never repeat one. Keys are never retired, so that ids from before and
+//! after every fault are compared.
+
+use checker::model::ModelName;
+use checker::{Budget, Checker, Function, Terms, Value};
+
+use crate::keys::ActiveKeys;
+use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
+
+object_options! {
+    UniqueIdsOptions, "unique-ids", "Generated ids that must all differ.",
+    checkers: [Linearizability] or [],
+    /// The number of independent generators.
+    keys as "keys": u64 = 1 in 1..=1_000_000,
+}
+
+impl UniqueIdsOptions {
+    fn vary_options(&mut self, variation: &mut Variation<'_>) {
+        self.keys = variation.one_of("id generators", [1, 4]);
+    }
+}
+
+impl Workload for UniqueIdsOptions {
+    fn name(&self) -> &'static str {
+        Self::NAME
+    }
+
+    fn keyspace(&self) -> &str {
+        &self.keyspace
+    }
+
+    fn datatype(&self) -> Datatype {
+        Datatype::UniqueIds
+    }
+
+    fn operations(&self) -> Vec<Function> {
+        vec![Function::Generate]
+    }
+
+    fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
+        let keys = ActiveKeys::new(&self.keyspace, self.keys as usize, u64::MAX);
+        Box::new(IdGenerator { rng, keys })
+    }
+
+    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
+        let terms = Terms { model: Some(ModelName::UniqueIds), ..Terms::default() };
+        super::checkers(&self.keyspace, &self.checkers, &terms)
+    }
+}
+
+struct IdGenerator {
+    rng: ChaCha8Rng,
+    keys: ActiveKeys,
+}
+
+impl Generator for IdGenerator {
+    fn next(&mut self, _worker: u32) -> Option<Invocation> {
+        let key = self.keys.pick(&mut self.rng).name.clone();
+        Some(Invocation { f: Function::Generate, key, value: Value::Nil })
+    }
+}
