@@ -40,7 +40,7 @@ fn failure_blocks(failures: &[&Run]) -> Vec<String> {
     if !lines.is_empty() {
         let head = "| run | status | why | repeat with |\n|---|---|---|---|";
         blocks.push(format!(
-            "### More runs, without their witnesses\n\n{head}\n{}",
+            "### More runs, without their counterexamples\n\n{head}\n{}",
             lines.join("\n")
         ));
     }

@@ -30,8 +30,7 @@ pub(super) fn html(bench: &Bench) -> askama::Result<String> {
 /// Draws latencies over the rate. A closed loop is no part of the line, because it measures something else.
 fn by_rate(steps: &[&Step], y: &Axis) -> String {
     let offered = |step: &Step| step.asked_per_second.map_or(step.ok_per_second, f64::from);
-    let x =
-        Axis::linear("operations a second that were offered", steps.iter().map(|it| offered(it)));
+    let x = Axis::linear("offered load, operations/s", steps.iter().map(|it| offered(it)));
     let lines = steps.chunk_by(|_, next| next.asked_per_second.is_some()).flat_map(|steps| {
         [Percentile::Max, Percentile::P99, Percentile::P50].map(|percentile| {
             let points = steps.iter().filter_map(|step| {

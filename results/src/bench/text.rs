@@ -84,19 +84,19 @@ impl Bench {
             ];
             [&rates[..], &cells(&step.latency_us), &rest].concat()
         });
-        let numbers = [&["asked", "ok/s"][..], &PERCENTILES, &["service p99", "failed", "shed"]];
+        let numbers = [&["offered", "ok/s"][..], &PERCENTILES, &["service p99", "failed", "shed"]];
         Table::new(&["step"], &numbers.concat(), rows.collect())
     }
 
     pub(super) fn operations_table(&self) -> Table {
         let rows = self.by_rate().into_iter().flat_map(|(_, step)| {
             let kinds = step.operations.iter().map(|(kind, it)| (kind.as_str(), it));
-            let rows = kinds.chain([("service time of all", &step.service_us)]);
+            let rows = kinds.chain([("overall service time", &step.service_us)]);
             rows.map(|(kind, it)| {
                 [&[step.name(), kind.to_owned(), count(it.count)][..], &cells(it)].concat()
             })
         });
-        Table::new(&["asked", "operation"], &[&["ok"][..], &PERCENTILES].concat(), rows.collect())
+        Table::new(&["offered", "operation"], &[&["ok"][..], &PERCENTILES].concat(), rows.collect())
     }
 
     /// Says what a reader must know to interpret the figures.
@@ -111,7 +111,7 @@ impl Bench {
             at(|step| step.saturated).map(|at| format!("Saturated at {at}: the rate was not reached.")),
             at(|step| step.missed_threshold).map(|at| format!("A threshold was missed at {at}.")),
             at(Step::generator_fell_behind).map(|at| {
-                format!("The generator was short of processor time at {at}: the server may be faster than that.")
+                format!("The generator was short of CPU time at {at}: the server may be faster than that.")
             }),
             at(|step| step.asked_per_second.is_some()).map(|_| {
                 "Latencies count from when an operation was due, service times from when it was sent.".into()

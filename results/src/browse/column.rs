@@ -64,7 +64,7 @@ impl Column {
         let cell = match self {
             Column::Verdict => Some(run.state.name().to_owned()),
             Column::Suite => Some(run.suite.clone()),
-            Column::Anomalies => Some(run.anomalies.join(", ")),
+            Column::Anomalies => Some(run.anomaly_names()),
             Column::Started => run.started.map(|it| it.strftime("%F %T").to_string()),
             Column::Seed => run.seed.map(|seed| seed.to_string()),
             Column::Duration => self.number(run).map(quantity::duration),

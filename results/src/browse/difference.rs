@@ -39,7 +39,7 @@ impl Difference<'_> {
         let swapped = query_of([("before", &*self.runs[1].path), ("after", &*self.runs[0].path)]);
         let settings = self.settings.as_deref().unwrap_or_default();
         let tables = [
-            ("Broken promises", table(["Promise", "Before", "After"], &self.promises)),
+            ("Violated properties", table(["Property", "Before", "After"], &self.promises)),
             ("Figures", table(["Figure", "Before", "After", "Ratio"], &self.figures)),
             ("Suites", table(["Key", "Before", "After"], settings)),
         ];

@@ -100,7 +100,7 @@ pub fn list(catalogue: &Catalogue, query: &Query) -> Result<String, RenderError>
 /// Counts runs by verdict: `12 runs: 2 invalid, 10 valid.`
 fn totals(runs: &[ListedRun]) -> String {
     if runs.is_empty() {
-        return "No run is here yet.".to_owned();
+        return "No runs yet.".to_owned();
     }
     let states = runs.iter().map(|run| run.state).sorted().rev().dedup_with_count();
     let mut states =

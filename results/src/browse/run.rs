@@ -4,6 +4,7 @@ use checker::Verdict;
 use jiff::Timestamp;
 
 use crate::run::summary::{Counts, Summary};
+use crate::text::display_name;
 
 /// The verdict of a run, or why it has none. Ordered by how much attention it needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -83,7 +84,8 @@ impl ListedRun {
 
     /// Creates the entry of a run from its summary.
     pub fn judged(path: &str, summary: &Summary) -> ListedRun {
-        let mut kinds: Vec<String> = summary.faults.iter().map(|it| it.kind.clone()).collect();
+        let mut kinds: Vec<String> =
+            summary.faults.iter().map(|it| display_name::fault(&it.kind).to_owned()).collect();
         kinds.sort();
         kinds.dedup();
         let figures = Figures {
@@ -114,6 +116,11 @@ impl ListedRun {
         self.url() + if self.has_report { "report.html" } else { "" }
     }
 
+    /// Returns the display names of its anomalies.
+    pub(super) fn anomaly_names(&self) -> String {
+        self.anomalies.iter().map(|it| display_name::anomaly(it)).collect::<Vec<_>>().join(", ")
+    }
+
     /// Returns the kinds of its faults.
     pub(super) fn kinds(&self) -> String {
         self.figures.as_ref().map(|it| it.kinds.join(", ")).unwrap_or_default()
@@ -123,7 +130,9 @@ impl ListedRun {
     pub(super) fn text(&self) -> String {
         let seed = self.seed.map(|seed| seed.to_string()).unwrap_or_default();
         let (anomalies, notes) = (self.anomalies.join("\n"), self.notes.join("\n"));
+        let names = self.anomaly_names();
         let ListedRun { path, suite, .. } = self;
-        format!("{path}\n{suite}\n{seed}\n{anomalies}\n{notes}\n{}", self.kinds()).to_lowercase()
+        format!("{path}\n{suite}\n{seed}\n{anomalies}\n{names}\n{notes}\n{}", self.kinds())
+            .to_lowercase()
     }
 }

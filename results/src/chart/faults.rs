@@ -7,6 +7,7 @@ use super::svg::{Anchor, Rect, Svg};
 use super::{LEFT, RIGHT, WIDTH};
 use crate::report::evidence::Evidence;
 use crate::run::windows::in_force;
+use crate::text::display_name;
 use crate::text::quantity;
 
 /// Space above the lanes, for the names of phases. The numbers of faults are in the bars.
@@ -88,7 +89,7 @@ fn draw_bar(svg: &mut Svg, frame: Frame, lane: f64, bar: &Bar<'_>) {
     let class = format!("{class} {}", kind_class(&fault.kind));
     svg.rect(&class, Rect { y, height: BAR, width, ..column }, Some(&told(bar)));
     let number = fault.fault.to_string();
-    let words = format!("{number} {}", fault.kind);
+    let words = format!("{number} {}", display_name::fault(&fault.kind));
     let fits = |words: &str| words.chars().count() as f64 * LETTER + 6.0 <= width;
     let Some(words) = [words.as_str(), &number].into_iter().find(|words| fits(words)) else {
         return;
@@ -102,14 +103,19 @@ fn told(bar: &Bar<'_>) -> String {
     let Bar { fault, begin, end, .. } = bar;
     let span = format!("{} – {} s", quantity::seconds(*begin), quantity::seconds(*end));
     let Evidence { head: measured, parts } = Evidence::of(&fault.evidence);
-    let head = format!("fault {}, {}: {}", fault.fault, fault.kind, fault.description);
+    let head = format!(
+        "fault {}, {}: {}",
+        fault.fault,
+        display_name::fault(&fault.kind),
+        fault.description
+    );
     format!("{head}\n{span}\n{measured}\n{parts}").trim_end().to_owned()
 }
 
 /// Returns the CSS class for the colour of a kind of fault: network, kills, pauses, disks or other.
 pub(crate) fn kind_class(kind: &str) -> &'static str {
     match kind {
-        "partition" | "impair" => "partition",
+        "partition" | "client-partition" | "impair" | "hold" => "partition",
         "kill" | "restart" | "storm" | "slow-start" | "power-loss" => "kill",
         "pause" => "pause",
         "wipe" | "rollback" | "damage" | "disk" | "replace" | "lose-datacentre" => "wipe",

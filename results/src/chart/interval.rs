@@ -13,6 +13,7 @@ use super::{LEFT, WIDTH};
 use crate::counterexample::transaction;
 use crate::counterexample::witness::{Layout, Row};
 use crate::run::windows::in_force;
+use crate::text::display_name;
 use crate::text::quantity;
 use crate::text::wording;
 
@@ -35,7 +36,8 @@ pub(crate) fn interval_diagram(layout: &Layout<'_>, run: Run<'_>) -> String {
     let warp = TimeScale::of(layout);
     let lanes = Lanes::of(layout, &warp);
     let height = lanes.rows as f64 * ROW;
-    let mut svg = Svg::new(TOP + height + BELOW, "The operations of the witness in real time");
+    let mut svg =
+        Svg::new(TOP + height + BELOW, "The operations of the counterexample in real time");
     draw_faults(&mut svg, &warp, run, height);
     for (process, first, count) in &lanes.of_process {
         let top = TOP + *first as f64 * ROW;
@@ -198,10 +200,15 @@ fn draw_faults(svg: &mut Svg, warp: &TimeScale, run: Run<'_>, height: f64) {
             continue;
         }
         let (left, right) = (warp.at(begin), warp.at(end));
-        let told = format!("fault {}, {}: {}", fault.fault, fault.kind, fault.description);
+        let told = format!(
+            "fault {}, {}: {}",
+            fault.fault,
+            display_name::fault(&fault.kind),
+            fault.description
+        );
         let band = Rect { x: left, y: TOP - 4.0, width: right - left, height: height + 4.0 };
         svg.rect("band", band, Some(&told));
-        let words = format!("{} {}", fault.fault, fault.kind);
+        let words = format!("{} {}", fault.fault, display_name::fault(&fault.kind));
         let right = left + 4.0 + words.chars().count() as f64 * LETTER;
         if left >= taken && right <= WIDTH {
             svg.text("band-number", (left + 4.0, TOP - 10.0), Anchor::Start, &words);

@@ -112,6 +112,12 @@ impl Exploration {
     /// Adds the operations, marks and faults of a run.
     pub fn add(&mut self, run: &Summary) {
         self.operations += run.operations.ok;
+        // A resumed exploration may have the descriptions of an earlier release.
+        for mark in &mut self.coverage.marks {
+            if let Some(current) = run.marks.get(&mark.name) {
+                mark.about.clone_from(&current.about);
+            }
+        }
         self.coverage.merge(Coverage::of(&run.marks));
         for fault in &run.faults {
             self.overlaps.entry(fault.kind.clone()).or_default();

@@ -5,6 +5,7 @@ use itertools::Itertools as _;
 
 use super::{Bug, Exploration, Replays};
 use crate::Style;
+use crate::text::display_name;
 use crate::text::quantity::{count, counted, duration};
 
 impl Exploration {
@@ -52,7 +53,7 @@ impl Exploration {
         let [valid, failing, undecided] =
             [self.valid, self.failing_runs(), self.undecided_runs()].map(count);
         let (runs, marks) = (counted(self.runs(), "run"), self.coverage.headline());
-        let idle = self.faults_without_effect().join(", ");
+        let idle = self.faults_without_effect().map(|kind| display_name::fault(kind)).join(", ");
         let idle = if idle.is_empty() {
             idle
         } else {
@@ -67,7 +68,11 @@ impl Exploration {
 impl Bug {
     /// Returns its anomaly, checker and fingerprint.
     pub fn title(&self) -> String {
-        format!("{} ({}, {})", self.anomaly, self.checker, self.fingerprint)
+        format!("{} ({}, {})", self.anomaly_name(), self.checker, self.fingerprint)
+    }
+
+    pub(super) fn anomaly_name(&self) -> &str {
+        display_name::anomaly(&self.anomaly)
     }
 
     pub(super) fn facts(&self) -> Vec<(&'static str, String)> {

@@ -21,6 +21,7 @@ use crate::run::series::Series;
 use crate::run::summary::Summary;
 use crate::run::windows::Phase;
 use crate::run::{load, windows};
+use crate::text::display_name;
 use crate::text::{quantity, wording};
 
 #[derive(Template)]
@@ -247,8 +248,10 @@ fn cycle_view(cycle: &Cycle<'_>) -> CycleView {
 
 /// Returns the kinds of faults in the run, each with the CSS class for its colour.
 fn kinds(faults: &[FaultWindow]) -> Vec<(&'static str, String)> {
-    let mut kinds: Vec<_> =
-        faults.iter().map(|fault| (kind_class(&fault.kind), fault.kind.clone())).collect();
+    let mut kinds: Vec<_> = faults
+        .iter()
+        .map(|fault| (kind_class(&fault.kind), display_name::fault(&fault.kind).to_owned()))
+        .collect();
     kinds.sort();
     kinds.dedup();
     kinds
@@ -258,7 +261,7 @@ fn fault_view(fault: &FaultWindow) -> FaultView {
     let moment = |at: Option<u64>| at.map_or_else(|| "–".to_owned(), quantity::seconds);
     FaultView {
         number: fault.fault,
-        kind: fault.kind.clone(),
+        kind: display_name::fault(&fault.kind).to_owned(),
         class: kind_class(&fault.kind),
         description: wording::description(fault),
         nodes: fault.nodes.join(" "),

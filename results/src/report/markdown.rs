@@ -15,6 +15,7 @@ use crate::report::evidence::Evidence;
 use crate::report::operation_row::{OperationRow, fault_rows, operation_rows};
 use crate::run::load;
 use crate::run::summary::Summary;
+use crate::text::display_name;
 use crate::text::{printable, quantity, wording};
 
 const IN_MEMORY: &str = "writing to a string cannot fail";
@@ -26,7 +27,7 @@ pub fn markdown(summary: &Summary, findings: &[Finding]) -> String {
     let meaning = escape(&wording::meaning_of_run(summary, findings));
     writeln!(text, "## {}: {word}\n\n{meaning}\n", escape(&run.suite)).expect(IN_MEMORY);
     text.push_str(&head(summary));
-    text.push_str("\n| verdict | checker | what was judged |\n|---|---|---|\n");
+    text.push_str("\n| verdict | checker | what was checked |\n|---|---|---|\n");
     for finding in findings {
         let checker = escape(&wording::checker(finding));
         let word = wording::verdict(finding.verdict);
@@ -67,7 +68,7 @@ fn head(summary: &Summary) -> String {
 
 fn levels_section(table: &LevelTable) -> String {
     let (by, legend, table) = (escape(&table.by), levels::LEGEND, table.markdown(escape));
-    format!("\n### Isolation levels\n\nJudged by {by}. {legend}\n\n{table}")
+    format!("\n### Isolation levels\n\nChecked by {by}. {legend}\n\n{table}")
 }
 
 fn anomaly_section(found: &Found<'_>, faults: &[FaultWindow]) -> String {
@@ -126,7 +127,11 @@ fn faults(faults: &[FaultWindow]) -> String {
         let moment = |at: Option<u64>| at.map_or_else(|| "–".to_owned(), quantity::seconds);
         let cells = [
             fault.fault.to_string(),
-            escape(&format!("{}: {}", fault.kind, wording::description(fault))),
+            escape(&format!(
+                "{}: {}",
+                display_name::fault(&fault.kind),
+                wording::description(fault)
+            )),
             escape(&fault.nodes.join(" ")),
             moment(fault.begin),
             moment(fault.end),

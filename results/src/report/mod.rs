@@ -2,10 +2,12 @@
 
 pub(crate) mod annotation;
 pub(crate) mod evidence;
+mod evidence_phrases;
 pub(crate) mod html;
 pub(crate) mod junit;
 pub(crate) mod latency_log;
 pub(crate) mod markdown;
+pub(crate) mod normalized;
 pub(crate) mod operation_row;
 pub(crate) mod picture;
 pub(crate) mod render;

@@ -46,7 +46,7 @@ pub enum RenderError {
         source: serde_json::Error,
     },
     /// An HTML page could not be rendered.
-    #[error("fill in a page: {0}")]
+    #[error("render a page: {0}")]
     Page(#[from] askama::Error),
     /// The JUnit report could not be encoded.
     #[error(transparent)]

@@ -1,7 +1,7 @@
 //! Renders the verdict for a terminal: summary, findings, and a few anomalies with their witnesses.
 //!
 //! ```text
-//! Invalid. A promise was broken, and a witness shows it.
+//! Invalid. A property was violated: stale read of register:7.
 //!
 //!   stale-reads · seed 7 · namespaces (root) · 3 nodes
 //!   9.2 s · 8 120 operations: 8 003 ok, 90 info, 27 fail · 3 faults, 3 with evidence
@@ -15,6 +15,7 @@
 //!   R1  5        n2    read → 41      5705.400   5706.120     ├┤
 //! ```
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;
 
@@ -24,6 +25,7 @@ use crate::counterexample::anomalies::{Found, ON_A_TERMINAL, Selection};
 use crate::counterexample::cycle::{self, Cycle, Edge};
 use crate::counterexample::levels::LevelTable;
 use crate::counterexample::witness::{Layout, Row};
+use crate::report::normalized::is_passed_self_check;
 use crate::run::load;
 use crate::run::summary::Summary;
 use crate::text::columns::align_columns;
@@ -31,6 +33,9 @@ use crate::text::plain::{Style, fill, replace_control_characters, shorten};
 use crate::text::{quantity, wording};
 
 const IN_MEMORY: &str = "writing to a string cannot fail";
+
+/// Checkers whose result is their figures, and not their verdict.
+const MEASUREMENTS: [&str; 3] = ["service", "staleness", "starvation"];
 
 /// Largest number of characters of a summary or an explanation.
 const PARAGRAPH_CHARS: usize = 8_000;
@@ -45,13 +50,61 @@ pub fn verdict_text(
     report_path: &Path,
     style: Style,
 ) -> String {
+    let body = in_full(findings, &summary.faults, "findings.json", style);
+    run_text(summary, findings, &body, report_path, style)
+}
+
+/// Renders the result of a run like [`verdict_text`], but only names the properties that hold, and omits the
+/// harness's checks of itself unless they fail.
+pub fn brief_verdict_text(
+    summary: &Summary,
+    findings: &[Finding],
+    report_path: &Path,
+    style: Style,
+) -> String {
+    let mut by_keyspace = BTreeMap::<_, Vec<&str>>::new();
+    let mut detailed = Vec::new();
+    // This self-check never fails, but its warning explains timeouts.
+    let is_warning =
+        |it: &Finding| it.checker == "starvation" && it.summary.starts_with("the machine was busy");
+    for finding in findings.iter().filter(|it| is_warning(it) || !is_passed_self_check(it)) {
+        if finding.verdict == Verdict::Valid && !MEASUREMENTS.contains(&&*finding.checker) {
+            let name = if finding.checker == "crashes" {
+                "no unplanned crashes"
+            } else {
+                &finding.checker
+            };
+            let keyspace = finding.keyspace.as_deref();
+            by_keyspace.entry((keyspace.is_none(), keyspace)).or_default().push(name);
+        } else {
+            detailed.push(finding.clone());
+        }
+    }
+    let mut body = String::new();
+    for ((_, keyspace), names) in by_keyspace {
+        let line = format!("{}: {}", keyspace.unwrap_or("cluster"), names.join(", "));
+        let line = style.wrap("  Valid    ", &paragraph(&line));
+        body += &line.replacen("Valid", &style.verdict(Verdict::Valid, "Valid"), 1);
+    }
+    body += &in_full(&detailed, &summary.faults, "findings.json", style);
+    run_text(summary, findings, &body, report_path, style)
+}
+
+/// Renders the verdict and totals of a run, `body`, what was not checked, and the next steps.
+fn run_text(
+    summary: &Summary,
+    findings: &[Finding],
+    body: &str,
+    report_path: &Path,
+    style: Style,
+) -> String {
     let mut text = headline(summary.verdict, &wording::meaning_of_run(summary, findings), style);
     text.push_str(&numbers(summary, style));
     if summary.verdict == Verdict::Invalid {
         text.push_str(&limits(summary, style));
     }
     text.push('\n');
-    text.push_str(&in_full(findings, &summary.faults, "findings.json", style));
+    text.push_str(body);
     if !summary.not_checked.is_empty() {
         text.push_str("\nNot checked\n");
         let entries = summary.not_checked.iter();
@@ -70,15 +123,16 @@ pub fn verdict_text(
     text
 }
 
-/// Returns the command that shrinks the run. It has the program and the tier of the command that repeats the run.
+/// Returns the command that shrinks the run. It has the program and the network mode of the command that repeats the run.
 fn shrink(summary: &Summary, report_path: &Path) -> Option<String> {
     let repeat = &summary.run.repeat;
     let program =
         &repeat[..[" run ", " replay "].iter().filter_map(|word| repeat.rfind(word)).max()?];
     let words = shlex::split(repeat).unwrap_or_default();
-    let tier = words.iter().skip_while(|word| *word != "--tier").nth(1);
-    let tier = tier.map_or_else(String::new, |tier| format!(" --tier {tier}"));
-    Some(format!("{program} shrink {}{tier}", crate::shell_word(report_path.parent()?)))
+    let option =
+        words.windows(2).find(|pair| matches!(pair[0].as_str(), "--network-mode" | "--tier"));
+    let mode = option.map_or_else(String::new, |pair| format!(" --network-mode {}", pair[1]));
+    Some(format!("{program} shrink {}{mode}", crate::shell_word(report_path.parent()?)))
 }
 
 /// Returns a line for each keyspace whose quorums need not overlap, because its violations are no bugs of the store.

@@ -33,7 +33,7 @@ pub struct RunDirectory {
 #[derive(Debug, thiserror::Error)]
 pub enum DirectoryError {
     /// All names for the directory of a new run are taken.
-    #[error("create {}: it exists already, and a run never writes over another", path.display())]
+    #[error("create {}: it already exists, and runs are never overwritten", path.display())]
     Exists {
         /// The directory.
         path: PathBuf,

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 
 use checker::{History, Value};
 
+use crate::text::display_name;
+
 pub(crate) const KEY: &str = "not checked";
 
 /// Returns the entries in the order of the history, without duplicates.
@@ -27,7 +29,8 @@ pub(crate) fn list(history: &History) -> Vec<String> {
 fn ineffective_faults(history: &History) -> Vec<String> {
     let mut kinds = BTreeMap::<String, (usize, usize)>::new();
     for fault in history.faults() {
-        let (ineffective, all) = kinds.entry(fault.kind).or_default();
+        let (ineffective, all) =
+            kinds.entry(display_name::fault(&fault.kind).to_owned()).or_default();
         *ineffective += usize::from(!fault.bit);
         *all += 1;
     }

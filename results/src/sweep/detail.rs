@@ -29,7 +29,7 @@ impl Detail<'_> {
         Detail {
             index,
             cell,
-            promises: Table::new(&["Promise", "Runs", "Theory"], &[], promises),
+            promises: Table::new(&["Property", "Runs", "Theory"], &[], promises),
             clients: Table::new(&["Clients"], &numbers, sides.collect()),
             charts: measured.map(charts).unwrap_or_default(),
             has_closed_form: measured.is_some_and(|it| !it.closed_form.is_empty()),
@@ -49,9 +49,9 @@ impl Detail<'_> {
 
 fn promise(promise: &Promise, runs: usize) -> Vec<String> {
     let seen = match promise.verdict {
-        Verdict::Valid => "kept".to_owned(),
+        Verdict::Valid => "held".to_owned(),
         Verdict::Unknown => "undecided".to_owned(),
-        Verdict::Invalid => format!("broken in {} of {runs}", promise.broken_runs),
+        Verdict::Invalid => format!("violated in {} of {runs}", promise.broken_runs),
     };
     let theory = promise.expected.as_ref().map_or("–".to_owned(), |expected| match expected {
         Expected::Holds => expected.name().to_owned(),
@@ -69,9 +69,9 @@ fn charts(staleness: &Staleness) -> Vec<String> {
     }
     let y = Axis::linear("% of reads", shares().map(|share| share * 100.0));
     let versions = (1..=behind_versions.len()).map(|it| it.to_string());
-    let versions = Axis::labelled("behind by at least so many versions", versions);
+    let versions = Axis::labelled("versions behind, at least", versions);
     let times = times.iter().map(|ns| format!("{:.0}", *ns as f64 / 1e6));
-    let times = Axis::labelled("behind by more than so many ms", times);
+    let times = Axis::labelled("ms behind, more than", times);
     vec![
         curves(&versions, &y, &[curve("max dashed", closed_form), curve("p99", behind_versions)]),
         curves(&times, &y, &[curve("p99", &late)]),

@@ -5,12 +5,13 @@ use itertools::Itertools as _;
 
 use super::{Cell, Expected, Promise, Service, Side, Sweep};
 use crate::report::markdown::{escape, fenced};
+use crate::text::display_name;
 use crate::text::plain::Style;
 use crate::text::quantity::{self, latency, percent};
 use crate::text::table::Table;
 
-const MARKS: &str = "✓ kept, ~ kept in these runs but not guaranteed, ✗ broken, ! broken although theory \
-                     guarantees it, ? undecided.";
+const MARKS: &str = "✓ holds, ~ held in these runs but not guaranteed, ✗ violated, ! violated \
+                     although theory guarantees it, ? undecided.";
 
 impl Sweep {
     /// Formats the verdicts and the conclusions for a terminal.
@@ -29,7 +30,8 @@ impl Sweep {
                     });
                 vec![self.row_name(cell), cell.marks(), sides.collect::<Vec<_>>().join("   ")]
             };
-            let head = [&fault.name, "promises", "reads and writes answered"];
+            let head =
+                [display_name::sweep_fault(&fault.name), "properties", "reads and writes answered"];
             Table::new(&head, &[], cells.map(row).collect()).text()
         });
         let notes = [self.legend(), self.recommendation()].into_iter().chain(self.notes());
@@ -45,7 +47,7 @@ impl Sweep {
             let cells = || self.cells.iter().filter(|cell| cell.fault == fault.name);
             let names = [
                 "configuration",
-                "promises",
+                "properties",
                 "expected",
                 "stale during the fault (closed form)",
                 "clients",
@@ -55,7 +57,11 @@ impl Sweep {
                 Table::new(&names, &numbers, cells().flat_map(|it| self.lines(it)).collect());
             let link =
                 |it: &Cell| format!("[{}]({}/report.md)", escape(&self.row_name(it)), it.worst_run);
-            parts.push(format!("## {}\n\n{}", escape(&fault.name), escape(&fault.about)));
+            parts.push(format!(
+                "## {}\n\n{}",
+                escape(display_name::sweep_fault(&fault.name)),
+                escape(&fault.about)
+            ));
             let links = cells().map(link).join(", ");
             parts.push(format!("{}\nWorst runs: {links}", table.markdown()));
         }
@@ -91,16 +97,21 @@ impl Sweep {
             cells.len() == self.faults.len() && promises.all(Promise::is_kept)
         });
         match rows.map(|(name, _)| name).join("; ").as_str() {
-            "" => "No configuration is known to keep every promise under every fault.".to_owned(),
-            names => format!("Kept every promise under every fault: {names}."),
+            "" => {
+                "No configuration is known to satisfy every property under every fault.".to_owned()
+            }
+            names => format!("Every property held under every fault: {names}."),
         }
     }
 
     /// Says how runs and theory agree, and what limits the measurements.
     pub(super) fn notes(&self) -> Vec<String> {
         let surprises = [
-            self.listed("Broken although theory guarantees it", Promise::contradicts_theory),
-            self.listed("Expected to break, which may take more seeds", Promise::lacks_violation),
+            self.listed("Violated although theory guarantees it", Promise::contradicts_theory),
+            self.listed(
+                "Violation expected but not found, which may take more seeds",
+                Promise::lacks_violation,
+            ),
             self.listed("Undecided", |promise| promise.verdict == Verdict::Unknown),
         ];
         let mut notes: Vec<String> = surprises.into_iter().flatten().collect();
@@ -119,7 +130,7 @@ impl Sweep {
             .any(|it| it.is_kept() && !it.is_guaranteed())
         {
             notes.push(
-                "Where theory says nothing, ✓ means only that these runs showed no violation."
+                "Where theory makes no prediction, ✓ means only that these runs showed no violation."
                     .to_owned(),
             );
         }
@@ -147,8 +158,13 @@ impl Sweep {
         let places = self.cells.iter().filter_map(|cell| {
             let meant = cell.promises.iter().filter(|it| is_meant(it));
             let names = meant.map(Promise::short_name).join(", ");
-            (!names.is_empty())
-                .then(|| format!("{} under {} ({names})", self.row_name(cell), cell.fault))
+            (!names.is_empty()).then(|| {
+                format!(
+                    "{} under {} ({names})",
+                    self.row_name(cell),
+                    display_name::sweep_fault(&cell.fault)
+                )
+            })
         });
         let places = places.collect::<Vec<_>>().join("; ");
         (!places.is_empty()).then(|| format!("{title}: {places}."))

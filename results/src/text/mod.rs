@@ -7,3 +7,5 @@ pub(crate) mod quantity;
 pub(crate) mod shell;
 pub(crate) mod table;
 pub(crate) mod wording;
+
+pub(crate) use checker::display_name;

@@ -9,10 +9,14 @@ use checker::{Anomaly, FaultWindow, Finding, Function, Operation, Outcome, Value
 use crate::counterexample::anomalies::{self, Selection};
 use crate::counterexample::transaction;
 use crate::run::summary::{Counts, Summary};
+use crate::text::display_name;
 use crate::text::{printable, quantity};
 
 /// Largest number of elements of a set that are shown. Of a larger set the middle is left out.
 const ELEMENTS_SHOWN: usize = 6;
+
+/// Largest number of characters of an operation on a log or a lock that are shown.
+const OPERATION_CHARS: usize = 100;
 
 /// Largest number of anomalies that the first sentence of a report names.
 const NAMES_SHOWN: usize = 3;
@@ -35,7 +39,7 @@ pub(crate) fn request(operation: &Operation) -> String {
         Value::Nil => format!("{f}{over}"),
         // A compare-and-set records its two arguments as a `Value::Set`.
         Value::Set(pair) if operation.f == Function::Cas && pair.len() == 2 => {
-            format!("cas {} for {}", pair[0], pair[1])
+            format!("cas {} to {}", pair[0], pair[1])
         }
         argument => format!("{f} {}{over}", value(argument)),
     }
@@ -63,6 +67,10 @@ pub(crate) fn reply(operation: &Operation) -> String {
 
 /// Formats an operation with its outcome: `write 42 → ok`.
 pub(crate) fn operation(operation: &Operation) -> String {
+    if let Some(text) = display_name::object_operation(operation) {
+        let text = printable::one_line(&text, OPERATION_CHARS);
+        return if operation.is_ok() { text } else { format!("{text} → {}", reply(operation)) };
+    }
     match transaction::words(operation, &[]) {
         Some(words) => words.join(" "),
         None => format!("{} → {}", request(operation), reply(operation)),
@@ -84,19 +92,19 @@ pub(crate) fn meaning_of_run(summary: &Summary, findings: &[Finding]) -> String 
     match (summary.run.interrupted, summary.verdict) {
         (false, _) => meaning,
         (true, Verdict::Invalid) => format!("{meaning} The run was interrupted."),
-        (true, _) => "The run was interrupted. Until then nothing was found broken.".to_owned(),
+        (true, _) => "The run was interrupted. No violation was found up to that point.".to_owned(),
     }
 }
 
 /// Returns a sentence that explains the verdict. If it is invalid, the sentence names the first anomalies.
 pub(crate) fn meaning(verdict: Verdict, findings: &[Finding], faults: &[FaultWindow]) -> String {
     match (verdict, broken(findings, faults)) {
-        (Verdict::Valid, _) => "Every promise judged was kept.".to_owned(),
+        (Verdict::Valid, _) => "All checked properties hold.".to_owned(),
         (Verdict::Unknown, _) => {
-            "Nothing was found broken, but not everything could be judged.".to_owned()
+            "No violation was found, but not everything could be checked.".to_owned()
         }
-        (Verdict::Invalid, None) => "A promise was broken.".to_owned(),
-        (Verdict::Invalid, Some(names)) => format!("A promise was broken: {names}."),
+        (Verdict::Invalid, None) => "A property was violated.".to_owned(),
+        (Verdict::Invalid, Some(names)) => format!("A property was violated: {names}."),
     }
 }
 
@@ -122,21 +130,27 @@ fn enumerate(parts: &[String]) -> String {
 
 /// Names an anomaly with its key: `stale read of register:7`.
 pub(crate) fn anomaly(anomaly: &Anomaly) -> String {
+    let name = display_name::anomaly(&anomaly.name);
     match &anomaly.key {
-        Some(key) => format!("{} of {}", anomaly.name, printable::name(key)),
-        None => anomaly.name.clone(),
+        Some(key) => format!("{name} of {}", printable::name(key)),
+        None => name.to_owned(),
     }
 }
 
 /// Returns the explanation of an anomaly, with the faults that were in force when its last operation began.
 pub(crate) fn because(anomaly: &Anomaly, faults: &[FaultWindow]) -> String {
     let named = |fault: &FaultWindow| {
-        format!("fault {} ({} {})", fault.fault, fault.kind, description(fault))
+        format!(
+            "fault {} ({} {})",
+            fault.fault,
+            display_name::fault(&fault.kind),
+            description(fault)
+        )
     };
     let named: Vec<_> = anomalies::in_force(anomaly, faults).map(named).collect();
     match &named[..] {
         [] => anomaly.because.clone(),
-        _ => format!("{} In force at that time: {}.", anomaly.because, enumerate(&named)),
+        _ => format!("{} Active at that time: {}.", anomaly.because, enumerate(&named)),
     }
 }
 
@@ -150,8 +164,12 @@ pub(crate) fn lasted(summary: &Summary) -> String {
 /// Returns an empty text if there are none.
 pub(crate) fn more_anomalies(more: &[(&str, usize)], place: &str) -> String {
     let each = |(name, count): &(&str, usize)| match count {
-        1 => format!("1 more {name}"),
-        _ => format!("{} more {}", quantity::count(*count as u64), plural(name)),
+        1 => format!("1 more {}", display_name::anomaly(name)),
+        _ => format!(
+            "{} more {}",
+            quantity::count(*count as u64),
+            plural(display_name::anomaly(name))
+        ),
     };
     match more {
         [] => String::new(),
@@ -221,7 +239,7 @@ pub(crate) fn faults(faults: &[FaultWindow]) -> String {
     }
 }
 
-/// Returns the description of a fault, with no-break spaces within links: `n1 → n2, n1 → n3 cut`.
+/// Returns the description of a fault, with no-break spaces within links: `n1 → n2, n1 → n3 blocked`.
 pub(crate) fn description(fault: &FaultWindow) -> String {
     [" → ", " ↔ "].iter().fold(fault.description.clone(), |text, arrow| {
         text.replace(arrow, &quantity::together(arrow))
@@ -357,11 +375,11 @@ mod tests {
         let told = |of| meaning(Verdict::Invalid, &findings[of], &[]);
         assert_eq!(
             told(0..3),
-            "A promise was broken: stale read of r:1, lost write of r:2 and 1 more."
+            "A property was violated: stale read of r:1, lost write of r:2 and 1 more."
         );
-        assert_eq!(told(0..1), "A promise was broken: stale read of r:1 and 1 more.");
-        assert_eq!(told(2..3), "A promise was broken: lost write of r:2.");
-        assert_eq!(told(0..0), "A promise was broken.");
+        assert_eq!(told(0..1), "A property was violated: stale read of r:1 and 1 more.");
+        assert_eq!(told(2..3), "A property was violated: lost write of r:2.");
+        assert_eq!(told(0..0), "A property was violated.");
         let [a, b, c] = &findings;
         assert_eq!(checkers(&[a, b]), "linearizability and stale-reads (r)");
         assert_eq!(checkers(&[a, c]), "linearizability (r) and lost-writes");

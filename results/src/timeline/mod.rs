@@ -193,7 +193,7 @@ impl<'a> Excerpt<'a> {
             self.source.faults.iter().filter(|it| is_within(it.begin) || is_within(it.end));
         if let faults @ 1.. = faults.count() {
             text = format!(
-                "{text}, and the begin or end of {}",
+                "{text}, and the start or end of {}",
                 quantity::counted(faults as u64, "fault")
             );
         }

@@ -3,6 +3,7 @@
 use checker::{FaultWindow, History, Value};
 
 use crate::chart::kind_class;
+use crate::text::display_name;
 use crate::text::plain::shorten;
 
 /// Largest number of characters of a label.
@@ -25,7 +26,7 @@ pub(super) fn rules(history: &History, faults: &[FaultWindow]) -> Vec<Rule> {
     for fault in faults {
         let Some(begin) = fault.begin else { continue };
         let class = kind_class(&fault.kind);
-        rules.push(rule(begin, &format!("begin of {}", name(fault)), class));
+        rules.push(rule(begin, &format!("start of {}", name(fault)), class));
         rules.extend(fault.end.map(|end| rule(end, &format!("end of {}", name(fault)), class)));
     }
     rules.sort_by_key(|rule| rule.time);
@@ -34,7 +35,7 @@ pub(super) fn rules(history: &History, faults: &[FaultWindow]) -> Vec<Rule> {
 
 /// Names a fault: `fault 3, kill n2`.
 pub(super) fn name(fault: &FaultWindow) -> String {
-    format!("fault {}, {} {}", fault.fault, fault.kind, fault.description)
+    format!("fault {}, {} {}", fault.fault, display_name::fault(&fault.kind), fault.description)
 }
 
 /// Returns an event for each node that ended by itself.

@@ -260,3 +260,16 @@ fn what_the_checkers_find_is_told_whole() {
         assert!(text.contains(name), "{name}: {text}");
     }
 }
+
+#[test]
+fn a_brief_verdict_shows_a_self_check_only_if_it_fails() {
+    let brief = |case: Case| {
+        results::brief_verdict_text(
+            &case.summary,
+            &case.findings,
+            Path::new("report.html"),
+            Style::PLAIN,
+        )
+    };
+    insta::assert_snapshot!(brief(healthy()) + "\n" + &brief(toothless()));
+}

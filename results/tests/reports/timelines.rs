@@ -81,7 +81,7 @@ fn a_long_run_is_drawn_in_whole_windows_and_all_else_is_counted() {
         assert!(page.contains(&format!(r#"id="line-{}""#, operation.line())), "{operation:?}");
     }
     assert_eq!(page.matches(r#" witness""#).count(), 2);
-    for edge in ["begin", "end"] {
+    for edge in ["start", "end"] {
         assert_eq!(numbers(&page, &format!("ms: {edge} of fault ")).len(), 12);
     }
 }

@@ -132,7 +132,7 @@ fn equal_tables_of_one_keyspace_are_shown_once() {
 fn a_page_draws_real_time_unless_a_cycle_does_not_depend_on_it() {
     let (_, page) = page("transactions", samples());
     let sections = page.split(r#"<section class="anomaly">"#).skip(1);
-    let drawn = |it: &str| (it.contains("A cycle of"), it.contains("witness in real time"));
+    let drawn = |it: &str| (it.contains("A cycle of"), it.contains("counterexample in real time"));
     assert_eq!(
         sections.map(drawn).collect::<Vec<_>>(),
         [(true, false), (true, false), (true, true), (false, true), (false, true)]

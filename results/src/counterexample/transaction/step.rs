@@ -16,7 +16,7 @@ const LONGEST_LIST: usize = 20;
 
 /// One read, write or append.
 pub(super) struct Step<'a> {
-    /// `r`, `w` or `append`.
+    /// `r`, `select`, `w` or `append`.
     function: &'a str,
     key: &'a Value,
     /// The value written or read; `None` for a read without a reply.
@@ -56,22 +56,25 @@ impl<'a> Step<'a> {
         let function = match keyword(function)? {
             "r" | "read" => "r",
             "w" | "write" => "w",
+            "select" => "select",
             "append" => "append",
             _ => return None,
         };
-        let value = (is_reply || function != "r").then_some(value);
+        let value = (is_reply || !matches!(function, "r" | "select")).then_some(value);
         Some(Step { function, key, value, version })
     }
 
     /// Whether the step changes nothing.
     pub(super) fn is_read(&self) -> bool {
-        self.function == "r"
+        matches!(self.function, "r" | "select")
     }
 
     /// Whether the step uses `key` as a finding names it: bare, in quotes, or after a colon or a keyspace.
+    /// A predicate read may use any key.
     pub(super) fn is_on(&self, key: &str) -> bool {
         let prefix = key.trim_matches('"').strip_suffix(&bare(self.key));
-        prefix.is_some_and(|prefix| prefix.is_empty() || prefix.ends_with(':'))
+        self.function == "select"
+            || prefix.is_some_and(|prefix| prefix.is_empty() || prefix.ends_with(':'))
     }
 }
 
