@@ -10,6 +10,10 @@ use std::path::Path;
 
 const SOURCE: &str = "src/cluster/skew/shim.c";
 
+/// Without symbol versions the library also loads into images with musl or an older glibc.
+const PORTABLE: &[&str] =
+    &["-U_FORTIFY_SOURCE", "-nostdlib", "-lgcc", "-Wl,--no-as-needed", "-l:libdl.so.2"];
+
 fn main() -> std::io::Result<()> {
     println!("cargo::rerun-if-changed={SOURCE}");
     let level = env::var("OPT_LEVEL").expect("cargo sets OPT_LEVEL for build scripts");
@@ -20,17 +24,17 @@ fn main() -> std::io::Result<()> {
     }
     let folder = env::var_os("OUT_DIR").expect("cargo sets OUT_DIR for build scripts");
     let shim = Path::new(&folder).join("skew-shim.so");
-    if let Err(why) = compile(&shim) {
+    if let Err(why) = compile(&shim, PORTABLE).or_else(|_| compile(&shim, &["-ldl"])) {
         println!("cargo::warning=the clocks of other programs cannot be skewed: {why}");
         std::fs::write(&shim, "")?;
     }
     Ok(())
 }
 
-fn compile(shim: &Path) -> Result<(), String> {
+fn compile(shim: &Path, options: &[&str]) -> Result<(), String> {
     let tool = cc::Build::new().try_get_compiler().map_err(|error| error.to_string())?;
     let (compiler, mut command) = (tool.path().display(), tool.to_command());
-    command.args(["-shared", "-fPIC", "-O2", "-Wall", "-o"]).arg(shim).args([SOURCE, "-ldl"]);
+    command.args(["-shared", "-fPIC", "-O2", "-Wall", "-o"]).arg(shim).arg(SOURCE).args(options);
     let output =
         command.output().map_err(|error| format!("failed to start {compiler}: {error}"))?;
     let said = String::from_utf8_lossy(&output.stderr);

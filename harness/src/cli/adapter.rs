@@ -14,13 +14,13 @@ use workloads::{
 use super::{Failure, say};
 
 const EXAMPLES: &str = "\
-The client is started once for each connection, and speaks JSON lines on its standard input and output; docs/targets.md
-describes them, and ci/examples/own-server has an example in Python.
+The client is started once for each connection, and speaks JSON lines on its standard input and
+output. docs/reference/client-protocol.md describes them, and `schism init` writes an example.
 
 Example:
   schism adapter check --node 127.0.0.1:7000 -- python3 client.py
 
-Exit codes: 0 the client does what it must, 1 it does not, 255 the server was not reached.";
+Exit codes: 0 the client follows the protocol, 1 it does not, 255 the server was not reached.";
 
 /// Arguments of `schism adapter`
 #[derive(Debug, Args)]
@@ -55,8 +55,8 @@ pub(crate) fn adapter(arguments: &AdapterArguments) -> Result<u8, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let failed = runtime.map_err(Failure::harness)?.block_on(check(arguments))?;
     say(match failed {
-        0 => "\nThe client does what it must.",
-        _ => "\nThe client does not do what it must.",
+        0 => "\nThe client follows the protocol.",
+        _ => "\nThe client does not follow the protocol.",
     })?;
     Ok(u8::from(failed > 0))
 }
@@ -96,10 +96,7 @@ async fn check(arguments: &CheckArguments) -> Result<usize, Failure> {
         expect(&mut *other, &read, &key, Value::Nil, &Value::Int(7)).await
     };
     tell("reads it through a second client", other.await)?;
-    tell(
-        "refuses an operation that it does not have, and goes on",
-        refusal(&mut *one, &key).await,
-    )?;
+    tell("rejects an unsupported operation, and keeps running", refusal(&mut *one, &key).await)?;
     Ok(failed)
 }
 

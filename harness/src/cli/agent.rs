@@ -14,7 +14,7 @@ pub(crate) struct AgentArguments {
     /// Empty directory for the node, which is removed at the end
     #[arg(long, value_name = "DIR")]
     home: PathBuf,
-    /// The variable SSH_CONNECTION, if SSH leads here
+    /// Value of SSH_CONNECTION, if the agent was started over SSH
     #[arg(long, value_name = "TEXT", default_value = "")]
     ssh_connection: String,
 }

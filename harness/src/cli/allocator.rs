@@ -12,6 +12,9 @@
 //! it out, which takes up to 2 ms in a virtual machine, and requests wait for that. By default the allocator returns
 //! free memory early, and needs new pages again and again while a node copies records. It raises these limits by itself
 //! up to the same values, but only after it has freed a large block.
+//!
+//! Nodes keep glibc's allocator: mimalloc is no faster with one request thread, and is slower while a node's
+//! memory grows.
 
 use std::env;
 use std::ffi::OsString;

@@ -22,8 +22,9 @@ use crate::plan::seed::Seed;
 use crate::run::bench::Session;
 
 const EXAMPLES: &str = "\
-Operations are due at the asked rate whether or not earlier ones have ended, and latencies count
-from when they were due. No faults are injected and no history is judged: `schism run` does that.
+Operations are scheduled at the target rate whether or not earlier ones have ended, and latencies
+count from the scheduled time, which avoids coordinated omission. No faults are injected and no
+history is checked: `schism run` does that.
 
 Examples:
   schism bench                                     the bundled store, up to saturation
@@ -32,7 +33,7 @@ Examples:
   schism suites bench > mine.yaml                  a file to edit, for `schism bench mine.yaml`
 
 Exit codes: 0 no threshold was missed, 1 one was missed or a node crashed, 2 too few samples to
-tell, 254 wrong usage, 255 the harness failed or was interrupted.";
+decide, 254 wrong usage, 255 the harness failed or was interrupted.";
 
 /// Arguments of `schism bench`
 #[derive(Debug, Args)]
@@ -51,7 +52,13 @@ pub(crate) struct BenchArguments {
     #[arg(long, value_name = "DIR", default_value = "runs/bench")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(
+        long = "network-mode",
+        visible_alias = "tier",
+        value_name = "MODE",
+        value_enum,
+        default_value_t
+    )]
     tier: Tier,
     #[command(flatten)]
     options: Options,

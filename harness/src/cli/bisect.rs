@@ -54,7 +54,13 @@ pub(crate) struct BisectArguments {
     #[arg(long, value_name = "DIR")]
     runs: Option<PathBuf>,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(
+        long = "network-mode",
+        visible_alias = "tier",
+        value_name = "MODE",
+        value_enum,
+        default_value_t
+    )]
     tier: Tier,
 }
 

@@ -15,7 +15,7 @@ pub(crate) struct BugsArguments {
 const HOW: &str = "\
 Each bug has an embedded suite of the same name that finds it:
   schism run NAME              run it with the bug in every node: invalid
-  schism run NAME --healthy    run it without the bug: valid
+  schism run NAME --control    run it without the bug: valid
 To plant a bug in a suite of your own, write `bug: NAME`.";
 
 /// Prints every bug, or one with its suite.

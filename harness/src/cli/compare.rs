@@ -20,7 +20,7 @@ use crate::trials::subject::{Document, Subject};
 
 const EXAMPLES: &str = "\
 Two suites are run alternately, so that both see the machine in the same state. A difference is
-reported only if chance would hardly produce it; all statements about speed together hold with 95 %
+reported only if it is statistically significant; all statements about speed together hold with 95 %
 confidence, and need at least three runs on each side.
 
 Examples:
@@ -29,9 +29,9 @@ Examples:
   schism compare old/etcd new/etcd --suite etcd    two builds of a server
   schism compare monday/sweep/latest runs/sweep/latest
 
-Exit codes: 0 no difference found, or only better; 1 the second side breaks promises more often
-or is slower; 2 it broke a promise more often, which may be chance, half of its runs are unknown,
-or the time limit was reached; 254 wrong usage, 255 the harness failed.";
+Exit codes: 0 no difference found, or only better; 1 the second side violates properties more often
+or is slower; 2 it violated a property more often, which may be chance, half of its runs are
+unknown, or the time limit was reached; 254 wrong usage, 255 the harness failed.";
 
 /// Arguments of `schism compare`
 #[derive(Debug, Args)]
@@ -54,7 +54,13 @@ pub(crate) struct CompareArguments {
     #[arg(long, value_name = "DIR", default_value = "runs/compare")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(
+        long = "network-mode",
+        visible_alias = "tier",
+        value_name = "MODE",
+        value_enum,
+        default_value_t
+    )]
     tier: Tier,
 }
 
@@ -142,7 +148,7 @@ fn run_both(
 fn text(comparison: &Comparison) -> String {
     let mut text = format!("{}\n", headline(comparison));
     if !comparison.promises.is_empty() {
-        let head = ["broken promise", "before", "after", ""].map(str::to_owned);
+        let head = ["violated property", "before", "after", ""].map(str::to_owned);
         let rows: Vec<_> =
             [head].into_iter().chain(comparison.promises.iter().map(promise_row)).collect();
         let examples =
@@ -173,10 +179,10 @@ pub(super) fn headline(comparison: &Comparison) -> String {
         Change::Better => "Better",
         Change::Worse => "Worse",
         Change::Unclear if comparison.lacks_verdicts() => {
-            "Unclear: half or more of the second side's runs are unknown"
+            "Inconclusive: half or more of the second side's runs are unknown"
         }
         Change::Unclear => {
-            "Unclear: a promise was broken more often, which may be chance; compare more runs"
+            "Inconclusive: a property was violated more often, which may be chance; compare more runs"
         }
     };
     let [before, after] = comparison.runs;
@@ -194,7 +200,7 @@ pub(super) fn headline(comparison: &Comparison) -> String {
         .expect(IN_MEMORY);
     }
     if comparison.lacks_latencies {
-        text += "\nLatencies were left out: only some runs measured them from when operations were due.";
+        text += "\nLatencies were left out: only some runs measured them from the scheduled start of operations.";
     }
     text
 }
@@ -203,9 +209,9 @@ fn promise_row(PromiseChange { promise, broken, runs, change, .. }: &PromiseChan
     let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));
     let change = match change {
         Change::None => "",
-        Change::Better => "kept more often",
-        Change::Unclear => "maybe chance",
-        Change::Worse => "broken more often",
+        Change::Better => "violated less often",
+        Change::Unclear => "not significant",
+        Change::Worse => "violated more often",
     };
     [promise.replace('\n', " "), before, after, change.to_owned()]
 }

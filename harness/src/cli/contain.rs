@@ -25,7 +25,9 @@ pub(crate) struct ContainArguments {
 /// Runs the subcommand. Returns only after an error.
 pub(crate) fn contain(arguments: &ContainArguments) -> Result<u8, Failure> {
     if std::env::var_os(RUN_VARIABLE).is_none() {
-        return Err(Failure::usage(anyhow!("only runs start servers with this command")));
+        return Err(Failure::usage(anyhow!(
+            "this command is internal: runs use it to start servers"
+        )));
     }
     container::run(&arguments.home, arguments.own_network, &arguments.words)
         .map_err(Failure::harness)?;

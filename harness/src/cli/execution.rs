@@ -10,6 +10,7 @@ use clap::Args;
 use super::check::JudgeArguments;
 use super::{Failure, exit_code, print_error};
 use crate::cluster::tier::Tier;
+use crate::plan::aliases;
 use crate::plan::words::duration;
 use crate::trials::Seeds;
 use crate::trials::executor::{Executor, Stop};
@@ -58,7 +59,9 @@ impl Execution {
     /// Returns an executor that kills the runs that it stops.
     pub(super) fn executor(&self, tier: Tier) -> Result<Executor, Failure> {
         let jobs = self.jobs.and_then(|jobs| jobs.0);
-        Executor::new(jobs, self.time_limit, tier.words()).map_err(Failure::harness)
+        let options: Vec<_> =
+            tier.words().split_whitespace().map(|it| aliases::RUN_OPTIONS.stored(it)).collect();
+        Executor::new(jobs, self.time_limit, &options.join(" ")).map_err(Failure::harness)
     }
 
     /// Returns an executor whose stopped runs still check what they have recorded.

@@ -11,6 +11,7 @@ use super::execution::Execution;
 use super::input::{load_suite, seed};
 use super::{Failure, command_name, exit_code, print_error, say, style};
 use crate::cluster::tier::Tier;
+use crate::plan::aliases;
 use crate::plan::explore::{Space, fault_kinds};
 use crate::plan::suite::NODES_MAX;
 use crate::trials::explore::{Explorer, State, lock};
@@ -19,11 +20,11 @@ use crate::trials::home;
 /// A drawn cluster may have a spare node besides these.
 const NODES: std::ops::RangeInclusive<u64> = 1..=NODES_MAX as u64 - 1;
 
-const SEEDS_HELP: &str = "Make only these of the runs that --seed draws: a count such as 20, or a range such as 101..120";
+const SEEDS_HELP: &str = "Execute only these of the runs that --seed generates: a count such as 20, or a range such as 101..120";
 
 const EXAMPLES: &str = "\
-Each run is short and drawn at random, often like an earlier one that reached a rare coverage mark.
-Each bug is repeated, shrunk and reported once. A suite keeps its servers, keyspaces and promises.
+Each run is short and random, often a mutation of an earlier one that reached a rare coverage mark.
+Each bug is reproduced, shrunk and reported once. A suite keeps its servers, keyspaces and properties.
 
 Examples:
   schism explore --time-limit 1h                   the bundled store: 1 to 7 nodes, any N, R and W
@@ -46,7 +47,7 @@ pub(crate) struct ExploreArguments {
     suites: Vec<String>,
     #[command(flatten)]
     execution: Execution,
-    /// Go on with the exploration in this directory; relative paths in its suites start at the working directory
+    /// Resume the exploration in this directory; relative paths in its suites start at the working directory
     #[arg(long, value_name = "DIR", conflicts_with_all = ["suites", "seed", "seeds", "nodes", "fault", "bug", "runs"])]
     resume: Option<PathBuf>,
     /// Random seed; generated if omitted, and always printed
@@ -56,7 +57,7 @@ pub(crate) struct ExploreArguments {
     #[arg(long, value_name = "COUNT", value_delimiter = ',', value_parser = RangedU64ValueParser::<usize>::from(NODES))]
     nodes: Vec<usize>,
     /// Kinds of faults that the servers must survive, separated by commas [default: the suite's, else all]
-    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = PossibleValuesParser::new(fault_kinds()))]
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = fault_parser())]
     fault: Vec<String>,
     /// Plant this bug in the bundled store (see `schism bugs`)
     #[arg(long, value_name = "NAME")]
@@ -68,7 +69,13 @@ pub(crate) struct ExploreArguments {
     #[arg(long, value_name = "DIR", default_value = "runs/explore")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(
+        long = "network-mode",
+        visible_alias = "tier",
+        value_name = "MODE",
+        value_enum,
+        default_value_t
+    )]
     tier: Tier,
 }
 
@@ -110,12 +117,22 @@ pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
     Ok(exit_code(results.verdict()))
 }
 
+fn fault_parser() -> PossibleValuesParser {
+    let value =
+        |kind| clap::builder::PossibleValue::new(aliases::FAULTS.documented(kind)).alias(kind);
+    PossibleValuesParser::new(fault_kinds().into_iter().map(value))
+}
+
+fn stored_kind(name: &str) -> String {
+    crate::faults::registry::named(name).map_or(name, |fault| fault.name).to_owned()
+}
+
 /// Creates the directory of a new exploration. Returns it with its lock and its state.
 fn begin(arguments: &ExploreArguments) -> Result<(PathBuf, File, State), Failure> {
     let space = Space {
         suites: arguments.suites.iter().map(|name| load_suite(name)).collect::<Result<_, _>>()?,
         nodes: arguments.nodes.clone(),
-        faults: arguments.fault.clone(),
+        faults: arguments.fault.iter().map(|it| stored_kind(it)).collect(),
         bug: arguments.bug,
     };
     space.validate().map_err(Failure::usage)?;

@@ -1,13 +1,18 @@
 //! Enters the place where the nodes of a plan run, and tells the user what that means.
 
-use anyhow::anyhow;
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, anyhow, bail, ensure};
 use itertools::Itertools as _;
 
 use super::{Failure, print_error};
+use crate::cluster::image::Image;
 use crate::cluster::network::ports;
 use crate::cluster::tier::{Ground, Tier};
 use crate::plan::Plan;
 use crate::plan::suite::Suite;
+use crate::plan::targets::TargetSpec;
+use crate::targets::registry;
 
 /// Refuses a tier for nodes that run on hosts.
 pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
@@ -16,7 +21,7 @@ pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
     }
     let suite = &suite.suite;
     Err(Failure::usage(anyhow!(
-        "--tier is for nodes on this machine, but {suite} has `cluster.hosts`"
+        "--network-mode is for nodes on this machine, but {suite} has `cluster.hosts`"
     )))
 }
 
@@ -24,6 +29,7 @@ pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
 ///
 /// *Requires*: a single-threaded process.
 pub(super) fn enter(plan: &Plan, tier: Tier) -> Result<String, Failure> {
+    build(&plan.suite).and_then(|()| prepare_target(&plan.suite)).map_err(Failure::harness)?;
     let hosts = &plan.suite.cluster.hosts;
     let ground = if hosts.is_empty() {
         tier.enter()
@@ -35,9 +41,36 @@ pub(super) fn enter(plan: &Plan, tier: Tier) -> Result<String, Failure> {
     };
     let Ground { tier, wanting } = ground.map_err(Failure::harness)?;
     if let Some(why) = wanting {
-        print_error(&format!("tier    {tier}, not namespaces: {why}; see `schism doctor`"));
+        print_error(&format!("network {tier}, not namespaces: {why}; see `schism doctor`"));
     }
     Ok(tier)
+}
+
+/// Runs the target's `build` command. It may download dependencies, which no namespace of a run can.
+fn build(suite: &Suite) -> anyhow::Result<()> {
+    let Some(TargetSpec::Described(target)) = &suite.cluster.target else { return Ok(()) };
+    let Some((program, arguments)) = target.build.split_first() else { return Ok(()) };
+    print_error(&format!("build   {}", target.build.iter().map(results::shell_word).join(" ")));
+    let status = Command::new(program)
+        .args(arguments)
+        .stdin(Stdio::null())
+        .stdout(std::io::stderr())
+        .status();
+    let status = status.with_context(|| format!("failed to start `{program}` for `build`"))?;
+    ensure!(status.success(), "the target's `build` command failed ({status})");
+    Ok(())
+}
+
+/// Checks that the client can start, and unpacks images while Docker is within reach.
+fn prepare_target(suite: &Suite) -> anyhow::Result<()> {
+    let Some(target) = registry::definition(&suite.cluster) else { return Ok(()) };
+    if let Some(package) = target.missing_driver() {
+        bail!("the client needs python3 with {package}: pip install {package}");
+    }
+    for name in target.node_descriptions().iter().filter_map(|it| it.image.as_ref()).unique() {
+        print_error(&format!("image   {name} ({:.12})", Image::open(name)?.digest()));
+    }
+    Ok(())
 }
 
 /// Says what will be done to the hosts of `suite`, if it has any.
@@ -51,8 +84,8 @@ pub(super) fn announce(suite: &Suite, cuts_links: bool) {
         print_error(&format!("host    {node} on {}{sudo}", hosts[&node].via));
     }
     let ports = ports(suite).iter().join(", ");
-    print_error(&format!("opens   ports {ports} there, to everyone who reaches them"));
+    print_error(&format!("opens   ports {ports} there, to anyone who can reach the hosts"));
     print_error("stops   the nodes that this run starts there, and no other process");
     let cuts = "all IPv4 traffic between these hosts but SSH, in the nftables table `ip schism`";
-    print_error(&format!("cuts    {}", if cuts_links { cuts } else { "nothing" }));
+    print_error(&format!("blocks  {}", if cuts_links { cuts } else { "nothing" }));
 }

@@ -7,6 +7,7 @@ use rand::TryRng;
 
 use super::{Failure, print_error, text_file};
 use crate::plan::Plan;
+use crate::plan::aliases;
 use crate::plan::bench::Benchmark;
 use crate::plan::suite::{Embedded, Suite, store_options};
 
@@ -44,7 +45,10 @@ pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
     let text = embedded
         .map_or_else(|| text_file::read(Path::new(name)), Ok)
         .with_context(|| {
-            let known: Vec<&str> = crate::plan::suite::EMBEDDED.iter().map(|e| e.name).collect();
+            let known: Vec<&str> = crate::plan::suite::EMBEDDED
+                .iter()
+                .map(|it| aliases::SUITES.documented(it.name))
+                .collect();
             format!(
                 "failed to read the suite {name} (a file, or one of the embedded suites: {})",
                 known.join(", ")
@@ -75,6 +79,6 @@ pub(super) fn seed(asked: Option<u64>) -> Result<u64, Failure> {
         return Ok(seed);
     }
     // 32 bits keep the seed short enough to type.
-    let drawn = rand::rngs::SysRng.try_next_u32().context("failed to draw a seed");
+    let drawn = rand::rngs::SysRng.try_next_u32().context("failed to generate a seed");
     Ok(u64::from(drawn.map_err(Failure::harness)?))
 }

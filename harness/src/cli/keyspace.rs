@@ -59,7 +59,7 @@ pub(super) struct Target {
 #[derive(Debug, Args, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) struct Settings {
-    /// How conflicting writes end
+    /// Conflict resolution policy
     #[arg(long, value_parser = ["register", "siblings", "lww"])]
     policy: Option<String>,
     /// Replicas of each key in each data centre
@@ -123,9 +123,9 @@ pub(super) fn keyspace(command: &KeyspaceCommand) -> Result<u8, Failure> {
 
 async fn fetch(address: SocketAddr) -> Result<Keyspaces> {
     let Reply::Bulk(text) = ask(address, &["KV.KEYSPACES"]).await? else {
-        bail!("KV.KEYSPACES was not answered by a text")
+        bail!("KV.KEYSPACES did not return a string")
     };
-    store::yaml::parse(&text).context("KV.KEYSPACES was not answered by keyspaces")
+    store::yaml::parse(&text).context("KV.KEYSPACES did not return keyspaces")
 }
 
 fn as_configuration(keyspaces: &Keyspaces) -> Result<String> {

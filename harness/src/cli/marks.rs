@@ -14,7 +14,7 @@ use crate::trials::read;
 /// Arguments of `schism marks`
 #[derive(Debug, Args)]
 #[command(
-    after_help = "A mark is a point in a server that tests should reach, such as the replay of a hint."
+    after_help = "A coverage mark is a code path in a server that tests should reach, such as the replay of a hint."
 )]
 pub(crate) struct MarksArguments {
     /// A run, an exploration, or a directory with any number of them
@@ -48,7 +48,7 @@ fn add(directory: &Path, coverage: &mut Coverage) -> Result<()> {
         // Links such as `latest` would count a run twice.
         for entry in entries.flatten().filter(|it| it.file_type().is_ok_and(|kind| kind.is_dir())) {
             if let Err(error) = add(&entry.path(), coverage) {
-                print_error(&format!("left out: {error:#}"));
+                print_error(&format!("skipped: {error:#}"));
             }
         }
     }

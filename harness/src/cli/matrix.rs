@@ -10,12 +10,13 @@ use clap::Args;
 use super::execution::{Execution, conclude, duration_or_seconds};
 use super::{Failure, print_error, say, text_file};
 use crate::cluster::tier::Tier;
+use crate::plan::aliases;
 use crate::trials::home;
 use crate::trials::matrix::{Cell, EMBEDDED, Matrix, Survey, Tally, grid};
 
 const EXAMPLES: &str = "\
-Rows are configurations, columns are faults. Each cell predicts which promises hold and which are
-broken. Runs of cells that match their prediction are removed.
+Rows are configurations, columns are faults. Each cell predicts which properties hold and which are
+violated. Runs of cells that match their prediction are removed.
 
 Examples:
   schism matrix                                    the whole table, in some minutes
@@ -53,7 +54,13 @@ pub(crate) struct MatrixArguments {
     #[arg(long, value_name = "DIR", default_value = "runs/matrix")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(
+        long = "network-mode",
+        visible_alias = "tier",
+        value_name = "MODE",
+        value_enum,
+        default_value_t
+    )]
     tier: Tier,
 }
 
@@ -61,10 +68,15 @@ pub(crate) struct MatrixArguments {
 pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
     let matrix = read(arguments)?;
     known(&arguments.row, &matrix.names(|cell| &cell.row), "row")?;
-    known(&arguments.column, &matrix.names(|cell| &cell.column), "column")?;
+    let names = matrix.names(|cell| &cell.column);
+    let resolve = |name: &String| {
+        let spellings = [name.as_str(), aliases::COLUMNS.stored(name)];
+        spellings.into_iter().find(|it| names.contains(it)).unwrap_or(name).to_owned()
+    };
+    let columns: Vec<_> = arguments.column.iter().map(resolve).collect();
+    known(&columns, &names, "column")?;
     let among = |asked: &[String], name: &String| asked.is_empty() || asked.contains(name);
-    let is_asked =
-        |cell: &Cell| among(&arguments.row, &cell.row) && among(&arguments.column, &cell.column);
+    let is_asked = |cell: &Cell| among(&arguments.row, &cell.row) && among(&columns, &cell.column);
     if arguments.print {
         return print(matrix.cells.iter().filter(|cell| is_asked(cell)));
     }
@@ -112,9 +124,7 @@ fn known(asked: &[String], known: &[&str], kind: &str) -> Result<(), Failure> {
         None => Ok(()),
         Some(name) => {
             let known = known.join(", ");
-            Err(Failure::usage(anyhow::anyhow!(
-                "there is no {kind} `{name}`, but there are {known}"
-            )))
+            Err(Failure::usage(anyhow::anyhow!("there is no {kind} `{name}`; available: {known}")))
         }
     }
 }

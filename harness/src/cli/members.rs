@@ -39,7 +39,7 @@ pub(super) struct LeaveArguments {
     /// Client address of a member that stays
     #[arg(value_name = "ADDRESS")]
     address: SocketAddr,
-    /// Name of the member that leaves
+    /// Name of the node to decommission
     #[arg(value_name = "NODE")]
     node: String,
     #[command(flatten)]
@@ -49,7 +49,7 @@ pub(super) struct LeaveArguments {
 /// Arguments of `schism store remove`
 #[derive(Debug, Args)]
 pub(super) struct RemoveArguments {
-    /// Client address of a member that works
+    /// Client address of a live member
     #[arg(value_name = "ADDRESS")]
     address: SocketAddr,
     /// Name of the dead member
@@ -71,7 +71,7 @@ pub(super) struct WeightArguments {
     /// Name of the member
     #[arg(value_name = "NODE")]
     node: String,
-    /// Its new number of shares of all keys; 0 to hold none
+    /// New weight: its relative share of the keys; 0 for none
     #[arg(value_name = "WEIGHT")]
     weight: u32,
     #[command(flatten)]
@@ -90,7 +90,7 @@ pub(super) struct CancelArguments {
 
 #[derive(Debug, Args)]
 pub(super) struct Wait {
-    /// Return when the change has begun, without waiting for its end
+    /// Return once the change has started, without waiting for it to complete
     #[arg(long)]
     pub(super) no_wait: bool,
 }
@@ -167,7 +167,7 @@ async fn until_complete(address: SocketAddr, expects_cancel: bool) -> Result<Str
             // The asked member may be paused or restarted meanwhile.
             Err(_) if answered.elapsed() < ABSENCE => continue,
             Err(error) => bail!(
-                "{error:#}; the change goes on: ask another member with `schism store members`"
+                "{error:#}; the change continues: ask another member with `schism store members`"
             ),
         };
         answered = Instant::now();
@@ -209,7 +209,7 @@ fn awaited(rows: &Reply) -> String {
 /// Whether the asked member knows that all members have what they need for the next change.
 async fn has_settled(address: SocketAddr) -> Result<bool> {
     let Reply::Bulk(info) = ask(address, &["INFO", "replication"]).await? else {
-        bail!("INFO was not answered by a text")
+        bail!("INFO did not return a string")
     };
     let info = String::from_utf8_lossy(&info);
     let is_zero = |name: &str| info.lines().any(|line| line == format!("{name}:0"));
@@ -231,9 +231,9 @@ pub(super) async fn ask(address: SocketAddr, request: &[&str]) -> Result<Reply> 
 
 async fn map(address: SocketAddr) -> Result<ClusterMap> {
     let Reply::Bulk(text) = ask(address, &["KV.MAP"]).await? else {
-        bail!("KV.MAP was not answered by a text")
+        bail!("KV.MAP did not return a string")
     };
-    store::yaml::parse(&text).context("KV.MAP was not answered by a map")
+    store::yaml::parse(&text).context("KV.MAP did not return a map")
 }
 
 /// Describes the step of a change of members that is under way, in one line.
@@ -247,7 +247,7 @@ fn state(map: &ClusterMap) -> String {
     let joins = to.keys().filter(|node| !from.contains_key(*node)).map(|it| format!("{it} joins"));
     let leaves = from.keys().filter(|node| !to.contains_key(*node)).map(|node| {
         let is_dead = map.dead.contains(node);
-        format!("{node} {}", if is_dead { "is taken out" } else { "leaves" })
+        format!("{node} {}", if is_dead { "is removed" } else { "leaves" })
     });
     let weights = to.iter().filter_map(|(node, weight)| {
         let before = from.get(node).filter(|before| *before != weight)?;
@@ -289,8 +289,8 @@ fn text(reply: &Reply) -> String {
 }
 
 fn table(rows: &Reply) -> Result<String> {
-    let Reply::Array(rows) = rows else { bail!("KV.MEMBERS was not answered by a list") };
-    let names = ["node", "clients", "nodes", "site", "weight", "keys", "health", "missed by"];
+    let Reply::Array(rows) = rows else { bail!("KV.MEMBERS did not return a list") };
+    let names = ["node", "clients", "nodes", "site", "weight", "keys", "health", "marked down by"];
     let mut lines = vec![names.map(str::to_owned).to_vec()];
     for row in rows {
         let fields = fields(row).context("KV.MEMBERS has an entry without names")?;

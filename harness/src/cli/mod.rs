@@ -15,6 +15,7 @@ mod check;
 mod compare;
 mod console;
 mod contain;
+mod crash_points;
 mod doctor;
 mod execution;
 mod explore;
@@ -22,6 +23,8 @@ mod failure;
 mod faults;
 mod github;
 mod ground;
+mod help;
+mod init;
 mod input;
 mod invocation;
 mod keyspace;
@@ -48,19 +51,17 @@ mod time_budget;
 
 use std::panic::catch_unwind;
 
-use clap::{Args, CommandFactory, Parser, Subcommand};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use self::console::{print_error, say, say_verbatim, style};
 use self::failure::{Failure, exit_code, without_repeated_causes};
 pub use self::failure::{HARNESS_FAILED, WRONG_USAGE};
 use self::invocation::{command_line, command_name, default_runs};
 use crate::cluster::sandbox::container;
+use crate::plan::aliases;
 use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
 
-/// Test a distributed store under faults, and judge the history that its clients recorded
-///
-/// Without a command, schism runs the suite `smoke`: five nodes of the bundled store are
-/// partitioned, killed and paused while clients work, and the recorded history is judged.
+/// Jepsen-style testing: run a cluster under faults and check its history
 #[derive(Debug, Parser)]
 #[command(name = "schism", version, after_help = EXIT_CODES, propagate_version = true)]
 struct Arguments {
@@ -69,89 +70,81 @@ struct Arguments {
 }
 
 const EXIT_CODES: &str = "\
-Exit codes: 0 valid, 1 invalid, 2 unknown, 254 wrong usage, 255 the harness failed.
-
-Examples:
-  schism                                run the default suite
-  schism run ci/suites/smoke.yaml --seed 7
-  schism run a.yaml b.yaml --seeds 20   run a batch, with one JUnit file and one summary
-  schism demo                           show a stale read within seconds
-  schism explore etcd --time-limit 1h   search for bugs that no suite was written for
-  schism sweep --fault cut              compare all R and W of N=3 during a partition
-  schism bench                          find the highest rate of a cluster, with its latencies
-  schism selftest --seeds 1             check that every planted bug is found
-  schism check history.jsonl            judge a recorded history, without a cluster
-  schism node                           serve a single store node on 127.0.0.1:6379, for redis-cli
-  schism store inspect schism-data      list that node's files, and report damage";
+Without a command, schism runs the suite `smoke` on the bundled store.
+Exit codes: 0 valid, 1 invalid, 2 unknown, 254 wrong usage, 255 harness error.";
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run suites and judge them: files, or embedded suites (see `schism suites`)
+    /// Run suites under faults and check their histories
     Run(run::RunArguments),
-    /// Join the results of shards into one JUnit file, one summary and one exit code
+    /// Create a suite, client and CI workflow for your own server
+    Init(init::InitArguments),
+    /// Merge shard results into one JUnit file and summary
     Merge(batch::MergeArguments),
-    /// Show a stale read within seconds: weak quorums during a partition
+    /// Show a stale read: weak quorums during a partition
     Demo(run::DemoArguments),
-    /// Search for bugs with random clusters, clients and faults, and say what was never reached
+    /// Search for bugs with random clusters, workloads and faults
     Explore(explore::ExploreArguments),
-    /// The command `explore`, for one minute by default
+    /// Run `explore`, for one minute by default
     #[command(mut_arg("time_limit", |argument| argument.default_value("1m")))]
     Swarm(explore::ExploreArguments),
-    /// Count the coverage marks of all runs in a directory, and list those never reached
+    /// Crash a server before each of its file operations in turn
+    CrashPoints(crash_points::CrashPointsArguments),
+    /// Count coverage marks and list those never reached
     Marks(marks::MarksArguments),
-    /// Run the plan of an earlier run again, once or many times
+    /// Replay the plan of an earlier run, once or many times
     #[command(alias = "batch-run")]
     Replay(replay::ReplayArguments),
-    /// Reduce a failed run to the fewest operations and faults that still fail
+    /// Minimize the operations and faults of a failing run
     Shrink(shrink::ShrinkArguments),
-    /// Find the first of several builds of a server in which a suite or plan fails
+    /// Find the first build of a server that fails a suite
     Bisect(bisect::BisectArguments),
-    /// Measure latencies and throughput at given rates, or up to saturation
+    /// Measure latency and throughput, up to saturation
     Bench(bench::BenchArguments),
-    /// Run N/R/W configurations under faults, and write a page from which to choose one
+    /// Compare N/R/W configurations under faults
     #[command(alias = "compare-configs")]
     Sweep(sweep::SweepArguments),
-    /// Say what differs between two runs, sets of runs, suites, builds, benchmarks or sweeps
+    /// Compare two runs, suites, builds, benchmarks or sweeps
     Compare(compare::CompareArguments),
-    /// Judge recorded histories without a cluster: files or run directories
+    /// Check recorded histories, without a cluster
     Check(check::CheckArguments),
-    /// Judge a finished run again, and rewrite its reports
+    /// Check a finished run again and rewrite its reports
     Report(check::ReportArguments),
-    /// List, filter and compare runs in a browser, on 127.0.0.1
+    /// Browse, filter and compare runs in a web browser
     Serve(serve::ServeArguments),
     /// List the embedded suites, or print one as a template
     Suites(SuitesArguments),
-    /// Print the JSON schema of suites, for completion and checks in an editor
+    /// Print the JSON schema of suites, for editors
     #[command(after_help = schema::EXAMPLE)]
     Schema,
-    /// List the servers that schism can test besides its own, and say which are installed
+    /// List the built-in targets and whether they are installed
     Targets(targets::TargetsArguments),
-    /// Test a client of your own, in any language, before a suite uses it
+    /// Test your own client against the client protocol
     Adapter(adapter::AdapterArguments),
-    /// List the faults that a suite can inject, with parameters and evidence
+    /// List the faults that a suite can inject
     Faults(faults::FaultsArguments),
-    /// List the bugs that can be planted in the store to test the harness
+    /// List the bugs that can be planted in the bundled store
     Bugs(bugs::BugsArguments),
-    /// Check that every planted bug is found, and that the same runs without it are valid
+    /// Verify that planted bugs are found and control runs pass
     Selftest(selftest::SelftestArguments),
-    /// Compare many configurations under many faults with what theory predicts
+    /// Test configurations under faults against predictions
     Matrix(matrix::MatrixArguments),
-    /// Check what this machine allows runs to do, and print remedies for what is missing
+    /// Check this machine's capabilities and suggest fixes
     Doctor,
     /// Run one node of the bundled store
     Node(node::NodeArguments),
-    /// Operate the bundled store: members, backups, data directories
+    /// Operate the bundled store: membership, backups, data files
     Store(store::StoreArguments),
-    /// Add and remove nodes of a cluster of the bundled store as its load rises and falls
+    /// Autoscale a cluster of the bundled store
     Scale(scale::ScaleArguments),
     /// Print a completion script for a shell
     Completions(manual::CompletionsArguments),
     /// Write man pages to a directory
     Man(manual::ManArguments),
-    /// Run a node on this host for a run on another machine; runs do that themselves
+    /// Run a node on this host for a remote run (internal)
     #[command(hide = true)]
     Agent(agent::AgentArguments),
-    /// Start a server in a sandbox of its own; runs do that themselves
+    /// Start a server in its own sandbox (internal)
     #[command(name = container::COMMAND, hide = true)]
     Contain(contain::ContainArguments),
 }
@@ -186,7 +179,8 @@ fn catch_panic(work: fn() -> u8) -> u8 {
 }
 
 fn run_command_line() -> u8 {
-    let arguments = match Arguments::try_parse() {
+    let matches = help::grouped(Arguments::command()).try_get_matches();
+    let arguments = match matches.and_then(|it| Arguments::from_arg_matches(&it)) {
         Ok(arguments) => arguments,
         Err(error) => {
             // clap also returns `--help` and `--version` as errors, and prints them to standard output.
@@ -201,10 +195,12 @@ fn run_command_line() -> u8 {
         Some(Command::Merge(arguments)) => {
             batch::merge(&arguments).inspect_err(github::publish_failure)
         }
+        Some(Command::Init(arguments)) => init::init(&arguments),
         Some(Command::Demo(arguments)) => run::demo(&arguments),
         Some(Command::Explore(arguments) | Command::Swarm(arguments)) => {
             explore::explore(&arguments)
         }
+        Some(Command::CrashPoints(arguments)) => crash_points::crash_points(&arguments),
         Some(Command::Marks(arguments)) => marks::marks(&arguments),
         Some(Command::Replay(arguments)) => {
             replay::replay(&arguments).inspect_err(github::publish_failure)
@@ -244,7 +240,13 @@ fn run_command_line() -> u8 {
 
 fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
     if let Some(name) = &arguments.name {
-        let known = || EMBEDDED.iter().map(|embedded| embedded.name).collect::<Vec<_>>().join(", ");
+        let known = || {
+            EMBEDDED
+                .iter()
+                .map(|it| aliases::SUITES.documented(it.name))
+                .collect::<Vec<_>>()
+                .join(", ")
+        };
         let embedded = Embedded::named(name).ok_or_else(|| {
             Failure::usage(anyhow::anyhow!(
                 "there is no embedded suite {name:?}; there are {}",
@@ -257,7 +259,8 @@ fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
     for embedded in EMBEDDED.iter().chain(OF_TARGETS) {
         let suite = Suite::parse(embedded.name, embedded.text);
         let about = suite.map(|suite| suite.about).unwrap_or_default();
-        say(style().wrap(&format!("{:<20}", embedded.name), &about).trim_end())?;
+        let name = aliases::SUITES.documented(embedded.name);
+        say(style().wrap(&format!("{name:<20}"), &about).trim_end())?;
     }
     Ok(0)
 }
@@ -265,6 +268,42 @@ fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::Plan;
+    use crate::plan::suite::smoke_with;
+
+    #[test]
+    fn old_and_new_names_give_the_same_result() {
+        type Outcome = fn(&str) -> String;
+        let options: Outcome = |line| {
+            format!("{:?}", Arguments::try_parse_from(format!("schism {line}").split(' ')).unwrap())
+        };
+        let plan: Outcome = |fault| {
+            let suite = smoke_with("", &[&format!("{fault} every: 2s, lasting: 1s }}")]);
+            serde_yaml::to_string(&Plan::resolve(suite.unwrap(), 1)).unwrap()
+        };
+        let error_line: Outcome = |fault| {
+            let error = smoke_with("", &[fault]).unwrap_err();
+            error.split("smoke.yaml:").nth(1).unwrap().split(':').next().unwrap().to_owned()
+        };
+        let suite: Outcome = |name| Embedded::named(name).unwrap().text.to_owned();
+        for (outcome, text, old, new) in [
+            (options, "run --@ relays", "tier", "network-mode"),
+            (options, "run --@", "healthy", "control"),
+            (options, "selftest --@ 5", "patience", "timeout"),
+            (options, "check h --@ causal", "promise", "property"),
+            (options, "sweep --fault @", "calm,cut,power", "none,partition,power-loss"),
+            (plan, "@: {", "storm", "crash-loop"),
+            (plan, "@: {", "damage", "corruption"),
+            (plan, "damage: { @: truncation,", "decay", "mode"),
+            (plan, "disk: { @: full,", "trouble", "error"),
+            (error_line, "@: { at: 1s,\n      lasting: 1ms }", "storm", "crash-loop"),
+            (suite, "@", "stand-ins", "fallback-replicas"),
+        ] {
+            let result = outcome(&text.replace('@', new));
+            assert_eq!(result, outcome(&text.replace('@', old)), "{new}");
+            assert!(!result.contains(&format!(" {new}:\n")), "plans must store `{old}`");
+        }
+    }
 
     #[test]
     fn a_cause_is_told_once() {

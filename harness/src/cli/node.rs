@@ -43,11 +43,11 @@ pub(crate) struct NodeArguments {
     /// between threads
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..))]
     threads: u8,
-    /// For clock faults: file that says how the node's wall clock is wrong
+    /// For clock faults: file that controls the skew of the node's wall clock
     #[arg(long, value_name = "FILE")]
     clock: Option<PathBuf>,
-    /// For disk faults: control directory that makes the disk fail, fill up or slow down, and counts the effects.
-    /// The node then also records which writes a power loss would take
+    /// For disk faults: control directory that makes the disk fail, fill up or slow down, and
+    /// counts the effects. The node then also records which writes a power loss would discard
     #[arg(long, value_name = "DIR")]
     disk_faults: Option<PathBuf>,
     /// For tests of the harness: plant this bug (see `schism bugs`)
@@ -97,7 +97,7 @@ fn machine(arguments: &NodeArguments, config: &store::Config) -> Result<store::M
     let mut machine = store::Machine::default();
     if let Some(path) = &arguments.clock {
         let followed = SkewedClock::follow(path)
-            .with_context(|| format!("failed to follow the clock of {}", path.display()));
+            .with_context(|| format!("failed to open the clock control file {}", path.display()));
         machine.clock = Arc::new(followed.map_err(Failure::usage)?);
     }
     if let Some(orders) = &arguments.disk_faults {

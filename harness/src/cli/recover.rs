@@ -15,7 +15,7 @@ pub(super) struct RecoverArguments {
     /// Configuration of the stopped node
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// Do it; without this, only say what would happen
+    /// Apply the recovery; without this, only print what would happen
     #[arg(long)]
     accept_loss: bool,
 }
@@ -37,7 +37,7 @@ pub(super) fn recover(arguments: &RecoverArguments) -> Result<u8, Failure> {
             "keeps all members and its records; if these are from an old copy, deleted keys come back".to_owned()
         } else {
             format!(
-                "goes on without {}; writes that only they hold are lost",
+                "continues without {}; writes that only they hold are lost",
                 dropped.iter().join(", ")
             )
         };

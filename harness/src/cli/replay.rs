@@ -20,7 +20,9 @@ use crate::trials::{self, Kind, Outcome, Seeds};
 
 /// Arguments of `schism replay`
 #[derive(Debug, Args)]
-#[command(after_help = "Other seeds keep the faults of the plan, and draw other operations.")]
+#[command(
+    after_help = "Other seeds keep the faults of the plan, and generate different operations."
+)]
 #[command(mut_arg("jobs", |it| it.default_value("2")))]
 pub(crate) struct ReplayArguments {
     /// Run directory, or a plan such as its plan.yaml
@@ -29,9 +31,15 @@ pub(crate) struct ReplayArguments {
     #[arg(long, value_name = "DIR", default_value = "runs")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(
+        long = "network-mode",
+        visible_alias = "tier",
+        value_name = "MODE",
+        value_enum,
+        default_value_t
+    )]
     tier: Tier,
-    /// Runs of each seed; with more than one, count how often each anomaly returns
+    /// Runs of each seed; with more than one, count how often each anomaly recurs
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     times: u16,
     /// For an executor's runs: run in the plan's own directory, and show this command in the reports

@@ -42,7 +42,13 @@ pub(crate) struct DemoArguments {
     #[arg(long, value_name = "DIR", default_value = "runs")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(
+        long = "network-mode",
+        visible_alias = "tier",
+        value_name = "MODE",
+        value_enum,
+        default_value_t
+    )]
     tier: Tier,
 }
 
@@ -68,7 +74,7 @@ fn run_one(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
     }
     let (command, kept) = (command_name(), runs_option(&arguments.runs));
     let (tier, judged) = (arguments.tier.words(), arguments.judge.words());
-    let healthy = if arguments.healthy { " --healthy" } else { "" };
+    let healthy = if arguments.healthy { " --control" } else { "" };
     let suite = shell_word(source);
     let repeat = format!("{command} run {suite} --seed {seed}{healthy}{kept}{tier}{judged}");
     let (directory, started) = create_directory(&plan, &arguments.runs)?;
@@ -79,7 +85,7 @@ fn run_one(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
 
 /// Runs the suite `stale-reads`, whose weak quorums return stale reads during a partition.
 pub(crate) fn demo(arguments: &DemoArguments) -> Result<u8, Failure> {
-    say("One replica may answer alone (N=3, R=1, W=1) while n1 is cut off from n2 and n3.")?;
+    say("One replica may answer alone (N=3, R=1, W=1) while n1 is partitioned from n2 and n3.")?;
     say("Clients are expected to read values that were overwritten long before.\n")?;
     let options = RunOptions {
         suites: vec!["stale-reads".to_owned()],
@@ -168,7 +174,7 @@ fn record_and_judge(
     let judge = {
         let (plan, directory, progress) = (plan.clone(), directory.clone(), progress.clone());
         move || {
-            progress.phase("judging");
+            progress.phase("checking");
             super::check::judge_and_render(&directory, &info, &plan, arguments, || progress.done())
         }
     };

@@ -21,14 +21,20 @@ pub(crate) struct RunOptions {
     /// Directory for runs; each run gets a directory of its own below it
     #[arg(long, value_name = "DIR", default_value = "runs")]
     pub(super) runs: PathBuf,
-    /// Leave out the bug that the suite plants; the run must then be valid
-    #[arg(long)]
+    /// Do a control run: disable the suite's planted bug; the run must then be valid
+    #[arg(long = "control", visible_alias = "healthy")]
     pub(super) healthy: bool,
     /// Print the plan, and start nothing
     #[arg(long)]
     pub(super) plan_only: bool,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(
+        long = "network-mode",
+        visible_alias = "tier",
+        value_name = "MODE",
+        value_enum,
+        default_value_t
+    )]
     pub(super) tier: Tier,
     #[command(flatten)]
     pub(super) judge: JudgeArguments,
@@ -40,7 +46,7 @@ impl RunOptions {
         let suite = load_suite(source)?;
         if self.healthy && suite.bug.is_none() {
             let message =
-                anyhow::anyhow!("--healthy leaves out a planted bug, but {} has none", suite.suite);
+                anyhow::anyhow!("--control disables a planted bug, but {} has none", suite.suite);
             return Err(Failure::usage(message));
         }
         Ok(if self.healthy { suite.healthy() } else { suite })
@@ -62,5 +68,5 @@ impl Default for RunOptions {
 }
 
 fn one_seed(text: &str) -> Result<u64, &'static str> {
-    text.parse().map_err(|_| "a seed is a whole number from 0; for several say --seeds 1..20")
+    text.parse().map_err(|_| "a seed is a non-negative integer; for several, use --seeds 1..20")
 }

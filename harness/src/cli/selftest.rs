@@ -15,15 +15,15 @@ use crate::trials::selftest::{Selftest, table};
 
 const EXAMPLES: &str = "\
 For each bug and seed, the suite of the bug is run until the expected checker reports a violation.
-The same suite without the bug (its healthy twin) is run once, and must be valid. Runs that end as
+The same suite without the bug (the control run) is run once, and must be valid. Runs that end as
 expected are removed.
 
 Examples:
   schism selftest --seeds 1                  every bug with one seed, in some minutes
   schism selftest ack-one-short --seeds 20
 
-Exit codes: 0 every bug was found and every healthy twin was valid, 1 a bug was missed or a twin was
-invalid, 2 a twin was unknown or the time limit was reached, 255 the harness failed.";
+Exit codes: 0 every bug was found and every control run was valid, 1 a bug was missed or a control
+run was invalid, 2 a control run was unknown or the time limit was reached, 255 the harness failed.";
 
 /// Arguments of `schism selftest`
 #[derive(Debug, Args)]
@@ -44,7 +44,13 @@ pub(crate) struct SelftestArguments {
     #[arg(long, value_name = "DIR", default_value = "runs/selftest")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(
+        long = "network-mode",
+        visible_alias = "tier",
+        value_name = "MODE",
+        value_enum,
+        default_value_t
+    )]
     tier: Tier,
 }
 

@@ -15,7 +15,7 @@ use crate::trials::shrink::{NoViolation, Shrink, Smallest, Wanted, faults_of, to
 const HOW: &str = "\
 Each candidate is run several times, and must show the same anomaly in most of these runs. The
 result is a plan without random choices. Use it as a regression test: `schism replay` exits with 1
-until the bug is fixed.";
+until the bug is fixed, and then with 0, or with 2 if the server now refuses its reads or writes.";
 
 /// Arguments of `schism shrink`
 #[derive(Debug, Args)]
@@ -36,7 +36,13 @@ pub(crate) struct ShrinkArguments {
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(
+        long = "network-mode",
+        visible_alias = "tier",
+        value_name = "MODE",
+        value_enum,
+        default_value_t
+    )]
     tier: Tier,
 }
 

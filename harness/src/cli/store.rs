@@ -27,7 +27,7 @@ pub(crate) struct StoreArguments {
 }
 
 const WHERE: &str = "\
-`inspect` and `verify` only read and take no lock, so the node may be running. Damage
+`inspect` and `verify` only read and take no lock, so the node may be running. Corruption
 is reported with file and byte offset, and the rest is still read.
 
 DIR is the data directory of a node: ./schism-data for `schism node`, and
@@ -46,25 +46,25 @@ enum StoreCommand {
     /// List manifest, tables and log, and check whether the storage engine would start
     #[command(after_help = INSPECT)]
     Inspect(DirectoryArguments),
-    /// Read every block of the tables and every record of the log, and report damage
+    /// Read every block of the tables and every record of the log, and report corruption
     #[command(after_help = VERIFY)]
     Verify(DirectoryArguments),
     #[command(flatten)]
     Data(super::backup::BackupCommand),
-    /// List the members of a cluster, with their weights, health and who misses them
+    /// List the members with their weights, health and the peers that mark them down
     Members(MembersArguments),
-    /// Take a member out that works: its keys move to the others, then its process ends
+    /// Decommission a live node: its keys move to the others, then it exits
     Leave(LeaveArguments),
-    /// Take a dead member out: the others copy the keys that it held
+    /// Remove a dead node: the others re-replicate its keys
     Remove(RemoveArguments),
-    /// Change how many keys a member holds, compared with the others
+    /// Change a member's relative share of the keys
     Weight(WeightArguments),
-    /// Undo the change that is under way
+    /// Cancel the change in progress
     Cancel(CancelArguments),
     /// List, add, alter or drop the keyspaces of a running cluster
     #[command(subcommand)]
     Keyspace(keyspace::KeyspaceCommand),
-    /// Let a stopped node go on after the majority of its cluster was lost
+    /// Recover a stopped node after the majority of its cluster was lost
     Recover(recover::RecoverArguments),
 }
 
@@ -76,16 +76,16 @@ a node that was down: node, 0x00, number) or \"m\" (the node's own metadata: nam
 The log is read completely, but only the ends of each table. `schism store verify` reads everything.
 So does a node when it starts: it exits if a key cannot be read, even if its engine has started.
 
-Exit codes: 0 no damage was seen, 1 something is damaged or unreadable, 254 there is no such
+Exit codes: 0 no corruption was seen, 1 something is corrupted or unreadable, 254 there is no such
 directory or no data in it, 255 the directory cannot be listed.";
 
 const VERIFY: &str = "\
-A damaged block is reported with the range of keys that it may have held. Only other replicas can
-restore them; `schism store salvage` recovers the rest. A torn record at the end of the log is no
-damage: a crash leaves one, and its write was never acknowledged.
+A corrupted block is reported with the range of keys that it may have held. Only other replicas can
+restore them; `schism store salvage` recovers the rest. A torn record at the end of the log is not
+corruption: a crash leaves one, and its write was never acknowledged.
 
-Exit codes: 0 no damage, 1 damage was found, 254 there is no such directory or no data in it,
-255 something cannot be read, and the rest is sound.";
+Exit codes: 0 no corruption, 1 corruption was found, 254 there is no such directory or no data in it,
+255 something cannot be read, and the rest is intact.";
 
 #[derive(Debug, Args)]
 struct DirectoryArguments {
@@ -120,7 +120,7 @@ fn look(arguments: &DirectoryArguments) -> Result<u8, Failure> {
     say(&seen.to_string())?;
     if matches!(seen.start, Start::Succeeds) && seen.damage().next().is_some() {
         say(
-            "A node reads every key when it starts, and exits if it finds this damage. If other nodes have\n\
+            "A node reads every key when it starts, and exits if it finds this corruption. If other nodes have\n\
              replicas of its keys, start it with an empty directory: it fetches its data from them.\n\
              Otherwise `schism store salvage` recovers what is readable.\n",
         )?;
@@ -153,11 +153,11 @@ fn require_directory(arguments: &DirectoryArguments) -> Result<(), Failure> {
     let path = arguments.directory.display();
     match std::fs::metadata(&arguments.directory) {
         Ok(found) if found.is_dir() => Ok(()),
-        Ok(_) => Err(Failure::usage(anyhow!("{path} is no directory"))),
+        Ok(_) => Err(Failure::usage(anyhow!("{path} is not a directory"))),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
             Err(Failure::usage(anyhow!("there is no directory {path}")))
         }
-        Err(error) => Err(Failure::harness(anyhow!("failed to look at {path}: {error}"))),
+        Err(error) => Err(Failure::harness(anyhow!("failed to access {path}: {error}"))),
     }
 }
 

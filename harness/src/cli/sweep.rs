@@ -16,16 +16,16 @@ use crate::trials::home;
 use crate::trials::sweep::{Axes, Fault, Faults, Runner, Table};
 
 const EXAMPLES: &str = "\
-The page shows for each configuration under each fault: promises kept beside what theory expects,
+The page shows for each configuration under each fault: observed and predicted properties,
 availability on each side, latencies and staleness. A run of the bundled store takes about 5 s.
 
 Examples:
-  schism sweep --n 3 --r 1,2,3 --w 1,2,3 --fault cut
+  schism sweep --n 3 --r 1,2,3 --w 1,2,3 --fault partition
   schism sweep --quorum strict,sloppy                     all R and W under four faults
-  schism sweep --target etcd --client etcd,etcd-serializable --fault cut
-  schism sweep --r 2 --w 2 --print > mine.yaml            a table to edit, for `schism sweep mine.yaml`
+  schism sweep --target etcd --client etcd,etcd-serializable --fault partition
+  schism sweep --r 2 --w 2 --print > mine.yaml            a file to edit, and pass to `schism sweep`
 
-Exit codes: 0 the page is written, 1 a promise was broken that theory guarantees, 2 a promise is
+Exit codes: 0 the page is written, 1 a property that theory guarantees was violated, 2 a property is
 undecided or the time limit was reached, 254 wrong usage, 255 the harness failed or was interrupted.";
 
 /// Arguments of `schism sweep`
@@ -36,10 +36,10 @@ pub(crate) struct SweepArguments {
     /// Table with configurations and faults of your own; if omitted, the options below are combined
     #[arg(conflicts_with = "Axes")]
     file: Option<PathBuf>,
-    /// Faults, separated by commas [default: the table's, else cut,delay,kill,pause]
+    /// Faults, separated by commas [default: the table's, else partition,delay,kill,pause]
     #[arg(long, value_enum, value_delimiter = ',')]
     fault: Vec<Fault>,
-    /// How long each of these faults lasts [default: 2.5s; for other servers 6s]
+    /// How long each of these faults lasts [default: 2.5s; for external targets 6s]
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     lasting: Option<Duration>,
     #[command(flatten)]
@@ -54,7 +54,13 @@ pub(crate) struct SweepArguments {
     #[arg(long, value_name = "DIR", default_value = "runs/sweep")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(
+        long = "network-mode",
+        visible_alias = "tier",
+        value_name = "MODE",
+        value_enum,
+        default_value_t
+    )]
     tier: Tier,
     #[command(flatten)]
     axes: Axes,

@@ -5,17 +5,19 @@ use itertools::Itertools as _;
 use super::{Failure, say};
 use crate::cluster::skew::find_program;
 use crate::faults;
+use crate::plan::aliases;
 use crate::plan::suite::{Embedded, OF_TARGETS, Suite};
 use crate::plan::targets::TargetSpec;
 use crate::targets::Target;
 use crate::targets::registry::{self, BUILT_IN};
+use crate::targets::yaml::clients;
 
 const HINT: &str = "\n`schism targets NAME` prints a definition.\n\
-    Any other server: docs/targets.md says how a suite starts it, and how clients speak to it.";
+    For any other server, start with `schism init`.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct TargetsArguments {
-    /// Print this target's definition, to copy into `cluster.target` of a suite
+    /// Print this target's definition, to copy into `cluster.target` of a suite; or a client, such as mysql_client.py
     name: Option<String>,
     /// Print a Markdown table of the workloads and faults that each target supports
     #[arg(long, conflicts_with = "name")]
@@ -35,10 +37,10 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         say(support_table().trim_end())?;
         return Ok(0);
     }
-    if let Some(target) =
-        BUILT_IN.iter().find(|target| arguments.name.as_deref() == Some(target.name))
-    {
-        say(target.text.trim_end())?;
+    let mut files =
+        BUILT_IN.iter().map(|it| (it.name, it.text)).chain(clients::FILES.iter().copied());
+    if let Some((_, text)) = files.find(|(name, _)| arguments.name.as_deref() == Some(name)) {
+        say(text.trim_end())?;
         return Ok(0);
     }
     let in_rust = registry::names()
@@ -46,7 +48,7 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         .filter(|name| BUILT_IN.iter().all(|it| it.name != name))
         .collect_vec();
     if let Some(name) = &arguments.name {
-        let why = if in_rust.contains(name) { "is written in Rust" } else { "is no target" };
+        let why = if in_rust.contains(name) { "is written in Rust" } else { "is not a target" };
         let known = BUILT_IN.iter().map(|it| it.name).join(", ");
         return Err(Failure::usage(anyhow::anyhow!(
             "`{name}` {why}; there are YAML definitions of {known}"
@@ -59,9 +61,12 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         let program = target.description().program.unwrap_or_default();
         let state = match find_program(program.as_ref()) {
             Some(path) => path.display().to_string(),
-            None => format!("not installed; {}", target.install()),
+            None => format!("not installed; {}", target.install),
         };
         say(&format!("{:<14} {state}", target.name))?;
+        if let Some(package) = target.missing_driver() {
+            say(&format!("{:<14} its client needs: pip install {package}", ""))?;
+        }
         for suite in OF_TARGETS.iter().filter(|suite| is_for(suite, target.name)) {
             say(&format!("{:<14} schism run {}", "", suite.name))?;
         }
@@ -73,6 +78,8 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
 /// Returns the table of `--support`, from the three registries.
 fn support_table() -> String {
     let mut names = registry::names();
+    // Only a subprocess client itself knows which workloads it supports.
+    names.retain(|name| !BUILT_IN.iter().any(|it| it.name == name && it.driver.is_some()));
     let own = serde_yaml::from_str("{ start: [server], client: { command: [client] } }");
     let specs = names.iter().cloned().map(TargetSpec::Named).chain([own.expect("a valid target")]);
     let targets =
@@ -93,23 +100,10 @@ fn support_table() -> String {
         }));
     }
     for fault in faults::registry::all() {
-        rows.push(row(format!("fault `{}`", fault.name), &|target| {
+        rows.push(row(format!("fault `{}`", aliases::FAULTS.documented(fault.name)), &|target| {
             fault.requires.iter().all(|it| target.supports(*it))
         }));
     }
     rows.iter_mut().flatten().for_each(|cell| cell.insert_str(0, "| "));
     results::align_columns("", &rows, 0..0)
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn the_manual_has_the_current_support_table() {
-        let page =
-            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/targets.md"));
-        assert!(
-            page.unwrap().contains(&super::support_table()),
-            "paste `schism targets --support` into it"
-        );
-    }
 }

@@ -38,7 +38,7 @@ pub(crate) fn lag(standings: &Standings) -> Option<String> {
 
 /// Returns the message for a node that has not caught up.
 pub(crate) fn behind(node: &str, replicas: u64) -> String {
-    format!("{node} has yet to compare its copies with {replicas} replicas")
+    format!("{node} has yet to sync with {replicas} replicas")
 }
 
 /// Asks all of `nodes` at the same time.
@@ -204,7 +204,12 @@ pub(crate) async fn until_healthy(
 /// Waits until the server `name` has received all that another one had when it first answered. A
 /// server whose protocol does not tell has caught up when it answers.
 async fn until_abreast(name: &str, server: &Probe, nodes: &BTreeMap<String, Probe>) {
-    if nodes.len() == 1 || !server.target.supports(Capability::Leader) {
+    let mut nodes = nodes.clone();
+    nodes.retain(|_, it| it.node.serves_clients);
+    if nodes.len() == 1
+        || !server.node.serves_clients
+        || !server.target.supports(Capability::Leader)
+    {
         return;
     }
     let mut goal = None;
@@ -330,7 +335,7 @@ mod tests {
         };
         assert_eq!(lag(Ok(0)), None);
         let told = lag(Ok(2)).expect("it lags");
-        assert_eq!(told, "n2 has yet to compare its copies with 2 replicas");
+        assert_eq!(told, "n2 has yet to sync with 2 replicas");
         assert_eq!(lag(Err("refused")).expect("unknown"), "n2 does not answer: refused");
     }
 

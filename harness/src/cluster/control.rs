@@ -16,7 +16,7 @@ use crate::plan::targets::interface::Status;
 pub async fn ping(node: SocketAddr, timeout: Duration) -> Result<()> {
     match ask(node, &["PING"], timeout).await? {
         Reply::Simple(_) => Ok(()),
-        other => bail!("PING was answered by {other:?}"),
+        other => bail!("PING returned {other:?}"),
     }
 }
 
@@ -54,8 +54,8 @@ impl BackgroundWork {
         let kinds = [
             ("has", self.hints_pending, "hints to hand over"),
             ("waits for", self.late_tasks, "late answers"),
-            ("believes", self.nodes_down, "nodes down"),
-            ("has yet to compare its copies with", self.catching_up, "replicas"),
+            ("has marked", self.nodes_down, "nodes down"),
+            ("has yet to sync with", self.catching_up, "replicas"),
         ];
         let (verb, count, noun) = kinds.into_iter().find(|(_, count, _)| *count > 0)?;
         Some(format!("{verb} {count} {noun}"))
@@ -83,15 +83,15 @@ pub async fn tombstones_reaped(node: SocketAddr, timeout: Duration) -> Result<u6
 /// Returns the map that a node uses.
 pub(crate) async fn map(node: SocketAddr, timeout: Duration) -> Result<ClusterMap> {
     match ask(node, &["KV.MAP"], timeout).await? {
-        Reply::Bulk(text) => store::yaml::parse(&text).context("KV.MAP was not answered by a map"),
-        other => bail!("KV.MAP was answered by {other:?}"),
+        Reply::Bulk(text) => store::yaml::parse(&text).context("KV.MAP did not return a map"),
+        other => bail!("KV.MAP returned {other:?}"),
     }
 }
 
 /// Returns the reply of a node to `INFO`.
 pub(crate) async fn info(node: SocketAddr, timeout: Duration) -> Result<String> {
     let Reply::Bulk(text) = ask(node, &["INFO"], timeout).await? else {
-        bail!("INFO was not answered by a text")
+        bail!("INFO did not return a string")
     };
     Ok(String::from_utf8_lossy(&text).into_owned())
 }
@@ -99,7 +99,7 @@ pub(crate) async fn info(node: SocketAddr, timeout: Duration) -> Result<String> 
 /// Returns the name and Merkle root of every replica set that a node belongs to.
 pub async fn roots(node: SocketAddr, timeout: Duration) -> Result<Vec<(String, String)>> {
     let Reply::Array(rows) = ask(node, &["KV.ROOTS"], timeout).await? else {
-        bail!("KV.ROOTS was not answered by a list")
+        bail!("KV.ROOTS did not return a list")
     };
     let text = |reply: &Reply| match reply {
         Reply::Bulk(bytes) => Some(String::from_utf8_lossy(bytes).into_owned()),
@@ -109,7 +109,7 @@ pub async fn roots(node: SocketAddr, timeout: Duration) -> Result<Vec<(String, S
         Reply::Array(pair) => text(pair.first()?).zip(text(pair.get(1)?)),
         _ => None,
     });
-    rows.collect::<Option<_>>().context("KV.ROOTS was not answered by pairs of texts")
+    rows.collect::<Option<_>>().context("KV.ROOTS did not return pairs of strings")
 }
 
 /// Returns how far the clock of a server is from that of the harness. Works with any server that
@@ -122,7 +122,7 @@ pub async fn clock(server: SocketAddr, timeout: Duration) -> Result<Reading> {
     let delay = start.elapsed();
     let reply = reply.map_err(|trouble| anyhow!("{trouble}"))?;
     let told = told_micros(&reply);
-    let told = told.with_context(|| format!("TIME was answered by {reply:?}"))?;
+    let told = told.with_context(|| format!("TIME returned {reply:?}"))?;
     Ok(Reading::new(asked_micros, told, delay))
 }
 
@@ -144,7 +144,7 @@ pub(crate) async fn ask(node: SocketAddr, request: &[&str], timeout: Duration) -
 pub(crate) fn field(info: &str, name: &str) -> Result<u64> {
     let value = info.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
     let value = value.with_context(|| format!("INFO has no field {name}"))?.trim();
-    value.parse().with_context(|| format!("{name} is no number: {value}"))
+    value.parse().with_context(|| format!("{name} is not a number: {value}"))
 }
 
 #[cfg(test)]

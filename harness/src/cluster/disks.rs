@@ -7,11 +7,11 @@ use futures_util::future::join_all;
 use rand::RngExt;
 
 use super::Cluster;
-use crate::cluster::disk::{Erased, Hits, Lost, Orders};
+use crate::cluster::disk::{Erased, Hits, Lost, Orders, Trace};
 use crate::cluster::instance::{ProcessOrder, Request};
 use crate::cluster::node::Excuse;
 use crate::cluster::process::ExitEvidence;
-use crate::plan::fault::{Point, Rot};
+use crate::plan::fault::{Breakpoint, FileCorruptionAct, FilePattern, Point, Rot};
 
 impl Cluster {
     /// Deletes all data of a killed node, and leaves the file `wiped` in its directory, so that the
@@ -20,6 +20,7 @@ impl Cluster {
         assert!(!self.is_running(name), "{name} must be stopped before its disk is erased");
         let node = self.node(name)?;
         node.has_damaged_disk = false;
+        node.keeps_corruption = false;
         node.is_rolled_back = false;
         node.runner.ask(Request::Erase)
     }
@@ -75,6 +76,11 @@ impl Cluster {
         self.node(name)?.runner.ask(request)
     }
 
+    /// Returns a file that a server in an image wrote where disk faults do not reach.
+    pub(crate) fn stray_file(&mut self, name: &str) -> Result<Option<super::image::StrayFile>> {
+        self.node(name)?.runner.ask(Request::StrayFile)
+    }
+
     /// Orders which operations of a node's disk fail from now on.
     ///
     /// `fault` determines the random numbers that decide which operations are affected. When this
@@ -107,6 +113,32 @@ impl Cluster {
         self.node(name)?.hits()
     }
 
+    /// Returns how many matching file operations a node has begun since the first call with `pattern`.
+    /// *Requires* `Capability::FileOperations`, and a fault with `Tag::InterceptsDisk` in the plan.
+    pub fn count_file_operations(&mut self, node: &str, pattern: &FilePattern) -> Result<u64> {
+        self.node(node)?.runner.ask(Request::CountFileOperations(pattern.clone()))
+    }
+
+    /// Kills a node when it hits `breakpoint`. The node need not be running yet.
+    pub(crate) fn arm(&mut self, fault: u64, name: &str, breakpoint: Breakpoint) -> Result<()> {
+        self.node(name)?.runner.ask(Request::Arm { fault, breakpoint })
+    }
+
+    /// Removes the breakpoint of `fault`, and returns its trace. After a hit, call `exit_at_breakpoint`.
+    pub(crate) fn disarm(
+        &mut self,
+        fault: u64,
+        name: &str,
+        only_if_hit: bool,
+    ) -> Result<Option<Trace>> {
+        self.node(name)?.runner.ask(Request::Disarm { fault, only_if_hit })
+    }
+
+    /// Waits for the end of a node that hit a breakpoint. Returns `None` if something else ended it first.
+    pub(crate) async fn exit_at_breakpoint(&mut self, name: &str) -> Result<Option<ExitEvidence>> {
+        self.node(name)?.end_at_point().await
+    }
+
     /// Damages the disk of a killed node. Returns a description of the change, or `None` if there
     /// was nothing to damage. After damage, the node may end by itself without that being a crash,
     /// until its disk is replaced.
@@ -117,6 +149,29 @@ impl Cluster {
             node.runner.ask(Request::Damage { rot: rot.clone(), seed, stream })?;
         node.has_damaged_disk = damage.is_some();
         Ok(damage)
+    }
+
+    /// Corrupts a file of a killed node, and describes the change. From then on the node may exit as on an old copy.
+    pub(crate) fn corrupt_file(
+        &mut self,
+        fault: u64,
+        act: &FileCorruptionAct,
+    ) -> Result<Option<String>> {
+        let (seed, stream) = (self.seed, format!("file-corruption/{fault}"));
+        let node = self.node(&act.node)?;
+        let change: Option<String> =
+            node.runner.ask(Request::Corrupt { act: act.clone(), seed, stream })?;
+        node.keeps_corruption |= change.is_some();
+        Ok(change)
+    }
+
+    /// Returns the nodes that keep a corrupted file.
+    pub(crate) fn corrupted_nodes(&self) -> Vec<String> {
+        self.nodes
+            .iter()
+            .filter(|(_, it)| it.keeps_corruption)
+            .map(|(name, _)| name.clone())
+            .collect()
     }
 
     /// Returns the number of entries in a node's data directory.

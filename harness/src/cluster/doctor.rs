@@ -59,7 +59,7 @@ pub enum Outcome {
 
 /// The parts needed for namespaces, in the order in which they are tried and reported.
 const NAMES: [&str; 6] =
-    ["namespaces", "PID namespace", "own /proc", "bridge", "virtual cable", "packet filter"];
+    ["namespaces", "PID namespace", "own /proc", "bridge", "veth pair", "packet filter"];
 const LOOPBACK: &str = "loopback";
 /// Needed only for faults of disks of other servers, so no tier depends on it.
 const FUSE: &str = "/dev/fuse";
@@ -89,13 +89,13 @@ pub fn probe() -> Vec<Probe> {
 pub(crate) fn obstacle() -> anyhow::Result<Option<String>> {
     assert_single_threaded()?;
     let found = try_all(Privilege::of_this_process())
-        .context("failed to find out whether this machine allows namespaces")?;
+        .context("failed to determine whether this machine allows namespaces")?;
     let reached = found.len();
     let refused = found.into_iter().find_map(|probe| match probe.outcome {
         Outcome::Failed { why, .. } => Some(why),
         Outcome::Ok(_) => None,
     });
-    let unreached = NAMES.get(reached).map(|name| format!("failed to try: {name}"));
+    let unreached = NAMES.get(reached).map(|name| format!("failed to probe {name}"));
     Ok(refused.or(unreached))
 }
 
@@ -117,10 +117,10 @@ fn conclude(
     let tier = if missing.is_empty() && probes.len() == NAMES.len() {
         Outcome::Ok(format!("namespaces ({privilege})"))
     } else if matches!(loopback.outcome, Outcome::Ok(_)) {
-        Outcome::Ok(format!("{ON_RELAYS}; no namespaces without: {missing}"))
+        Outcome::Ok(format!("{ON_RELAYS}; namespaces need: {missing}"))
     } else {
         Outcome::Failed {
-            why: format!("no run without: {missing}; nor without {LOOPBACK}"),
+            why: format!("runs need either {missing}, or {LOOPBACK}"),
             remedy: "fix the first probe that failed, then run this again".into(),
         }
     };
@@ -130,7 +130,7 @@ fn conclude(
         probes.push(Probe { name: name.into(), outcome });
     }
     probes.extend([loopback, fuse]);
-    probes.push(Probe { name: "tier".into(), outcome: tier });
+    probes.push(Probe { name: "network mode".into(), outcome: tier });
     probes
 }
 
@@ -144,7 +144,7 @@ fn try_loopback() -> Probe {
         Ok(()) => Outcome::Ok("works".into()),
         Err(error) => Outcome::Failed {
             why: format!("failed to reach 127.66.0.1: {error}"),
-            remedy: "take the interface up with `ip link set lo up`".into(),
+            remedy: "bring the interface up with `ip link set lo up`".into(),
         },
     };
     Probe { name: LOOPBACK.into(), outcome }
@@ -155,7 +155,7 @@ fn try_fuse() -> Probe {
     let outcome = match File::options().read(true).write(true).open(FUSE) {
         Ok(_) => Outcome::Ok("works".into()),
         Err(error) => Outcome::Failed {
-            why: format!("{error}; without it, only the bundled store loses power or has a bad disk"),
+            why: format!("{error}; without it, power-loss and disk faults work only with the bundled store"),
             remedy: "load it with `sudo modprobe fuse`, let users open it with `sudo chmod 666 /dev/fuse`, or \
                      start the container with `--device /dev/fuse`"
                 .into(),
@@ -211,9 +211,9 @@ fn walk(privilege: Privilege, speak: &mut File) {
 
 fn try_pid_namespace() -> Probe {
     match getpid().as_raw() {
-        1 => worked(1, "this is process 1 of it"),
+        1 => worked(1, "running as PID 1"),
         other => {
-            let why = format!("process {other} of it, where 1 was expected");
+            let why = format!("running as PID {other}, expected 1");
             failed(1, &why, remedy(&Host::of_this_machine(), Step::Fork, Errno::EPERM))
         }
     }
@@ -271,7 +271,7 @@ mod tests {
         let Outcome::Failed { why, .. } = &probes[5].outcome else { panic!("{probes:?}") };
         assert!(why.starts_with("not tried"), "{why}");
         let Outcome::Failed { why, .. } = &probes[8].outcome else { panic!("{probes:?}") };
-        assert!(why.contains("without: namespaces; nor without loopback"), "{why}");
+        assert!(why.contains("either namespaces, or loopback"), "{why}");
     }
 
     #[test]
@@ -281,7 +281,7 @@ mod tests {
         let probes = conclude(found, up(), Privilege::Root);
         assert!(is_healthy(&probes), "relays are left");
         let Outcome::Ok(tier) = &probes.last().unwrap().outcome else { panic!("{probes:?}") };
-        assert_eq!(tier, "relays (loopback); no namespaces without: packet filter");
+        assert_eq!(tier, "relays (loopback); namespaces need: packet filter");
     }
 
     #[test]

@@ -6,7 +6,8 @@ use tokio::net::TcpStream;
 
 /// Returns the first `bytes` of the answer to `GET` of `url`, or an error unless its status is 200.
 pub(crate) async fn get(url: &str, bytes: u64) -> Result<String> {
-    let rest = url.strip_prefix("http://").with_context(|| format!("{url} is no http:// URL"))?;
+    let rest =
+        url.strip_prefix("http://").with_context(|| format!("{url} is not an http:// URL"))?;
     let (host, path) = rest.split_once('/').unwrap_or((rest, ""));
     let mut stream = TcpStream::connect(host).await.with_context(|| format!("no answer: {url}"))?;
     let request = format!("GET /{path} HTTP/1.0\r\nHost: {host}\r\n\r\n");

@@ -22,7 +22,7 @@ pub(crate) enum Machine {
 }
 
 impl Shell for Machine {
-    fn run<'a>(&'a self, words: &'a [String], timeout: Duration) -> BoxFuture<'a, Result<()>> {
+    fn run<'a>(&'a self, words: &'a [String], timeout: Duration) -> BoxFuture<'a, Result<String>> {
         match self {
             Machine::Local => Box::pin(command::run(words, timeout)),
             Machine::Host(agent) => {

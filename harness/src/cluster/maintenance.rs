@@ -12,11 +12,11 @@ use tokio::time::{Instant, sleep};
 
 use super::Cluster;
 use super::instance::Request;
-use super::node::Node;
+use super::node::{Excuse, Node};
 use crate::cluster::process::ExitEvidence;
 use crate::plan::configuration::{Configuration, Site};
-use crate::plan::targets::Capability;
 use crate::plan::targets::membership::View;
+use crate::plan::targets::{Capability, Launch};
 
 /// The configuration of a node of the bundled store, in its directory.
 pub(crate) const CONFIG_FILE: &str = "node.yaml";
@@ -52,13 +52,42 @@ impl Cluster {
         join_all(stops).await.into_iter().collect()
     }
 
-    /// Lets a stopped node run another `schism` from its next start on; `None`: the one of this run.
+    /// Sets the nodes whose next exit `fault` excuses.
+    pub(crate) fn allow_exit(&mut self, fault: u64, names: &[String]) {
+        for (name, node) in &mut self.nodes {
+            node.may_exit_by.remove(&fault);
+            node.may_exit_by.extend(names.contains(name).then_some(fault));
+        }
+    }
+
+    /// Returns how a node has exited after [`Cluster::allow_exit`]. The caller must restart it.
+    pub(crate) fn take_allowed_exit(&mut self, name: &str) -> Result<Option<ExitEvidence>> {
+        let node = self.node(name)?;
+        node.update_role()?;
+        if let Some(exit) = node.ended()?
+            && node.excuse(exit)? == Some(Excuse::Command)
+        {
+            node.is_started = false;
+        }
+        Ok(node.allowed_exit)
+    }
+
+    /// Lets a stopped node run another program from its next start on; `None`: the one of this run.
     pub(crate) fn set_program(&mut self, name: &str, program: Option<&str>) -> Result<()> {
+        if let (Some(target), Some(node)) = (&self.definition, self.nodes.get_mut(name)) {
+            let launch = target.launch_with(&node.probe.node, program)?;
+            return relaunch(node, launch);
+        }
         let node = self.node(name)?;
         if node.probe.target.supports(Capability::Upgrade) {
             return node.runner.ask(Request::SetProgram(program.map(str::to_owned)));
         }
         Ok(())
+    }
+
+    /// Returns the executables of a node's processes, as the kernel reports them.
+    pub(crate) fn executables(&mut self, name: &str) -> Result<Vec<String>> {
+        self.node(name)?.runner.ask(Request::Executables)
     }
 
     /// Returns the configuration that the nodes have now, or will have after their next start.
@@ -148,6 +177,16 @@ impl Cluster {
             watched.map(|(name, node)| async { Ok((name.clone(), watch(node, deadline).await?)) });
         join_all(steps).await.into_iter().collect()
     }
+}
+
+/// Applies the differences between `launch` and the node's last one. The server may have rewritten its other files.
+fn relaunch(node: &mut Node, launch: Launch) -> Result<()> {
+    let Launch { command, mut environment, mut files, program, .. } = launch.clone();
+    environment.retain(|name, value| node.launch.environment.get(name) != Some(&*value));
+    files.retain(|name, text| node.launch.files.get(name) != Some(&*text));
+    files.into_iter().try_for_each(|(name, text)| node.write(&name, text))?;
+    node.launch = launch;
+    node.runner.ask(Request::SetCommand { command, environment, program })
 }
 
 async fn watch(node: &mut Node, deadline: Instant) -> Result<FirstSteps> {

@@ -76,6 +76,9 @@ impl Cluster {
                 now.busy.insert(name.clone());
             }
         }
+        if let Some(target) = &self.definition {
+            now.replicas = target.min_members();
+        }
         Ok(now)
     }
 
@@ -111,7 +114,9 @@ impl Cluster {
             match node.role {
                 Role::Joining(Some(_)) => node.role = Role::Spare(None),
                 Role::Joining(None) => return Err(format!("{name} has yet to join")),
-                Role::Leaving => return Err(format!("{name} is no member, but has yet to end")),
+                Role::Leaving => {
+                    return Err(format!("{name} is no longer a member, but has not exited yet"));
+                }
                 Role::Member | Role::Spare(_) => {}
             }
         }
@@ -206,13 +211,37 @@ impl Node {
 
 /// Asks all `nodes` for their views. Returns an error if none answers.
 pub(crate) async fn survey(nodes: &Nodes) -> Result<Survey> {
+    survey_during(nodes, None).await
+}
+
+/// Asks all `nodes` for their views while `subject` joins or leaves. Without epochs the most common view counts,
+/// except that of `subject`, which may be a cluster of its own.
+pub(crate) async fn survey_during(nodes: &Nodes, subject: Option<&str>) -> Result<Survey> {
     let asked = nodes.iter().map(async |(name, node)| {
         let view = node.view(ANSWER).await;
         (name.clone(), view.map_err(|why| format!("{name} does not answer: {why:#}")))
     });
     let views: BTreeMap<_, _> = join_all(asked).await.into_iter().collect();
-    let latest = views.values().max_by_key(|view| view.as_ref().ok().map(|it| it.epoch));
-    let latest = latest.expect("a cluster has nodes").clone().map_err(|why| anyhow!(why))?;
+    let trusted = views.iter().filter(|(name, view)| {
+        subject != Some(name.as_str()) || !view.as_ref().is_ok_and(|it| it.lacks_epoch)
+    });
+    let trusted: Vec<_> = trusted.map(|(_, view)| view).collect();
+    let votes = |view: &View| {
+        trusted
+            .iter()
+            .copied()
+            .flatten()
+            .filter(|it| it.lacks_epoch && it.has_same_members(view))
+            .count()
+    };
+    let latest = trusted
+        .iter()
+        .copied()
+        .max_by_key(|view| view.as_ref().ok().map(|it| (it.epoch, votes(it))));
+    let latest = latest
+        .ok_or_else(|| anyhow!("there is no other member"))?
+        .clone()
+        .map_err(|why| anyhow!(why))?;
     Ok(Survey { latest, views })
 }
 
@@ -229,16 +258,22 @@ impl Survey {
     pub(crate) fn check_settled(&self) -> Result<(), String> {
         let View { epoch, members, phase, .. } = &self.latest;
         if let Some(phase) = phase {
-            return Err(format!("a change of members is under way (phase `{phase}`)"));
+            return Err(format!("a membership change is in progress (phase `{phase}`)"));
         }
         members.keys().try_for_each(|name| {
             let view = self
                 .views
                 .get(name)
-                .ok_or_else(|| format!("{name} is no node of this run"))?
+                .ok_or_else(|| format!("{name} is not a node of this run"))?
                 .as_ref()?;
             if view.epoch != *epoch {
-                return Err(format!("{name} uses the map of epoch {}, not {epoch}", view.epoch));
+                return Err(format!(
+                    "{name} uses the cluster map of epoch {}, not {epoch}",
+                    view.epoch
+                ));
+            }
+            if view.lacks_epoch && !view.has_same_members(&self.latest) {
+                return Err(format!("{name} lists other members than the rest"));
             }
             view.backlog.as_ref().map_or(Ok(()), |backlog| Err(format!("{name} {backlog}")))
         })

@@ -10,8 +10,10 @@ pub(crate) mod delays;
 pub mod disk;
 mod disks;
 pub mod doctor;
+mod holds;
 pub mod hosts;
 pub(crate) mod http;
+pub(crate) mod image;
 mod instance;
 pub(crate) mod leadership;
 mod machine;
@@ -57,6 +59,7 @@ use crate::plan::seed::Seed;
 use crate::plan::skew::Skew;
 use crate::plan::suite::Timeouts;
 use crate::plan::targets::Capability;
+use crate::targets::registry::Definition;
 pub(crate) use maintenance::{CONFIG_FILE, FirstSteps};
 use node::{Excuse, Node};
 
@@ -76,6 +79,8 @@ pub struct Cluster {
     /// The data centre and rack of each node.
     sites: BTreeMap<String, Site>,
     nodes: BTreeMap<String, Node>,
+    /// The target, if YAML defines it.
+    pub(crate) definition: Option<Definition>,
 }
 
 /// A node that ended by itself.
@@ -181,6 +186,11 @@ impl Cluster {
         self.node(name)?.runner.ask(Request::Skew(skew.cloned()))
     }
 
+    /// Applies a node's skew to its Go and static processes, which a restart replaces. Returns why that failed.
+    pub(crate) fn patch_clock(&mut self, name: &str) -> Result<Option<String>> {
+        self.node(name)?.runner.ask(Request::PatchClock)
+    }
+
     /// Returns how often a server has read a skewed clock. `None` for an instrumented server,
     /// which can be asked for its time.
     pub(crate) fn times_wrong(&mut self, name: &str) -> Result<Option<u64>> {
@@ -211,7 +221,7 @@ impl Cluster {
     }
 
     fn apply_cuts(&mut self) -> Result<()> {
-        self.network.set_cut(&self.network_faults.cut()).context("failed to change the cut")
+        self.network.set_cut(&self.network_faults.cut()).context("failed to change the partition")
     }
 
     /// Impairs links on behalf of `fault`.

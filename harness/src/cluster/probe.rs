@@ -24,10 +24,21 @@ pub(crate) struct Probe {
 impl Probe {
     /// Returns the probe of a local node of which only the address is known.
     pub(crate) fn at(target: Arc<dyn Target>, address: SocketAddr) -> Probe {
-        let [home, data, schism] = <[PathBuf; 3]>::default();
+        let [home, local_home, data, schism] = <[PathBuf; 4]>::default();
         let (name, nodes) = (address.to_string(), Vec::new());
         let (timeouts, machine) = (Timeouts::default(), Arc::new(Machine::Local));
-        let node = NodeContext { name, address, home, data, nodes, schism, timeouts, machine };
+        let node = NodeContext {
+            name,
+            address,
+            home,
+            local_home,
+            data,
+            nodes,
+            schism,
+            serves_clients: true,
+            timeouts,
+            machine,
+        };
         Probe { target, node: Arc::new(node) }
     }
 
@@ -78,7 +89,7 @@ impl Probe {
         if let Some(reason) = degraded {
             bail!("it {reason}");
         }
-        ensure!(catching_up == 0, "it has yet to compare its copies with {catching_up} replicas");
+        ensure!(catching_up == 0, "it has yet to sync with {catching_up} replicas");
         Ok(())
     }
 

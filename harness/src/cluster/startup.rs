@@ -8,8 +8,10 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, bail};
 use results::RunDirectory;
 use tokio::time::{Instant, sleep};
+use workloads::Driver;
 
 use super::hosts::NodeCall;
+use super::image::{Image, Rootfs};
 use super::instance::{Instance, LOG, disk_of, own_program, write_file};
 use super::machine::Machine;
 use super::members::Role;
@@ -21,7 +23,7 @@ use super::{Cluster, GREETING_PATIENCE, catch_up};
 use crate::plan::Plan;
 use crate::plan::seed::Seed;
 use crate::plan::suite::Timeouts;
-use crate::plan::targets::{NodeContext, Peer};
+use crate::plan::targets::{Description, Launch, NodeContext, Peer};
 
 /// How much longer than `timeouts.startup` a new cluster may take to catch up, for each pair of nodes.
 const CATCH_UP_PAIR: Duration = Duration::from_millis(40);
@@ -35,29 +37,64 @@ impl Cluster {
         let sites = plan.suite.sites();
         let (seed, timeouts, nodes) = (Seed(plan.seed), plan.suite.timeouts, BTreeMap::new());
         let append_holes = plan.suite.cluster.append_holes;
-        let mut cluster =
-            Cluster { network, network_faults, seed, timeouts, append_holes, sites, nodes };
+        let definition = crate::targets::registry::definition(&plan.suite.cluster);
+        let mut cluster = Cluster {
+            network,
+            network_faults,
+            seed,
+            timeouts,
+            append_holes,
+            sites,
+            nodes,
+            definition,
+        };
         cluster.apply_impairments()?;
         for name in &names {
-            let node = cluster.prepare(plan, name, directory.node(name)).await?;
-            let node = cluster.nodes.entry(name.clone()).or_insert(node);
-            if members.contains(name) {
-                node.start().await?;
-            } else {
+            let mut node = cluster.prepare(plan, name, directory.node(name)).await?;
+            if !members.contains(name) {
                 node.role = Role::Spare(None);
             }
+            cluster.nodes.insert(name.clone(), node);
         }
-        for name in &members {
-            if let Some(why) = await_answer(cluster.node(name)?, &timeouts).await? {
-                let log = directory.node(name).join(LOG);
-                bail!("node {name} did not start: {why} (see {})", log.display());
+        let roles = plan.suite.roles();
+        for group in roles.iter().map(|it| &it.nodes).chain(roles.is_empty().then_some(&members)) {
+            cluster.start_group(plan, group).await?;
+        }
+        let nodes = cluster.contexts(&members);
+        let setup = plan.suite.cluster.database().setup(&plan.suite, &nodes).await;
+        setup.context("`setup` failed to form a cluster")?;
+        Ok(cluster)
+    }
+
+    /// Starts nodes together, waits until they are ready, and runs the `setup` of their role.
+    async fn start_group(&mut self, plan: &Plan, names: &[String]) -> Result<()> {
+        self.start_again(names).await?;
+        for name in names {
+            let node = self.node(name)?;
+            if let Some(why) = await_answer(node, &plan.suite.timeouts).await? {
+                bail!(
+                    "node {name} did not start: {why} (see {})",
+                    node.directory.join(LOG).display()
+                );
             }
         }
-        let nodes: Vec<_> =
-            members.iter().map(|it| (*cluster.nodes[it].probe.node).clone()).collect();
-        let setup = plan.suite.cluster.database().setup(&plan.suite, &nodes).await;
-        setup.context("`setup` did not make a cluster of the nodes")?;
-        Ok(cluster)
+        let nodes = self.contexts(names);
+        let Some(definition) = &self.definition else { return Ok(()) };
+        definition.set_up_role(&plan.suite, &nodes).await
+    }
+
+    /// Returns the source of the clients of this cluster.
+    pub(crate) fn driver(&self) -> Arc<dyn Driver> {
+        let Probe { target, node } =
+            &self.nodes.values().next().expect("a cluster has nodes").probe;
+        match &self.definition {
+            Some(definition) => Arc::new(definition.client_in(&node.local_home)),
+            None => target.driver(),
+        }
+    }
+
+    pub(crate) fn contexts(&self, names: &[String]) -> Vec<NodeContext> {
+        names.iter().map(|it| (*self.nodes[it].probe.node).clone()).collect()
     }
 
     /// Waits until all nodes have caught up with each other. Before that they refuse reads.
@@ -66,9 +103,9 @@ impl Cluster {
         let deadline = self.timeouts.startup() + CATCH_UP_PAIR * pairs as u32;
         let ready = catch_up::wait(&probes, deadline).await;
         let is_on_hosts = matches!(self.network, Network::Hosts(_));
-        let hint = if is_on_hosts { " (the hosts must reach the ports of each other)" } else { "" };
+        let hint = if is_on_hosts { " (the hosts must reach each other's ports)" } else { "" };
         ready.map_err(|why| {
-            anyhow!("the cluster did not get ready (`timeouts.startup`): {why}{hint}")
+            anyhow!("the cluster did not become ready (`timeouts.startup`): {why}{hint}")
         })
     }
 
@@ -80,7 +117,7 @@ impl Cluster {
         // A target that names no `program` starts its server directly.
         match (plan.suite.cluster.program(), &launch.program, launch.command.first_mut()) {
             (Some(build), None, Some(first)) => build.clone_into(first),
-            (Some(build), Some(own), _) if build != own => bail!(
+            (Some(build), Some(own), _) if build != own && self.definition.is_none() => bail!(
                 "the target starts {own} and not {build}: its `launch` must use `plan.suite.cluster.program()`"
             ),
             _ => {}
@@ -96,26 +133,43 @@ impl Cluster {
         } else {
             let network =
                 self.network.namespace(name).map(|it| it.try_clone_to_owned()).transpose()?;
-            Runner::Local(Box::new(Instance::create(setup, network)?))
+            let rootfs = self.mount_image(&probe.node, &launch).with_context(failed)?;
+            Runner::Local(Box::new(Instance::create(setup, network, rootfs)?))
         };
         Ok(Node::new(probe, launch, runner, directory))
     }
 
+    /// Mounts the node's image, if it has one.
+    fn mount_image(&self, node: &NodeContext, launch: &Launch) -> Result<Option<Rootfs>> {
+        let description = self.definition.as_ref().map(|it| it.description_of(&node.name));
+        let Some(Description { image: Some(image), volume, .. }) = description else {
+            return Ok(None);
+        };
+        let network =
+            self.network.namespace(&node.name).context("an image needs network namespaces")?;
+        Rootfs::mount(&Image::open(image)?, volume.as_deref(), node, network, &launch.environment)
+            .map(Some)
+    }
+
     fn probe(&self, plan: &Plan, name: &str, directory: &Path) -> Result<Probe> {
+        let local_home =
+            std::path::absolute(directory).context("failed to find the working directory")?;
         let (machine, home, schism) = if let Network::Hosts(hosts) = &self.network {
             let (home, schism) = hosts.paths(name);
             (Machine::Host(hosts.agent(name).clone()), home.to_owned(), schism.to_owned())
         } else {
-            let home =
-                std::path::absolute(directory).context("failed to find the working directory")?;
-            (Machine::Local, home, own_program()?)
+            (Machine::Local, local_home.clone(), own_program()?)
         };
         let target = plan.suite.cluster.database();
+        let definition = self.definition.as_ref();
+        let port = |node: &str| definition.map_or_else(|| target.ports()[0], |it| it.port_of(node));
         let address = |node: &str| match self.network {
             Network::Relays(_) => self.network.client(node),
-            _ => (self.network.ip(node), target.ports()[0]).into(),
+            _ => (self.network.ip(node), port(node)).into(),
         };
+        let members = plan.suite.member_names();
         let peer = |it: String| Peer {
+            is_spare: !members.contains(&it),
             address: address(&it),
             link: self.network.peer(&it, name),
             name: it,
@@ -125,8 +179,10 @@ impl Cluster {
             address: address(name),
             data: disk_of(&home),
             home,
+            local_home,
             nodes: plan.suite.node_names().into_iter().map(peer).collect(),
             schism,
+            serves_clients: definition.is_none_or(|it| it.serves_clients(name)),
             timeouts: self.timeouts,
             machine: Arc::new(machine),
         };
@@ -142,6 +198,7 @@ async fn await_answer(node: &mut Node, timeouts: &Timeouts) -> Result<Option<Str
         if let Some(exit) = node.ended()? {
             return Ok(Some(format!("it {exit}; end of its log: {}", node.end_of_log())));
         }
+        let began = Instant::now();
         match node.probe.answers(GREETING_PATIENCE).await {
             Ok(()) => return Ok(None),
             Err(error) if Instant::now() > deadline => {
@@ -154,7 +211,11 @@ async fn await_answer(node: &mut Node, timeouts: &Timeouts) -> Result<Option<Str
                     "not ready within {patience:?} (`timeouts.startup`): {error:#}{hint}; end of its log: {log}"
                 )));
             }
-            Err(_) => sleep(Duration::from_millis(5)).await,
+            // An expensive check must leave CPU time for the server.
+            Err(_) => {
+                sleep(began.elapsed().clamp(Duration::from_millis(5), Duration::from_millis(500)))
+                    .await;
+            }
         }
     }
 }

@@ -47,8 +47,8 @@ pub(crate) async fn ask(known: &BTreeSet<SocketAddr>) -> Result<(ClusterMap, Sur
 /// Describes the change that a cluster with this map has to complete, if any.
 fn under_way(map: &ClusterMap) -> Option<String> {
     if let Some(change) = &map.change {
-        return Some(format!("a change of members is under way (phase `{}`)", change.phase));
+        return Some(format!("a membership change is in progress (phase `{}`)", change.phase));
     }
     let dead = map.dead.first()?;
-    Some(format!("{dead} was declared dead, and is not taken out yet"))
+    Some(format!("{dead} was declared dead, and is not removed yet"))
 }

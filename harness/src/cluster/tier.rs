@@ -16,15 +16,15 @@ use crate::plan::suite::Host;
 /// Name of the relay tier in reports.
 pub(crate) const ON_RELAYS: &str = "relays (loopback)";
 
-/// The tier that the user asks for.
+/// How nodes are isolated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Tier {
     /// Namespaces where they work, otherwise relays
     #[default]
     Auto,
-    /// Each node in a network namespace of its own; cuts drop packets
+    /// A network namespace for each node; partitions drop packets
     Namespaces,
-    /// Nodes on loopback, with a relay for each pair; cuts hold data back
+    /// Nodes on loopback, with a relay for each pair; partitions hold data back
     Relays,
 }
 
@@ -67,7 +67,7 @@ impl Tier {
             return on_relays(wanting);
         }
         let inside = sandbox::enter()
-            .map_err(|refused| anyhow!("{refused}\n  `schism doctor` tries each part alone"))?;
+            .map_err(|refused| anyhow!("{refused}\n  `schism doctor` tests each requirement"))?;
         Ok(Ground { tier: inside.tier, wanting })
     }
 
@@ -76,8 +76,8 @@ impl Tier {
     pub(crate) fn words(self) -> &'static str {
         match self {
             Tier::Auto => "",
-            Tier::Namespaces => " --tier namespaces",
-            Tier::Relays => " --tier relays",
+            Tier::Namespaces => " --network-mode namespaces",
+            Tier::Relays => " --network-mode relays",
         }
     }
 }

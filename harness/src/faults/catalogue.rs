@@ -1,12 +1,12 @@
 //! The catalogue of faults shown to users: effect, parameters, evidence and an example of each.
 //!
-//! `schism faults` prints it, and `docs/faults.md` is generated from it. Tests parse each example
+//! `schism faults` prints it, and `docs/reference/faults.md` is generated from it. Tests parse each example
 //! and draw faults from it, so that everything listed is accepted in a suite.
 
 /// The description of one fault.
 #[derive(Debug)]
 pub struct Entry {
-    /// Name used in suites, histories and reports.
+    /// Name in plans and histories. Suites accept it too.
     pub kind: &'static str,
     /// What the fault does, and how it is healed.
     pub what: &'static str,
@@ -32,25 +32,25 @@ pub struct Parameter {
 pub(super) const NODES: Parameter = Parameter {
     name: "nodes",
     takes: "list of nodes, or `leader`",
-    means: "affects only these, or whoever leads then; absent: any, drawn from the seed",
+    means: "targets only these, or the current leader; default: chosen at random",
 };
 /// For faults that do not know who leads.
 pub(super) const NAMED: Parameter = Parameter {
     name: "nodes",
     takes: "list of nodes",
-    means: "affects only these; absent: any, drawn from the seed",
+    means: "targets only these; default: chosen at random",
 };
 pub(super) const AT_ONCE: Parameter = Parameter {
     name: "at-once",
     takes: "one, minority, majority, all",
-    means: "how many nodes at once; absent: one",
+    means: "how many nodes at once; default: one",
 };
 
 #[cfg(test)]
 mod tests {
     use crate::faults::registry::catalogue;
     use crate::plan::Plan;
-    use crate::plan::suite::{EMBEDDED, Suite};
+    use crate::plan::suite::{EMBEDDED, Embedded, Suite};
 
     /// Returns the smoke suite with this fault instead of its own.
     fn suite_with(example: &str) -> Suite {
@@ -65,6 +65,10 @@ mod tests {
             above = above.replace("cluster:", centres);
             above = above.replace("n: 3, r: 2, w: 2", "n: 1, r: QUORUM, w: QUORUM");
         }
+        if example.starts_with("crash-point") {
+            let etcd = Embedded::named("etcd").expect("it is embedded").text;
+            etcd.split_once("faults:\n").expect("it has faults").0.clone_into(&mut above);
+        }
         let text = format!("{above}faults:\n  - {example}\n");
         Suite::parse("example.yaml", &text).unwrap_or_else(|error| panic!("{example}:\n{error}"))
     }
@@ -72,14 +76,14 @@ mod tests {
     #[test]
     fn a_fault_that_the_target_does_not_support_is_refused_in_suites_and_plans() {
         let mut plan = Plan::resolve(suite_with("leave: { at: 1s, lasting: 1s }"), 1);
-        plan.suite.cluster.target = serde_yaml::from_str("etcd").unwrap();
+        plan.suite.cluster.target = serde_yaml::from_str("redis").unwrap();
         for path in ["suite.faults[0]", "faults[0].act"] {
             let text = serde_yaml::to_string(&plan).unwrap();
             let error = Plan::parse("plan.yaml", &text).unwrap_err().to_string();
             let expected =
-                format!("{path}: `leave` needs a target with membership changes, which etcd");
+                format!("{path}: `leave` needs a target with membership changes, which redis");
             assert!(error.contains(&expected), "{error}");
-            assert!(error.contains("power-loss, disk, damage, wipe, rollback"), "{error}");
+            assert!(error.contains("power-loss, disk, corruption, wipe, rollback"), "{error}");
             plan.suite.faults.clear();
         }
     }

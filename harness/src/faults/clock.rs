@@ -22,7 +22,7 @@ timed! {
     pub struct ClockSpec {
         /// Affected nodes. Empty: any.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeName>")]
+        #[schemars(with = "Vec<NodeOrRole>")]
         pub nodes: Vec<String>,
         /// The possible errors of the clock. One is drawn each time.
         pub skews: Vec<Skew>,
@@ -56,15 +56,14 @@ impl Fault for Clock {
 
     const ENTRY: Entry = Entry {
         kind: "clock",
-        what: "The wall clock of a node is wrong: offset, jumping, drifting, or alternating \
-            between two times. The clocks of other nodes and of the machine stay right, and so \
-            does monotonic time.",
+        what: "Clock skew: a node's wall clock is offset, jumps, drifts or strobes. Monotonic \
+            time, the clocks of other nodes and the machine's clock are unaffected.",
         parameters: &[
             NAMED,
             Parameter {
                 name: "skews",
                 takes: "list of offset: { by }, jump: { by, after }, drift: { ppm }, strobe: { by, back-to, every }",
-                means: "how it is wrong, in durations with a sign; one is drawn each time",
+                means: "the kinds of skew, with signed durations; one is chosen each time",
             },
         ],
         evidence: "the time that the node reports, at the beginning and at the end",
@@ -81,14 +80,14 @@ impl Fault for Clock {
         let below = |name: &str| [at, &[name.into()]].concat();
         different_nodes(suite, &spec.nodes, &below("nodes"))?;
         if spec.skews.is_empty() {
-            return Err(Mistake::at(&below("skews"), "does not say how the clock is wrong")
+            return Err(Mistake::at(&below("skews"), "must list at least one skew")
                 .help("skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }]"));
         }
         for (number, skew) in spec.skews.iter().enumerate() {
             let late = matches!(skew, Skew::Jump { after, .. } if *after >= spec.lasting);
             if late || skew.is_none() {
                 let at = [&below("skews")[..], &[number.into()]].concat();
-                return Err(Mistake::at(&at, "leaves the clock right while the fault lasts"));
+                return Err(Mistake::at(&at, "does not skew the clock while the fault is active"));
             }
         }
         Ok(())
@@ -120,8 +119,8 @@ impl Fault for Clock {
 /// How long the last reading of a clock may delay the next step of the run.
 const LAST_READING_TIMEOUT: Duration = Duration::from_millis(20);
 
-const NOT_SHOWN: &str = "a clock fault did not reach the server: no process on the target's `port` \
-    got a wrong time from the C library, which programs in Go bypass";
+const NOT_SHOWN: &str = "a clock fault did not reach the server: no process on the target's `port` got a skewed \
+    time from the C library or the vDSO";
 
 impl Clock {
     /// Records the reading in progress, if it is finished within `limit`.
@@ -152,6 +151,9 @@ impl FaultAction for Clock {
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.note(Duration::ZERO, cx.evidence).await;
+        if self.before.is_some() {
+            cx.cluster.patch_clock(&self.wrong.node)?;
+        }
         if self.reading.is_none() && self.before.is_none() {
             self.reading = Some(cx.cluster.read_clock(&self.wrong.node)?);
         }
@@ -160,12 +162,15 @@ impl FaultAction for Clock {
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         self.note(LAST_READING_TIMEOUT, cx.evidence).await;
+        let failure = cx.cluster.patch_clock(&self.wrong.node)?;
         let now = cx.cluster.times_wrong(&self.wrong.node)?;
         if let (Some(before), Some(now)) = (self.before, now) {
             cx.evidence.set_effective(now > before);
             cx.evidence.note("wrong times shown", now.saturating_sub(before));
             if now == before {
-                cx.evidence.note_unchecked(NOT_SHOWN);
+                let why = failure
+                    .map(|it| format!("a clock fault failed to patch the server's vDSO: {it}"));
+                cx.evidence.note_unchecked(why.as_deref().unwrap_or(NOT_SHOWN));
             }
         }
         if cx.evidence.notes().is_empty() {

@@ -24,7 +24,7 @@ timed! {
     pub struct CrashSpec {
         /// Affected nodes. Empty: any.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeName>")]
+        #[schemars(with = "Vec<NodeOrRole>")]
         pub nodes: Vec<String>,
         /// The possible points. One is drawn each time.
         pub points: Vec<Point>,
@@ -77,8 +77,8 @@ impl Fault for CrashAt {
 
     const ENTRY: Entry = Entry {
         kind: "crash-at",
-        what: "A node kills itself at a given point of its work, such as before an fsync, and is \
-            started again on its data at the end.",
+        what: "A node crashes at a given point, such as before an fsync, and is restarted with \
+            its data when the fault ends.",
         parameters: &[
             NAMED,
             Parameter {
@@ -86,13 +86,13 @@ impl Fault for CrashAt {
                 takes: "list of log-torn, log-written, log-synced; with `memtable-bytes` also table-synced, \
                         manifest-synced, manifest-renamed, log-removed",
                 means: "half of a log record is written; all of it, but not synced; synced, but \
-                    not acknowledged; or this step of writing a table is done. One is drawn each \
-                    time",
+                    not acknowledged; or this step of writing a table is done. One is chosen \
+                    each time",
             },
             Parameter {
                 name: "power-loss",
                 takes: "true or false",
-                means: "whether writes without an fsync are lost too; absent: false",
+                means: "whether writes without an fsync are lost too; default: false",
             },
         ],
         evidence: "the wait status, and how often the node reached the point",
@@ -121,7 +121,7 @@ impl Fault for CrashAt {
         let is_rare = |point| suite.cluster.memtable_bytes.is_none() && !REACHED.contains(point);
         if let Some(rare) = spec.points.iter().position(is_rare) {
             let at = [&points[..], &[rare.into()]].concat();
-            return Err(Mistake::at(&at, "is a point that no node gets to within a run").help(
+            return Err(Mistake::at(&at, "is a crash point that no node reaches within a run").help(
                 "memtables are flushed at 64 MiB, unless `cluster` has `memtable-bytes` (16000, for example)",
             ));
         }
@@ -195,7 +195,10 @@ mod tests {
     fn a_point_that_no_run_gets_to_is_refused() {
         assert!(read("[log-torn, log-written, log-synced]").is_ok());
         let refused = read("[log-torn, manifest-renamed]").expect_err("it is never reached");
-        assert!(refused.contains("faults[0].crash-at.points[1]: is a point that no"), "{refused}");
+        assert!(
+            refused.contains("faults[0].crash-at.points[1]: is a crash point that no"),
+            "{refused}"
+        );
         assert!(read_with("  memtable-bytes: 16000\n", "[log-torn, manifest-renamed]").is_ok());
         assert!(read("[]").expect_err("there is none").contains("names no point"));
     }

@@ -11,14 +11,14 @@
 
 use super::prelude::*;
 
-/// How a file is damaged.
+/// How a file is corrupted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Decay {
     /// One bit is flipped.
     #[default]
     BitFlip,
-    /// The end of the file is missing.
+    /// The file is truncated.
     Truncation,
 }
 
@@ -34,6 +34,7 @@ timed! {
         pub files: String,
         /// How the file is damaged.
         #[serde(default, skip_serializing_if = "is_usual")]
+        #[serde(rename(deserialize = "mode"), alias = "decay")]
         pub decay: Decay,
     }
 }
@@ -49,6 +50,7 @@ pub struct Rot {
     pub files: String,
     /// How the file is damaged.
     #[serde(default, skip_serializing_if = "is_usual")]
+    #[serde(rename(deserialize = "mode"), alias = "decay")]
     pub decay: Decay,
 }
 
@@ -80,25 +82,25 @@ impl Fault for Damage {
 
     const ENTRY: Entry = Entry {
         kind: "damage",
-        what: "A file of a node is damaged while the node is down: a bit flips, or the end is \
-            missing. The node is started on it, and may refuse to start. At the end its disk is \
+        what: "A data file is corrupted while its node is down, by a bit flip or truncation. \
+            The node is restarted, and may refuse to start. When the fault ends its disk is \
             replaced, as after a wipe.",
         parameters: &[
             NODES,
             Parameter {
                 name: "files",
-                takes: "beginning of a file name",
-                means: "affects only files whose names begin with this, of the bundled store MANIFEST, log or table; absent: any",
+                takes: "file name prefix",
+                means: "targets only files with this prefix (for the bundled store: MANIFEST, log or table); default: any",
             },
             Parameter {
-                name: "decay",
+                name: "mode",
                 takes: "bit-flip or truncation",
-                means: "how the file is damaged; absent: bit-flip. A truncated log looks like one \
-                    whose last write was torn, so acknowledged writes may be lost",
+                means: "how the file is corrupted; default: bit-flip. A truncated log looks like \
+                    one whose last write was torn, so acknowledged writes may be lost",
             },
         ],
         evidence: "changed files and offsets, and whether the node started on them",
-        example: "damage: { every: 4s, lasting: 500ms }",
+        example: "corruption: { every: 4s, lasting: 500ms }",
     };
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::LosesDisk, Tag::CorruptsFiles];
     const OFFERS: &[Offer] = &[("damaged table", 4, "files: table, every: 600ms, lasting: 600ms")];

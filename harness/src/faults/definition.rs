@@ -94,6 +94,8 @@ pub(super) type Offer = (&'static str, usize, &'static str);
 pub(crate) enum Tag {
     /// It controls its nodes' processes, so two such faults never share a node.
     HoldsNodes,
+    /// In a scenario, it may share a node with other faults that have this tag.
+    SharesNodes,
     /// It needs a packet filter.
     CutsLinks,
     /// Requests between nodes time out instead of being refused.
@@ -106,6 +108,8 @@ pub(crate) enum Tag {
     LosesDisk,
     /// It alters files that the node has finished writing.
     CorruptsFiles,
+    /// Its node keeps a corrupted file, and may exit at any later time.
+    KeepsCorruption,
     /// Its node cannot know that it has lost data until it reaches all other nodes.
     RestoresOldData,
     /// It changes the members of the running cluster, or their weights.
@@ -116,6 +120,10 @@ pub(crate) enum Tag {
     AssumesFixedMembers,
     /// It does not work on remote hosts.
     NeedsOneMachine,
+    /// It drops packets of clients, which relays cannot do.
+    BlocksClients,
+    /// It may continue after its planned end, until its action is over.
+    RunsInBackground,
 }
 
 /// The nodes or links that an act affects.

@@ -21,6 +21,7 @@ timed! {
         #[schemars(with = "NodesOrLeader")]
         pub nodes: Vec<String>,
         /// The kind of disk fault.
+        #[serde(rename(deserialize = "error"), alias = "trouble")]
         pub trouble: Trouble,
         /// Whether the node loses its power at the end, while the disk is still faulty.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -28,13 +29,13 @@ timed! {
     }
 }
 
-/// A fault of a disk that otherwise keeps working.
+/// An error or slowdown of a running disk.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Trouble {
-    /// This share of writes fails with `EIO`, from 0 to 1.
+    /// This fraction of writes fails with `EIO`, from 0 to 1.
     FailingWrites(#[schemars(range(min = 0, max = 1))] f64),
-    /// This share of fsyncs fails with `EIO`, from 0 to 1.
+    /// This fraction of fsyncs fails with `EIO`, from 0 to 1.
     FailingSyncs(#[schemars(range(min = 0, max = 1))] f64),
     /// Writes fail with `ENOSPC`.
     Full,
@@ -50,10 +51,10 @@ impl Trouble {
     /// Returns why the parameter is invalid.
     fn error(self) -> Option<&'static str> {
         match self {
-            Trouble::FailingWrites(share) | Trouble::FailingSyncs(share) => {
-                (!(share > 0.0 && share <= 1.0)).then_some("is a share, above 0 and up to 1")
-            }
-            Trouble::SlowSyncs(longer) => longer.is_zero().then_some("must be longer than nothing"),
+            Trouble::FailingWrites(share) | Trouble::FailingSyncs(share) => (!(share > 0.0
+                && share <= 1.0))
+                .then_some("must be a fraction above 0 and at most 1"),
+            Trouble::SlowSyncs(longer) => longer.is_zero().then_some("must be greater than zero"),
             Trouble::Full => None,
         }
     }
@@ -77,6 +78,7 @@ pub struct BadDisk {
     /// Name of the node.
     pub node: String,
     /// The kind of disk fault.
+    #[serde(rename(deserialize = "error"), alias = "trouble")]
     pub trouble: Trouble,
     /// Whether the node loses its power at the end, while the disk is still faulty.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -112,36 +114,36 @@ impl Fault for Disk {
 
     const ENTRY: Entry = Entry {
         kind: "disk",
-        what: "The disk of a node fails, is full or slow while the node runs. A node that was \
-            refused a write or an fsync is killed at the end, and started on what was really \
-            synced.",
+        what: "A running node's disk returns errors, fills up or slows down. A node that saw a \
+            failed write or fsync is killed when the fault ends, and restarted with only its \
+            synced data.",
         parameters: &[
             NODES,
             Parameter {
-                name: "trouble",
-                takes: "failing-writes or failing-syncs (a share, above 0 and up to 1), full, or slow-syncs (a duration)",
+                name: "error",
+                takes: "failing-writes or failing-syncs (a fraction, above 0 and up to 1), full, or slow-syncs (a duration)",
                 means: "EIO, ENOSPC, or a delay of each fsync",
             },
             Parameter {
                 name: "power-loss",
                 takes: "true or false",
-                means: "whether the node loses its power at the end, while fsyncs are still slow; absent: false",
+                means: "whether the node loses power at the end, while fsyncs are still slow; default: false",
             },
         ],
         evidence: "how many operations failed, and how many were slow",
-        example: "disk: { trouble: { slow-syncs: 50ms }, every: 3s, lasting: 1s }",
+        example: "disk: { error: { slow-syncs: 50ms }, every: 3s, lasting: 1s }",
     };
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::InterceptsDisk];
     const OFFERS: &[Offer] = &[
-        ("slow disk", 1, "trouble: { slow-syncs: 30ms }, every: 400ms, lasting: 1500ms"),
+        ("slow disk", 1, "error: { slow-syncs: 30ms }, every: 400ms, lasting: 1500ms"),
         (
             "slow disk and power loss",
             3,
-            "trouble: { slow-syncs: 30ms }, power-loss: true, every: 400ms, lasting: 900ms",
+            "error: { slow-syncs: 30ms }, power-loss: true, every: 400ms, lasting: 900ms",
         ),
-        ("failing fsyncs", 1, "trouble: { failing-syncs: 0.5 }, every: 900ms, lasting: 400ms"),
-        ("failing writes", 1, "trouble: { failing-writes: 0.2 }, every: 900ms, lasting: 400ms"),
-        ("full disk", 1, "trouble: full, every: 900ms, lasting: 400ms"),
+        ("failing fsyncs", 1, "error: { failing-syncs: 0.5 }, every: 900ms, lasting: 400ms"),
+        ("failing writes", 1, "error: { failing-writes: 0.2 }, every: 900ms, lasting: 400ms"),
+        ("full disk", 1, "error: full, every: 900ms, lasting: 400ms"),
     ];
 
     fn validate(spec: &DiskSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {

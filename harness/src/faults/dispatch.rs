@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::prelude::*;
 use super::registry::{self, Registered, dispatch, lacks};
+use crate::plan::aliases;
 use crate::plan::configuration::Reconfiguration;
 use crate::plan::fault::Pace;
 use crate::plan::fault::leader::LEADER;
@@ -25,7 +26,7 @@ impl FaultSpec {
     pub(crate) fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
         check_capabilities(self.kind(), suite, at)?;
         let at = &[at, &[self.kind().into()]].concat();
-        dispatch!(self, |spec| F::validate(spec, suite, at))?;
+        dispatch!(&self.with_roles_expanded(suite, at)?, |spec| F::validate(spec, suite, at))?;
         self.pace().validate(suite, at)
     }
 
@@ -147,7 +148,11 @@ fn check_capabilities(name: &str, suite: &Suite, at: &[Step]) -> Result<(), Mist
     let missing =
         |fault: &Registered| fault.requires.iter().copied().find(|it| !suite.cluster.supports(*it));
     let Some(capability) = registry::named(name).and_then(missing) else { return Ok(()) };
-    let supported = registry::all().filter(|it| missing(it).is_none()).map(|it| it.name).join(", ");
+    let supported = registry::all()
+        .filter(|it| missing(it).is_none())
+        .map(|it| aliases::FAULTS.documented(it.name))
+        .join(", ");
+    let name = aliases::FAULTS.documented(name);
     Err(Mistake::at(at, format!("`{name}` {}", lacks(suite, capability)))
         .help(format!("this target supports: {supported}")))
 }
@@ -156,7 +161,11 @@ fn check_capabilities(name: &str, suite: &Suite, at: &[Step]) -> Result<(), Mist
 macro_rules! tags_and_serde {
     ($($name:ident),*) => {$(
         impl $name {
+            /// A scenario also has the tags of its steps.
             pub(crate) fn has(&self, tag: Tag) -> bool {
+                if let $name::Scenario(it) = self && it.steps().iter().any(|step| step.has(tag)) {
+                    return true;
+                }
                 registry::named(self.kind()).is_some_and(|fault| fault.tags.contains(&tag))
             }
 
@@ -215,7 +224,7 @@ impl Visitor<'_> for FaultName {
 
     fn visit_str<E: de::Error>(self, name: &str) -> Result<Self::Value, E> {
         registry::named(name).map(|fault| fault.name).ok_or_else(|| {
-            let known = registry::all().map(|fault| fault.name).join("`, `");
+            let known = registry::all().map(|it| aliases::FAULTS.documented(it.name)).join("`, `");
             E::custom(format!("unknown variant `{name}`, expected one of `{known}`"))
         })
     }

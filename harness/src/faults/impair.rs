@@ -10,6 +10,7 @@ use rand::RngExt;
 use super::prelude::*;
 use crate::cluster::Carriage;
 use crate::plan::fault::links::{Impaired, Shape, cut, have_datacentres, validate_impairment};
+use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::run::fault::measure_links;
 
@@ -20,6 +21,10 @@ timed! {
         /// all links.
         #[serde(default = "every_link", skip_serializing_if = "is_every_link")]
         pub links: Vec<Shape>,
+        /// Or the links between these groups of nodes.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<Vec<NodeOrRole>>")]
+        pub groups: Vec<Vec<String>>,
         /// A predefined impairment.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub like: Option<Preset>,
@@ -72,14 +77,20 @@ impl Fault for Impair {
 
     const ENTRY: Entry = Entry {
         kind: "impair",
-        what: "Packets on some links are delayed, lost, duplicated, reordered, corrupted or slow. \
-            The kernel needs no netem. All other links keep their speed. Packets are duplicated, reordered and \
-            corrupted only in network namespaces; where a machine refuses these, such a run ends with exit code 255.",
+        what: "Packets on some links are delayed, lost, duplicated, reordered, corrupted or \
+            rate-limited. The kernel needs no netem. All other links keep their speed. \
+            Packets are duplicated, reordered and corrupted only in network namespaces; \
+            where a machine refuses these, such a run ends with exit code 255.",
         parameters: &[
             Parameter {
                 name: "links",
-                takes: "list of shapes, as of a partition",
-                means: "impairs the links that such a partition would cut; absent: every link",
+                takes: "list of partition shapes",
+                means: "impairs the links that such a partition would block; default: every link",
+            },
+            Parameter {
+                name: "groups",
+                takes: "list of lists of nodes",
+                means: "or the links between these groups",
             },
             Parameter {
                 name: "like",
@@ -88,8 +99,8 @@ impl Fault for Impair {
             },
             Parameter {
                 name: "how",
-                takes: "delay and jitter (durations), loss, duplicate, reorder and corrupt (shares of packets, \
-                        0 to 1), rate (bits a second)",
+                takes: "delay and jitter (durations), loss, duplicate, reorder and corrupt \
+                    (fractions of packets, 0 to 1), rate (bits per second)",
                 means: "or these impairments; absent ones have no effect",
             },
         ],
@@ -115,10 +126,10 @@ impl Fault for Impair {
         let below = |name: &str| [at, &[name.into()]].concat();
         let ImpairSpec { links, like, how, .. } = spec;
         if suite.cluster.nodes < 2 {
-            return Err(Mistake::at(at, "one node alone has no link"));
+            return Err(Mistake::at(at, "a single node has no links"));
         }
         if like.is_some() == how.is_some() {
-            let message = "says either what the links are like, or how they are impaired";
+            let message = "needs exactly one of `like` and `how`";
             return Err(Mistake::at(at, message).help(
                 "like: slow, like: flaky, or how: { delay: 20ms, jitter: 5ms, loss: 0.01 }",
             ));
@@ -131,6 +142,10 @@ impl Fault for Impair {
             return Err(Mistake::at(&at, "has no links among fewer than three nodes"));
         }
         have_datacentres(links, suite, &below("links"))?;
+        if !spec.groups.is_empty() && !is_every_link(links) {
+            return Err(Mistake::at(at, "takes `links` or `groups`, not both"));
+        }
+        super::partition::groups_are_apart(suite, &spec.groups, &below("groups"))?;
         if let Some(how) = how {
             validate_impairment(how, &below("how"))?;
         }
@@ -138,7 +153,7 @@ impl Fault for Impair {
         // fault must last longer than the delay.
         let Impairment { delay, jitter, .. } = spec.impairment();
         if (delay + jitter) * 2 > spec.lasting {
-            let message = "packets would be under way for more than half of the time it lasts";
+            let message = "delays packets by more than half of the fault's duration";
             return Err(Mistake::at(&below("lasting"), message));
         }
         Ok(())
@@ -146,8 +161,16 @@ impl Fault for Impair {
 
     fn draw(spec: &ImpairSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let shape = spec.links[rng.random_range(0..spec.links.len())];
-        let links = cut(shape, scene, rng);
+        let links = if spec.groups.is_empty() {
+            cut(shape, scene, rng)
+        } else {
+            Grudge::split(&spec.groups)
+        };
         vec![scene.whole(Act::Impair(Impaired { links, how: spec.impairment() }))]
+    }
+
+    fn affects_any(spec: &ImpairSpec) -> bool {
+        spec.groups.is_empty()
     }
 
     /// The links stay random.

@@ -11,8 +11,8 @@ impl Fault for Join {
 
     const ENTRY: Entry = Entry {
         kind: "join",
-        what: "A spare node joins the working cluster with an empty directory. `spares` of \
-            `cluster` says how many nodes are no members at first.",
+        what: "A spare node joins the running cluster with an empty data directory. \
+            `cluster.spares` sets how many nodes start outside the cluster.",
         parameters: &[CANDIDATES],
         evidence: CHANGED,
         example: "join: { at: 2s, lasting: 10s }",

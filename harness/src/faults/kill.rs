@@ -20,13 +20,13 @@ impl Fault for Kill {
 
     const ENTRY: Entry = Entry {
         kind: "kill",
-        what: "Nodes are killed (SIGKILL), and started again on their data. Writes without an \
+        what: "Nodes are killed (SIGKILL), and restarted with their data. Writes without an \
             fsync survive, because the page cache outlives the process.",
         parameters: &[NODES, AT_ONCE],
         evidence: "the wait status of each process",
         example: "kill: { at-once: all, every: 3s, lasting: 500ms }",
     };
-    const TAGS: &[Tag] = &[Tag::HoldsNodes];
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::SharesNodes];
     const OFFERS: &[Offer] = &[
         ("kill one", 4, "every: 800ms, lasting: 500ms"),
         ("kill one node again and again", 2, "nodes: [n1], every: 600ms, lasting: 100ms"),

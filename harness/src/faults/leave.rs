@@ -11,9 +11,9 @@ impl Fault for Leave {
 
     const ENTRY: Entry = Entry {
         kind: "leave",
-        what: "A member hands over its keys, leaves the working cluster, and ends by itself. Then \
-            it is a spare node, which can join again. No member leaves that a keyspace needs for \
-            its `n` replicas.",
+        what: "A node is decommissioned: it hands off its keys, leaves the running cluster and \
+            exits. It then becomes a spare node, which can join again. A node never leaves \
+            if a keyspace needs it for its `n` replicas.",
         parameters: &[CANDIDATES],
         evidence: CHANGED,
         example: "leave: { nodes: [n1, n2], at: 2s, lasting: 10s }",

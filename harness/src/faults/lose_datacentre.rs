@@ -111,16 +111,17 @@ impl Fault for LoseDatacentre {
 
     const ENTRY: Entry = Entry {
         kind: "lose-datacentre",
-        what: "All nodes of a data centre are killed and lose their data for good. The other members \
-            take them out, one after the other. Then the same nodes join again with empty directories. \
-            More than half of all members must be left, and a copy of each write.",
+        what: "All nodes of a data centre are killed and lose their data permanently. The other \
+            members remove them, one after the other. Then the same nodes join again with \
+            empty directories. More than half of all members must be left, and a copy of \
+            each write.",
         parameters: &[Parameter {
             name: "datacentres",
             takes: "list of data centres of `cluster`",
-            means: "loses only one of these; absent: any without which no write is lost",
+            means: "loses only one of these; default: any that holds no write's only copies",
         }],
-        evidence: "wait status of each process, epoch of the cluster's map before, without and with the \
-            data centre, time until it was taken out, and until it was rebuilt",
+        evidence: "wait status of each process, epoch of the cluster's map before, without and with \
+            the data centre, time until it was removed, and until it was rebuilt",
         example: "lose-datacentre: { datacentres: [east], at: 2s, lasting: 15s }",
     };
     const REQUIRES: &[Capability] = &[Capability::Membership, Capability::Keyspaces];
@@ -311,7 +312,7 @@ async fn remove(nodes: Nodes, lost: Vec<String>, waits_for: watch::Sender<String
             Err(why) => format!("{why:#}"),
             Ok(survey) => match next_to_remove(&survey, &lost) {
                 Some(member) if !survey.is_down(member) => {
-                    format!("the members do not believe {member} to be down")
+                    format!("the members have not marked {member} down")
                 }
                 Some(member) => {
                     let request = Change::Remove { node: member.clone(), accept_loss: true };
@@ -329,7 +330,7 @@ async fn remove(nodes: Nodes, lost: Vec<String>, waits_for: watch::Sender<String
                     Ok(()) if !lost.iter().any(|node| survey.latest.has_member(node)) => {
                         return survey.latest;
                     }
-                    Ok(()) => "the lost members have yet to be taken out".to_owned(),
+                    Ok(()) => "the lost members have yet to be removed".to_owned(),
                     Err(why) => why,
                 },
             },

@@ -16,9 +16,9 @@ use super::prelude::*;
 use crate::cluster::Dropped;
 use crate::plan::configuration;
 use crate::plan::fault::leader::{has_leader, is_leader};
-use crate::plan::fault::links::{Shape, cut, have_datacentres};
+use crate::plan::fault::links::{Shape, cut, grudge, have_datacentres};
 use crate::plan::grudge::Grudge;
-use crate::plan::suite::{known_keyspace, known_nodes};
+use crate::plan::suite::{different_nodes, known_keyspace, known_nodes};
 use crate::targets::bundled::placement;
 
 timed! {
@@ -29,21 +29,32 @@ timed! {
         pub shapes: Vec<Shape>,
         /// Or a fixed split: groups of nodes that cannot reach each other.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<Vec<NodeName>>")]
+        #[schemars(with = "Vec<Vec<NodeOrRole>>")]
         pub groups: Vec<Vec<String>>,
         /// Or the replicas of this key: each of them is cut off from all other nodes.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub primaries_of: Option<String>,
-        /// With `shapes`: `leader` for a cut around whoever leads. Empty: the seed decides.
+        /// With `shapes`: `leader` for a partition around the leader, or the roles to split. Empty: the seed decides.
         #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
         #[schemars(with = "NodesOrLeader")]
         pub nodes: Vec<String>,
     }
 }
 
-fn groups_are_apart(suite: &Suite, groups: &[Vec<String>], at: &[Step]) -> Result<(), Mistake> {
+impl PartitionSpec {
+    /// Returns the nodes among which shapes are drawn, unless these are all nodes.
+    fn subset(&self) -> Option<&[String]> {
+        Some(&self.nodes[..]).filter(|it| !it.is_empty() && !is_leader(it))
+    }
+}
+
+pub(super) fn groups_are_apart(
+    suite: &Suite,
+    groups: &[Vec<String>],
+    at: &[Step],
+) -> Result<(), Mistake> {
     if groups.len() == 1 {
-        return Err(Mistake::at(at, "one group alone is no cut; name at least two"));
+        return Err(Mistake::at(at, "a partition needs at least two groups"));
     }
     let mut seen = std::collections::BTreeSet::new();
     for (number, group) in groups.iter().enumerate() {
@@ -53,7 +64,7 @@ fn groups_are_apart(suite: &Suite, groups: &[Vec<String>], at: &[Step]) -> Resul
         }
         known_nodes(suite, group, &at)?;
         if let Some(twice) = group.iter().find(|node| !seen.insert(node.as_str())) {
-            return Err(Mistake::at(&at, format!("node `{twice}` stands in the groups twice")));
+            return Err(Mistake::at(&at, format!("node `{twice}` appears in the groups twice")));
         }
     }
     Ok(())
@@ -89,27 +100,27 @@ impl Fault for Partition {
     const ENTRY: Entry = Entry {
         kind: "partition",
         what: "Packets between some nodes are dropped. Established connections stall, as in a real \
-            partition; they are not reset. Clients always reach their node.",
+            partition; they are not reset. Clients still reach their node.",
         parameters: &[
             Parameter {
                 name: "shapes",
                 takes: "list of halves, isolate, shatter, one-way, bridge, majority-ring, random, swizzle, datacentre",
-                means: "one is drawn each time, and the nodes on each side, or the data centre that is cut off",
+                means: "a shape is chosen at random each time, as are the nodes on each side or the isolated data centre",
             },
             Parameter {
                 name: "groups",
                 takes: "list of lists of nodes",
-                means: "or always this split: groups that cannot reach each other",
+                means: "or a fixed split: groups that cannot reach each other",
             },
             Parameter {
                 name: "primaries-of",
                 takes: "a key",
-                means: "or always this: each replica of the key is isolated, by the members at the start",
+                means: "or isolate each replica of this key, according to the initial membership",
             },
             Parameter {
                 name: "nodes",
-                takes: "`leader`",
-                means: "with `shapes`: whoever leads then is cut off, or on the smaller side",
+                takes: "`leader`, or roles",
+                means: "with `shapes`: the current leader is isolated, or on the minority side; with roles, only links among their nodes are blocked",
             },
         ],
         evidence: "packets dropped, by directed link",
@@ -130,22 +141,28 @@ impl Fault for Partition {
             has_leader(suite, &below("nodes"))?;
             if shapes.is_empty() || shapes.contains(&Shape::Swizzle) {
                 let message =
-                    "needs shapes other than swizzle, which cuts off one node after another";
+                    "needs shapes other than swizzle, which isolates one node after another";
                 return Err(Mistake::at(&below("nodes"), message));
             }
             if let Some(number) = shapes.iter().position(|shape| *shape == Shape::Datacentre) {
-                let message = "cuts off a data centre, whoever leads";
+                let message = "isolates a data centre, and cannot target the leader";
                 return Err(Mistake::at(
                     &[&below("shapes")[..], &[number.into()]].concat(),
                     message,
                 ));
             }
+        } else if spec.subset().is_some() && !suite.roles().is_empty() {
+            different_nodes(suite, nodes, &below("nodes"))?;
+            if shapes.is_empty() || shapes.contains(&Shape::Datacentre) {
+                return Err(Mistake::at(&below("nodes"), "needs `shapes` other than datacentre"));
+            }
         } else if !nodes.is_empty() {
-            let message = "is `leader` here; `groups` names nodes";
+            let message = "must be `leader` here; use `groups` to name nodes";
             return Err(Mistake::at(&below("nodes"), message));
         }
-        if suite.cluster.nodes < 2 {
-            return Err(Mistake::at(at, "one node alone cannot be cut off"));
+        let count = spec.subset().map_or(suite.cluster.nodes, <[String]>::len);
+        if count < 2 {
+            return Err(Mistake::at(at, "a single node cannot be partitioned"));
         }
         match [!shapes.is_empty(), !groups.is_empty(), primaries_of.is_some()]
             .into_iter()
@@ -153,7 +170,7 @@ impl Fault for Partition {
             .count()
         {
             0 => {
-                return Err(Mistake::at(at, "says neither which shapes to draw from, nor which groups")
+                return Err(Mistake::at(at, "needs `shapes` or `groups`")
                     .help("shapes: [halves, isolate, one-way, bridge, majority-ring], or groups: [[n1], [n2, n3]]"));
             }
             1 => {}
@@ -162,10 +179,10 @@ impl Fault for Partition {
                 return Err(Mistake::at(at, message));
             }
         }
-        let is_too_large = |shape: &Shape| suite.cluster.nodes < shape.least_nodes();
+        let is_too_large = |shape: &Shape| count < shape.least_nodes();
         if let Some(number) = shapes.iter().position(is_too_large) {
             let at = [&below("shapes")[..], &[number.into()]].concat();
-            return Err(Mistake::at(&at, "cuts nothing among fewer than three nodes"));
+            return Err(Mistake::at(&at, "needs at least three nodes"));
         }
         have_datacentres(shapes, suite, &below("shapes"))?;
         groups_are_apart(suite, groups, &below("groups"))?;
@@ -173,7 +190,9 @@ impl Fault for Partition {
             let at = below("primaries-of");
             let Some((keyspace, _)) = key.split_once(':') else {
                 let message = format!("`{key}` is in no keyspace");
-                return Err(Mistake::at(&at, message).help("a key begins with its own: register:1"));
+                return Err(
+                    Mistake::at(&at, message).help("a key begins with its keyspace: register:1")
+                );
             };
             known_keyspace(suite, keyspace, &at)?;
         }
@@ -182,7 +201,7 @@ impl Fault for Partition {
 
     fn draw(spec: &PartitionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let PartitionSpec { shapes, groups, primaries_of, .. } = spec;
-        let all = scene.suite.node_names();
+        let all = spec.subset().map_or_else(|| scene.suite.node_names(), <[String]>::to_vec);
         if !groups.is_empty() {
             return vec![scene.whole(Act::Partition(Grudge::split(groups)))];
         }
@@ -195,12 +214,15 @@ impl Fault for Partition {
         }
         match shapes[rng.random_range(0..shapes.len())] {
             Shape::Swizzle => swizzle(&all, scene.window.lasting, rng),
+            shape if spec.subset().is_some() => {
+                vec![scene.whole(Act::Partition(grudge(shape, &all, rng)))]
+            }
             shape => vec![scene.whole(Act::Partition(cut(shape, scene, rng)))],
         }
     }
 
     fn validate_act(act: &Grudge, _: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        if act.is_empty() { Err(Mistake::at(at, "cuts nothing")) } else { Ok(()) }
+        if act.is_empty() { Err(Mistake::at(at, "blocks no links")) } else { Ok(()) }
     }
 
     /// A data centre stays the same, also while it has no members.
@@ -214,7 +236,7 @@ impl Fault for Partition {
 
     /// Puts the first node on the smaller side of a split. Other shapes stay random.
     fn aim(spec: &PartitionSpec, keys: &mut Value, nodes: impl FnOnce() -> Vec<String>) {
-        if spec.shapes.contains(&Shape::Halves) {
+        if spec.shapes.contains(&Shape::Halves) && spec.subset().is_none() {
             let nodes = nodes();
             keys["shapes"] = json!([]);
             keys["groups"] = json!(nodes.split_at(nodes.len() / 2));

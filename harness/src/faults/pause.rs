@@ -15,12 +15,12 @@ impl Fault for Pause {
 
     const ENTRY: Entry = Entry {
         kind: "pause",
-        what: "Nodes are stopped (SIGSTOP), and continued (SIGCONT) as if no time had passed.",
+        what: "Nodes are paused (SIGSTOP), and later resumed (SIGCONT).",
         parameters: &[NODES, AT_ONCE],
         evidence: "the state of every thread, as the kernel reports it",
         example: "pause: { nodes: [n1, n2], after-operations: 500, lasting: 1s }",
     };
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::CausesTimeouts];
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::SharesNodes, Tag::CausesTimeouts];
     const OFFERS: &[Offer] = &[("pause", 2, "every: 700ms, lasting: 1200ms")];
 
     fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {

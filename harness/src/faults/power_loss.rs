@@ -7,8 +7,11 @@
 
 use std::collections::BTreeMap;
 
+use checker::FaultWindow;
+
 use super::prelude::*;
 use crate::cluster::disk::Lost;
+use crate::cluster::image::StrayFile;
 
 pub(super) struct PowerLoss {
     nodes: Vec<String>,
@@ -22,13 +25,13 @@ impl Fault for PowerLoss {
 
     const ENTRY: Entry = Entry {
         kind: "power-loss",
-        what: "Nodes lose their power: they are killed, and writes without an fsync are lost, some \
-            of them only in part.",
+        what: "Nodes lose power: they are killed, and writes without an fsync are lost, some of \
+            them only in part.",
         parameters: &[NODES, AT_ONCE],
-        evidence: "the wait status of each process, and the bytes, files and names discarded",
+        evidence: "the wait status of each process, and the bytes, files and directory entries discarded",
         example: "power-loss: { at-once: all, every: 3s, lasting: 500ms }",
     };
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::InterceptsDisk];
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::SharesNodes, Tag::InterceptsDisk];
     const OFFERS: &[Offer] = &[
         ("power loss of one", 1, "every: 800ms, lasting: 200ms"),
         ("power loss of all", 3, "at-once: all, every: 1200ms, lasting: 100ms"),
@@ -49,11 +52,20 @@ impl Fault for PowerLoss {
 
 /// Discards what the killed `node` had not synced, and describes that.
 pub(super) fn discard_unsynced(cx: &mut FaultContext<'_>, node: &str) -> Result<String> {
+    if let Some(StrayFile { path, is_data }) = cx.cluster.stray_file(node)? {
+        let gap = format!("a power loss did not reach files outside {{{{data}}}}, such as {path}");
+        if is_data {
+            cx.evidence
+                .note(FaultWindow::NOT_COMPLETE, format!("{gap}; check the target's `volume`"));
+        } else {
+            cx.evidence.note_unchecked(&gap);
+        }
+    }
     let (Lost { bytes, files, names }, limits) = cx.cluster.lose_power(cx.fault, node)?;
     for limit in limits {
         cx.evidence.note_unchecked(&limit);
     }
-    Ok(format!("un-synced and gone: {bytes} bytes in {files} files, and {names} changes of names"))
+    Ok(format!("it lost {bytes} unsynced bytes in {files} files, and {names} directory changes"))
 }
 
 #[async_trait]

@@ -12,7 +12,7 @@ pub(super) use crate::plan::fault::leader::nodes;
 pub(super) use crate::plan::fault::{
     Act, AtOnce, FaultSpec, Membership, ProcessSpec, Scene, TimedAct, timed,
 };
-pub(super) use crate::plan::schema::values::{DurationText, NodeName, NodesOrLeader};
+pub(super) use crate::plan::schema::values::{DurationText, NodeOrRole, NodesOrLeader};
 pub(super) use crate::plan::shuffled;
 pub(super) use crate::plan::suite::{Mistake, Step, Suite};
 pub(super) use crate::plan::targets::Capability;

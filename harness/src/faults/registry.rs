@@ -10,6 +10,7 @@ use self::data::*;
 use super::custom::{self, Custom};
 use super::definition::{Fault, Offer};
 pub(crate) use super::definition::{Tag, lacks};
+use crate::plan::aliases;
 use crate::plan::configuration::Reconfiguration;
 use crate::plan::fault::{Impaired, ProcessSpec};
 use crate::plan::grudge::Grudge;
@@ -19,10 +20,17 @@ use crate::plan::targets::Capability;
 pub(crate) mod data {
     pub use super::{Act, FaultSpec, catalogue};
     pub use crate::faults::catalogue::{Entry, Parameter};
+    pub use crate::faults::client_partition::{ClientPartitionAct, ClientPartitionSpec};
     pub use crate::faults::clock::{ClockSpec, WrongClock};
+    pub use crate::faults::command::{CommandAct, CommandSpec};
     pub use crate::faults::crash_at::{Crash, CrashSpec};
+    pub(crate) use crate::faults::crash_point::CrashKind;
+    pub use crate::faults::crash_point::{CrashPointAct, CrashPointSpec};
     pub use crate::faults::damage::{DamageSpec, Decay, Rot};
     pub use crate::faults::disk::{BadDisk, DiskSpec, Trouble};
+    pub(crate) use crate::faults::file_corruption::CorruptionMode;
+    pub use crate::faults::file_corruption::{FileCorruptionAct, FileCorruptionSpec};
+    pub use crate::faults::hold::{HoldAct, HoldSpec};
     pub use crate::faults::impair::{ImpairSpec, Preset};
     pub use crate::faults::lose_datacentre::{DatacentreSpec, LostDatacentre};
     pub use crate::faults::membership::MemberSpec;
@@ -31,6 +39,7 @@ pub(crate) mod data {
     pub use crate::faults::replace::Replacement;
     pub use crate::faults::restart::{Restart, RestartSpec};
     pub use crate::faults::reweigh::{ReweighSpec, Reweighing};
+    pub use crate::faults::scenario::{ScenarioAct, ScenarioSpec};
     pub use crate::faults::swap_disks::SwapSpec;
 }
 
@@ -130,6 +139,12 @@ faults! {
     Replace(MemberSpec => Replacement) = replace::Replace,
     Reweigh(ReweighSpec => Reweighing) = reweigh::Reweigh,
     Rollback(ProcessSpec => String) = rollback::Rollback,
+    Command(CommandSpec => CommandAct) = command::Command,
+    FileCorruption(FileCorruptionSpec => FileCorruptionAct) = file_corruption::FileCorruption,
+    ClientPartition(ClientPartitionSpec => ClientPartitionAct) = client_partition::ClientPartition,
+    CrashPoint(CrashPointSpec => CrashPointAct) = crash_point::CrashPoint,
+    Hold(HoldSpec => HoldAct) = hold::Hold,
+    Scenario(ScenarioSpec => ScenarioAct) = scenario::Scenario,
 }
 
 static CUSTOM: Mutex<Vec<&'static Registered>> = Mutex::new(Vec::new());
@@ -165,7 +180,9 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Registered> {
 }
 
 pub(crate) fn named(name: &str) -> Option<&'static Registered> {
-    all().find(|fault| fault.name == name)
+    // A custom fault takes precedence over an alias.
+    let find = |name| all().find(|fault| fault.name == name);
+    find(name).or_else(|| find(aliases::FAULTS.stored(name)))
 }
 
 /// Adds `fault` unless its name is taken. Returns the fault that has the name.

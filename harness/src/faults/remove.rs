@@ -11,10 +11,11 @@ impl Fault for Remove {
 
     const ENTRY: Entry = Entry {
         kind: "remove",
-        what: "A member is cut off from the others, which believe it dead, and an operator has it taken \
-            out. Clients still reach it. Once the others have gone on without it, it is connected again, \
-            first to one of them, and must end by itself. Then it is a spare node. Every keyspace needs \
-            `w: 2` or more, because a member that is cut off goes on to acknowledge writes with `w: 1`.",
+        what: "A member is partitioned from the others, marked down, and removed from the \
+            cluster. Clients still reach it. Once the removal is complete it is reconnected, \
+            first to one member, and must exit by itself. It then becomes a spare node. \
+            Every keyspace needs `w: 2` or more, because with `w: 1` a partitioned member \
+            keeps acknowledging writes.",
         parameters: &[CANDIDATES],
         evidence: CHANGED,
         example: "remove: { at: 2s, lasting: 15s }",

@@ -34,9 +34,9 @@ impl Fault for Replace {
 
     const ENTRY: Entry = Entry {
         kind: "replace",
-        what: "A member is killed and loses its data for good, and a spare node takes its place. The \
-            lost member is a spare node then. Every keyspace needs `w: 2` or more, because a lost \
-            disk may have the only copy of a write otherwise.",
+        what: "A member is killed and loses its data permanently, and a spare node takes its \
+            place. The lost member is a spare node then. Every keyspace needs `w: 2` or \
+            more, because a lost disk may have the only copy of a write otherwise.",
         parameters: &[CANDIDATES],
         evidence: CHANGED,
         example: "replace: { every: 5s, lasting: 5s }",

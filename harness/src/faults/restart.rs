@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use itertools::Itertools as _;
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -17,9 +18,9 @@ timed! {
     pub struct RestartSpec {
         /// Affected nodes. Empty: all.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeName>")]
+        #[schemars(with = "Vec<NodeOrRole>")]
         pub nodes: Vec<String>,
-        /// The `schism` of another release, which the nodes run from then on. `None`: that of the run.
+        /// The program of another release, which the nodes run from then on. `None`: that of the run.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub program: Option<String>,
     }
@@ -31,7 +32,7 @@ timed! {
 pub struct Restart {
     /// The nodes, in the order of their restarts.
     pub nodes: Vec<String>,
-    /// The program that they run from then on. `None`: the `schism` of the run.
+    /// The program that they run from then on. `None`: that of the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<String>,
 }
@@ -64,6 +65,7 @@ pub(super) struct RollingRestart {
     waits_for: watch::Sender<String>,
     exits: BTreeMap<String, String>,
     took: BTreeMap<String, Value>,
+    executables: BTreeMap<String, String>,
 }
 
 impl Fault for RollingRestart {
@@ -72,34 +74,53 @@ impl Fault for RollingRestart {
 
     const ENTRY: Entry = Entry {
         kind: "restart",
-        what: "Nodes are shut down (SIGTERM) and started again one after the other, as in an upgrade. \
-            The next one follows when the cluster is healthy: all members answer, have caught up, are \
-            connected, and keep no hints. Nodes whose turn has not come at the end are left out.",
+        what: "Nodes are shut down (SIGTERM) and restarted one after the other, as in an \
+            upgrade. The next one follows when the cluster is healthy: all members answer, \
+            have caught up, are connected, and keep no hints. Nodes whose turn has not come \
+            at the end are left out.",
         parameters: &[
             Parameter {
                 name: "nodes",
                 takes: "list of nodes",
-                means: "affects only these; absent: all. The seed chooses the order",
+                means: "affects only these; default: all. The seed chooses the order",
             },
             Parameter {
                 name: "program",
                 takes: "path",
-                means: "the `schism` of another release, which these nodes run from then on; absent: \
-                    the one that runs the suite",
+                means: "another release of the target's `program` or of `schism`, which these nodes run from then on; \
+                    default: the one that they started with",
             },
         ],
-        evidence: "how each process ended, and time until the cluster was healthy again",
+        evidence: "the exit status of each process, and time until the cluster was healthy again",
         example: "restart: { at: 1s, lasting: 10s }",
     };
     const TAGS: &[Tag] = &[Tag::HoldsNodes];
     const OFFERS: &[Offer] = &[("rolling restart", 1, "at: 500ms, lasting: 3s")];
 
     fn validate(spec: &RestartSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        if spec.program.is_some() && !suite.cluster.supports(Capability::Upgrade) {
-            let at = [at, &["program".into()]].concat();
-            return Err(Mistake::at(&at, lacks(suite, Capability::Upgrade)));
+        spec.process().validate(suite, at)?;
+        let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
+        Self::validate_act(&Restart { nodes, program: spec.program.clone() }, suite, at)
+    }
+
+    fn validate_act(act: &Restart, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        let at = &[at, &["program".into()]].concat();
+        if act.program.is_none() {
+            return Ok(());
         }
-        spec.process().validate(suite, at)
+        let message = match crate::targets::registry::definition(&suite.cluster) {
+            Some(target) if !act.nodes.iter().all(|it| target.starts_program(it)) => {
+                "needs a target that has a `program`, and starts it as `{{program}}`".to_owned()
+            }
+            Some(target)
+                if !act.nodes.iter().map(|it| &target.description_of(it).program).all_equal() =>
+            {
+                "would replace different programs; select one role with `nodes`".to_owned()
+            }
+            _ if suite.cluster.supports(Capability::Upgrade) => return Ok(()),
+            _ => lacks(suite, Capability::Upgrade),
+        };
+        Err(Mistake::at(at, message))
     }
 
     fn draw(spec: &RestartSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
@@ -125,6 +146,7 @@ impl Fault for RollingRestart {
             waits_for,
             exits: BTreeMap::new(),
             took: BTreeMap::new(),
+            executables: BTreeMap::new(),
         }
     }
 }
@@ -184,6 +206,11 @@ impl FaultAction for RollingRestart {
         };
         self.took.insert(last.node.clone(), millis(last.at.elapsed()));
         cx.evidence.note_each("ms until the cluster was healthy", &self.took);
+        if cx.cluster.definition.is_some() {
+            self.executables
+                .insert(last.node.clone(), cx.cluster.executables(&last.node)?.join(", "));
+            cx.evidence.note_each("executables", &self.executables);
+        }
         self.restart_next(&mut cx).await
     }
 
@@ -191,6 +218,11 @@ impl FaultAction for RollingRestart {
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         if !self.left.is_empty() {
             cx.evidence.note("not restarted", &self.left);
+            if self.program.is_some() {
+                cx.evidence.note_unchecked(
+                    "a complete upgrade: `restart` ended before all its nodes had the new program",
+                );
+            }
             cx.evidence.note("because", &*self.waits_for.borrow());
         }
         Ok(match self.last.take() {

@@ -16,7 +16,7 @@ timed! {
     pub struct ReweighSpec {
         /// The nodes that may get it. Empty: any.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeName>")]
+        #[schemars(with = "Vec<NodeOrRole>")]
         pub nodes: Vec<String>,
         /// The new weight. `None`: 1 to 3, drawn from the seed.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -51,13 +51,13 @@ impl Fault for Reweigh {
 
     const ENTRY: Entry = Entry {
         kind: "reweigh",
-        what: "A member of the working cluster gets another share of the ring.",
+        what: "A member of the running cluster gets a new weight, and so a different share of the ring.",
         parameters: &[
             CANDIDATES,
             Parameter {
                 name: "weight",
                 takes: "whole number",
-                means: "its new weight; absent: 1 to 3, drawn from the seed",
+                means: "its new weight; default: 1 to 3, chosen at random",
             },
         ],
         evidence: CHANGED,
@@ -70,7 +70,7 @@ impl Fault for Reweigh {
     fn validate(spec: &ReweighSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         if let Some(weight) = spec.weight.filter(|weight| *weight > WEIGHT_MAX) {
-            let message = format!("a weight is 0 to {WEIGHT_MAX}, not {weight}");
+            let message = format!("a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
             return Err(Mistake::at(&[at, &["weight".into()]].concat(), message));
         }
         Ok(())

@@ -18,8 +18,8 @@ impl Fault for SlowStart {
 
     const ENTRY: Entry = Entry {
         kind: "slow-start",
-        what: "A node is killed, and its next start is slow: it is stopped and continued in turns, \
-            so that it listens long before it answers.",
+        what: "A node is killed, and its next start is slow: it is repeatedly paused and \
+            resumed, so that it listens long before it answers.",
         parameters: &[NODES],
         evidence: "how often it was seen stopped",
         example: "slow-start: { every: 4s, lasting: 1s }",

@@ -23,11 +23,11 @@ impl Fault for Storm {
 
     const ENTRY: Entry = Entry {
         kind: "storm",
-        what: "A node is killed about twenty times a second, each time before it has finished its \
-            start.",
+        what: "A node is killed about twenty times per second, each time before it has finished \
+            starting.",
         parameters: &[NODES],
         evidence: "how often it was killed",
-        example: "storm: { every: 4s, lasting: 500ms }",
+        example: "crash-loop: { every: 4s, lasting: 500ms }",
     };
     const TAGS: &[Tag] = &[Tag::HoldsNodes];
     const OFFERS: &[Offer] = &[("kills while starting", 1, "every: 1s, lasting: 600ms")];

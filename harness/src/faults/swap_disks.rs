@@ -4,6 +4,10 @@
 //! volume claim of another. A store that notices refuses to start, its operator swaps the disks
 //! back, and nothing is lost. A store that starts anyway answers for keys that its disk never held.
 //! Then the disks stay swapped, as they would in production, and the checkers judge the result.
+//!
+//! The fault waits up to 3 s for both nodes to answer, because a node that is still starting may not have
+//! claimed its empty directory, which the other would then legitimately take. No other fault begins or ends
+//! meanwhile, so one that is due may be too short to take effect.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +20,7 @@ timed! {
     pub struct SwapSpec {
         /// The two nodes. Empty: any two, drawn from the seed.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeName>")]
+        #[schemars(with = "Vec<NodeOrRole>")]
         pub nodes: Vec<String>,
     }
 }
@@ -48,7 +52,7 @@ impl Fault for SwapDisks {
         parameters: &[Parameter {
             name: "nodes",
             takes: "list of two nodes",
-            means: "affects these; absent: any two, drawn from the seed",
+            means: "affects these; default: any two, chosen at random",
         }],
         evidence: "whether each node started on the other's data, or the error with which it \
             refused",

@@ -30,7 +30,7 @@ impl Fault for Wipe {
 
     const ENTRY: Entry = Entry {
         kind: "wipe",
-        what: "A node is killed, loses its data for good, and is started again with an empty \
+        what: "A node is killed, loses its data permanently, and is restarted with an empty \
             directory. No second node is wiped before the first has caught up with the other \
             replicas.",
         parameters: &[NODES],

@@ -171,7 +171,7 @@ impl Grudge {
     }
 }
 
-/// Shows `n1 n2 | n3 n4 n5` for a clean split, else every cut: `n1 → n3, n1 ↔ n4 cut`.
+/// Shows `n1 n2 | n3 n4 n5` for a clean split, else every cut: `n1 → n3, n1 ↔ n4 blocked`.
 impl fmt::Display for Grudge {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.is_empty() {
@@ -181,7 +181,7 @@ impl fmt::Display for Grudge {
             let sides: Vec<String> = sides.iter().map(|side| side.join(" ")).collect();
             return f.write_str(&sides.join(" | "));
         }
-        write!(f, "{} cut", self.links())
+        write!(f, "{} blocked", self.links())
     }
 }
 
@@ -213,7 +213,7 @@ mod tests {
     fn a_one_way_cut_reads_as_an_arrow_and_spares_the_answers() {
         let n = nodes(3);
         let grudge = Grudge::one_way(&n[..1], &n[2..]);
-        assert_eq!(grudge.to_string(), "n1 → n3 cut");
+        assert_eq!(grudge.to_string(), "n1 → n3 blocked");
         assert!(grudge.cuts("n1", "n3") && !grudge.cuts("n3", "n1"));
     }
 
@@ -229,7 +229,7 @@ mod tests {
     #[test]
     fn three_in_a_ring_are_cut_one_way_each() {
         let grudge = Grudge::majority_ring(&nodes(3));
-        assert_eq!(grudge.to_string(), "n1 → n2, n2 → n3, n3 → n1 cut");
+        assert_eq!(grudge.to_string(), "n1 → n2, n2 → n3, n3 → n1 blocked");
     }
 
     #[test]
@@ -238,7 +238,7 @@ mod tests {
         let grudge = Grudge::majority_ring(&n);
         let heard = heard_by(&grudge, "n1", &n);
         assert_eq!(heard, ["n1", "n2", "n5"].map(String::from).into());
-        assert_eq!(grudge.to_string(), "n1 ↔ n3, n1 ↔ n4, n2 ↔ n4, n2 ↔ n5, n3 ↔ n5 cut");
+        assert_eq!(grudge.to_string(), "n1 ↔ n3, n1 ↔ n4, n2 ↔ n4, n2 ↔ n5, n3 ↔ n5 blocked");
     }
 
     #[test]

@@ -40,23 +40,23 @@ pub struct Impairment {
     #[serde(with = "duration", skip_serializing_if = "Duration::is_zero")]
     #[schemars(with = "DurationText")]
     pub jitter: Duration,
-    /// Share of packets that are lost, from 0 to 1.
+    /// Fraction of packets that are lost, from 0 to 1.
     #[serde(skip_serializing_if = "is_never")]
     #[schemars(range(min = 0, max = 1))]
     pub loss: f64,
-    /// Share of packets that arrive twice.
+    /// Fraction of packets that arrive twice.
     #[serde(skip_serializing_if = "is_never")]
     #[schemars(range(min = 0, max = 1))]
     pub duplicate: f64,
-    /// Share of packets that are sent without the delay, and so overtake delayed ones.
+    /// Fraction of packets that are sent without the delay, and so overtake delayed ones.
     #[serde(skip_serializing_if = "is_never")]
     #[schemars(range(min = 0, max = 1))]
     pub reorder: f64,
-    /// Share of packets that arrive with one bit flipped.
+    /// Fraction of packets that arrive with one bit flipped.
     #[serde(skip_serializing_if = "is_never")]
     #[schemars(range(min = 0, max = 1))]
     pub corrupt: f64,
-    /// Bandwidth of the link in bits a second, headers included. `None`: unlimited. Packets queue
+    /// Bandwidth of the link in bits per second, headers included. `None`: unlimited. Packets queue
     /// for at most 200 ms, and are dropped beyond that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rate: Option<u64>,
@@ -113,28 +113,28 @@ impl Impairment {
     pub fn validate(&self) -> Result<(), Nonsense> {
         let refuse = |part, why: String| Err(Nonsense { part, why });
         if self.delay > DELAY_MAX {
-            return refuse("delay", format!("is at most {DELAY_MAX:?}, not {:?}", self.delay));
+            return refuse("delay", format!("must be at most {DELAY_MAX:?}, not {:?}", self.delay));
         }
         if self.jitter > self.delay {
-            let why = format!("is at most the delay, {:?}: no packet comes early", self.delay);
+            let why = format!("must be at most the delay, {:?}", self.delay);
             return refuse("jitter", why);
         }
         for (part, probability) in self.probabilities() {
             if !(0.0..=1.0).contains(&probability) {
-                return refuse(part, format!("is a share of packets, 0 to 1, not {probability}"));
+                return refuse(part, format!("must be a fraction from 0 to 1, not {probability}"));
             }
         }
         if self.reorder > 0.0 && self.delay.is_zero() {
-            let why = "needs a delay: nothing is under way that could be overtaken";
+            let why = "needs a delay: only delayed packets can be overtaken";
             return refuse("reorder", why.to_owned());
         }
         if self.reorder >= 1.0 {
-            let why = "is less than 1: a packet can only overtake packets that are delayed";
+            let why = "must be less than 1: a packet can only overtake packets that are delayed";
             return refuse("reorder", why.to_owned());
         }
         match self.rate {
             Some(rate) if rate < RATE_MIN => {
-                refuse("rate", format!("is {RATE_MIN} bits a second or more, not {rate}"))
+                refuse("rate", format!("must be at least {RATE_MIN} bits per second, not {rate}"))
             }
             _ => Ok(()),
         }
@@ -229,13 +229,13 @@ mod tests {
     fn what_cannot_be_meant_is_refused_with_its_key() {
         assert_eq!(
             refusal("{ delay: 5ms, jitter: 6ms }"),
-            "jitter: is at most the delay, 5ms: no packet comes early"
+            "jitter: must be at most the delay, 5ms"
         );
-        assert_eq!(refusal("{ loss: 20 }"), "loss: is a share of packets, 0 to 1, not 20");
+        assert_eq!(refusal("{ loss: 20 }"), "loss: must be a fraction from 0 to 1, not 20");
         assert!(refusal("{ corrupt: .nan }").starts_with("corrupt: "));
         assert!(refusal("{ reorder: 0.1 }").starts_with("reorder: needs a delay"));
-        assert!(refusal("{ rate: 0 }").starts_with("rate: is 1000 bits a second or more"));
-        assert!(refusal("{ delay: 2m }").starts_with("delay: is at most 60s"));
+        assert!(refusal("{ rate: 0 }").starts_with("rate: must be at least 1000 bits per second"));
+        assert!(refusal("{ delay: 2m }").starts_with("delay: must be at most 60s"));
     }
 
     #[test]

@@ -5,6 +5,7 @@
 //! file is enough to repeat the run. The operations of clients are not listed, but are determined
 //! too: generators draw from named streams of the same seed.
 
+pub(crate) mod aliases;
 pub(crate) mod bench;
 pub mod configuration;
 pub(crate) mod explore;
@@ -13,6 +14,7 @@ pub mod grudge;
 pub mod impairment;
 mod promises;
 pub mod scale;
+pub(crate) mod scenario;
 pub mod schedule;
 pub(crate) mod schema;
 pub mod script;
@@ -121,7 +123,11 @@ impl Plan {
     pub fn left_out(&self) -> Vec<String> {
         let named =
             self.unplaced.iter().filter_map(|&entry| Some((entry, self.suite.faults.get(entry)?)));
-        named.map(|(entry, fault)| format!("{} (faults[{entry}])", fault.kind())).collect()
+        named
+            .map(|(entry, fault)| {
+                format!("{} (faults[{entry}])", aliases::FAULTS.documented(fault.kind()))
+            })
+            .collect()
     }
 
     /// Returns whether links may be cut: by a fault, or to fence a primary that is replaced.
@@ -134,7 +140,7 @@ impl Plan {
     pub fn headline(&self) -> String {
         let mut kinds = std::collections::BTreeMap::<&str, usize>::new();
         for fault in &self.faults {
-            *kinds.entry(fault.act.kind()).or_default() += 1;
+            *kinds.entry(aliases::FAULTS.documented(fault.act.kind())).or_default() += 1;
         }
         let faults = match kinds.len() {
             0 => "no faults".to_owned(),
@@ -160,19 +166,21 @@ impl Plan {
 
 /// Assigns nodes to every client of every workload.
 fn clients(suite: &Suite, seed: Seed) -> Vec<PlannedClient> {
-    let names = suite.node_names();
     let mut rng = seed.stream("placement");
     let mut seated = Vec::new();
     for (workload, load) in suite.workloads.iter().enumerate() {
         // By chance all clients could be at replicas, where none would write.
         let is_spread =
             load.placement == Placement::Any && load.workload.build().reads_from_replicas();
+        let names = suite.nodes_of(&load.placement);
         for number in 0..load.clients {
             let nodes = match if is_spread { &Placement::PerNode } else { &load.placement } {
-                Placement::Any => shuffled(&names, &mut rng),
-                Placement::PerNode => vec![names[number as usize % names.len()].clone()],
-                Placement::Nodes(nodes) => vec![nodes[number as usize % nodes.len()].clone()],
-                Placement::Datacentre(_) => shuffled(&suite.nodes_of(&load.placement), &mut rng),
+                Placement::Any | Placement::Datacentre(_) | Placement::Role(_) => {
+                    shuffled(&names, &mut rng)
+                }
+                Placement::PerNode | Placement::Nodes(_) => {
+                    vec![names[number as usize % names.len()].clone()]
+                }
             };
             seated.push(PlannedClient { client: seated.len() as u32, workload, nodes });
         }

@@ -100,7 +100,7 @@ fn draw_entry(
     (spec, haste): (usize, f64),
     rng: &mut ChaCha8Rng,
 ) -> Vec<PlannedFault> {
-    let fault = &suite.faults[spec];
+    let Ok(fault) = suite.faults[spec].with_roles_expanded(suite, &[]) else { return Vec::new() };
     let follows_leader = fault.follows_leader();
     let mut drawn = Vec::new();
     for window in fault.pace().hastened(haste).windows(&suite.phases, rng) {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::Plan;
 use crate::plan::configuration;
 use crate::plan::schedule::PlannedFault;
-use crate::plan::suite::{Mistake, known_nodes, possible_fault, steps};
+use crate::plan::suite::{Mistake, known_nodes, possible_fault, roles, steps};
 
 /// Limits the number of connections, because each copy has its own.
 const COPIES_MAX: u32 = 1000;
@@ -21,7 +21,7 @@ pub(super) fn validate(plan: &Plan) -> Result<(), Mistake> {
     let mut numbers = BTreeSet::new();
     for (index, fault) in plan.faults.iter().enumerate() {
         if !numbers.insert(fault.fault) {
-            let message = format!("there are two faults {}", fault.fault);
+            let message = format!("duplicate fault number {}", fault.fault);
             return Err(Mistake::at(steps!["faults", index, "fault"], message));
         }
         possible_fault(&plan.suite, fault.act.kind(), steps!["faults", index, "act"])?;
@@ -44,7 +44,7 @@ fn reconfigurations(plan: &Plan) -> Result<(), Mistake> {
 /// workload.
 fn script(plan: &Plan) -> Result<(), Mistake> {
     if plan.copies == 0 || plan.copies > COPIES_MAX {
-        let message = format!("is 1 to {COPIES_MAX}, not {}", plan.copies);
+        let message = format!("must be from 1 to {COPIES_MAX}, not {}", plan.copies);
         return Err(Mistake::at(steps!["copies"], message));
     }
     if plan.copies > 1 && plan.script.is_empty() {
@@ -61,7 +61,7 @@ fn script(plan: &Plan) -> Result<(), Mistake> {
         };
         let keyspace = plan.suite.workloads[client.workload].workload.keyspace();
         if line.key.split_once(':').is_none_or(|(prefix, _)| prefix != keyspace) {
-            let message = format!("client {} works keys of `{keyspace}:`", line.client);
+            let message = format!("client {} uses keys of `{keyspace}:`", line.client);
             return Err(Mistake::at(steps!["script", index, "key"], message));
         }
     }
@@ -69,7 +69,7 @@ fn script(plan: &Plan) -> Result<(), Mistake> {
 }
 
 fn clients(plan: &Plan) -> Result<(), Mistake> {
-    let workloads = plan.suite.workloads.len();
+    let (workloads, serving) = (plan.suite.workloads.len(), plan.suite.client_nodes());
     for (index, client) in plan.clients.iter().enumerate() {
         if client.client as usize != index {
             let message = format!("clients are numbered from 0, so this is {index}");
@@ -85,6 +85,7 @@ fn clients(plan: &Plan) -> Result<(), Mistake> {
             return Err(Mistake::at(at, "names no node"));
         }
         known_nodes(&plan.suite, &client.nodes, at)?;
+        roles::require_client_nodes(&serving, &client.nodes, at)?;
     }
     Ok(())
 }
@@ -95,7 +96,7 @@ fn when(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(), Mistake> 
     let begin = plan.suite.phases.warm_up;
     let end = begin + plan.suite.phases.faults;
     if fault.lasting.is_zero() {
-        let message = "must be longer than nothing";
+        let message = "must be greater than zero";
         return Err(Mistake::at(steps!["faults", index, "lasting"], message));
     }
     let ends: Option<Duration> = fault.at.checked_add(fault.lasting);
@@ -134,7 +135,7 @@ mod tests {
         let said = complaint(|plan| plan.script.push(line(99, "register:1")));
         assert!(said.contains("script[0].client: there is no client 99"), "{said}");
         let said = complaint(|plan| plan.script.push(line(0, "elsewhere:1")));
-        assert!(said.contains("script[0].key: client 0 works keys of `register:`"), "{said}");
+        assert!(said.contains("script[0].key: client 0 uses keys of `register:`"), "{said}");
     }
 
     #[test]
@@ -163,9 +164,9 @@ mod tests {
         let said = complaint(|plan| plan.faults[0].at = Duration::from_secs(22));
         assert!(said.contains("faults[0].at: is not within the faults phase"), "{said}");
         let said = complaint(|plan| plan.faults[0].lasting = Duration::ZERO);
-        assert!(said.contains("faults[0].lasting: must be longer"), "{said}");
+        assert!(said.contains("faults[0].lasting: must be greater"), "{said}");
         let said = complaint(|plan| plan.faults[1].fault = 1);
-        assert!(said.contains("faults[1].fault: there are two faults 1"), "{said}");
+        assert!(said.contains("faults[1].fault: duplicate fault number 1"), "{said}");
     }
 
     #[test]
@@ -182,7 +183,7 @@ mod tests {
             let six = change(&format!("{{ {all}, keyspaces: {{ register: {{ n: 6 }} }} }}"));
             plan.faults[0].act = Act::Reconfigure(six);
         });
-        let told = "faults[0].act.reconfigure.keyspaces.register.n: n is 1 to the number of nodes";
+        let told = "faults[0].act.reconfigure.keyspaces.register.n: n must be from 1 to the number of nodes";
         assert!(said.contains(told), "{said}");
     }
 

@@ -20,7 +20,7 @@ use crate::plan::Plan;
 
 /// The workloads of a run, and the nodes they use.
 pub(super) struct Clients {
-    /// Address of each node.
+    /// Address of each node that serves clients.
     pub(super) nodes: BTreeMap<String, SocketAddr>,
     pub(super) workloads: Vec<Arc<dyn Workload>>,
     pub(super) driver: Arc<dyn Driver>,
@@ -34,9 +34,14 @@ pub(super) struct Clients {
 }
 
 impl Clients {
-    pub(super) fn new(plan: &Plan, nodes: BTreeMap<String, SocketAddr>) -> Clients {
-        let target = plan.suite.cluster.database();
-        let (driver, are_built_in) = (target.driver(), target.protocol().is_some());
+    pub(super) fn new(
+        plan: &Plan,
+        mut nodes: BTreeMap<String, SocketAddr>,
+        driver: Arc<dyn Driver>,
+    ) -> Clients {
+        let serving = plan.suite.client_nodes();
+        nodes.retain(|name, _| serving.contains(name));
+        let are_built_in = plan.suite.cluster.database().protocol().is_some();
         let workloads = plan.suite.workloads.iter().map(|load| load.workload.build()).collect();
         let (timeout, startup) = (plan.suite.connect_timeout(), plan.suite.timeouts.startup());
         Clients {

@@ -8,13 +8,17 @@
 //! be read cannot be judged, and the history must show that: if there was never a connection, the
 //! read is recorded as failed. A refusal counts as an answer (usually it means that the node is no
 //! replica of the key).
+//!
+//! The default of `timeouts.final-reads` is the shorter of 15 s and `phases.quiesce`, at least the workload's
+//! timeout, plus eight times a client's startup time. A read that times out is retried with twice the timeout,
+//! up to half of that limit.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::Kind;
+use checker::{Kind, Value};
 use futures_util::future::try_join_all;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -57,17 +61,25 @@ pub struct Unread {
 /// Reads of one node, shared by its lanes.
 type Queue = Arc<Mutex<VecDeque<Invocation>>>;
 
+/// Returns the operation that follows a successful one on the same node, given its result.
+pub(super) type FollowUp<'a> = &'a (dyn Fn(&Invocation, &Value) -> Option<Invocation> + Sync);
+
 impl FinalReads {
     /// Sends every read to every node. *Requires* that all workers have ended. *Returns* the reads
     /// that were not answered within `patience`, in ascending order.
     pub async fn run(self) -> Result<Vec<Unread>> {
+        self.run_with(&|_, _| None).await
+    }
+
+    /// Sends every read and its follow-ups to every node, under the contract of [`FinalReads::run`].
+    pub(super) async fn run_with(self, follow_up: FollowUp<'_>) -> Result<Vec<Unread>> {
         let first = self.recorder.fresh_process();
         let mut lanes = Vec::new();
         for node in &self.nodes {
             let queue: Queue = Arc::new(Mutex::new(self.invocations.iter().cloned().collect()));
             for _ in 0..LANES {
                 let process = first + lanes.len() as u32;
-                lanes.push(self.lane(node.clone(), queue.clone(), process));
+                lanes.push(self.lane(node.clone(), queue.clone(), process, follow_up));
             }
         }
         let mut unread: Vec<Unread> = try_join_all(lanes).await?.into_iter().flatten().collect();
@@ -82,7 +94,13 @@ impl FinalReads {
     }
 
     /// Executes reads from the queue until it is empty. Returns those that were not answered.
-    async fn lane(&self, node: Node, queue: Queue, mut process: u32) -> Result<Vec<Unread>> {
+    async fn lane(
+        &self,
+        node: Node,
+        queue: Queue,
+        mut process: u32,
+        follow_up: FollowUp<'_>,
+    ) -> Result<Vec<Unread>> {
         // A lane ends by its deadline, never by this channel. The sender must exist until then.
         let (_running, mut never) = watch::channel(false);
         let name = node.0.clone();
@@ -117,6 +135,9 @@ impl FinalReads {
                 }
             } else if event.kind == Kind::Ok {
                 deadline = Instant::now() + self.patience;
+                if let Some(next) = follow_up(&invocation, &event.value) {
+                    put_back(&queue, next);
+                }
             }
         }
         Ok(unread)

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use checker::{Budget, Checker as _, Finding, History};
-use workloads::{CheckerCommand, WorkloadSpec};
+use workloads::{CheckerCommand, Speaks, WorkloadSpec};
 
 use crate::plan::Plan;
 use crate::plan::configuration;
@@ -40,26 +40,65 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
         checkers.push(Box::new(checker::Scaling));
     }
     let mut findings = checker::check_all(history, &checkers);
-    findings.extend(stray_key(plan, history));
+    withdraw_unconfirmed_losses(history, &mut findings);
+    let gaps = [stray_key(plan, history), unreached_node(plan, history)];
+    findings.extend(gaps.into_iter().flatten().map(|summary| Finding {
+        checker: "activity".to_owned(),
+        keyspace: None,
+        verdict: checker::Verdict::Unknown,
+        summary,
+        anomalies: Vec::new(),
+        levels: Vec::new(),
+    }));
     findings
 }
 
+/// Makes missing data unknown if the run ended before the last attempt to read it.
+fn withdraw_unconfirmed_losses(history: &History, findings: &mut [Finding]) {
+    let awaited = history.notes("limits").filter_map(|it| it.get("awaits data")).last();
+    let Some(keyspace) = awaited.and_then(|it| it.as_str()) else { return };
+    for finding in findings.iter_mut().filter(|it| it.keyspace.as_deref() == Some(keyspace)) {
+        let is_retried = matches!(&*finding.checker, "at-least-once" | "log" | "lost-writes");
+        if is_retried
+            && finding.verdict == checker::Verdict::Invalid
+            && finding.anomalies.iter().all(|it| it.name.starts_with("lost "))
+        {
+            finding.verdict = checker::Verdict::Unknown;
+            finding.anomalies.clear();
+            finding.summary =
+                "data is missing, but the run ended before its last final read".into();
+        }
+    }
+}
+
 /// Reports a key that no checker has seen, because another crate's generator has left its keyspace.
-fn stray_key(plan: &Plan, history: &History) -> Option<Finding> {
+fn stray_key(plan: &Plan, history: &History) -> Option<String> {
     let specs = || plan.suite.workloads.iter().map(|it| &it.workload);
     specs().find(|it| matches!(it, WorkloadSpec::Registered(_)))?;
     let mut keys = history.operations().iter().filter_map(|it| it.key.as_deref());
     let key = keys.find(|key| specs().all(|it| key.split(':').next() != Some(it.keyspace())))?;
-    Some(Finding {
-        checker: "activity".to_owned(),
-        keyspace: None,
-        verdict: checker::Verdict::Unknown,
-        summary: format!(
-            "the key `{key}` was not checked: keys must be named KEYSPACE:NAME, after their workload's keyspace"
-        ),
-        anomalies: Vec::new(),
-        levels: Vec::new(),
-    })
+    Some(format!(
+        "the key `{key}` was not checked: keys must be named KEYSPACE:NAME, after their workload's keyspace"
+    ))
+}
+
+/// Reports a member that has clients of its own, and to which the user's client program never connected.
+fn unreached_node(plan: &Plan, history: &History) -> Option<String> {
+    let is_subprocess =
+        matches!(plan.suite.cluster.database().protocol(), Some(Speaks::Command(_)));
+    // In a short run, a client may have had no turn.
+    if !is_subprocess || history.operations().len() < 10 * plan.clients.len() {
+        return None;
+    }
+    let reached = history.operations().iter().filter(|it| it.is_coordinated() || it.is_ok());
+    let node = plan.suite.member_names().into_iter().find(|node| {
+        plan.clients.iter().any(|it| it.nodes == [node.as_str()])
+            && reached.clone().all(|it| it.node.as_ref() != Some(node))
+    })?;
+    Some(format!(
+        "{node} was not tested: the `init` of its clients never succeeded. If it serves no clients, \
+         leave it out of `placement`"
+    ))
 }
 
 /// Returns the checker commands that `plan` names.
@@ -126,6 +165,25 @@ mod tests {
         assert_eq!(faults([bit, bit]), Verdict::Valid);
         assert_eq!(faults([bit, ",\"bit\":false"]), Verdict::Unknown);
         assert_eq!(faults(["", bit]), Verdict::Unknown);
+    }
+
+    #[test]
+    fn a_message_is_lost_only_after_the_last_drain() {
+        let text = Embedded::named("rabbitmq-quorum").unwrap().text;
+        let plan = Plan::resolve(Suite::parse("queue", text).unwrap(), 1);
+        let lines = r#"{"time":1,"process":0,"type":"invoke","f":"enqueue","key":"queue:0","value":1}
+            {"time":2,"process":0,"type":"ok","f":"enqueue","key":"queue:0","value":1}
+            {"time":3,"process":"nemesis","type":"info","f":"phase","value":{"phase":"final reads"}}
+            {"time":4,"process":"nemesis","type":"info","f":"limits","value":{"awaits data":"queue"}}
+            {"time":5,"process":1,"type":"invoke","f":"dequeue","key":"queue:0","value":null}
+            {"time":6,"process":1,"type":"ok","f":"dequeue","key":"queue:0","value":null}
+            {"time":7,"process":"nemesis","type":"info","f":"limits","value":{"awaits data":null}}"#;
+        let verdicts = [lines.rsplit_once('\n').unwrap().0, lines].map(|lines| {
+            let findings =
+                judge_run(&plan, &History::parse(lines.as_bytes()).unwrap(), &Budget::default());
+            findings.iter().find(|it| it.checker == "at-least-once").unwrap().verdict
+        });
+        assert_eq!(verdicts, [Verdict::Unknown, Verdict::Invalid]);
     }
 
     #[test]

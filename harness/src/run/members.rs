@@ -19,7 +19,9 @@ impl Conductor<'_> {
         let deadline = Instant::now() + patience;
         while self.nemesis.has_late_change() {
             if Instant::now() > deadline {
-                return Ok(Some("a change of members was not complete in time".to_owned()));
+                return Ok(Some(
+                    "a command or a membership change was not complete in time".to_owned(),
+                ));
             }
             sleep(GLANCE).await;
             self.record_crashes()?;

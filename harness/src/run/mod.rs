@@ -32,6 +32,7 @@ pub mod quiesce;
 pub mod recorder;
 mod rest;
 mod scaling;
+mod scenario;
 pub mod seat;
 mod service_probe;
 pub(crate) mod signals;
@@ -52,6 +53,7 @@ use crate::cluster::stall_watch::StallWatch;
 use crate::cluster::starvation::Starvation;
 use crate::cluster::{Cluster, disk, marks};
 use crate::plan::Plan;
+use crate::plan::fault::Act;
 use crate::plan::seed::Seed;
 use crate::plan::targets::Capability;
 use crate::plan::timeline::{Step, Timeline};
@@ -64,11 +66,12 @@ use crate::run::progress::Progress;
 use crate::run::quiesce::quiesce;
 use crate::run::recorder::Recorder;
 use crate::run::scaling::Scaling;
+use crate::run::scenario::Scenarios;
 use crate::run::worker::{complete, invoked};
 use crate::run::workers::Workers;
 
 /// Interval between two checks of the conductor, and the shorter one while a fault waits for
-/// operations.
+/// operations or a scenario runs.
 const GLANCE: Duration = Duration::from_millis(50);
 const QUICK_GLANCE: Duration = Duration::from_millis(5);
 /// A stall of the harness of this length can make a healthy server miss a deadline.
@@ -109,6 +112,7 @@ async fn conduct(
         failover: primary.map(Failover::new),
         nemesis: Nemesis::new(recorder.clone()),
         scaling: Scaling::of(plan),
+        scenarios: Scenarios::new(plan, directory, recorder.clone()),
         starvation: Starvation::default(),
         cluster,
         recorder,
@@ -121,9 +125,14 @@ async fn conduct(
         .alone("setup", |workload| workload.choose_first(Seed(plan.seed).stream("first")))
         .await?;
     conductor.work().await?;
-    let is_at_rest = conductor.quiesce().await?;
+    let mut is_at_rest = conductor.quiesce().await?;
     conductor.alone("checks", |workload| workload.last()).await?;
     conductor.final_reads(is_at_rest).await?;
+    // The final reads may be the first to touch a corrupted file.
+    while conductor.nemesis.replace_corrupted_disks(&mut conductor.cluster).await? {
+        is_at_rest = conductor.quiesce().await?;
+        conductor.final_reads(is_at_rest).await?;
+    }
     if is_at_rest && plan.suite.must_recover {
         conductor.probe_service().await?;
     }
@@ -132,6 +141,7 @@ async fn conduct(
     progress.phase("stopping");
     let counters = scrapers.finish().await;
     let mut marks = assertions::record(nemesis, cluster.stop_with_assertions().await?, clients)?;
+    nemesis.search_logs(cluster, directory)?;
     marks.extend(marks::collect(&plan.suite, directory, &counters)?);
     nemesis.marks(&marks)?;
     *is_complete = true;
@@ -150,13 +160,13 @@ async fn conduct(
 /// Waits until the cluster serves clients.
 async fn await_service(plan: &Plan, cluster: &Cluster) -> Result<Clients> {
     cluster.ready().await?;
-    let clients = Clients::new(plan, cluster.addresses());
+    let clients = Clients::new(plan, cluster.addresses(), cluster.driver());
     if plan.suite.cluster.supports(Capability::Leader) {
         // Servers answer before their replicas have found the leader.
         let joined =
             quiesce(&cluster.probes(), plan.suite.timeouts.startup(), Duration::ZERO).await;
         joined.map_err(|why| {
-            anyhow!("the servers did not become one cluster within `timeouts.startup`: {why}")
+            anyhow!("the servers did not form a cluster within `timeouts.startup`: {why}")
         })?;
     }
     Ok(clients)
@@ -173,6 +183,7 @@ struct Conductor<'p> {
     failover: Option<Failover>,
     /// `None`: the number of members does not depend on the load.
     scaling: Option<Scaling>,
+    scenarios: Scenarios<'p>,
     starvation: Starvation,
     recorder: Recorder,
     /// Time of the conductor's last check.
@@ -190,6 +201,7 @@ impl Drop for Conductor<'_> {
         }
         // The cause of the early end is the error to report.
         let _ = self.record_late_stall();
+        let _ = self.nemesis.search_logs(&self.cluster, self.directory);
         let _ = assertions::record(&self.nemesis, self.cluster.local_assertions(), &self.clients);
     }
 }
@@ -239,12 +251,19 @@ impl Conductor<'_> {
             Step::Begin(number) => {
                 let fault = self.plan.faults.iter().find(|fault| fault.fault == number);
                 let fault = fault.with_context(|| format!("fault {number} is not planned"))?;
-                let fault = self.among_members(fault, now)?;
-                self.nemesis.begin(&mut self.cluster, &fault).await?;
+                if let Act::Scenario(act) = &fault.act {
+                    self.scenarios.begin(fault, act, &self.nemesis)?;
+                } else {
+                    let fault = self.among_members(fault, now)?;
+                    self.nemesis.begin(&mut self.cluster, &fault).await?;
+                }
                 self.progress.fault();
                 Ok(())
             }
-            Step::End(number) => self.nemesis.end(&mut self.cluster, number).await,
+            Step::End(number) => {
+                self.scenarios.end(number, &mut self.cluster, &mut self.nemesis).await?;
+                self.nemesis.end(&mut self.cluster, number).await
+            }
         }
     }
 
@@ -275,6 +294,7 @@ impl Conductor<'_> {
                     ended.context("a worker panicked")??;
                 }
             }
+            self.scenarios.poll(&mut self.cluster, &mut self.nemesis).await?;
             let waits = timeline.waits();
             if waits {
                 timeline.reached(self.recorder.tally().invoked, start.elapsed());
@@ -283,7 +303,7 @@ impl Conductor<'_> {
             if Instant::now() >= start + at {
                 return Ok(true);
             }
-            let glance = if waits { QUICK_GLANCE } else { GLANCE };
+            let glance = if waits || self.scenarios.is_active() { QUICK_GLANCE } else { GLANCE };
             sleep_until((start + at).min(Instant::now() + glance)).await;
         }
     }

@@ -14,10 +14,13 @@
 //! wait begins late, and is called off if it must wait until its planned end.
 
 mod changes;
+mod corruption;
 mod disk_loss;
+mod logs;
 mod notes;
 mod run_events;
 mod scaling;
+mod scenarios;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -61,6 +64,8 @@ pub struct Nemesis {
     leader: Option<JoinHandle<leadership::Standings>>,
     /// Whether nodes have yet to follow another primary.
     is_failing_over: bool,
+    /// Further evidence of the faults that scenarios have started, by number.
+    step_notes: BTreeMap<u64, Note>,
 }
 
 /// A fault in force, with its evidence so far.
@@ -81,6 +86,11 @@ impl InForce {
     /// Returns whether this fault changes the members.
     fn is_change(&self) -> bool {
         self.fault.act.changes_members()
+    }
+
+    /// Whether this fault ends when its action is over, and not when restarted nodes are back.
+    fn ends_by_itself(&self) -> bool {
+        self.is_change() || self.fault.act.has(Tag::RunsInBackground)
     }
 
     /// Returns the action, and the context it works on.
@@ -105,6 +115,7 @@ impl Nemesis {
             asked: None,
             leader: None,
             is_failing_over: false,
+            step_notes: BTreeMap::new(),
         }
     }
 
@@ -145,7 +156,7 @@ impl Nemesis {
         let fallen: Vec<_> = self.behind.extract_if(.., fell).collect();
         fallen.into_iter().try_for_each(|(_, mut state)| {
             let told =
-                format!("{} {}; its last words: {}", crash.node, crash.status, crash.end_of_log);
+                format!("{} {}; last log output: {}", crash.node, crash.status, crash.end_of_log);
             state.evidence.note("after its restart", told);
             self.ended(&state)
         })
@@ -192,13 +203,13 @@ impl Nemesis {
         let asked = self.leader.get_or_insert_with(|| tokio::spawn(leadership::ask(nodes)));
         let Ok(answers) = timeout(STANDINGS_PATIENCE, asked).await else {
             return Err(
-                "nodes have yet to say whether they lead; `leader` of the target may be slow"
+                "nodes have not reported yet whether they are the leader; the target's `leader` check may be slow, or a `client-partition` blocks the query"
                     .to_owned(),
             );
         };
         self.leader = None;
         let answers = answers.expect("the task that asks the nodes does not panic");
-        let leader = cluster.leader(&answers).ok_or("no node leads")?;
+        let leader = cluster.leader(&answers).ok_or("there is no leader")?;
         Ok(fault.aimed_at(&leader))
     }
 
@@ -272,7 +283,7 @@ impl Nemesis {
         // The exit status of a node that ended during this wait belongs in the evidence of its fault.
         cluster.crashes()?.iter().try_for_each(|crash| self.crashed(crash))?;
         let standings = catch_up::ask(&cluster.probes()).await;
-        let left: Vec<_> = self.behind.extract_if(.., |_, state| !state.is_change()).collect();
+        let left: Vec<_> = self.behind.extract_if(.., |_, state| !state.ends_by_itself()).collect();
         left.into_iter().try_for_each(|(_, mut state)| {
             let standing = state.started.first().and_then(|node| standings.get(node));
             let asked =
@@ -296,7 +307,7 @@ impl Nemesis {
             return unfinished;
         }
         if open.clone().any(InForce::is_change) {
-            return Some("a change of members is under way".to_owned());
+            return Some("a membership change is in progress".to_owned());
         }
         if open.any(|other| other.fault.act.moves_keys()) {
             return Some("nodes have not caught up since they were reconfigured".to_owned());
@@ -305,7 +316,7 @@ impl Nemesis {
         let ask = || tokio::spawn(async move { catch_up::ask(&nodes).await });
         let answers = timeout(STANDINGS_PATIENCE, self.asked.get_or_insert_with(ask)).await;
         let Ok(answers) = answers else {
-            return Some("not every node has said whether it has caught up".to_owned());
+            return Some("not every node has reported whether it has caught up".to_owned());
         };
         self.asked = None;
         hindrance([], &answers.expect("the task that asks the nodes does not panic"))
@@ -338,18 +349,20 @@ impl Nemesis {
 
     /// Records the end of a fault with all its evidence.
     fn ended(&self, state: &InForce) -> Result<()> {
-        let mut note = describe(&state.fault);
-        note.insert("evidence".to_owned(), json!(state.evidence.notes()));
-        note.insert("bit".to_owned(), json!(state.evidence.shows_effect()));
-        self.record(Kind::Info, "end", note)
+        self.record_end(&state.fault, &state.evidence)
     }
 
     /// Records that `fault` never began, and why.
     fn call_off(&self, fault: &PlannedFault, why: &str) -> Result<()> {
         self.record(Kind::Invoke, "end", describe(fault))?;
-        let mut note = describe(fault);
-        note.insert("evidence".to_owned(), json!({ "called off": why }));
-        note.insert("bit".to_owned(), json!(false));
+        self.record_end(fault, &Evidence::default().with("called off", why))
+    }
+
+    fn record_end(&self, fault: &PlannedFault, evidence: &Evidence) -> Result<()> {
+        let (mut note, mut measured) = (describe(fault), evidence.notes().clone());
+        measured.extend(self.step_notes.get(&fault.fault).cloned().unwrap_or_default());
+        note.insert("evidence".to_owned(), json!(measured));
+        note.insert("bit".to_owned(), json!(evidence.shows_effect()));
         self.record(Kind::Info, "end", note)
     }
 

@@ -96,9 +96,9 @@ mod tests {
     fn what_is_pending_or_missed_or_silent_or_lags_or_differs_is_unrest() {
         let why = |other| unrest(&of([Ok(answer([0; 4], "a")), other])).expect("not at rest");
         assert_eq!(why(Ok(answer([2, 0, 0, 0], "a"))), "n2 has 2 hints to hand over");
-        assert_eq!(why(Ok(answer([0, 0, 1, 0], "a"))), "n2 believes 1 nodes down");
+        assert_eq!(why(Ok(answer([0, 0, 1, 0], "a"))), "n2 has marked 1 nodes down");
         assert_eq!(why(Ok(answer([0, 3, 0, 0], "a"))), "n2 waits for 3 late answers");
-        let lags = "n2 has yet to compare its copies with 4 replicas";
+        let lags = "n2 has yet to sync with 4 replicas";
         assert_eq!(why(Ok(answer([0, 0, 0, 4], "a"))), lags);
         assert_eq!(why(Err("refused".to_owned())), "n2 does not answer: refused");
         assert_eq!(why(Ok(answer([0; 4], "b"))), "replicas of set/n1,n2 show 2 Merkle roots");

@@ -18,7 +18,7 @@ use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use checker::{Event, Function, Kind, Process};
 
@@ -31,6 +31,11 @@ const BUFFER_BYTES: usize = 64 * 1024;
 #[derive(Clone)]
 pub struct Recorder {
     shared: Arc<Shared>,
+}
+
+/// Sees each event when it is recorded. It runs under the recorder's lock, and must be quick.
+pub(crate) trait Observer: Send {
+    fn observe(&mut self, event: &Event);
 }
 
 struct Shared {
@@ -56,6 +61,7 @@ struct Tape {
     processes: u32,
     /// Why no more events can be recorded.
     closed: Option<Closed>,
+    observer: Option<Weak<Mutex<dyn Observer>>>,
 }
 
 #[derive(Clone, Copy)]
@@ -123,7 +129,14 @@ impl Recorder {
     /// Records to the open `file`. `path` is only used in errors.
     pub(crate) fn over(file: File, path: &Path, clock: Clock) -> Recorder {
         let buffer = Vec::with_capacity(BUFFER_BYTES + 4096);
-        let tape = Mutex::new(Tape { file, buffer, oldest: None, processes: 0, closed: None });
+        let tape = Mutex::new(Tape {
+            file,
+            buffer,
+            oldest: None,
+            processes: 0,
+            closed: None,
+            observer: None,
+        });
         let (path, counters) = (path.to_owned(), Counters::default());
         Recorder { shared: Arc::new(Shared { clock, path, tape, counters }) }
     }
@@ -139,6 +152,11 @@ impl Recorder {
         appended.map_err(|closed| self.error("write", closed))?;
         self.shared.counters.count(event);
         Ok(())
+    }
+
+    /// Shows all further events to `observer`, until it is dropped or replaced.
+    pub(crate) fn observe(&self, observer: Weak<Mutex<dyn Observer>>) {
+        self.lock().observer = Some(observer);
     }
 
     /// Writes everything recorded to the file, so that it can be read.
@@ -200,6 +218,9 @@ impl Tape {
     fn append(&mut self, event: &Event) -> Result<(), Closed> {
         if let Some(closed) = self.closed {
             return Err(closed);
+        }
+        if let Some(observer) = self.observer.as_ref().and_then(Weak::upgrade) {
+            observer.lock().unwrap_or_else(PoisonError::into_inner).observe(event);
         }
         serde_json::to_writer(&mut self.buffer, event)
             .expect("events have only string keys, and writing to memory cannot fail");

@@ -32,10 +32,14 @@ impl Conductor<'_> {
         let start = Instant::now();
         let has_compared = AtomicBool::new(self.plan.suite.cluster.supports(Capability::Digests));
         let wait = async |this: &mut Self, limit| this.await_rest(limit, &has_compared).await;
-        let unrest = self.within_phase(wait).await?;
+        self.nemesis.replace_corrupted_disks(&mut self.cluster).await?;
+        let mut unrest = self.within_phase(wait).await?;
+        while self.nemesis.replace_corrupted_disks(&mut self.cluster).await? {
+            unrest = self.within_phase(wait).await?;
+        }
         if let Some(why) = &unrest {
             self.progress.note(&format!(
-                "not at rest after {:.1?} (`phases.quiesce`): {why}",
+                "not quiescent after {:.1?} (`phases.quiesce`): {why}",
                 start.elapsed()
             ));
         }

@@ -10,6 +10,7 @@
 //! recorded. The pause between attempts grows with each failure, also if a node accepts connections
 //! but then closes them. So a dead cluster costs no processor time and does not fill the history.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,6 +41,8 @@ pub struct Seat {
     timeout: Duration,
     client: Option<Box<dyn Client>>,
     broken: Option<BrokenClient>,
+    /// The nodes whose clients a scenario has paused.
+    pub(super) paused: Option<watch::Receiver<BTreeSet<String>>>,
 }
 
 impl Seat {
@@ -55,7 +58,26 @@ impl Seat {
         assert!(!nodes.is_empty(), "a worker needs at least one node");
         let home = home % nodes.len();
         let (away, pause, client, broken) = (None, Duration::ZERO, None, None);
-        Seat { nodes, home, at: home, away, pause, connector, timeout, client, broken }
+        Seat {
+            nodes,
+            home,
+            at: home,
+            away,
+            pause,
+            connector,
+            timeout,
+            client,
+            broken,
+            paused: None,
+        }
+    }
+
+    /// Waits while the clients of the current node are paused.
+    pub(super) async fn await_resumed(&mut self) {
+        if let Some(paused) = &mut self.paused {
+            // An error means that the run has ended.
+            let _ = paused.wait_for(|nodes| !nodes.contains(&self.nodes[self.at].0)).await;
+        }
     }
 
     /// Returns why clients cannot be opened on any node, because they have failed themselves.

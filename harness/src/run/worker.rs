@@ -63,6 +63,7 @@ impl Worker {
                 due = pacing.wait() => due?,
                 () = stopped(&mut stop) => break,
             };
+            seat.await_resumed().await;
             let (node, client) = seat.connected();
             let next = if client.is_read_only() { Generator::next_read } else { Generator::next };
             let Some(invocation) = next(&mut **lock(&generator), number) else { break };

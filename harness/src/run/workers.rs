@@ -64,7 +64,8 @@ impl Conductor<'_> {
         let paced: Vec<_> = paced.collect();
         let generators = self.generators(script);
         let mut working = JoinSet::new();
-        for ((number, client, pacing), seat) in paced.into_iter().zip(seats) {
+        for ((number, client, pacing), mut seat) in paced.into_iter().zip(seats) {
+            seat.paused = Some(self.scenarios.paused_clients());
             let worker = Worker {
                 number,
                 workers,

@@ -6,17 +6,34 @@ use itertools::Itertools as _;
 
 use super::Target;
 use super::bundled::{self, Bundled};
-use super::yaml::{BuiltIn, Definition};
-use crate::plan::suite::{Mistake, steps};
+use super::yaml::BuiltIn;
+pub(crate) use super::yaml::Definition;
+use crate::plan::suite::{ClusterSpec, Mistake, steps};
 use crate::plan::targets::{Description, TargetSpec};
 
-/// The targets that are written in YAML, each with its Debian package.
+macro_rules! yaml {
+    ($name:literal, $install:literal) => {
+        BuiltIn::new($name, $install, include_str!(concat!("yaml/built-in/", $name, ".yaml")))
+    };
+}
+
+/// The targets that are written in YAML, each with the command that installs it.
 pub(crate) const BUILT_IN: &[BuiltIn] = &[
-    BuiltIn::new("etcd", "etcd-server", include_str!("yaml/built-in/etcd.yaml")),
-    BuiltIn::new("redis", "redis-server", include_str!("yaml/built-in/redis.yaml")),
-    BuiltIn::new("postgres", "postgresql", include_str!("yaml/built-in/postgres.yaml")),
-    BuiltIn::new("redis-cluster", "redis-server", include_str!("yaml/built-in/redis-cluster.yaml")),
-    BuiltIn::new("nats", "nats-server", include_str!("yaml/built-in/nats.yaml")),
+    yaml!("etcd", "Debian: apt-get install etcd-server"),
+    yaml!("redis", "Debian: apt-get install redis-server"),
+    yaml!("postgres", "Debian: apt-get install postgresql"),
+    yaml!("redis-cluster", "Debian: apt-get install redis-server"),
+    yaml!("nats", "Debian: apt-get install nats-server"),
+    yaml!("mysql", "Debian: apt-get install mariadb-server").with_driver("pymysql"),
+    yaml!("galera", "Debian: apt-get install mariadb-server").with_driver("pymysql"),
+    yaml!("mongodb", "Conda: conda install -c conda-forge mongodb").with_driver("pymongo"),
+    yaml!("mongodb-sharded", "Conda: conda install -c conda-forge mongodb").with_driver("pymongo"),
+    yaml!("rabbitmq", "Debian: apt-get install rabbitmq-server").with_driver("pika"),
+    yaml!(
+        "zookeeper",
+        "Debian: apt-get install zookeeper, and add /usr/share/zookeeper/bin to PATH"
+    )
+    .with_driver("kazoo"),
 ];
 
 /// The targets that are written in Rust.
@@ -25,7 +42,9 @@ static REGISTERED: LazyLock<RwLock<Vec<Arc<dyn Target>>>> =
 
 /// Lets the suites of this process name `target` in `cluster.target`.
 ///
-/// *Panics* if the name is taken, or if the target has no port.
+/// It replaces a built-in target of that name with a Python client, such as `mysql`.
+///
+/// *Panics* if the name is taken otherwise, or if the target has no port.
 ///
 /// ```
 /// use std::sync::Arc;
@@ -61,7 +80,8 @@ static REGISTERED: LazyLock<RwLock<Vec<Arc<dyn Target>>>> =
 /// ```
 pub fn register(target: impl Target + 'static) {
     let name = target.name();
-    assert!(!names().iter().any(|it| it == name), "there is a target `{name}` already");
+    let replaces = built_in(name).is_some_and(|it| it.driver.is_some());
+    assert!(replaces || !names().iter().any(|it| it == name), "there is a target `{name}` already");
     assert!(!target.ports().is_empty(), "the target `{name}` must have a port for clients");
     REGISTERED.write().unwrap_or_else(PoisonError::into_inner).push(Arc::new(target));
 }
@@ -70,17 +90,31 @@ fn registered() -> Vec<Arc<dyn Target>> {
     REGISTERED.read().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
+fn built_in(name: &str) -> Option<&'static BuiltIn> {
+    BUILT_IN.iter().find(|it| it.name == name && registered().iter().all(|own| own.name() != name))
+}
+
 /// Returns the names of all targets.
 pub(crate) fn names() -> Vec<String> {
     let in_rust = registered().into_iter().map(|it| it.name().to_owned());
-    in_rust.chain(BUILT_IN.iter().map(|it| it.name.to_owned())).collect()
+    in_rust.chain(BUILT_IN.iter().map(|it| it.name.to_owned())).unique().collect()
+}
+
+/// Returns the cluster's target if it is a valid YAML target.
+pub(crate) fn definition(cluster: &ClusterSpec) -> Option<Definition> {
+    let own = cluster.target.as_ref()?.description();
+    let base = match &own.like {
+        Some(name) => Some(built_in(name)?),
+        None => None,
+    };
+    Definition::new(&own, base).ok()
 }
 
 /// Returns the target that a suite selects. The default is the bundled store.
 pub(crate) fn resolve(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Mistake> {
     let own = spec.map_or_else(|| Description::like(bundled::NAME), TargetSpec::description);
     let Some(name) = &own.like else { return Ok(Arc::new(Definition::new(&own, None)?)) };
-    if let Some(base) = BUILT_IN.iter().find(|it| it.name == name) {
+    if let Some(base) = built_in(name) {
         return Ok(Arc::new(Definition::new(&own, Some(base))?));
     }
     let Some(target) = registered().into_iter().find(|it| it.name() == name) else {
@@ -93,9 +127,16 @@ pub(crate) fn resolve(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Mist
             _ => Mistake::at(steps!["cluster", "target"], message),
         });
     };
-    if own != (Description { program: own.program.clone(), ..Description::like(name) }) {
-        let message =
-            format!("{name} is not defined in YAML, so only its `program` can be changed");
+    if own
+        != (Description {
+            program: own.program.clone(),
+            build: own.build.clone(),
+            ..Description::like(name)
+        })
+    {
+        let message = format!(
+            "{name} is not defined in YAML, so only its `program` and `build` can be changed"
+        );
         return Err(Mistake::at(steps!["cluster", "target"], message));
     }
     Ok(target)
@@ -135,7 +176,7 @@ mod tests {
             ("postgress", ": there is no target `postgress`; there are schism, etcd, redis, "),
             ("{ like: x }", ".like: there is no target `x`"),
             ("{ like: schism, port: 1 }", ": schism is not defined in YAML"),
-            ("{ client: redis }", ": says neither how its servers are started"),
+            ("{ client: redis }", ": needs `start`"),
             ("{ start: [x] }", ": names no `client`"),
             ("{ start: [x], client: schism }", ".client: only the bundled store"),
             ("{ start: ['{{ipp}}'], client: redis }", ".start: there is no value `ipp`"),

@@ -3,6 +3,7 @@
 pub(crate) mod batch;
 pub(crate) mod bisect;
 pub(crate) mod compare;
+pub(crate) mod crash_points;
 pub(crate) mod executor;
 pub(crate) mod explore;
 pub(crate) mod matrix;
@@ -49,5 +50,5 @@ pub(crate) fn home(runs: &Path) -> PathBuf {
 /// Reads a JSON file of a run.
 pub(crate) fn read<T: DeserializeOwned>(path: &Path) -> Result<T> {
     let text = fs::read(path).with_context(|| format!("failed to read {}", path.display()))?;
-    serde_json::from_slice(&text).with_context(|| format!("{} is damaged", path.display()))
+    serde_json::from_slice(&text).with_context(|| format!("{} is corrupted", path.display()))
 }

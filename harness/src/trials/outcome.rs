@@ -31,7 +31,7 @@ pub(crate) struct Kind {
 
 impl fmt::Display for Kind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} ({})", self.anomaly, self.checker)
+        write!(f, "{} ({})", checker::display_name::anomaly(&self.anomaly), self.checker)
     }
 }
 

@@ -70,6 +70,11 @@ pub struct RunResult {
 }
 
 impl RunResult {
+    /// Returns the findings without wording, counts and times, in version 1 of the form for snapshot tests.
+    pub fn normalized(&self) -> results::NormalizedFindings {
+        results::NormalizedFindings::v1(&self.findings)
+    }
+
     /// Panics with the report if the verdict is `Invalid` or `Unknown`.
     #[track_caller]
     pub fn assert_valid(&self) {

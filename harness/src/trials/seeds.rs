@@ -41,7 +41,7 @@ impl FromStr for Seeds {
         match (first.trim().parse(), last.trim().parse()) {
             (Ok(first), Ok(last)) if first <= last => Ok(Seeds { first, last }),
             (Ok(_), Ok(_)) if !text.contains("..") => {
-                Err("a bare number is a count of seeds; for the seed 0 say 0..0".to_owned())
+                Err("a bare number is a count of seeds; for the seed 0 use 0..0".to_owned())
             }
             (Ok(first), Ok(last)) => Err(format!("there are no seeds from {first} to {last}")),
             _ => {

@@ -112,7 +112,7 @@ fn a_server_or_client_that_fails_is_no_outcome_of_the_store() {
         (start, "[sh, -c, 'echo no licence >&2; exit 3']", "no licence"),
         (start, "[no-such-server]", "there is no program no-such-server"),
         (client, "[sh, -c, 'echo hello; sleep 60']", "wrote \"hello\", where a reply was expected"),
-        (client, "[sh, -c, 'exit 4']", "has ended"),
+        (client, "[sh, -c, 'exit 4']", "has exited"),
         (client, TEXT_FOR_NUMBERS, "the value \"7\", where a number"),
         (client, "[no-such-client]", "cannot be started"),
     ] {
@@ -127,7 +127,7 @@ fn a_target_that_cannot_be_is_refused_with_its_line() {
     for (from, to, told) in [
         ("{{port}}", "{{prot}}", "suite.yaml:11"),
         ("    start:", "    begin:", "unknown field `begin`"),
-        ("register: { keyspace: register }", "mv-register: {}", "on multi-value registers"),
+        ("register: { keyspace: register }", "pipeline: {}", "`pipeline` on registers"),
         ("phases:", "bug: ack-one-short\nphases:", "needs a target with built-in fault injection"),
     ] {
         let (code, said) = own_server(|suite| replaced(&suite, from, to));
@@ -208,7 +208,7 @@ fn a_server_is_no_root_and_its_children_die_with_it() {
     let (code, said) =
         own_server(|_| alone(&start, "  - kill: { every: 800ms, lasting: 200ms }\n"));
     assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("no node ended without being asked to"), "{said}");
+    assert!(said.contains("no unplanned crashes"), "{said}");
 }
 
 #[test]
@@ -373,6 +373,36 @@ fn compare_and_set_is_linearizable_on_etcd() {
 
 #[test]
 #[ignore = "slow tier"]
+fn locks_and_plain_watches_are_valid_on_etcd() {
+    require::target(&["etcd"]);
+    let here = crate::workspace::Workspace::new();
+    let suite = "suite: objects
+cluster: { nodes: 1, target: etcd }
+workloads:
+  - { workload: { lock: { abandon-ratio: 0, lease-ms: 5000 } }, clients: 3, rate: 50, timeout: 10s }
+  - { workload: { watch: { keys: 1, progress-ratio: 0, compact-ratio: 0 } }, clients: 6, rate: 50, timeout: 10s }
+phases: { warm-up: 6s, faults: 0s, recovery: 0s, quiesce: 30s }
+";
+    here.write("suite.yaml", suite);
+    here.schism("run suite.yaml --seed 1", 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_nats_stream_is_a_valid_log() {
+    require::target(&["nats-server"]);
+    let here = crate::workspace::Workspace::new();
+    let suite = "suite: log
+cluster: { nodes: 3, target: nats }
+workloads: [{ workload: { log: {} }, clients: 3, rate: 100, timeout: 10s }]
+phases: { warm-up: 4s, faults: 0s, recovery: 0s, quiesce: 30s }
+";
+    here.write("suite.yaml", suite);
+    here.schism("run suite.yaml --seed 1", 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn compare_and_set_is_not_linearizable_on_redis_with_sentinel() {
     assert_invalid_after_failover("redis-server", "redis-cas");
 }
@@ -418,4 +448,19 @@ fn etcd_is_valid_under_disk_faults() {
 #[ignore = "slow tier"]
 fn etcd_transactions_keep_their_isolation() {
     assert_verdict("etcd", "etcd-isolation", 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn predicate_reads_in_postgres_violate_only_stronger_levels() {
+    require::target(&["postgres"]);
+    let (code, said) = embedded("postgres-phantom", |suite| suite);
+    assert_eq!(code, Some(1), "{said}");
+    let words = said.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(words.contains("keys: phantom") && words.contains("predicate write skew"), "{said}");
+    let (code, said) = embedded("postgres-phantom", |suite| {
+        let suite = replaced(&suite, "[snapshot-isolation]", "[read-committed]");
+        replaced(&replaced(&suite, "[serializable]", "[snapshot-isolation]"), "found-by", "# ")
+    });
+    assert_eq!(code, Some(0), "{said}");
 }

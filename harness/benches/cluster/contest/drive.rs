@@ -66,6 +66,9 @@ pub(crate) async fn fill(
     timeout(FILL_DEADLINE, filled).await.context("failed to fill in time")?
 }
 
+/// On a busy machine, a write may not reach its quorum in time.
+const FILL_ATTEMPTS: u32 = 10;
+
 /// Writes the batches of keys with index `part` modulo the number of fillers.
 async fn fill_part(
     mut client: Client,
@@ -79,7 +82,10 @@ async fn fill_part(
         let numbers = first..keys.min(first + FILL_PAIRS);
         let pairs: Vec<_> =
             numbers.map(|number| (key(number), ledger.begin(number, FILLER))).collect();
-        client.fill(&pairs).await.context("failed to fill")?;
+        let mut attempts = 1..FILL_ATTEMPTS;
+        while let Err(error) = client.fill(&pairs).await {
+            attempts.next().ok_or(error).context("failed to fill")?;
+        }
     }
     Ok(())
 }

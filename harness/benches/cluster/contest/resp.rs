@@ -54,10 +54,12 @@ impl RespClient {
         for (key, value) in pairs {
             self.stream.queue(&[b"SET", &key[..], value]);
         }
+        // Reads every reply, so that the connection stays usable after an error.
+        let mut result = Ok(());
         for _ in pairs {
-            acknowledged(&self.receive().await?)?;
+            result = result.and(acknowledged(&self.receive().await?));
         }
-        Ok(())
+        result
     }
 
     async fn receive(&mut self) -> Result<Reply> {

@@ -19,7 +19,7 @@ const INCOMPLETE: &str = "only some keys were written; run the command again";
 The whole archive and the cluster are checked before anything is written. All members must be up.
 To complete an interrupted restore, run it again.
 
-Exit codes: 0 restored, 1 the archive is damaged, 254 it does not fit the cluster, 255 a node failed.")]
+Exit codes: 0 restored, 1 the archive is corrupted, 254 it does not fit the cluster, 255 a node failed.")]
 pub(in crate::cli) struct RestoreArguments {
     #[command(flatten)]
     load: LoadArguments,

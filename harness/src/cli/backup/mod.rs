@@ -25,7 +25,7 @@ pub(super) enum BackupCommand {
     Export(save::ExportArguments),
     /// Write the keys in a file of JSON lines to a cluster
     Import(load::ImportArguments),
-    /// Copy every readable key of a damaged data directory to an archive, and list what is lost
+    /// Copy every readable key of a corrupted data directory to an archive, and list what is lost
     Salvage(salvage::SalvageArguments),
 }
 

@@ -18,13 +18,13 @@ const PROGRESS_STEPS: u64 = 1000;
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-DIR is only read. Standard output lists the damage, what is lost, and the keys of which an older
+DIR is only read. Standard output lists the corruption, what is lost, and the keys of which an older
 value may reappear. Afterwards start the node with an empty directory, and load the archive:
 
   schism store salvage data/n1 n1.backup > n1-losses.txt
   schism store restore --merge 127.0.0.1:7001 n1.backup
 
-Exit codes: 0 the archive is written and there is no damage, 1 it is written and there is damage,
+Exit codes: 0 the archive is written and there is no corruption, 1 it is written and there is corruption,
 254 or 255 it is not written.")]
 pub(in crate::cli) struct SalvageArguments {
     /// Data directory of a stopped node
@@ -78,7 +78,7 @@ pub(super) fn salvage(
     let state = if is_damaged {
         format!("{outdated} listed as possibly outdated")
     } else {
-        "no damage found".to_owned()
+        "no corruption found".to_owned()
     };
     print_error(&format!(
         "salvaged {}; {state}\nStart the node with an empty directory, then: schism store restore --merge ADDRESS {}",

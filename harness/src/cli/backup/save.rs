@@ -14,7 +14,7 @@ use crate::cli::print_error;
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-The archive contains every write that was acknowledged before the backup began. Clients go on
+The archive contains every write that was acknowledged before the backup began. Clients keep
 working. FILE appears only when it is complete.
 
 Example:

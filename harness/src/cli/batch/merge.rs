@@ -12,15 +12,15 @@ use crate::cli::{Failure, default_runs, text_file, without_repeated_causes};
 use crate::trials::batch::{Record, claim, records};
 
 const EXAMPLES: &str = "\
-If a suite and seed were run more than once, the worst verdict stands. Run directories stay where they are.
+If a suite and seed were run more than once, the worst verdict counts. Run directories stay where they are.
 
 Example:
   schism run smoke --seeds 20 --shard 1/2 --results shards/1
   schism run smoke --seeds 20 --shard 2/2 --results shards/2
   schism merge shards --results merged
 
-Exit codes: 0 every run is valid, 1 a run is invalid, 2 a run is unknown or a time limit left it undone,
-254 no record was found, 255 a shard is missing, damaged or interrupted, or the harness failed in a run.";
+Exit codes: 0 every run is valid, 1 a run is invalid, 2 a run is unknown or a time limit skipped it,
+254 no record was found, 255 a shard is missing, corrupted or interrupted, or the harness failed in a run.";
 
 /// Arguments of `schism merge`
 #[derive(Debug, Args)]

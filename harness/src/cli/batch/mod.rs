@@ -101,7 +101,8 @@ fn selection(
         )));
     }
     if shard.is_some() && seeds.is_none() && arguments.seed.is_none() {
-        let why = "--shard needs --seeds or --seed, because each shard would draw another seed";
+        let why =
+            "--shard needs --seeds or --seed, because each shard would generate a different seed";
         return Err(Failure::usage(anyhow!(why)));
     }
     let seeds = seeds.map_or_else(|| seed(arguments.seed).map(Seeds::only), Ok)?;
@@ -127,7 +128,7 @@ fn members(arguments: &RunOptions) -> Result<BTreeMap<String, Member>, Failure> 
                 // Patterns that overlap name a suite twice, which is no mistake.
                 if members.get(&name).is_some_and(|known| known.suite != member.suite) {
                     failures.push(Failure::usage(anyhow!(
-                        "{first} and {source} are both called `{name}`: give one another name with its key `suite`"
+                        "{first} and {source} are both named `{name}`: give one another name with its key `suite`"
                     )));
                 }
                 members.entry(name).or_insert(member);
@@ -146,7 +147,7 @@ fn member(source: &str, arguments: &RunOptions) -> Result<Member, Failure> {
     let suite = arguments.load(source)?;
     ground::check(&suite, arguments.tier)?;
     let quoted = results::shell_word(source);
-    let healthy = if arguments.healthy { " --healthy" } else { "" };
+    let healthy = if arguments.healthy { " --control" } else { "" };
     let (tier, judge) = (arguments.tier.words(), arguments.judge.words());
     let command = format!("{} run {quoted}{healthy}{tier}{judge}", command_name());
     Ok(Member { suite, file: github::suite_file(source), command })

@@ -9,10 +9,10 @@ use serde::Serialize;
 use crate::cli::{Failure, HARNESS_FAILED, exit_code, github, say, style};
 use crate::trials::batch::{Batch, Event, FORMAT, Selection};
 
-/// The form of standard output.
+/// Format of standard output.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(super) enum Output {
-    /// The result, for people
+    /// Human-readable text
     #[default]
     Text,
     /// A line of JSON for each event, and nothing else

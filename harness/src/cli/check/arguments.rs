@@ -9,26 +9,28 @@ use checker::{Amount, BankSetup, Budget, History, Promise, Terms, Value};
 use clap::Args;
 
 use super::JudgeArguments;
-use super::names::{FormatName, Tuples, models, promises};
+use super::names::{FormatName, NamedProperty, Tuples, models, promises};
 
 /// Arguments of `schism check`
 #[derive(Debug, Args)]
 #[command(after_help = CHECK_EXAMPLES)]
+// This command always prints every result.
+#[command(mut_arg("verbose", |argument| argument.hide(true)))]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags of the command line")]
 pub(crate) struct CheckArguments {
     /// Histories: JSON, EDN or logs of Jepsen, compressed or not; `-` for standard input; or the directory of a run of
     /// schism, Jepsen or etcd's robustness tests
     #[arg(required = true, value_name = "FILE")]
     pub(super) histories: Vec<PathBuf>,
-    /// Promises to check, see below; if omitted, those that fit the history
-    #[arg(short, long = "promise", value_name = "PROMISE", value_delimiter = ',', value_parser = promises(),
-        hide_possible_values = true)]
-    pub(super) promises: Vec<Promise>,
-    /// Data type of the keys; if omitted, derived from the functions in the history
+    /// Properties to check; inferred if omitted
+    #[arg(short, long = "property", visible_alias = "promise", value_name = "PROPERTY", value_delimiter = ',',
+        value_parser = promises(), hide_possible_values = true)]
+    pub(super) promises: Vec<NamedProperty>,
+    /// Data type of the keys; inferred if omitted
     #[arg(short, long, value_parser = models())]
     pub(super) model: Option<ModelName>,
-    /// Value of registers and counters before the first operation, such as 0 or nil. If omitted, counters began with 0,
-    /// and reads of registers that an earlier value may explain are no violations
+    /// Initial value of registers and counters, such as 0 or nil. If omitted, counters start at 0,
+    /// and register reads that an unknown initial value could explain are not violations
     #[arg(long, value_name = "VALUE", value_parser = value)]
     pub(super) initial: Option<Value>,
     /// A failed compare-and-set proves that the register held another value; by default it proves nothing
@@ -37,7 +39,7 @@ pub(crate) struct CheckArguments {
     /// Execute the checker commands of a run directory that you trust
     #[arg(long, conflicts_with_all = ["promises", "verify"])]
     pub(super) run_checkers: bool,
-    /// Sum of a bank's balances; if omitted, that of most reads
+    /// Sum of a bank's balances; if omitted, the total that most reads saw
     #[arg(long, value_name = "AMOUNT", conflicts_with = "verify", allow_negative_numbers = true)]
     total: Option<Amount>,
     /// A bank's accounts: a count (8 for 0 to 7), or names (a,b,c)
@@ -55,8 +57,11 @@ pub(crate) struct CheckArguments {
     /// Print a JSON array with each history's path, verdict and findings
     #[arg(long)]
     pub(super) json: bool,
-    /// Write a certificate that proves the verdict on one promise (-p; if omitted, linearizability, or for
-    /// transactions strict-serializable), for --verify
+    /// Print only stable identifiers, as JSON for snapshot tests
+    #[arg(long, alias = "normalised", conflicts_with_all = ["json", "verify"])]
+    pub(super) normalized: bool,
+    /// Write a certificate that proves the verdict on one property (-p; if omitted,
+    /// linearizability, or for transactions strict-serializable), for --verify
     #[arg(long, value_name = "FILE")]
     pub(super) certificate: Option<PathBuf>,
     /// Verify this certificate against the history, and do nothing else
@@ -69,10 +74,10 @@ pub(crate) struct CheckArguments {
     /// for each key
     #[arg(long, value_name = "PATH")]
     pub(super) export: Option<PathBuf>,
-    /// Draw the witness of each violation as SVG, into this directory
+    /// Draw each counterexample as SVG, into this directory
     #[arg(long, value_name = "DIRECTORY")]
     pub(super) pictures: Option<PathBuf>,
-    /// Print the time and memory used for reading and judging
+    /// Print the time and memory used for reading and checking
     #[arg(long)]
     pub(super) stats: bool,
     #[command(flatten)]
@@ -83,8 +88,8 @@ pub(super) const ONLY_BANKS: &str =
     "--total and --accounts only affect banks: they need -p bank or -p constant-sum";
 
 const CHECK_EXAMPLES: &str = "\
-Promises:
-  linearizability  each operation takes effect at one moment between its begin and its end
+Properties:
+  linearizability  each operation takes effect atomically between invocation and completion
   sequential       each key has one order of operations that agrees with every process
   causal           a process that sees a write also sees all writes that caused it
   sessions         read your writes, monotonic reads, monotonic writes, writes follow reads
@@ -92,34 +97,33 @@ Promises:
   eventual         final reads return every acknowledged add to a counter or a set
   stale-reads      a read returns what was acknowledged before it began, or something newer
   false-siblings   values that are returned together were written concurrently
-  lost-writes      acknowledged writes are still there at the end (needs replica reads)
   resurrection     deleted values do not come back
-  convergence      all replicas are equal at the end (needs replica reads)
-  staleness        measures how many versions and milliseconds reads were behind
-  service          measures operations per second under each fault, and the longest outage
-  liveness         operations are answered again within 5 s after the last fault has healed
-  uninterrupted    clients are never without an answer for longer than 2 s
+  lost-writes, convergence: final replica reads have every acknowledged write, or are all equal
+  staleness, service: measure how far reads were behind, and throughput and outages under faults
+  liveness, uninterrupted: answers resume within 5 s after the last fault, or never stop for 2 s
   majority-availability, total-availability: in a partition only the majority answers, or all do
   bank             transfers keep the total and overdraw no account; constant-sum may overdraw
+  log, watch       no record or event is lost, repeated or reordered; counter: reads match the adds
+  at-least-once, at-most-once, fifo: for queues; leases, mutual-exclusion, fencing: for locks
 
-Promises about transactions, and the anomalies that each forbids besides those above it:
+Isolation levels, and the anomalies that each forbids besides those above it:
   read-uncommitted    G0 (writes in no single order), reads that miss their own writes
   read-committed      G1a, G1b, G1c (reads of what was aborted, or not yet committed)
   snapshot-isolation  G-single (read skew), G-nonadjacent (long fork), lost update
   serializable        G2-item (write skew); Adya's repeatable-read is the same, PostgreSQL's is not
 Between read-committed and snapshot-isolation: cursor-stability, monotonic-atomic-view, read-atomic,
 causal (without the order of processes: causal-cerone), prefix, parallel-snapshot-isolation.
-With strong-session- in front, each also keeps the order of every process; with strong-, real time.
-Transactions are held to strict-serializable (strong-serializable) unless -p names another level.
+The prefix strong-session- adds per-process order to a level; strong- adds real-time order.
+Transactions are checked for strict-serializable (strong-serializable) unless -p names another level.
 
 Examples:
-  schism check history.edn --initial 0                 registers that began as 0
+  schism check history.edn --initial 0                 registers that start at 0
   schism check -p linearizability -m lock locks.jsonl  a lock that only its holder may release
   schism check -p staleness --quorum 3/1/1 h.jsonl     measured and expected staleness
   schism check -p snapshot-isolation append.edn        transactions, as Elle reads them
   schism check h.jsonl --certificate h.cert            write a proof of the verdict
   schism check h.jsonl --verify h.cert                 verify that proof
-  schism check h.jsonl --pictures witnesses --json
+  schism check h.jsonl --pictures counterexamples --json
 
 To record a history of your own, write one line for each event, in the order of events:
   {\"time\":120000,\"process\":3,\"type\":\"invoke\",\"f\":\"write\",\"key\":\"x\",\"value\":42}
@@ -184,7 +188,7 @@ impl CheckArguments {
             anyhow::ensure!(is_alone, "{option} takes one history, and several were given");
         }
         // An option without effect is refused, because users would believe that it counts.
-        let asks = |promise| self.promises.contains(&promise);
+        let asks = |promise: Promise| self.promises.iter().any(|it| it.property == promise);
         let is_order_judged = asks(Promise::Linearizability)
             || (self.promises.is_empty() && !self.histories.iter().any(|path| has_plan(path)));
         for (option, is_given) in
@@ -216,8 +220,8 @@ impl CheckArguments {
     pub(super) fn certified(&self) -> anyhow::Result<Option<Promise>> {
         let promise = match self.promises[..] {
             [] => return Ok(None),
-            [promise] => promise,
-            _ => anyhow::bail!("--certificate takes one promise, and several were given"),
+            [named] => named.property,
+            _ => anyhow::bail!("--certificate takes one property, and several were given"),
         };
         let is_listed = |it: &Promise| it.is_certified() && !matches!(it, Promise::Isolation(_));
         let known: Vec<&str> = Promise::all().filter(is_listed).map(Promise::name).collect();

@@ -17,7 +17,7 @@ pub(super) fn certify(
     path: &Path,
 ) -> Result<()> {
     let certificate =
-        promise.certificate(history, terms).context("no certificate exists for this promise")?;
+        promise.certificate(history, terms).context("no certificate exists for this property")?;
     if let [OfKey { key: None, claim: Claim::Unknown { why }, .. }] = &certificate.keys[..] {
         print_error(&format!("warning: the certificate proves nothing about {promise}: {why}"));
     }
@@ -25,7 +25,7 @@ pub(super) fn certify(
         findings.iter().any(|it| it.checker == promise.name() && it.verdict == Verdict::Invalid);
     anyhow::ensure!(
         !is_violated || certificate.keys.iter().any(|it| !matches!(it.claim, Claim::Valid { .. })),
-        "no certificate exists for this violation: it rests on mismatches or final values, which only the run's workload checks"
+        "no certificate exists for this violation: it depends on mismatches or final values, which only the run's workload checks"
     );
     let text = serde_json::to_vec(&certificate).context("failed to write a certificate")?;
     std::fs::write(path, text).with_context(|| format!("failed to write {}", path.display()))

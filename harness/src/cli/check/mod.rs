@@ -32,21 +32,24 @@ const TIME_BUDGET: Duration = Duration::from_mins(1);
 const MESSAGE_CHARS: usize = 2_000;
 
 /// The warning for a history that is only sound in the order of its times.
-const BY_TIMES: &str = "times contradict the order of the lines, as where the logs of several clients were joined: \
-                        judged in the order of the times";
+const BY_TIMES: &str = "timestamps contradict the line order, as when the logs of several clients are \
+    concatenated: checked in timestamp order";
 
-/// Options of every command that judges a history.
+/// Options of every command that checks a history.
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct JudgeArguments {
     /// Time limit for checks that search for an order of the operations, per history. What is undecided by then is
-    /// unknown (exit code 2); violations found by then count. With 0s, only checks without a search run
+    /// unknown (exit code 2); violations found by then count. 0s skips the searches
     #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = duration)]
     time_budget: Duration,
+    /// Print every checker's result, including the harness's checks of itself
+    #[arg(short, long)]
+    verbose: bool,
 }
 
 impl Default for JudgeArguments {
     fn default() -> JudgeArguments {
-        JudgeArguments { time_budget: TIME_BUDGET }
+        JudgeArguments { time_budget: TIME_BUDGET, verbose: false }
     }
 }
 
@@ -93,7 +96,10 @@ pub(crate) fn check(arguments: &CheckArguments) -> Result<u8, Failure> {
             Err(failure) if failure.code == WRONG_USAGE => unread(path, &failure),
             Err(failure) => return Err(failure),
         };
-        if !arguments.json && arguments.verify.is_none() && judged.error.is_none() {
+        if arguments.normalized && judged.error.is_none() {
+            let findings = results::NormalizedFindings::v1(&judged.findings);
+            say(&serde_json::to_string_pretty(&findings).map_err(Failure::harness)?)?;
+        } else if !arguments.json && arguments.verify.is_none() && judged.error.is_none() {
             say(&one_line(&path.to_string_lossy(), MESSAGE_CHARS))?;
             say(&results::findings_text(&judged.findings, &judged.faults, style()))?;
         }
@@ -161,7 +167,7 @@ fn check_one<'a>(path: &'a Path, arguments: &CheckArguments) -> Result<Judged<'a
     if let Some(certificate) = &arguments.verify {
         let (promise, verdict) =
             keeping::verified(&reading.history, certificate).map_err(Failure::usage)?;
-        say(&format!("The certificate holds: {} is {verdict} ({promise}).", path.display()))?;
+        say(&format!("The certificate is verified: {} is {verdict} ({promise}).", path.display()))?;
         return Ok(Judged::of(path, verdict, warnings));
     }
     let (began, budget) = (Instant::now(), arguments.judge.start());
@@ -217,9 +223,16 @@ fn findings(
     arguments: &CheckArguments,
     terms: &Terms,
 ) -> Result<Vec<Finding>, Failure> {
+    if arguments.promises.iter().any(|it| it.is_item_only)
+        && checker::Transactions::has_predicate_reads(history)
+    {
+        return Err(Failure::usage(anyhow::anyhow!(
+            "repeatable-read is not checked for predicate reads; use read-committed, snapshot-isolation or serializable"
+        )));
+    }
     if !arguments.promises.is_empty() {
         // Checkers that search run last, because they may use up the time limit.
-        let mut promises = arguments.promises.clone();
+        let mut promises: Vec<_> = arguments.promises.iter().map(|it| it.property).collect();
         promises.sort_by_key(|it| matches!(it, Promise::Linearizability | Promise::Sequential));
         let judges: Vec<_> =
             promises.iter().map(|promise| promise.applied_to(history).checker(terms)).collect();
@@ -282,7 +295,7 @@ fn stats(reading: &Reading, judged: Duration) -> String {
     let peak = peak_memory().map(|peak| format!("; at most {peak} MB of memory"));
     let peak = peak.unwrap_or_default();
     format!(
-        "{operations} operations ({megabytes} MB) read in {read:.3} s, judged in {judged:.3} s{peak}"
+        "{operations} operations ({megabytes} MB) read in {read:.3} s, checked in {judged:.3} s{peak}"
     )
 }
 
@@ -307,7 +320,7 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
     let info = results::load_info(&directory)
         .with_context(|| {
             let path = arguments.directory.display();
-            format!("this run never completed; `schism check {path}` judges what it recorded")
+            format!("this run never completed; `schism check {path}` checks what it recorded")
         })
         .map_err(Failure::usage)?;
     let verdict = judge_and_render(&directory, &info, &plan, arguments.judge, || ())?;
@@ -334,7 +347,9 @@ pub(crate) fn judge_and_render(
         .context("failed to write the report")
         .map_err(Failure::harness)?;
     before_printing();
-    say(&results::verdict_text(&summary, &findings, &directory.report_html(), style()))?;
+    let render =
+        if arguments.verbose { results::verdict_text } else { results::brief_verdict_text };
+    say(&render(&summary, &findings, &directory.report_html(), style()))?;
     Ok(summary.verdict)
 }
 

@@ -15,9 +15,9 @@ pub(super) enum FormatName {
     Jsonl,
     /// EDN maps or records, as Jepsen stores them
     Edn,
-    /// Log of Jepsen
+    /// Jepsen log
     Log,
-    /// Text format of Plume
+    /// Plume text format
     Plume,
 }
 
@@ -53,8 +53,16 @@ impl From<Tuples> for Independent {
     }
 }
 
-/// Returns the parser for `--promise`, which also accepts older names.
-pub(super) fn promises() -> impl TypedValueParser<Value = Promise> {
+/// A property as the command line names it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct NamedProperty {
+    pub(super) property: Promise,
+    /// Whether the name means `property` only without predicate reads.
+    pub(super) is_item_only: bool,
+}
+
+/// Returns the parser for `--property`, which also accepts older names.
+pub(super) fn promises() -> impl TypedValueParser<Value = NamedProperty> {
     PromiseParser(PossibleValuesParser::new(Promise::all().map(Promise::name)))
 }
 
@@ -63,20 +71,20 @@ pub(super) fn promises() -> impl TypedValueParser<Value = Promise> {
 struct PromiseParser(PossibleValuesParser);
 
 impl TypedValueParser for PromiseParser {
-    type Value = Promise;
+    type Value = NamedProperty;
 
     fn parse_ref(
         &self,
         command: &Command,
         argument: Option<&Arg>,
         value: &OsStr,
-    ) -> Result<Promise, clap::Error> {
+    ) -> Result<NamedProperty, clap::Error> {
         let name = value.to_string_lossy();
-        name.parse().map_err(|_| match Level::suggest_nearest(&name) {
+        let named =
+            |property| NamedProperty { property, is_item_only: Level::is_item_only_alias(&name) };
+        name.parse().map(named).map_err(|_| match Level::suggest_nearest(&name) {
             Some(nearest) => clap::Error::raw(ErrorKind::InvalidValue, nearest + "\n"),
-            None => {
-                self.0.parse_ref(command, argument, value).expect_err("no promise has this name")
-            }
+            None => self.0.parse_ref(command, argument, value).expect_err("unknown property"),
         })
     }
 

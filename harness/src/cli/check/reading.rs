@@ -51,9 +51,9 @@ pub(super) fn sorted(
     format: Option<Format>,
     independent: Independent,
 ) -> Result<Reading> {
-    const WHY: &str = "in the order of its lines there is a violation, but their times contradict that order, as where \
-                       the logs of several clients were joined";
-    ensure!(can_repeat(files), "{WHY}: give it as a file, to have it judged by its times as well");
+    const WHY: &str = "the history has a violation in line order, but its timestamps contradict that order, \
+        as when the logs of several clients are concatenated";
+    ensure!(can_repeat(files), "{WHY}: pass it as a file to check it in timestamp order as well");
     read_in(Order::Times, files, format, independent).context(WHY)
 }
 

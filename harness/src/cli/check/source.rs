@@ -59,8 +59,9 @@ impl Source {
         {
             let path = path.display();
             bail!(
-                "{path} holds a run of Jepsen only as {binary}, which is binary. In a REPL of that test, \
-                 (jepsen.store/write-history! (jepsen.store/test \"{path}\")) writes history.edn beside it"
+                "{path} holds a Jepsen run only as {binary}, which is binary. In a REPL \
+                    of that test, (jepsen.store/write-history! (jepsen.store/test \
+                    \"{path}\")) writes history.edn beside it"
             );
         }
         let files = operations(path);
@@ -80,10 +81,10 @@ fn none(path: &Path) -> Result<Source> {
     let runs = runs_inside(path, DEPTH);
     let name = path.display();
     match &runs[..] {
-        [] => bail!("{name} is a directory, but not one of a run: it has no history"),
+        [] => bail!("{name} is not a run directory: it has no history"),
         [run] => bail!("{name} has no history, but holds a run that has one: {}", run.display()),
         [first, .., last] => bail!(
-            "{name} has no history, but holds {} runs; say which are to be judged, from {} to {}",
+            "{name} has no history, but holds {} runs; name the ones to check, from {} to {}",
             runs.len(),
             first.display(),
             last.display()
@@ -134,7 +135,7 @@ fn ensure_is_whole(path: &Path) -> Result<()> {
     let Some(report) = client.and_then(Path::parent) else { return Ok(()) };
     ensure!(
         !path.ends_with("operations.json") || operations(report).len() < 2,
-        "{} is what one client of several did: check the whole report, {}",
+        "{} has the operations of only one client: check the whole report, {}",
         path.display(),
         report.display()
     );

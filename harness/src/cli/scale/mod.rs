@@ -19,16 +19,16 @@ use super::{Failure, say};
 use crate::run::signals::Interrupted;
 
 const POLICY: &str = "\
-The policy is a YAML file (docs/scaling.md has every key):
+The policy is a YAML file (docs/store/scaling.md has every key):
 
   cluster: [127.0.0.1:7000]                    # where clients reach some members
   scale:
     min: 3
     max: 5
-    operations: { grow: 2000, shrink: 800 }    # a second, for each member on average
+    operations: { grow: 2000, shrink: 800 }    # per second and member, on average
     p99: { grow: 50ms, shrink: 10ms }
-    for: 1m                                    # so long a threshold must be crossed
-    pause: 5m                                  # so long after a change nothing changes
+    for: 1m                                    # how long a threshold must be crossed
+    pause: 5m                                  # cooldown after a change
   nodes: { n4: 127.0.0.1:7030, n5: 127.0.0.1:7040 }   # the nodes that it adds and removes
   target:
     files:
@@ -37,13 +37,13 @@ The policy is a YAML file (docs/scaling.md has every key):
         node: {{node}}
         …
 
-It runs until Ctrl-C. The nodes that it has started go on.
+It runs until Ctrl-C. The nodes that it has started keep running.
 
 Examples:
   schism scale policy.yaml --dry-run           print what it would do, and change nothing
   schism scale policy.yaml --log scale.jsonl
 
-Exit codes: 0 ended by a signal, 254 the policy has a mistake, 255 no member was reached at the start.";
+Exit codes: 0 ended by a signal, 254 the policy is invalid, 255 no member was reached at the start.";
 
 /// Arguments of `schism scale`
 #[derive(Debug, Args)]
@@ -69,7 +69,7 @@ pub(crate) fn scale(arguments: &ScaleArguments) -> Result<u8, Failure> {
     let ended = until_signal(async { controller.run().await.map(|never| match never {}) });
     match ended {
         Err(error) if error.is::<Interrupted>() => {
-            say("ended; all nodes go on")?;
+            say("stopped; all nodes keep running")?;
             Ok(0)
         }
         Err(error) => Err(Failure::harness(error)),

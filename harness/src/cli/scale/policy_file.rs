@@ -87,15 +87,16 @@ fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), 
     let Some(text) = launch.files.get(CONFIGURATION) else {
         if launch.command.iter().any(|word| word.ends_with(CONFIGURATION)) {
             return Err(Mistake::at(steps!["target"], "has no configuration for the nodes")
-                .help("add files: { node.yaml: … }, as docs/scaling.md shows"));
+                .help("add files: { node.yaml: … }, as docs/store/scaling.md shows"));
         }
         return Ok(());
     };
     let config: store::Config = store::yaml::parse(text)
-        .map_err(|error| mistake(format!("is no configuration of a node: {error}")))?;
+        .map_err(|error| mistake(format!("is not a valid node configuration: {error}")))?;
     if config.node != node {
-        return Err(mistake(format!("is that of {}, not of {node}", config.node))
-            .help("write node: {{node}}"));
+        return Err(
+            mistake(format!("configures {}, not {node}", config.node)).help("write node: {{node}}")
+        );
     }
     if !config.join {
         return Err(mistake("does not ask to join the cluster".to_owned()).help("add join: true"));
@@ -128,6 +129,7 @@ pub(super) fn variables(
         home,
         data,
         members,
+        spares: Vec::new(),
     }
 }
 

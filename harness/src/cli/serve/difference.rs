@@ -27,7 +27,7 @@ pub(super) fn difference(root: &Root, all: &Catalogue, query: &Query) -> Result<
                 it.figures.iter().map(figure_row).collect(),
             )
         }
-        Err(why) => (format!("Promises and figures were not compared: {why:#}."), vec![], vec![]),
+        Err(why) => (format!("Properties and figures were not compared: {why:#}."), vec![], vec![]),
     };
     Ok(Difference { runs, headline, promises, figures, settings }.page()?)
 }
@@ -49,12 +49,12 @@ fn changed_promises(comparison: &Comparison) -> Option<String> {
     let names: Vec<&str> = changed.map(|it| it.promise.as_str()).collect();
     let names = (!names.is_empty()).then(|| names.join(", "))?;
     Some(format!(
-        "Broken in only one of these runs: {names}. More runs tell whether that is chance."
+        "Violated in only one of these runs: {names}. More runs would show whether that is chance."
     ))
 }
 
 fn promise_row(of: &PromiseChange) -> [String; 3] {
-    let [before, after] = of.broken.map(|runs| if runs > 0 { "broken" } else { "not broken" });
+    let [before, after] = of.broken.map(|runs| if runs > 0 { "violated" } else { "not violated" });
     [of.promise.as_str(), before, after].map(str::to_owned)
 }
 

@@ -111,7 +111,7 @@ pub(super) fn plan(path: &Path) -> Option<Value> {
 fn json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<T, String> {
     let bytes = fs::read(directory.join(file)).map_err(|error| format!("{file}: {error}"))?;
     serde_json::from_slice(&bytes).map_err(|error| {
-        let what = if error.is_data() { "has an unknown format" } else { "is damaged" };
+        let what = if error.is_data() { "has an unknown format" } else { "is corrupted" };
         format!("{file} {what}: {error}")
     })
 }

@@ -67,7 +67,7 @@ pub(crate) fn count_changed(data: &Path, copy: &Path) -> io::Result<u64> {
 }
 
 /// *Requires* files of equal size.
-fn has_same_bytes(one: &Path, other: &Path) -> io::Result<bool> {
+pub(super) fn has_same_bytes(one: &Path, other: &Path) -> io::Result<bool> {
     let (mut one, mut other) = (File::open(one)?, File::open(other)?);
     let (mut ours, mut theirs) = (vec![0; 1 << 16], vec![0; 1 << 16]);
     loop {

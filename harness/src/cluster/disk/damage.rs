@@ -14,12 +14,14 @@
 
 use std::fs::File;
 use std::io;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
+use itertools::Itertools as _;
 use rand::{Rng, RngExt};
 
 use super::erase::files_below;
+use super::ledger::ROOM;
 use crate::plan::fault::Decay;
 
 /// A change made to a file at rest.
@@ -60,14 +62,14 @@ pub fn damage(
     Ok(Some(Damage { file: path.clone(), offset, bytes }))
 }
 
-fn flip_bit(file: &File, offset: u64, rng: &mut impl Rng) -> io::Result<u64> {
+pub(super) fn flip_bit(file: &File, offset: u64, rng: &mut impl Rng) -> io::Result<u64> {
     let mut byte = [0];
     file.read_exact_at(&mut byte, offset)?;
     file.write_all_at(&[byte[0] ^ 1 << rng.random_range(0..8)], offset)?;
     Ok(1)
 }
 
-fn cut(file: &File, offset: u64) -> io::Result<u64> {
+pub(super) fn cut(file: &File, offset: u64) -> io::Result<u64> {
     let bytes = file.metadata()?.len() - offset;
     file.set_len(offset)?;
     Ok(bytes)
@@ -78,10 +80,17 @@ fn cut(file: &File, offset: u64) -> io::Result<u64> {
 const IDENTITY: &str = "identity.yaml";
 
 /// Returns the files below `data` ordered by name, each with the end of its content.
-fn files_with_content(data: &Path) -> io::Result<Vec<(PathBuf, u64)>> {
+pub(super) fn files_with_content(data: &Path) -> io::Result<Vec<(PathBuf, u64)>> {
     let mut files = Vec::new();
-    for (path, about) in files_below(data)? {
-        if about.is_file() && !path.ends_with(IDENTITY) {
+    let all = files_below(data)?;
+    let links = all.iter().map(|(_, about)| about.ino()).counts();
+    for (path, about) in all {
+        // A hard link from outside, as `cp -l` makes, would carry the damage to the user's file.
+        if about.nlink() > links[&about.ino()] as u64 {
+            continue;
+        }
+        // The ledger of unsynced writes belongs to the harness.
+        if about.is_file() && !path.ends_with(IDENTITY) && !path.starts_with(data.join(ROOM)) {
             let content = content(&File::open(&path)?)?;
             files.push((path, content));
         }
@@ -124,6 +133,14 @@ mod tests {
         fs::write(data.path().join("table"), vec![9; 100_000]).unwrap();
         fs::write(data.path().join("LOCK"), "").unwrap();
         data
+    }
+
+    #[test]
+    fn the_ledger_of_the_harness_is_never_corrupted() {
+        let data = tempfile::tempdir().unwrap();
+        std::fs::create_dir(data.path().join(ROOM)).unwrap();
+        std::fs::write(data.path().join(ROOM).join("ledger"), "entries").unwrap();
+        assert_eq!(files_with_content(data.path()).unwrap(), []);
     }
 
     #[test]

@@ -55,7 +55,8 @@ impl Room {
         let path = data.join(ROOM);
         let lock = File::options().write(true).create(true).truncate(false).open(path.join(LOCK));
         let lock = lock.map_err(|error| {
-            let text = format!("no node has kept a ledger in {}: {error}", data.display());
+            let text =
+                format!("there is no record of unsynced writes in {}: {error}", data.display());
             io::Error::new(error.kind(), text)
         })?;
         match lock.try_lock() {

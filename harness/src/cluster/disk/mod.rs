@@ -29,6 +29,7 @@
 mod book;
 mod checked_numbers;
 mod copy;
+mod corruption;
 mod damage;
 mod erase;
 mod faulty;
@@ -42,10 +43,11 @@ mod rewind;
 mod survival;
 
 pub(crate) use copy::{count_changed, mirror};
+pub(crate) use corruption::corrupt;
 pub use damage::{Damage, damage};
 pub use erase::{Erased, count_entries, erase, measure};
 pub use faulty::FaultyDisk;
-pub(crate) use mounted::MountedDisk;
+pub(crate) use mounted::{MountedDisk, Observer, Trace};
 pub use orders::{Hits, Orders};
 pub use power_loss::{Lost, lose_power};
 pub use survival::Remains;

@@ -94,7 +94,10 @@ impl Hosts {
     /// Replaces all cuts by those of `grudge`. Each host does so atomically, and all at about the same
     /// time.
     pub(super) fn set_cut(&self, grudge: &Grudge) -> Result<()> {
-        ensure!(self.has_firewalls, "the plan did not announce cuts, so the hosts cannot be cut");
+        ensure!(
+            self.has_firewalls,
+            "the plan declared no partitions, so the hosts cannot be partitioned"
+        );
         let silenced = |node: &str| {
             let into = grudge.pairs().filter(|(_, to)| *to == node);
             FirewallCall::Cut(into.map(|(from, _)| self.address(from)).collect())
@@ -135,8 +138,8 @@ impl Hosts {
         let local = self.all.keys().find(|node| own.contains(&self.address(node)));
         let Some(node) = local else { return Ok(()) };
         bail!(
-            "the host of {node} is this machine ({}), so its cuts would cut off the clients too; run \
-             schism on a machine that is no host",
+            "the host of {node} is this machine ({}), so partitions would block the \
+                clients too; run schism on a machine that is not one of the hosts",
             self.address(node)
         )
     }

@@ -101,7 +101,8 @@ impl Transport {
     async fn send(&mut self, bytes: &[u8]) -> Result<()> {
         for part in bytes.chunks(PART_BYTES) {
             let sent = timeout(STEP_DEADLINE, self.input.write_all(part)).await;
-            if sent.with_context(|| format!("it took no data for {STEP_DEADLINE:?}"))?.is_err() {
+            if sent.with_context(|| format!("it accepted no data for {STEP_DEADLINE:?}"))?.is_err()
+            {
                 break;
             }
         }

@@ -17,8 +17,10 @@ use serde_json::{Value, json};
 use workloads::antithesis::{AssertionLog, OUTPUT_VARIABLE};
 
 use crate::cluster::disk::MountedDisk;
+use crate::cluster::image::Rootfs;
 use crate::cluster::process::{ExitEvidence, NodeProcess, ProcessError, Start};
-use crate::cluster::skew::ClockController;
+use crate::cluster::sandbox::private_tmp;
+use crate::cluster::skew::{ClockController, VdsoClock};
 pub(super) use request::Request;
 pub(super) use setup::{Controls, Setup, write_file};
 
@@ -37,7 +39,11 @@ pub(super) struct Instance {
     start: Start,
     /// Its network namespace. `None`: that of this process.
     network: Option<OwnedFd>,
+    /// The files that it sees, if it runs in an image.
+    rootfs: Option<Rootfs>,
     clock: Option<ClockController>,
+    /// The clock of an external server that ignores the preloaded library.
+    vdso: Option<VdsoClock>,
     /// The assertions of an external server, since its first start.
     assertions: Option<AssertionLog>,
     /// Directory of the orders for its disk.
@@ -79,7 +85,13 @@ impl Instance {
         if let ProcessOrder::Start = order {
             self.redirect_assertions().context("failed to collect the server's assertions")?;
             let (network, log) = (self.network.as_ref().map(AsFd::as_fd), self.home.join(LOG));
-            self.process = Some(NodeProcess::spawn(&self.name, &self.start, network, &log).await?);
+            let in_image = self.rootfs.as_ref().map(|it| it.contain(&self.start)).transpose()?;
+            let start = in_image.as_ref().unwrap_or(&self.start);
+            let process = NodeProcess::spawn(&self.name, start, network, &log).await?;
+            if let Some(disk) = &self.mounted {
+                disk.observer.attach(process.killer());
+            }
+            self.process = Some(process);
             return Ok(Value::Null);
         }
         let process = self.process()?;
@@ -112,7 +124,7 @@ impl Instance {
         };
         let outage = disk.stall();
         tokio::time::sleep(STALL).await;
-        process.kill_each()?;
+        process.killer().kill_each().with_context(|| format!("failed to kill {}", self.name))?;
         outage.cut();
         Ok(process.kill().await?)
     }
@@ -133,6 +145,7 @@ impl Instance {
     /// Kills the process without waiting for its end.
     pub(super) fn abandon(&mut self) {
         self.process = None;
+        private_tmp::remove_links(&self.home);
     }
 
     /// Returns the data directory.

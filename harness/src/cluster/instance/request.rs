@@ -1,5 +1,6 @@
 //! Requests to a node's machine that need no waiting for its process: files, clock and disk.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, Result};
@@ -7,12 +8,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use workloads::antithesis::AssertionLog;
 
+use super::setup::ensure_installed;
 use super::{Instance, own_program, unless_ended, write_file};
-use crate::cluster::disk::{self, Damage, Erased, Hits, Lost, Orders, Remains};
-use crate::cluster::skew::ClockController;
-use crate::plan::fault::{Decay, Rot};
+use crate::cluster::disk::{self, Damage, Erased, Hits, Lost, Observer, Orders, Remains};
+use crate::cluster::skew::{ClockController, VdsoClock};
+use crate::plan::fault::{Breakpoint, Decay, FileCorruptionAct, FilePattern, Rot};
 use crate::plan::seed::Seed;
-use crate::plan::skew::Skew;
+use crate::plan::skew::{ClockFunction, Skew};
 
 /// The copy of the data directory, in the directory of its node.
 const COPY: &str = "data.copy";
@@ -28,6 +30,14 @@ pub(in crate::cluster) enum Request {
     Assertions,
     /// Sets the `schism` for the next start; `None`: the one of this run.
     SetProgram(Option<String>),
+    /// Sets the command for the next start, and adds to its environment. Fails unless `program` is installed.
+    SetCommand {
+        command: Vec<String>,
+        environment: BTreeMap<String, String>,
+        program: Option<String>,
+    },
+    /// Answered by the executables of the node's processes.
+    Executables,
     /// Answered by whether the process is prevented from opening files.
     LacksFiles,
     /// Lowers the limit of open files. Answered by the evidence, or `None` if the process has ended.
@@ -38,10 +48,20 @@ pub(in crate::cluster) enum Request {
     Skew(Option<Skew>),
     /// Answered by how often a wrong time was shown, or `None` if the clock takes no orders.
     TimesWrong,
+    /// Applies the skew to new Go and static processes. Answered by why that failed, or `None`.
+    PatchClock,
     /// Orders which operations of the disk fail from now on.
     OrderDisk(Orders),
     /// Answered by the [`Hits`] of the disk since the start of the run.
     Hits,
+    /// Answered by the number of matching file operations since the first such request.
+    CountFileOperations(FilePattern),
+    /// Answered by the shapes of all file operations as lines, or `None` without a mounted disk.
+    FileShapes,
+    /// Arms a breakpoint on behalf of a fault.
+    Arm { fault: u64, breakpoint: Breakpoint },
+    /// Removes a breakpoint. Answered by its trace, or `None` if nothing was removed.
+    Disarm { fault: u64, only_if_hit: bool },
     /// Deletes all data. Answered by [`Erased`].
     Erase,
     /// Copies the data directory. Answered by the size of the copy, as [`Erased`].
@@ -51,8 +71,12 @@ pub(in crate::cluster) enum Request {
     /// Discards what was not synced, except for a part drawn from the stream. Answered by [`Lost`]
     /// and the limits of the simulation that bear on it.
     LosePower { seed: Seed, stream: String, append_holes: Option<bool> },
+    /// Answered by a file that a server in an image wrote outside its data directory, or `None`.
+    StrayFile,
     /// Damages a file drawn from the stream. Answered by a description, or `None` if there is none.
     Damage { rot: Rot, seed: Seed, stream: String },
+    /// Corrupts a file drawn from the stream, and drops any copy of the data. Answered like `Damage`.
+    Corrupt { act: FileCorruptionAct, seed: Seed, stream: String },
     /// Answered by the number of entries in the data directory.
     CountOnDisk,
     /// Ends a mounted disk, and leaves its files in the data directory.
@@ -72,6 +96,21 @@ impl Instance {
                 self.start.program = program.map_or_else(own_program, |it| Ok(it.into()))?;
                 Value::Null
             }
+            Request::SetCommand { command, environment, program } => {
+                let (first, arguments) =
+                    command.split_first().context("the command has no program")?;
+                for program in program.iter().chain([first]) {
+                    ensure_installed(
+                        Path::new(program),
+                        self.rootfs.as_ref(),
+                        "Check `program` of the fault `restart`",
+                    )?;
+                }
+                (self.start.program, self.start.arguments) = (first.into(), arguments.to_vec());
+                self.start.environment.extend(environment);
+                Value::Null
+            }
+            Request::Executables => json!(self.process()?.executables()),
             Request::LacksFiles => json!(self.process()?.lacks_files()),
             Request::DenyFiles => {
                 let process = self.process()?;
@@ -82,9 +121,19 @@ impl Instance {
                 json!(!unless_ended(process.allow_files().map(|()| true), process)?.is_null())
             }
             Request::Skew(skew) => json!(self.skew(skew.as_ref())?),
+            Request::PatchClock => json!(self.patch_clock()),
             Request::TimesWrong => json!(self.times_wrong()?),
             Request::OrderDisk(orders) => json!(self.order_disk(&orders)?),
+            Request::StrayFile => {
+                json!(self.rootfs.as_ref().map(|it| it.stray_file(&self.disk())).transpose()?)
+            }
             Request::Hits => json!(self.hits()?),
+            Request::CountFileOperations(pattern) => json!(self.observer()?.count(pattern)?),
+            Request::FileShapes => json!(self.observer().ok().map(Observer::shapes)),
+            Request::Arm { fault, breakpoint } => json!(self.observer()?.arm(fault, breakpoint)?),
+            Request::Disarm { fault, only_if_hit } => {
+                json!(self.observer()?.disarm(fault, only_if_hit))
+            }
             Request::Erase => json!(self.erase()?),
             Request::CopyDisk => json!(self.on_disk("copy", |data| disk::mirror(
                 data,
@@ -96,22 +145,42 @@ impl Instance {
                 json!(self.lose_power(seed, &stream, append_holes)?)
             }
             Request::Damage { rot, seed, stream } => json!(self.damage(&rot, seed, &stream)?),
+            Request::Corrupt { act, seed, stream } => json!(self.corrupt(&act, seed, &stream)?),
             Request::CountOnDisk => json!(self.on_disk("read", disk::count_entries)?),
             Request::Unmount => json!(self.unmount()?),
         })
     }
 
-    fn skew(&self, skew: Option<&Skew>) -> Result<()> {
+    fn skew(&mut self, skew: Option<&Skew>) -> Result<()> {
         let name = &self.name;
         let clock = self.clock.as_ref();
         let clock = clock.with_context(|| format!("the clock of {name} cannot be changed"))?;
-        let turned = skew.map_or_else(|| clock.heal(), |skew| clock.set(skew).map(drop));
-        turned.with_context(|| format!("failed to change the clock of {name}"))
+        let result =
+            skew.map_or_else(|| clock.heal().map(|()| ClockFunction::NONE), |skew| clock.set(skew));
+        let function = result.with_context(|| format!("failed to change the clock of {name}"))?;
+        if let Some(vdso) = &mut self.vdso {
+            vdso.function = function;
+        }
+        // The fault repeats a patch that fails, and reports why.
+        self.patch_clock();
+        Ok(())
+    }
+
+    fn patch_clock(&mut self) -> Option<String> {
+        let (vdso, process) =
+            (self.vdso.as_mut()?, self.process.as_ref().filter(|it| it.exit().is_none())?);
+        let mut failure = None;
+        for pid in process.processes().ok()? {
+            failure = vdso.update(pid).err().or(failure);
+        }
+        failure.map(|error| format!("{error:#}"))
     }
 
     fn times_wrong(&self) -> Result<Option<u64>> {
         let counted = self.clock.as_ref().map(ClockController::times_wrong).transpose();
-        counted.with_context(|| format!("failed to read the clock of {}", self.name))
+        let preloaded =
+            counted.with_context(|| format!("failed to read the clock of {}", self.name))?;
+        Ok(preloaded.map(|count| count + self.vdso.as_ref().map_or(0, VdsoClock::times_wrong)))
     }
 
     fn order_disk(&self, orders: &Orders) -> Result<()> {
@@ -119,14 +188,21 @@ impl Instance {
         let directory = directory
             .context("the plan has no disk faults, so the node runs without the fault layer")?;
         let given = orders.give(directory);
-        given.with_context(|| format!("failed to give orders to the disk of {}", self.name))
+        given.with_context(|| format!("failed to configure disk faults for {}", self.name))
+    }
+
+    fn observer(&self) -> Result<&Observer> {
+        let observer = self.mounted.as_ref().map(|disk| &*disk.observer);
+        observer.with_context(|| format!("the data directory of {} is not on FUSE", self.name))
     }
 
     fn hits(&self) -> Result<Hits> {
         let Some(orders) = &self.orders else { return Ok(Hits::default()) };
-        Hits::read(orders).with_context(|| {
-            format!("failed to read what the disk counted in {}", orders.display())
-        })
+        let mut hits = Hits::read(orders).with_context(|| {
+            format!("failed to read the disk fault counters in {}", orders.display())
+        })?;
+        hits.crashes += self.mounted.as_ref().map_or(0, |disk| disk.observer.kills());
+        Ok(hits)
     }
 
     /// Leaves the file `wiped`, so that the command that starts the node can tell this from a first
@@ -171,9 +247,20 @@ impl Instance {
             let file = file.strip_prefix(self.disk()).unwrap_or(&file).display();
             match rot.decay {
                 Decay::BitFlip => format!("{file}: a bit at byte {offset}"),
-                Decay::Truncation => format!("{file}: cut at byte {offset}, {bytes} bytes gone"),
+                Decay::Truncation => format!("{file}: truncated by {bytes} bytes at {offset}"),
             }
         }))
+    }
+
+    fn corrupt(&self, act: &FileCorruptionAct, seed: Seed, stream: &str) -> Result<Option<String>> {
+        let copy = self.home.join(COPY);
+        self.on_disk("corrupt a file in", |data| {
+            let change = disk::corrupt(data, &copy, act, &mut seed.stream(stream))?;
+            if copy.exists() {
+                std::fs::remove_dir_all(&copy)?;
+            }
+            Ok(change)
+        })
     }
 
     fn unmount(&mut self) -> Result<()> {

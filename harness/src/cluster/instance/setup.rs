@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Instance, disk_of};
 use crate::cluster::disk::MountedDisk;
+use crate::cluster::image::Rootfs;
 use crate::cluster::process::Start;
-use crate::cluster::skew::{ClockController, find_program, preloaded_environment};
+use crate::cluster::skew::{ClockController, VdsoClock, find_program, preloaded_environment};
 
 /// What a machine must know to run a node. All paths are those of that machine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -47,12 +48,16 @@ pub(in crate::cluster) enum Controls {
 
 impl Instance {
     /// Writes the files of a node without starting it. It will run in the namespace `network`.
-    pub(in crate::cluster) fn create(setup: Setup, network: Option<OwnedFd>) -> Result<Instance> {
+    pub(in crate::cluster) fn create(
+        setup: Setup,
+        network: Option<OwnedFd>,
+        rootfs: Option<Rootfs>,
+    ) -> Result<Instance> {
         let Setup { name, home, start, files, controls, has_clock_faults, has_disk_faults } = setup;
         if let Controls::Outside { program, remedy, .. } = &controls {
             [&start.program, program]
                 .into_iter()
-                .try_for_each(|it| ensure_installed(it, remedy))?;
+                .try_for_each(|it| ensure_installed(it, rootfs.as_ref(), remedy))?;
         }
         let disk = disk_of(&home);
         fs::create_dir_all(&disk)
@@ -65,8 +70,10 @@ impl Instance {
             home,
             start,
             network,
+            rootfs,
             clock,
             orders,
+            vdso: None,
             assertions: None,
             process: None,
             mounted: None,
@@ -91,16 +98,24 @@ impl Instance {
         if let Some(clock) = &self.clock {
             let variables = preloaded_environment(program.as_ref(), clock.path(), port)?;
             self.start.environment.extend(variables);
+            self.vdso = Some(VdsoClock::new(port));
         }
         let disk = self.orders.as_deref().map(|orders| MountedDisk::mount(&self.disk(), orders));
-        self.mounted = disk.transpose().context(
-            "faults of a disk need /dev/fuse, for a file system that knows what was synced",
-        )?;
+        self.mounted = disk
+            .transpose()
+            .context("disk faults need /dev/fuse, for a file system that tracks what was synced")?;
         Ok(())
     }
 }
 
-fn ensure_installed(program: &Path, remedy: &str) -> Result<()> {
+pub(super) fn ensure_installed(
+    program: &Path,
+    rootfs: Option<&Rootfs>,
+    remedy: &str,
+) -> Result<()> {
+    if let Some(rootfs) = rootfs {
+        return rootfs.ensure_installed(program);
+    }
     let is_installed = find_program(program.as_os_str()).is_some_and(|path| path.exists());
     let is_searched = program.components().count() == 1;
     let path = std::env::var("PATH").ok().filter(|_| is_searched);

@@ -20,6 +20,7 @@ use crate::cluster::network::fabric::{Carried, Fabric};
 use crate::cluster::network::relays::Relays;
 use crate::cluster::sandbox;
 use crate::plan::Plan;
+use crate::plan::fault::Tag;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::seed::Seed;
@@ -79,15 +80,20 @@ impl Network {
         }
         if !plan.suite.cluster.supports(Capability::Instrumented) {
             bail!(
-                "servers other than the bundled store need network namespaces, because each has an address of its \
-                 own; `schism doctor` says what is missing"
+                "external targets need network namespaces, because each has an address of \
+                    its own; `schism doctor` says what is missing"
             );
         }
         if let Some(how) = &plan.suite.cluster.wan {
             let visible = relays::require_visible(how);
-            visible.context("cluster.wan cannot be had with relays")?;
+            visible.context("cluster.wan is not supported with relays")?;
         }
         for fault in &plan.faults {
+            ensure!(
+                !fault.act.has(Tag::BlocksClients),
+                "`{}` needs network namespaces, not relays; see `schism doctor`",
+                fault.act.kind()
+            );
             if let Some(how) = fault.act.impairment() {
                 let visible = relays::require_visible(how);
                 visible.with_context(|| format!("fault {} would have no effect", fault.fault))?;
@@ -147,7 +153,9 @@ impl Network {
         match self {
             Network::Namespaces(fabric) => fabric.set_impairments(impairments)?,
             Network::Relays(relays) => relays.set_impairments(impairments)?,
-            Network::Hosts(_) => ensure!(impairments.is_empty(), "hosts cannot be impaired"),
+            Network::Hosts(_) => {
+                ensure!(impairments.is_empty(), "links between hosts cannot be impaired");
+            }
         }
         Ok(())
     }

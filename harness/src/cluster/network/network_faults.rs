@@ -17,6 +17,7 @@ pub(crate) struct NetworkFaults {
     pub(crate) wan: Option<Impaired>,
     pub(crate) cuts: BTreeMap<u64, Grudge>,
     pub(crate) impaired: BTreeMap<u64, Impaired>,
+    pub(crate) holds: BTreeMap<u64, Grudge>,
 }
 
 impl NetworkFaults {
@@ -25,9 +26,10 @@ impl NetworkFaults {
         self.cuts.values().fold(Grudge::none(), Grudge::union)
     }
 
-    /// Returns whether no fault, other than `except`, cuts the links between two nodes.
+    /// Returns whether no fault, other than `except`, cuts or holds the links between two nodes.
     pub(crate) fn connects(&self, one: &str, other: &str, except: Option<u64>) -> bool {
-        let mut cuts = self.cuts.iter().filter(|(number, _)| Some(**number) != except);
+        let mut cuts =
+            self.cuts.iter().chain(&self.holds).filter(|(number, _)| Some(**number) != except);
         !cuts.any(|(_, cut)| cut.cuts(one, other) || cut.cuts(other, one))
     }
 

@@ -4,6 +4,7 @@
 mod runner;
 mod server;
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -24,6 +25,7 @@ pub(super) use server::instance_setup;
 const LOG_END_CHARS: usize = 400;
 
 /// One node of a cluster.
+#[expect(clippy::struct_excessive_bools, reason = "independent faults set them")]
 pub(super) struct Node {
     /// Its part of the run directory.
     pub(super) directory: PathBuf,
@@ -33,15 +35,21 @@ pub(super) struct Node {
     pub(super) launch: Launch,
     /// Whether the disk was damaged and not yet replaced.
     pub(super) has_damaged_disk: bool,
+    /// Whether `file-corruption` has changed a file since the disk was last replaced.
+    pub(super) keeps_corruption: bool,
     /// Whether its data was replaced with an old copy, and it has not caught up since.
     pub(super) is_rolled_back: bool,
-    /// How the last process ended, if it did so by itself on an old copy.
+    /// How the last process ended, if it did so by itself on an old copy or a corrupted file.
     pub(super) exit_on_old_copy: Option<ExitEvidence>,
     /// Counts of the node's disk at the last start of its process.
     pub(super) hits_before: Hits,
     /// Whether it has a process that runs, or whose end has yet to be explained or reported.
     pub(super) is_started: bool,
     pub(super) role: Role,
+    /// The faults that excuse the next exit of its process.
+    pub(super) may_exit_by: BTreeSet<u64>,
+    /// How the last process ended, if one of these faults excused that.
+    pub(super) allowed_exit: Option<ExitEvidence>,
 }
 
 /// Why the end of a process is not a crash of the store.
@@ -51,6 +59,8 @@ pub(super) enum Excuse {
     ReachedPoint,
     /// The disk is damaged or has refused an operation. A store may end then.
     BadDisk,
+    /// A command may have made the node exit, for example through a failpoint.
+    Command,
 }
 
 impl Node {
@@ -63,11 +73,14 @@ impl Node {
             probe,
             launch,
             has_damaged_disk: false,
+            keeps_corruption: false,
             is_rolled_back: false,
             exit_on_old_copy: None,
             hits_before: Hits::default(),
             is_started: false,
             role: Role::default(),
+            may_exit_by: BTreeSet::new(),
+            allowed_exit: None,
         }
     }
 
@@ -78,6 +91,9 @@ impl Node {
         self.runner.order::<()>(ProcessOrder::Start).await?;
         self.is_started = true;
         self.exit_on_old_copy = None;
+        if self.allowed_exit.take().is_some() {
+            self.may_exit_by.clear();
+        }
         Ok(())
     }
 
@@ -152,11 +168,15 @@ impl Node {
         // Some servers, such as etcd, refuse an old copy by a panic.
         let is_refusal = !self.probe.target.supports(Capability::DiskIdentity)
             || matches!(exit.code, Some(254 | 255));
-        if self.is_rolled_back && is_refusal {
+        if (self.is_rolled_back || self.keeps_corruption) && is_refusal {
             self.exit_on_old_copy = Some(exit);
             return Ok(Some(Excuse::BadDisk));
         }
         let has_bad_disk = self.has_damaged_disk || self.has_disk_failed()?;
+        if !has_bad_disk && !self.may_exit_by.is_empty() {
+            self.allowed_exit = Some(exit);
+            return Ok(Some(Excuse::Command));
+        }
         Ok(has_bad_disk.then_some(Excuse::BadDisk))
     }
 
@@ -176,7 +196,10 @@ impl Node {
         if std::mem::take(&mut self.is_started) {
             let Ended { exit, .. } = self.runner.order(ProcessOrder::Terminate).await?;
             let noted = std::fs::write(self.directory.join("exit"), format!("{exit}\n"));
-            noted.context("failed to write how the node ended")?;
+            noted.context("failed to record the node's exit status")?;
+        }
+        if let Some(shapes) = self.runner.ask::<Option<String>>(Request::FileShapes)? {
+            write_file(&self.directory.join("file-operations"), &shapes)?;
         }
         if self.runner.is_remote() {
             let file = marks::FILE.to_owned();
@@ -244,7 +267,7 @@ mod tests {
             has_clock_faults: false,
             has_disk_faults: true,
         };
-        let runner = Runner::Local(Box::new(Instance::create(instance, None).unwrap()));
+        let runner = Runner::Local(Box::new(Instance::create(instance, None, None).unwrap()));
         let probe = Probe::at(Arc::new(Bundled), ([127, 0, 0, 1], 1).into());
         let mut node = Node::new(probe, Launch::new(["sh"]), runner, home.to_owned());
         node.start().await.unwrap();

@@ -20,18 +20,19 @@
 pub(super) mod command;
 mod evidence;
 mod files;
-mod proc_stat;
+mod killer;
+pub(crate) mod output;
+pub(super) mod proc_stat;
 pub(super) mod spawner;
 mod thread_waits;
 mod tree;
 
-use std::collections::BTreeMap;
-use std::fs::OpenOptions;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::os::fd::BorrowedFd;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use nix::errno::Errno;
@@ -44,6 +45,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::cluster::sandbox::{container, fork_setup};
 pub use evidence::{ExitEvidence, FilesEvidence, ProcessError, StateEvidence};
+pub(crate) use killer::Killer;
 use thread_waits::ThreadWaits;
 
 /// How long the kernel may take to pause, continue or kill a node. It takes microseconds, unless
@@ -57,7 +59,10 @@ const LOOK_AGAIN: Duration = Duration::from_millis(1);
 pub struct NodeProcess {
     name: String,
     pid: Pid,
+    /// Keeps each [`Killer`] valid until the process is reaped.
+    unreaped: Option<Arc<Pid>>,
     child: Child,
+    output: output::Output,
     is_contained: bool,
     exit: Option<ExitEvidence>,
     /// The original limits of open files, while a lower one is in force.
@@ -93,7 +98,7 @@ impl NodeProcess {
         let Start { program, arguments, environment, container } = start;
         let failed =
             |source| ProcessError::Start { name: name.into(), program: program.clone(), source };
-        let said = OpenOptions::new().create(true).append(true).open(log).map_err(log_failed)?;
+        let (output, said) = output::Output::open(log, start).map_err(log_failed)?;
         let complained = said.try_clone().map_err(log_failed)?;
         let mut command = if let Some(home) = container {
             container::command(home, program, arguments).map_err(failed)?
@@ -113,7 +118,9 @@ impl NodeProcess {
         Ok(NodeProcess {
             name,
             pid,
+            unreaped: Some(Arc::new(pid)),
             child,
+            output,
             is_contained,
             exit: None,
             files_max: None,
@@ -135,8 +142,9 @@ impl NodeProcess {
     /// recorded.
     pub fn is_running(&mut self) -> Result<bool, ProcessError> {
         if self.exit.is_none() {
-            let status = self.child.try_wait().map_err(|source| self.system("look at", source))?;
-            self.exit = status.map(Into::into);
+            let status = self.child.try_wait().map_err(|source| self.system("inspect", source))?;
+            self.unreaped.take_if(|_| status.is_some());
+            self.exit = status.map(Into::into).inspect(|_| self.output.drain());
         }
         Ok(self.exit.is_none())
     }
@@ -158,20 +166,8 @@ impl NodeProcess {
         }
     }
 
-    /// Sends SIGKILL to every process of a container, without waiting for their end. Afterwards none
-    /// of them returns from a system call. Killing init alone has that effect only once init has run.
-    pub(super) fn kill_each(&mut self) -> Result<(), ProcessError> {
-        let mut killed = Vec::new();
-        while self.is_running()? {
-            let mut found = tree::below(self.pid).map_err(|source| self.system("kill", source))?;
-            found.retain(|process| !killed.contains(process));
-            if found.is_empty() {
-                break;
-            }
-            signal_each(&found, Signal::SIGKILL).map_err(|source| self.system("kill", source))?;
-            killed.extend(found);
-        }
-        Ok(())
+    pub(super) fn killer(&self) -> Killer {
+        Killer(self.unreaped.as_ref().map(Arc::downgrade).unwrap_or_default())
     }
 
     /// Sends SIGTERM, and SIGKILL if the process has not ended after `deadline`. The wait status
@@ -194,7 +190,9 @@ impl NodeProcess {
             return Ok(exit);
         }
         let status = self.child.wait().await.map_err(|source| self.system("wait for", source))?;
+        self.unreaped = None;
         let exit = ExitEvidence::from(status);
+        self.output.drain();
         self.exit = Some(exit);
         Ok(exit)
     }
@@ -213,7 +211,7 @@ impl NodeProcess {
     /// Prevents the process from opening further files and connections. Those that are open stay
     /// usable.
     pub fn deny_files(&mut self) -> Result<FilesEvidence, ProcessError> {
-        let doing = "deny files to";
+        let doing = "lower the open-file limit of";
         self.require_running(doing)?;
         let deny = || {
             let server = self.server()?;
@@ -235,7 +233,7 @@ impl NodeProcess {
 
     /// Restores the original limit of open files.
     pub fn allow_files(&mut self) -> Result<(), ProcessError> {
-        let doing = "allow files to";
+        let doing = "restore the open-file limit of";
         self.require_running(doing)?;
         let Some(before) = self.files_max.take() else { return Ok(()) };
         let allowed =
@@ -244,11 +242,22 @@ impl NodeProcess {
     }
 
     /// Returns the processes of the node, the server first. Empty while a container is being made.
-    fn processes(&self) -> io::Result<Vec<Pid>> {
+    pub(super) fn processes(&self) -> io::Result<Vec<Pid>> {
         if !self.is_contained {
             return Ok(vec![self.pid]);
         }
         Ok(tree::below(self.pid)?.into_iter().skip(1).collect())
+    }
+
+    /// Returns the executables of those processes that can be inspected.
+    pub(super) fn executables(&self) -> BTreeSet<String> {
+        let executable = |pid| proc_stat::directory_of(pid).ok()?.join("exe").read_link().ok();
+        self.processes()
+            .into_iter()
+            .flatten()
+            .filter_map(executable)
+            .map(|it| it.display().to_string())
+            .collect()
     }
 
     /// Returns the process that was started as the server.
@@ -258,7 +267,7 @@ impl NodeProcess {
 
     /// Returns the state of every thread. `Z` for a server that is dead and was not reaped yet.
     pub fn states(&self) -> Result<StateEvidence, ProcessError> {
-        let failed = |source| self.system("look at", source);
+        let failed = |source| self.system("inspect", source);
         let states = match &self.processes().map_err(failed)?[..] {
             [one] => proc_stat::states(*one).map_err(failed)?,
             several => {
@@ -282,7 +291,7 @@ impl NodeProcess {
             // The bundled store's main thread serves requests; its background threads are meant to wait.
             proc_stat::waited(self.pid)
         };
-        waited.map_err(|source| self.system("look at", source))
+        waited.map_err(|source| self.system("inspect", source))
     }
 
     /// Sends `signal` to all processes until the states of their threads are as wished.

@@ -12,7 +12,7 @@ use std::time::Duration;
 use nix::unistd::{Pid, getpid};
 
 /// Returns one letter for each thread of `pid`, main thread first.
-pub(super) fn states(pid: Pid) -> io::Result<String> {
+pub(in crate::cluster) fn states(pid: Pid) -> io::Result<String> {
     let process = directory_of(pid)?;
     let mut threads: Vec<u32> = fs::read_dir(process.join("task"))?
         .filter_map(|thread| thread.ok()?.file_name().to_str()?.parse().ok())
@@ -43,7 +43,7 @@ fn state_of(stat: &str) -> Option<char> {
 }
 
 /// Returns the directory of `pid` in `/proc`.
-pub(super) fn directory_of(pid: Pid) -> io::Result<PathBuf> {
+pub(in crate::cluster) fn directory_of(pid: Pid) -> io::Result<PathBuf> {
     let ours = fs::read_link("/proc/self")?;
     if ours == Path::new(&getpid().to_string()) {
         return Ok(format!("/proc/{pid}").into());

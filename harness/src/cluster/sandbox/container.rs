@@ -29,19 +29,22 @@ use nix::sys::signal::{SigSet, SigmaskHow, Signal, raise};
 use nix::sys::wait::WaitStatus;
 use nix::unistd::{getegid, geteuid, pipe2};
 
-use super::{assert_single_threaded, namespaces, warden};
+use super::new_root::NewRoot;
+use super::{assert_single_threaded, namespaces, private_tmp, warden};
 
 /// Name of the hidden command.
 pub(crate) const COMMAND: &str = "contain";
 
 /// Number and name of the user that a server sees.
-const USER: u32 = 1000;
-const NAME: &str = "schism";
+pub(in crate::cluster) const USER: u32 = 1000;
+pub(in crate::cluster) const NAME: &str = "schism";
 
 /// Returns the command that starts `program` in a container. `home` is a directory for files of the
 /// container.
 pub(crate) fn command(home: &Path, program: &Path, arguments: &[String]) -> io::Result<Command> {
-    let mut command = Command::new(std::env::current_exe()?);
+    // A rebuild during the run deletes the file, but the kernel's link still leads to it.
+    let schism = Some(std::env::current_exe()?).filter(|it| it.exists());
+    let mut command = Command::new(schism.unwrap_or("/proc/self/exe".into()));
     command.arg(COMMAND).args(super::inside().map(|_| "--own-network"));
     command.arg(home).arg("--").arg(program).args(arguments);
     Ok(command)
@@ -60,9 +63,17 @@ pub(crate) fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Res
     unshare(CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWIPC)
         .context("failed to make namespaces for the server")?;
     mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE, None::<&str>)
-        .context("failed to keep the server's mounts to itself")?;
+        .context("failed to make the server's mounts private")?;
     // Shared memory ends with the server. Where this is refused, it stays on the machine.
     let _ = mount(Some("tmpfs"), "/dev/shm", Some("tmpfs"), MsFlags::empty(), None::<&str>);
+    let (image, mut command) = (NewRoot::requested()?, Command::new(program));
+    if let Some(image) = &image {
+        image.enter().context("failed to enter the image")?;
+        command.env_clear().envs(&image.environment);
+    } else if std::env::var_os(private_tmp::VARIABLE).is_some() {
+        private_tmp::enter(home)
+            .context("failed to give the server its own /tmp (`private-tmp`)")?;
+    }
     let (heard, told) = pipe2(OFlag::O_CLOEXEC)?;
     let (mut heard, mut told) = (File::from(heard), File::from(told));
     warden::descend(
@@ -70,10 +81,14 @@ pub(crate) fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Res
         // If the pipe fails, the outer process ends as init.
         |server| told.write_all(&status_number(server).to_le_bytes()).map_or(255, |()| 0),
     )?;
-    if let Err(error) = become_ordinary(home) {
+    // An image has the user's entry already.
+    let named = if image.is_some() { Ok(()) } else { name_user(home) };
+    if let Err(error) =
+        named.context("failed to add an entry for its user").and_then(|()| become_ordinary())
+    {
         let _ = writeln!(io::stderr(), "schism: the server runs as root: {error:#}");
     }
-    let failed = Command::new(program).args(arguments).exec();
+    let failed = command.args(arguments).exec();
     Err(failed).with_context(|| format!("failed to start {}", PathBuf::from(program).display()))
 }
 
@@ -100,15 +115,17 @@ fn end_as_server(init: WaitStatus, heard: &mut File) -> i32 {
     if let Ok(signal) = Signal::try_from(told - 256) {
         // SIGTERM and others are blocked here, to be passed on.
         let _ = SigSet::all().thread_swap_mask(SigmaskHow::SIG_UNBLOCK);
-        let _ = raise(signal);
+        // A core dump of this process would replace the server's.
+        let _ = nix::sys::prctl::set_dumpable(false);
+        // Rust's handler for stack overflows consumes the first SIGSEGV or SIGBUS.
+        let _ = raise(signal).and_then(|()| raise(signal));
     }
     told
 }
 
 /// Turns this process into one of an ordinary user.
-fn become_ordinary(home: &Path) -> Result<()> {
+fn become_ordinary() -> Result<()> {
     let outside = (geteuid().as_raw(), getegid().as_raw());
-    name_user(home).context("failed to name its user")?;
     unshare(CloneFlags::CLONE_NEWUSER).context("failed to make a user namespace")?;
     namespaces::map_identity((USER, USER), outside).context("failed to change its user")
 }
@@ -128,7 +145,7 @@ fn name_user(home: &Path) -> Result<()> {
 
 /// Returns the lines of `/etc/passwd` with that of the server's user instead of any other with its
 /// number.
-fn with_user(known: &str, home: &Path) -> String {
+pub(in crate::cluster) fn with_user(known: &str, home: &Path) -> String {
     let is_other = |line: &&str| line.split(':').nth(2) != Some(&USER.to_string());
     let others = known.lines().filter(is_other).map(|line| format!("{line}\n"));
     let own = format!("{NAME}:x:{USER}:{USER}::{}:/bin/sh\n", home.display());

@@ -30,6 +30,8 @@
 pub(crate) mod container;
 pub mod fork_setup;
 pub mod namespaces;
+pub(super) mod new_root;
+pub(crate) mod private_tmp;
 mod refusal;
 mod warden;
 

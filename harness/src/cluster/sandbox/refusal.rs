@@ -34,10 +34,10 @@ impl fmt::Display for Step {
         f.write_str(match self {
             Step::Unshare => "make namespaces for the run",
             Step::Map => "map this user into the run's user namespace",
-            Step::Mount => "make the run's mounts its own",
+            Step::Mount => "make the run's mounts private",
             Step::Fork => "start a process in the run's namespaces",
             Step::Bridge => "make a network bridge",
-            Step::Veth => "make a virtual network cable",
+            Step::Veth => "make a veth pair",
             Step::Filter => "load a packet filter for the bridge",
         })
     }
@@ -136,10 +136,11 @@ fn namespace_remedy(host: &Host, errno: Errno) -> String {
          `--security-opt seccomp=unconfined --security-opt apparmor=unconfined \
          --security-opt systempaths=unconfined`"
     } else if host.apparmor_restricts == Some(1) {
-        "AppArmor keeps user namespaces from ordinary users (Ubuntu 24.04 and later); allow them \
-         with `sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0`, or run as root"
+        "AppArmor denies user namespaces to unprivileged users (Ubuntu 24.04 and later); \
+            allow them with `sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0`, \
+            or run as root"
     } else {
-        "run as root, or ask who runs this machine to allow user namespaces"
+        "run as root, or ask the administrator to allow user namespaces"
     };
     remedy.into()
 }

@@ -11,6 +11,8 @@
 //!                                             Reading <-TIME- any server that speaks RESP
 //! ```
 //!
+//! Go and static programs get the same function through `vdso.rs`.
+//!
 //! A suite asks for a [`Skew`]. When it comes into force, it becomes a [`ClockFunction`], a function from
 //! the true time to the shown time. The node reads the file whenever it reads its clock, so a
 //! change applies at once, and a restarted node has the same clock as before. As evidence, the
@@ -31,6 +33,8 @@ mod linkage;
 mod preload;
 mod reading;
 mod skewed;
+mod stub;
+mod vdso;
 
 pub use hand::ClockController;
 pub(crate) use linkage::find as find_program;
@@ -38,6 +42,7 @@ pub(crate) use preload::preloaded_environment;
 pub use preload::{PreloadError, preload};
 pub use reading::Reading;
 pub use skewed::SkewedClock;
+pub(crate) use vdso::VdsoClock;
 
 use std::time::{SystemTime, UNIX_EPOCH};
 

@@ -41,13 +41,13 @@ const PORT: &str = "SCHISM_CLOCK_PORT";
 pub enum PreloadError {
     /// The library was not built.
     #[error(
-        "this schism was built without a C compiler, and cannot skew the clocks of foreign programs: \
-         install one (Debian: gcc), then build again"
+        "this schism was built without a C compiler, and cannot skew the clocks of \
+            external targets: install one (Debian: gcc), then build again"
     )]
     NotBuilt,
     /// The program is linked statically.
     #[error(
-        "{0} is linked statically, as etcd and most programs in Go are: its clock cannot be skewed"
+        "{0} is linked statically, as etcd and most programs in Go are: no library can be preloaded"
     )]
     Static(PathBuf),
     /// The path of the library contains a separator of `LD_PRELOAD`.
@@ -71,7 +71,11 @@ pub(crate) fn preloaded_environment(
     port: u16,
 ) -> Result<Vec<(String, String)>, PreloadError> {
     let mut command = Command::new(program);
-    preload(&mut command, clock_file)?;
+    match preload(&mut command, clock_file) {
+        // Its vDSO is patched instead.
+        Err(PreloadError::Static(_)) => return Ok(Vec::new()),
+        result => result?,
+    }
     command.env(PORT, port.to_string());
     let set = command.get_envs().filter_map(|(name, value)| Some((name, value?)));
     Ok(set.map(|(name, value)| (text(name), text(value))).collect())

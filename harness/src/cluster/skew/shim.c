@@ -29,13 +29,15 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/timeb.h>
 #include <sys/timerfd.h>
 #include <sys/types.h>
 #include <time.h>
 #include <unistd.h>
+
+/* An image may have musl or an older glibc. These lack dlvsym, or the symbols behind fstat and atoi. */
+#pragma weak dlvsym
 
 enum { WORDS = 6, ALL_WORDS = 7, LOOKS = 100000, DESCRIPTORS = 1024, SEARCH_EVERY_MICROS = 100000 };
 
@@ -54,11 +56,11 @@ __attribute__((constructor)) static void make_ready(void) {
     if (path == NULL)
         return;
     const char *port = getenv("SCHISM_CLOCK_PORT");
-    required_port = port ? atoi(port) : 0;
+    for (required_port = 0; port && *port; port++)
+        required_port = required_port * 10 + (*port - '0');
     void *words = MAP_FAILED;
-    struct stat found;
     int file = open(path, O_RDWR | O_CLOEXEC);
-    if (file >= 0 && fstat(file, &found) == 0 && found.st_size >= ALL_WORDS * 8)
+    if (file >= 0 && lseek(file, 0, SEEK_END) >= ALL_WORDS * 8)
         words = mmap(NULL, ALL_WORDS * 8, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
     if (file >= 0)
         close(file);
@@ -171,7 +173,7 @@ static void *system_function(void **cache, const char *name, const char *version
     if (function != NULL)
         return function;
 #ifdef __GLIBC__
-    function = version ? dlvsym(RTLD_NEXT, name, version) : NULL;
+    function = version && dlvsym ? dlvsym(RTLD_NEXT, name, version) : NULL;
 #endif
     function = function ? function : dlsym(RTLD_NEXT, name);
     __atomic_store_n(cache, function, __ATOMIC_RELAXED);

@@ -27,10 +27,9 @@ impl SkewedClock {
         let clock = SkewedClock { file: File::open(path)? };
         match clock.bend() {
             Some(_) => Ok(clock),
-            None => Err(io::Error::new(
-                io::ErrorKind::InvalidData,
-                "this is not a file that controls a clock",
-            )),
+            None => {
+                Err(io::Error::new(io::ErrorKind::InvalidData, "this is not a clock control file"))
+            }
         }
     }
 

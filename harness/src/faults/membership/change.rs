@@ -39,7 +39,7 @@ impl Follower {
         // Each request goes to another member, because one that is paused or cut off decides nothing.
         for (name, node) in self.nodes.iter().cycle() {
             let is_last = self.is_ending.load(Ordering::Relaxed) && !may_have_begun;
-            let why = match members::survey(&self.nodes).await {
+            let why = match members::survey_during(&self.nodes, Some(self.change.node())).await {
                 Err(why) => format!("{why:#}"),
                 Ok(survey) if self.change.is_in(&survey.latest) => {
                     self.has_begun.store(true, Ordering::Relaxed);
@@ -48,7 +48,12 @@ impl Follower {
                         Err(why) => why,
                     }
                 }
-                Ok(survey) if !survey.latest.has_member(name) => self.waits_for.borrow().clone(),
+                Ok(Survey { latest, .. })
+                    if !latest.has_member(name)
+                        || latest.lacks_epoch && name == self.change.node() =>
+                {
+                    self.waits_for.borrow().clone()
+                }
                 Ok(_) if is_last => return Err(self.waits_for.borrow().clone()),
                 Ok(_) => {
                     let result = node.request(&self.change, DECISION).await;

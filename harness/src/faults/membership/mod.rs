@@ -17,6 +17,11 @@
 //!
 //! A change that was begun is not undone at the planned end of the fault. The fault then lasts until
 //! the change is complete.
+//!
+//! A request that ends without a decision may still take effect, so it is retried and never cancelled.
+//! Meanwhile later changes and disk losses wait, and a member that is being removed stays partitioned. A node
+//! that the members refuse is restarted; if they refuse it to the end, it stays a spare and the run reports
+//! their reason.
 
 mod change;
 mod planning;
@@ -146,7 +151,7 @@ impl MembershipChange {
     /// Waits in the background until the others believe `member` to be down. Before that, they refuse
     /// to go on without it.
     fn await_down(&mut self, member: String, cx: &FaultContext<'_>) {
-        self.waits_for.send_replace(format!("the members do not believe {member} to be down"));
+        self.waits_for.send_replace(format!("the members have not marked {member} down"));
         let nodes = cx.cluster.all_nodes();
         self.stage = Stage::AwaitingDown(tokio::spawn(async move {
             while !members::survey(&nodes).await.is_ok_and(|it| it.is_down(&member)) {
@@ -203,7 +208,8 @@ impl MembershipChange {
         if let Change::Leave { node } | Change::Remove { node, .. } = &self.change {
             cx.cluster.retire(node).await?;
             let Role::Spare(Some(exit)) = cx.cluster.role(node)? else {
-                self.waits_for.send_replace(format!("{node} is no member, but still runs"));
+                self.waits_for
+                    .send_replace(format!("{node} is no longer a member, but still runs"));
                 self.stage = Stage::Ending(after);
                 return Ok(());
             };
@@ -230,6 +236,17 @@ impl FaultAction for MembershipChange {
         cx.evidence.set_effective(self.has_begun.load(Ordering::Relaxed));
         match &mut self.stage {
             Stage::Surveying(task) if task.is_finished() => match task.await? {
+                // A wrong `list` command must not pass for a completed change.
+                Ok(before)
+                    if before.latest.lacks_epoch
+                        && !cx.cluster.probes().keys().eq(before.latest.members.keys()) =>
+                {
+                    let listed: Vec<_> = before.latest.members.keys().collect();
+                    self.waits_for.send_replace(format!(
+                        "`membership.list` shows {listed:?}, which are not the members"
+                    ));
+                    self.survey(&cx);
+                }
                 Ok(before) => {
                     self.before = Some(before);
                     self.begin(&mut cx).await?;
@@ -299,6 +316,12 @@ impl FaultAction for MembershipChange {
 
 /// Records what a change has changed.
 fn compare(before: &Survey, after: &Survey, evidence: &mut Evidence) {
+    if after.latest.lacks_epoch {
+        for (key, survey) in [("members before", before), ("members after", after)] {
+            evidence.note(key, itertools::join(survey.latest.members.keys(), " "));
+        }
+        return;
+    }
     let percent = |survey: &Survey| {
         let shares = survey.latest.members.iter().filter_map(|(node, it)| Some((node, it.share?)));
         shares.map(|(node, share)| (node.clone(), json!((share * 100.0).round() as u64))).collect()
@@ -321,7 +344,7 @@ fn compare(before: &Survey, after: &Survey, evidence: &mut Evidence) {
 pub(super) async fn before(nodes: Nodes) -> Result<Survey, String> {
     let survey = members::survey(&nodes).await.map_err(|error| format!("{error:#}"))?;
     match &survey.latest.phase {
-        Some(phase) => Err(format!("another change is under way (phase `{phase}`)")),
+        Some(phase) => Err(format!("another change is in progress (phase `{phase}`)")),
         None => Ok(survey),
     }
 }

@@ -1,4 +1,10 @@
 //! The options, validation and planning that membership changes share.
+//!
+//! The node of a membership change is chosen when the fault begins: the first eligible one in an order drawn
+//! from the seed. Members are lost only if a majority remains, and replaced only so that each data centre keeps
+//! its replicas. A spare joins with its configured weight, or the last one that it had. Another fault that was
+//! drawn for a spare moves to a free member, or has no effect. With membership faults and data centres, keys
+//! without a keyspace use `QUORUM`, so that a second data centre can join.
 
 use crate::faults::prelude::*;
 use crate::plan::configuration::Configuration;
@@ -8,18 +14,19 @@ use crate::targets::bundled::placement;
 pub(crate) const CANDIDATES: Parameter = Parameter {
     name: "nodes",
     takes: "list of nodes",
-    means: "changes only one of these; absent: any. One is chosen for which it is possible when the \
+    means: "targets one of these; default: any. The node is chosen among those eligible when the \
         fault begins",
 };
 pub(crate) const CHANGED: &str = "epoch of the cluster's map and share of each member before and after, bytes \
-    exchanged to compare and repair copies, and time until the change was complete";
+    exchanged to compare and repair copies, and time until the change was complete; for a YAML target, \
+    the members before and after";
 
 timed! {
     /// Parameters of nodes that join, leave, or are removed or replaced.
     pub struct MemberSpec {
         /// The nodes that may do so. Empty: any.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeName>")]
+        #[schemars(with = "Vec<NodeOrRole>")]
         pub nodes: Vec<String>,
     }
 }
@@ -30,7 +37,7 @@ pub(crate) fn validate_nodes(nodes: &[String], suite: &Suite, at: &[Step]) -> Re
 
 pub(crate) fn require_spare(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
     if suite.cluster.spares == 0 {
-        let message = "needs a node that is no member at first";
+        let message = "needs a spare node";
         return Err(Mistake::at(at, message).help("add to the cluster: spares: 1"));
     }
     Ok(())

@@ -82,9 +82,9 @@ impl Fault for Reconfigure {
 
     const ENTRY: Entry = Entry {
         kind: "reconfigure",
-        what: "All nodes are shut down, and started again on their data with other quorums or \
-            weights. Changes add up, and the last configuration stays. No change begins before \
-            nodes have caught up with the one before it.",
+        what: "All nodes are shut down, and restarted with their data with other quorums or \
+            weights. Changes add up, and the last configuration stays. No change begins \
+            before nodes have caught up with the one before it.",
         parameters: &[
             Parameter {
                 name: "keyspaces",
@@ -98,8 +98,9 @@ impl Fault for Reconfigure {
                     `cluster` has the initial weights, 1 for absent nodes",
             },
         ],
-        evidence: "how each process ended, whether each node has since shown the replica sets of the \
-                   new configuration, and time to catch up. Replica sets do not show r and w",
+        evidence: "the exit status of each process, whether each node has since shown the replica \
+            sets of the new configuration, and time to catch up. Replica sets do not show r \
+            and w",
         example: "reconfigure: { keyspaces: { register: { n: 5, r: 3, w: 3 } }, weights: { n5: 2 }, at: 4s, lasting: 500ms }",
     };
     const REQUIRES: &[Capability] = &[Capability::Keyspaces];
@@ -127,10 +128,9 @@ impl Fault for Reconfigure {
         let is_live = |fault: &FaultSpec| fault.changes_members();
         let changes = suite.cluster.scale.is_some() || suite.faults.iter().any(is_live);
         if !weights.is_empty() && changes {
-            let message = "nodes ignore other weights in their configuration once members have \
-                           changed while they worked";
+            let message = "nodes ignore configured weights after an online membership change";
             return Err(Mistake::at(&[at, &["weights".into()]].concat(), message)
-                .help("use `reweigh` in place of it"));
+                .help("use `reweigh` instead"));
         }
         // An impossible earlier change is reported at its own entry.
         if let Ok(base) = spec.base(suite) {
@@ -248,17 +248,20 @@ mod tests {
         for (change, expected) in [
             (
                 "keyspaces: { register: { n: 6 } }",
-                "keyspaces.register.n: n is 1 to the number of nodes",
+                "keyspaces.register.n: n must be from 1 to the number of nodes",
             ),
-            ("keyspaces: { register: { w: 4 } }", "keyspaces.register.w: w is 1 to n (3), not 4"),
+            (
+                "keyspaces: { register: { w: 4 } }",
+                "keyspaces.register.w: w must be from 1 to n (3), not 4",
+            ),
             ("keyspaces: { register: {} }", "keyspaces.register: changes none of n, r and w"),
             (
                 "keyspaces: { accounts: { n: 1 } }",
                 "keyspaces.accounts: keyspace `accounts` is not in",
             ),
             ("weights: { n9: 1 }", "weights.n9: there is no node `n9`"),
-            ("weights: { n1: 1001 }", "weights.n1: a weight is 0 to 1000, not 1001"),
-            ("weights: { n1: 0, n2: 0, n3: 0 }", "keyspaces.register.n: n is 1 to"),
+            ("weights: { n1: 1001 }", "weights.n1: a weight must be from 0 to 1000, not 1001"),
+            ("weights: { n1: 0, n2: 0, n3: 0 }", "keyspaces.register.n: n must be from 1 to"),
             ("keyspaces: {}", "reconfigure: changes neither keyspaces nor weights"),
         ] {
             let expected = format!("faults[0].reconfigure.{expected}")
@@ -275,7 +278,7 @@ mod tests {
         let grow = "reconfigure: { weights: { n4: 1, n5: 1 }, at: 1s, lasting: 1s }";
         assert!(smoke_with("  weights: { n4: 0, n5: 0 }\n", &[grow]).is_ok());
         let refused = refusal("  weights: { n3: 0, n4: 0, n5: 0 }\n", &[grow]);
-        assert!(refused.contains("cluster.keyspaces.register.n: n is 1 to"), "{refused}");
+        assert!(refused.contains("cluster.keyspaces.register.n: n must be from 1 to"), "{refused}");
         let refused = refusal("  weights: { n6: 0 }\n", &[grow]);
         assert!(refused.contains("cluster.weights.n6: there is no node `n6`"), "{refused}");
     }

@@ -185,6 +185,7 @@ impl Document {
     fn suite(&self) -> Suite {
         let [warm_up, faults, recovery, quiesce] = [Duration::ZERO; 4];
         Suite {
+            explore_workloads: Vec::new(),
             suite: self.suite.clone(),
             about: self.about.clone(),
             found_by: None,

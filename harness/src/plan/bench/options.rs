@@ -17,8 +17,8 @@ use crate::plan::words::{duration, named, parsed};
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 #[command(next_help_heading = "Load (overrides the keys of `bench` in the file)")]
 pub(crate) struct Options {
-    /// Steps, separated by commas: operations a second, `closed-loop` (as fast as replies come), or `ramp` (rising
-    /// until the server saturates or a threshold is missed) [default: ramp]
+    /// Steps, separated by commas: operations per second, `closed-loop` (as fast as replies come),
+    /// or `ramp` (rising until the server saturates or a threshold is missed) [default: ramp]
     #[arg(long, alias = "rate", value_delimiter = ',')]
     pub(super) rates: Option<Vec<Pace>>,
     /// Limits that decide the exit code, such as p99=20ms,errors=0.1%,throughput=5000
@@ -45,7 +45,7 @@ pub(crate) struct Options {
     /// Connections, spread over the nodes [default: 32]
     #[arg(long, value_name = "COUNT")]
     pub(super) connections: Option<u32>,
-    /// Most requests in flight on each connection [default: 1]
+    /// Maximum requests in flight on each connection [default: 1]
     #[arg(long, value_name = "COUNT")]
     pub(super) pipeline: Option<u32>,
     /// Intervals between operations at a given rate [default: constant]

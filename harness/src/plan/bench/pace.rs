@@ -59,7 +59,7 @@ impl FromStr for Pace {
             ("ramp", _) => Ok(Pace::Ramp),
             (_, Ok(rate @ 1..=HIGHEST)) => Ok(Pace::Rate(rate)),
             _ => Err(format!(
-                "a rate is 1 to {HIGHEST} operations a second, `closed-loop` or `ramp`"
+                "a rate is 1 to {HIGHEST} operations per second, `closed-loop` or `ramp`"
             )),
         }
     }

@@ -35,10 +35,12 @@ impl Threshold {
         match (name, limit.strip_suffix('%').map(|number| number.trim().parse()), limit.parse()) {
             ("errors", Some(Ok(percent @ 0.0..=100.0)), _) => Ok(Threshold::Errors(percent)),
             ("errors", _, Ok(0)) => Ok(Threshold::Errors(0.0)),
-            ("errors", ..) => Err("errors: a share is 0% to 100%, such as 0.1%".to_owned()),
+            ("errors", ..) => {
+                Err("errors: expected a percentage from 0% to 100%, such as 0.1%".to_owned())
+            }
             ("throughput", _, Ok(rate)) => Ok(Threshold::Throughput(rate)),
             ("throughput", ..) => {
-                Err("throughput: a rate is a whole number of operations a second".to_owned())
+                Err("throughput: a rate is a whole number of operations per second".to_owned())
             }
             _ => Err(format!(
                 "there is no threshold `{name}`; there are p50, p90, p99, p99.9, max, errors, throughput"

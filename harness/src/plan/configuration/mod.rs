@@ -149,7 +149,7 @@ impl Configuration {
             if !(1..=members).contains(&n) {
                 let one = if has_centres { " in one data centre" } else { "" };
                 let message = format!(
-                    "n is 1 to the number of nodes that take keys{one} ({members}), not {n}"
+                    "n must be from 1 to the number of nodes that hold keys{one} ({members}), not {n}"
                 );
                 return refuse("n", message);
             }
@@ -157,7 +157,7 @@ impl Configuration {
             let most = if has_centres { "the replicas in all data centres" } else { "n" };
             for (field, value) in [("r", r), ("w", w)] {
                 if value.of(all).is_none() {
-                    return refuse(field, format!("{field} is 1 to {most} ({all}), not {value}"));
+                    return refuse(field, format!("{field} must be from 1 to {most} ({all}), not {value}"));
                 }
             }
             Ok(())
@@ -202,7 +202,7 @@ pub(crate) fn validate_weights(
         known_nodes(suite, std::slice::from_ref(node), &at)
             .map_err(|mistake| mistake.up_to(&at))?;
         if weight > WEIGHT_MAX {
-            let message = format!("a weight is 0 to {WEIGHT_MAX}, not {weight}");
+            let message = format!("a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
             return Err(Mistake::at(&at, message));
         }
         Ok(())
@@ -258,11 +258,17 @@ mod tests {
         let refused =
             |text| four_of_five().after(&change(text)).expect_err("impossible").to_string();
         let told = refused("keyspaces: { a: { n: 5 } }");
-        assert_eq!(told, "keyspace `a`: n is 1 to the number of nodes that take keys (4), not 5");
+        assert_eq!(
+            told,
+            "keyspace `a`: n must be from 1 to the number of nodes that hold keys (4), not 5"
+        );
         let told = refused("weights: { n1: 0, n2: 0 }");
-        assert_eq!(told, "keyspace `a`: n is 1 to the number of nodes that take keys (2), not 3");
+        assert_eq!(
+            told,
+            "keyspace `a`: n must be from 1 to the number of nodes that hold keys (2), not 3"
+        );
         let told = refused("keyspaces: { a: { n: 1, r: 1 } }");
-        assert_eq!(told, "keyspace `a`: w is 1 to n (1), not 2");
+        assert_eq!(told, "keyspace `a`: w must be from 1 to n (1), not 2");
         assert!(
             four_of_five().after(&change("keyspaces: { a: { n: 5 } }, weights: { n5: 1 }")).is_ok()
         );

@@ -9,7 +9,7 @@ use workloads::Promise::{
 };
 
 use super::faults::{self, Offer};
-use super::{Choices, Space, chain, clients, conditions, parsed};
+use super::{Choices, Space, chain, clients, conditions, parsed, scenarios};
 use crate::plan::fault::{FaultSpec, Tag};
 use crate::plan::suite::Suite;
 use crate::plan::suite::store_options::{ConflictPolicy, Level, Sync};
@@ -54,10 +54,36 @@ pub(super) fn draw(space: &Space, choices: &mut Choices) -> Suite {
         suite.phases.quiesce *= 2;
     }
     limit_hints(&mut suite, quorums, choices);
-    add_workloads(&mut suite, quorums, choices);
-    add_faults(&mut suite, space, quorums, choices);
+    let has_two_replicas =
+        suite.cluster.spares == 0 && !quorums.is_sloppy && quorums.w != Level::from(1);
+    if suite.cluster.sync != Sync::Always
+        && has_two_replicas
+        && space.faults.is_empty()
+        && choices.one_in("unsynced writes are lost", 2)
+    {
+        add_unsynced_power_loss(&mut suite, quorums, choices);
+    } else {
+        add_workloads(&mut suite, quorums, choices);
+        add_faults(&mut suite, space, quorums, choices);
+    }
     clients::vary(&mut suite, choices);
     suite
+}
+
+/// Lets one node lose acknowledged writes, which another replica keeps. Quorums then no longer overlap,
+/// so only sets are checked, and not for stale reads.
+fn add_unsynced_power_loss(
+    suite: &mut Suite,
+    Quorums { n, r, w, .. }: Quorums,
+    choices: &mut Choices,
+) {
+    let keyspace = json!({ "policy": "siblings", "n": n, "r": r, "w": w });
+    suite.cluster.keyspaces.insert("set".to_owned(), parsed(keyspace));
+    let workload = json!({ "set": { "checkers": [LostWrites, Convergence] } });
+    suite.workloads.push(parsed(json!({ "workload": workload, "clients": 1 })));
+    let mut offers = scenarios::fitting(suite, &[choices.one_of("victim", suite.node_names())]);
+    offers.retain(|it| it.spec.has(Tag::InterceptsDisk));
+    scenarios::add(suite, &offers, choices);
 }
 
 /// Limits the hints of some runs, because hints hide what anti-entropy does wrong.
@@ -83,6 +109,11 @@ fn add_faults(suite: &mut Suite, space: &Space, quorums: Quorums, choices: &mut 
         .collect();
     let members = suite.cluster.nodes - suite.cluster.spares;
     let victim = choices.one_of("victim", suite.node_names().into_iter().take(members));
+    let scenarios =
+        if space.faults.is_empty() { survivable_scenarios(suite, quorums) } else { Vec::new() };
+    if !scenarios.is_empty() && choices.one_in("faults follow a scenario", 3) {
+        return scenarios::add(suite, &scenarios, choices);
+    }
     if chain::is_possible(suite, &offers) && choices.one_in("faults form a chain", 2) {
         chain::add(suite, &offers, &victim, choices);
     } else {
@@ -94,6 +125,21 @@ fn add_faults(suite: &mut Suite, space: &Space, quorums: Quorums, choices: &mut 
     conditions::add(suite, &victim, is_allowed, choices);
 }
 
+/// Returns the faults that a correct store survives if the run has no others.
+fn survivable_scenarios(suite: &Suite, quorums: Quorums) -> Vec<Offer> {
+    let cluster = &suite.cluster;
+    if cluster.spares > 0 || quorums.is_sloppy || quorums.w == Level::from(1) {
+        return Vec::new();
+    }
+    let mut offers = scenarios::fitting(suite, &[]);
+    offers.retain(|it| !it.spec.has(Tag::InterceptsDisk) && survives(suite, quorums, &it.spec));
+    let spec = parsed(json!({ "lose-datacentre": { "at": "500ms", "lasting": "12s" } }));
+    if quorums.overlap && faults::fits(suite, &spec) {
+        offers.push(Offer { label: "lost data centre".to_owned(), weight: 1, spec });
+    }
+    offers
+}
+
 /// Draws a suite without keyspaces, workloads and faults.
 fn idle_cluster(nodes: usize, choices: &mut Choices) -> Suite {
     let memtables =
@@ -103,7 +149,7 @@ fn idle_cluster(nodes: usize, choices: &mut Choices) -> Suite {
         "suite": "drawn",
         "cluster": {
             "nodes": nodes,
-            "sync": choices.one_of("sync", ["always"; 6].into_iter().chain(["100ms", "never"])),
+            "sync": choices.one_of("sync", ["always"; 6].into_iter().chain(["100ms", "1m", "never"])),
             "timeout": choices.one_of("timeout", ["200ms", "500ms"]),
             "memtable-bytes": choices.labelled("memtable", memtables),
         },

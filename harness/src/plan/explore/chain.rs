@@ -15,6 +15,7 @@ use super::Choices;
 use super::faults::{self, Offer};
 use crate::plan::fault::FaultSpec;
 use crate::plan::suite::Suite;
+use crate::plan::targets::Capability;
 
 /// When the first fault begins, so that nodes have data by then.
 const BEGIN: Duration = Duration::from_millis(500);
@@ -36,10 +37,21 @@ pub(super) fn add(suite: &mut Suite, offers: &[Offer], victim: &str, choices: &m
     for slot in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
         let (fault, lasting) = draw_fault(slot, offers, choices);
         let fault = fault.aimed(|| draw_nodes(slot, suite, victim, choices));
-        let timed = begins(suite)
+        // An external target is not known to survive two faults of one kind at once.
+        let is_own_kind = |it: &&FaultSpec| {
+            it.kind() == fault.kind() && !suite.cluster.supports(Capability::Instrumented)
+        };
+        let ends = suite.faults.iter().filter(is_own_kind).map(FaultSpec::pace);
+        let earliest = ends.map(|it| it.at.unwrap_or_default() + it.lasting).max();
+        let timed: Vec<_> = begins(suite)
             .into_iter()
+            .filter(|(_, at)| Some(*at) >= earliest)
             .map(|(label, at)| (label, faults::at_pace(&fault, faults::once(at, lasting))))
-            .filter(|(_, fault)| faults::has_room(&faults::with(suite, fault.clone())));
+            .filter(|(_, fault)| faults::has_room(&faults::with(suite, fault.clone())))
+            .collect();
+        if timed.is_empty() {
+            continue;
+        }
         *suite = faults::with(suite, choices.labelled(&format!("begin in a chain#{slot}"), timed));
     }
 }

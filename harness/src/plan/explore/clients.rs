@@ -13,7 +13,7 @@ const RATE: f64 = 400.0;
 
 /// Refuses a suite with a workload of whose promises none would be checked.
 pub(super) fn validate(suite: &Suite) -> Result<()> {
-    for load in &suite.workloads {
+    for load in suite.workloads.iter().chain(&suite.explore_workloads) {
         let workload = load.workload.build();
         let checkers = workload.checkers(1, &Budget::default());
         let is_deadline = |name: &str| name.parse().is_ok_and(Promise::is_deadline);
@@ -22,7 +22,7 @@ pub(super) fn validate(suite: &Suite) -> Result<()> {
             checkers.iter().all(|it| is_measurement(it.name()) || is_deadline(it.name()));
         ensure!(
             !has_only_deadlines || workload.checker_command().is_some(),
-            "`{}` of {} promises only answers in time, which explorations do not check",
+            "`{}` of {} has only availability properties, which explorations do not check",
             load.workload.keyspace(),
             suite.suite
         );

@@ -14,7 +14,7 @@ use crate::faults::registry;
 use crate::plan::fault::{FaultSpec, Pace};
 use crate::plan::schedule;
 use crate::plan::seed::Seed;
-use crate::plan::suite::{Suite, validate};
+use crate::plan::suite::{Suite, validate_faults};
 
 /// A fault that a run may draw.
 #[derive(Clone)]
@@ -81,12 +81,12 @@ pub(super) fn choose<'o>(
 /// Whether `suite` is valid, and each of its faults finds free nodes. That is certain only if all faults name their
 /// nodes and times; otherwise it depends on the seed.
 pub(super) fn has_room(suite: &Suite) -> bool {
-    validate(suite).is_ok() && schedule::draw(suite, Seed(0)).1.is_empty()
+    validate_faults(suite).is_ok() && schedule::draw(suite, Seed(0)).1.is_empty()
 }
 
 /// Whether `fault` can be added to `suite`.
 pub(super) fn fits(suite: &Suite, fault: &FaultSpec) -> bool {
-    validate(&with(suite, fault.clone())).is_ok()
+    validate_faults(&with(suite, fault.clone())).is_ok()
 }
 
 /// Returns `suite` with `fault`, and with a faults phase that is long enough for it.

@@ -1,13 +1,13 @@
 //! Draws the runs of an exploration.
 //!
 //! ```text
-//! a suite   -> `faults`: a few, at another pace    -> `clients`: other keys and rates -> Plan
-//! `bundled` -> `faults` or `chain` -> `conditions` -> `clients`                       -> Plan
+//! a suite   -> `faults`, `chain` or `scenarios`                 -> `clients`: other keys and rates -> Plan
+//! `bundled` -> `faults`, `chain` or `scenarios` -> `conditions` -> `clients`                       -> Plan
 //! ```
 //!
 //! *Invariant*: a run is judged only by promises that its cluster makes under its faults, so that every violation is a
-//! bug. For the bundled store they follow from the quorums that were drawn. A suite of the user keeps its servers,
-//! keyspaces and kinds of faults, because nothing else says what they promise.
+//! bug. For the bundled store they follow from the quorums that were drawn. A suite of the user keeps its servers
+//! and keyspaces, and gets only faults that its own imply, because nothing else says what they promise.
 
 mod bundled;
 mod chain;
@@ -15,6 +15,8 @@ mod choices;
 mod clients;
 mod conditions;
 mod faults;
+mod implied;
+mod scenarios;
 #[cfg(test)]
 mod tests;
 
@@ -29,6 +31,7 @@ pub(crate) use choices::{Choices, Recipe};
 pub(crate) use faults::kinds as fault_kinds;
 
 use crate::plan::Plan;
+use crate::plan::aliases;
 use crate::plan::fault::FaultSpec;
 use crate::plan::seed::Seed;
 use crate::plan::suite::store_options::Bug;
@@ -77,7 +80,7 @@ impl Space {
                 ensure!(
                     self.nodes.iter().any(fits),
                     "`{}` of {name} needs other --nodes",
-                    fault.kind()
+                    aliases::FAULTS.documented(fault.kind())
                 );
             }
             clients::validate(suite)?;
@@ -87,7 +90,8 @@ impl Space {
             let plan = alone.draw(&mut Choices::new(Seed(0).stream("validate"), None));
             ensure!(
                 !plan.faults.is_empty(),
-                "the fault `{kind}` needs more nodes, or does not work with {}",
+                "the fault `{}` needs more nodes, or does not work with {}",
+                aliases::FAULTS.documented(kind),
                 self.name()
             );
         }
@@ -115,20 +119,41 @@ impl Space {
         let given = choices.labelled("suite", self.suites.iter().map(|it| (&it.suite, it)));
         let mut suite = self.without_faults(given, *choices.one_of("nodes", self.nodes_of(given)));
         suite.phases.faults = given.phases.faults.clamp(FAULTS_PHASE / 5, FAULTS_PHASE);
-        faults::add(&mut suite, self.faults_of(given), choices);
+        let others = std::mem::take(&mut suite.explore_workloads);
+        if !others.is_empty() && choices.one_in("another workload", 2) {
+            let labelled = others.into_iter().map(|it| (it.workload.keyspace().to_owned(), it));
+            suite.workloads = vec![choices.labelled("workload", labelled)];
+        }
+        self.add_faults(&mut suite, given, choices);
         clients::vary(&mut suite, choices);
         suite
     }
 
-    fn nodes_of<'s>(&'s self, suite: &'s Suite) -> &'s [usize] {
-        if self.nodes.is_empty() { std::slice::from_ref(&suite.cluster.nodes) } else { &self.nodes }
+    fn add_faults(&self, suite: &mut Suite, given: &Suite, choices: &mut Choices) {
+        let offers = if self.faults.is_empty() {
+            let mut scenarios = scenarios::fitting(suite, &[]);
+            scenarios.retain(|it| implied::is_implied(&it.spec, given));
+            if !scenarios.is_empty() && choices.one_in("faults follow a scenario", 2) {
+                return scenarios::add(suite, &scenarios, choices);
+            }
+            implied::offers(given, suite, choices)
+        } else {
+            faults::catalogue().into_iter().filter(|it| self.allows(&it.spec)).collect()
+        };
+        // A chain chooses the nodes and times of its faults.
+        let mut free = offers.clone();
+        free.retain(|it| {
+            it.spec.affects_any() && it.spec.pace().every.is_some() && faults::fits(suite, &it.spec)
+        });
+        if chain::is_possible(suite, &free) && choices.one_in("faults form a chain", 4) {
+            let victim = choices.one_of("victim", suite.node_names());
+            return chain::add(suite, &free, &victim, choices);
+        }
+        faults::add(suite, offers, choices);
     }
 
-    fn faults_of(&self, suite: &Suite) -> Vec<faults::Offer> {
-        if self.faults.is_empty() {
-            return faults::of_suite(suite);
-        }
-        faults::catalogue().into_iter().filter(|it| self.allows(&it.spec)).collect()
+    fn nodes_of<'s>(&'s self, suite: &'s Suite) -> &'s [usize] {
+        if self.nodes.is_empty() { std::slice::from_ref(&suite.cluster.nodes) } else { &self.nodes }
     }
 
     fn allows(&self, fault: &FaultSpec) -> bool {

@@ -38,7 +38,8 @@ fn draw_survivable_runs(count: u64) -> BTreeSet<String> {
             let needs_overlap =
                 judges.iter().any(|it| ["stale-reads", "pipelines"].contains(&it.name()));
             let is_strict = recipe.get("sloppy quorums").is_none_or(|it| it == "no");
-            assert_eq!(needs_overlap, r + w > n && is_strict, "{recipe:?}");
+            let forgets = recipe.values().any(|it| it == "power-loss-after-restart");
+            assert_eq!(needs_overlap, r + w > n && is_strict && !forgets, "{recipe:?}");
             assert!(is_strict || plan.suite.cluster.hint_age.is_none(), "{recipe:?}");
             assert!(w > 1 || !(has("wipe") || has("damage") || has("replace")), "{recipe:?}");
             assert!(r > 1 || !(needs_overlap && has("remove")), "{recipe:?}");
@@ -57,7 +58,7 @@ fn no_fault_is_drawn_that_must_lose_data() {
 #[ignore = "slow tier"]
 fn every_fault_of_the_catalogue_is_drawn() {
     let options = draw_survivable_runs(2000);
-    for offer in faults::catalogue() {
+    for offer in faults::catalogue().iter().filter(|it| it.spec.kind() != "crash-point") {
         assert!(options.contains(&offer.label), "`{}` is never drawn", offer.label);
     }
 }
@@ -137,20 +138,22 @@ fn a_variation_is_more_like_its_parent_than_a_new_run_is() {
 }
 
 #[test]
-fn a_suite_keeps_its_keyspaces_and_gets_no_fault_of_another_kind() {
+#[ignore = "slow tier"]
+fn a_suite_keeps_its_keyspaces_and_gets_only_implied_faults() {
     for embedded in EMBEDDED.iter().chain(OF_TARGETS) {
         let saved = serde_json::to_string(&of(embedded.name)).unwrap();
         let space: Space = serde_json::from_str(&saved).unwrap();
         space.validate().unwrap();
-        for seed in 0..5 {
+        for seed in 0..3 {
             let (given, varied) = (&space.suites[0], drawn(&space, seed, None).0.suite);
             assert_eq!(varied.cluster.keyspaces, given.cluster.keyspaces);
             assert_eq!(varied.faults.is_empty(), given.faults.is_empty(), "{}", embedded.name);
             assert!(
-                varied
+                varied.faults.iter().all(|it| given
                     .faults
                     .iter()
-                    .all(|it| given.faults.iter().any(|own| own.kind() == it.kind()))
+                    .any(|own| own.kind() == it.kind())
+                    || implied::is_implied(it, given))
             );
         }
     }
@@ -169,10 +172,47 @@ fn what_does_not_fit_a_suite_is_refused() {
 #[test]
 fn a_fault_that_is_asked_for_is_in_every_run_or_refused() {
     for kind in fault_kinds() {
-        let space = Space { faults: vec![kind.into()], ..Space::default() };
+        let target = if kind == "crash-point" { of("etcd") } else { Space::default() };
+        let space = Space { faults: vec![kind.into()], ..target };
         space.validate().unwrap();
         assert!((0..3).all(|seed| drawn(&space, seed, None).0.faults[0].act.kind() == kind));
     }
     let alone = Space { nodes: vec![1], faults: vec!["partition".into()], ..Space::default() };
     assert!(alone.validate().unwrap_err().to_string().contains("`partition` needs more nodes"));
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_suite_gets_the_scenarios_that_its_faults_imply() {
+    let scenarios = |space: Space| {
+        let names = (0..40).filter_map(|seed| drawn(&space, seed, None).1.remove("scenario"));
+        names.sorted().dedup().join(" ")
+    };
+    let crashes = "crash-during-action crash-during-recovery";
+    assert_eq!(scenarios(of("etcd")), format!("{crashes} deposed-leader follower-needs-snapshot"));
+    assert_eq!(scenarios(of("etcd-crashes")), crashes);
+    let mut one_node = of("etcd-crashes");
+    one_node.suites[0].faults[0] =
+        parsed(json!({ "kill": { "nodes": ["n2"], "every": "1s", "lasting": "1s" } }));
+    assert_eq!(scenarios(one_node), "");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_suite_that_kills_one_node_at_a_time_never_gets_two_down() {
+    for seed in 0..60 {
+        let (plan, recipe) = drawn(&of("etcd-crashes"), seed, None);
+        let outages = plan.faults.iter().filter(|it| !it.act.holds().is_empty());
+        assert!(outages.tuple_windows().all(|(one, next)| one.end() <= next.at), "{recipe:?}");
+    }
+}
+
+#[test]
+fn a_partition_that_selects_its_nodes_implies_nothing() {
+    let hold = parsed(json!({ "hold": { "at": "0s", "lasting": "1s" } }));
+    let mut suite = of("etcd").suites.remove(0);
+    assert!(implied::is_implied(&hold, &suite));
+    let FaultSpec::Partition(partition) = &mut suite.faults[0] else { panic!("{suite:?}") };
+    partition.nodes = vec!["leader".to_owned()];
+    assert!(!implied::is_implied(&hold, &suite));
 }

@@ -44,7 +44,7 @@ pub(crate) fn nodes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<St
 impl Act {
     /// Returns the node that this fault affects most, to stand for the leader.
     pub(crate) fn foremost(&self) -> Option<String> {
-        let Some(grudge) = self.links() else { return self.holds().first().cloned() };
+        let Some(grudge) = self.links() else { return self.nodes().into_iter().next() };
         let cuts = |node: &str| grudge.pairs().filter(|(a, b)| *a == node || *b == node).count();
         // The first of several.
         grudge.nodes().into_iter().rev().max_by_key(|node| cuts(node)).map(str::to_owned)

@@ -28,13 +28,13 @@ pub struct Impaired {
 /// Refuses an impairment that is impossible, or has no effect.
 pub(crate) fn validate_impairment(how: &Impairment, at: &[Step]) -> Result<(), Mistake> {
     if *how == Impairment::default() {
-        return Err(Mistake::at(at, "does nothing to any packet"));
+        return Err(Mistake::at(at, "has no effect on packets"));
     }
     let below = |name: &str| [at, &[name.into()]].concat();
     how.validate().map_err(|nonsense| Mistake::at(&below(nonsense.part), nonsense.why))?;
     if how.rate.is_some_and(|rate| rate > RATE_MAX) {
         let message =
-            format!("is too high to have a measurable effect: at most {RATE_MAX} bits a second");
+            format!("is too high to have a measurable effect: at most {RATE_MAX} bits per second");
         return Err(Mistake::at(&below("rate"), message));
     }
     Ok(())
@@ -46,9 +46,9 @@ pub(crate) fn validate_impairment(how: &Impairment, at: &[Step]) -> Result<(), M
 pub enum Shape {
     /// A majority and a minority that cannot reach each other.
     Halves,
-    /// One node is cut off from all others.
+    /// One node is partitioned from all others.
     Isolate,
-    /// Every node is cut off from all others.
+    /// Every node is partitioned from all others.
     Shatter,
     /// Two groups. Packets from one to the other are dropped, those in the other direction pass.
     OneWay,
@@ -56,11 +56,11 @@ pub enum Shape {
     Bridge,
     /// Every node reaches a majority, and no two nodes reach the same one.
     MajorityRing,
-    /// Each directed link is cut with a probability of one half.
+    /// Each directed link is blocked with a probability of one half.
     Random,
-    /// Cuts off a majority of the nodes one after another, and reconnects them in another order.
+    /// Isolates a majority of the nodes one after another, and reconnects them in another order.
     Swizzle,
-    /// One data centre is cut off from all others.
+    /// One data centre is partitioned from all others.
     Datacentre,
 }
 
@@ -110,7 +110,7 @@ pub(crate) fn cut(shape: Shape, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Grud
 
 /// Returns a cut of this shape, with `nodes` in a random order. *Requires* a shape other than
 /// [`Shape::Datacentre`].
-fn grudge(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
+pub(crate) fn grudge(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
     let nodes = shuffled(nodes, rng);
     let (minority, majority) = nodes.split_at((nodes.len() - 1) / 2);
     match shape {

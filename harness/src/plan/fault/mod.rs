@@ -6,6 +6,7 @@
 //!
 //! An [`Act`] is plain data that is written to the plan. Each kind of fault is a module of `faults`.
 
+mod files;
 pub(crate) mod leader;
 pub(crate) mod links;
 pub(crate) mod members;
@@ -15,6 +16,8 @@ mod victims;
 
 use std::time::Duration;
 
+pub(crate) use files::{Breakpoint, glob};
+pub use files::{FileOperation, FilePattern};
 pub(crate) use links::validate_impairment;
 pub use links::{Impaired, Shape};
 pub(crate) use members::Membership;

@@ -30,7 +30,7 @@ macro_rules! timed {
         $(#[$about])*
         pub struct $name {
             $($own)*
-            /// Mean time from the end of one fault to the begin of the next.
+            /// Mean time from the end of one fault to the start of the next.
             #[serde(
                 default,
                 with = "jiff::fmt::serde::unsigned_duration::friendly::compact::optional",
@@ -38,7 +38,7 @@ macro_rules! timed {
             )]
             #[schemars(with = "crate::plan::schema::values::DurationText")]
             pub every: Option<std::time::Duration>,
-            /// Or a fixed begin, since the beginning of the faults phase.
+            /// Or a fixed start time, relative to the start of the faults phase.
             #[serde(
                 default,
                 with = "jiff::fmt::serde::unsigned_duration::friendly::compact::optional",
@@ -127,9 +127,9 @@ impl Pace {
         let below = |name: &str| [at, &[name.into()]].concat();
         let keys = [self.every.is_some(), self.at.is_some(), self.after_operations.is_some()];
         if keys.into_iter().filter(|&is_set| is_set).count() != 1 {
-            let message = "says when it comes in one of three ways: every, at, or after-operations";
+            let message = "needs exactly one of `every`, `at` and `after-operations`";
             return Err(Mistake::at(at, message).help(
-                "every: 2s comes repeatedly; at: 2s comes once, 2 s after the faults phase began",
+                "every: 2s repeats the fault; at: 2s injects it once, 2 s into the faults phase",
             ));
         }
         if self.lasting < FAULT_MIN {
@@ -137,7 +137,7 @@ impl Pace {
             return Err(Mistake::at(&below("lasting"), message));
         }
         if self.every.is_some_and(|every| every + self.lasting < ROUND_MIN) {
-            let message = format!("comes more often than every {ROUND_MIN:?}");
+            let message = format!("repeats more often than every {ROUND_MIN:?}");
             return Err(Mistake::at(&below("every"), message));
         }
         let begin = self.every.or(self.at);

@@ -38,7 +38,7 @@ pub enum AtOnce {
     /// One node.
     #[default]
     One,
-    /// As many nodes as leave a majority unaffected.
+    /// The largest minority.
     Minority,
     /// The smallest majority.
     Majority,
@@ -92,7 +92,7 @@ impl ProcessSpec {
     /// Validates a fault that destroys a disk. It needs a second node to recover from.
     pub(crate) fn validate_disk_loss(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
         if suite.cluster.nodes < 2 {
-            let message = "one node alone has nobody to get back from what its disk held";
+            let message = "a single node has no replica from which to recover its data";
             return Err(Mistake::at(at, message));
         }
         self.validate_one(suite, at)

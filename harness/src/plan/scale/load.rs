@@ -98,7 +98,7 @@ impl Meter {
     ) -> Result<Load, Obstacle> {
         let unknown = |why: String| Err(Obstacle::Unknown(why));
         let Some((then, before)) = before.filter(|(then, _)| *then < at) else {
-            return unknown("the first look at the cluster shows no rates yet".to_owned());
+            return unknown("the first poll of the cluster gives no rates yet".to_owned());
         };
         let (mut latencies, mut fullest_bytes, mut largest_n) = (Histogram::default(), 0, 0);
         for (node, report) in &survey.members {
@@ -178,7 +178,7 @@ mod tests {
         let mut meter = Meter::new(["n2", "n3"].map(str::to_owned));
         let seconds = Duration::from_secs;
         let at = |one, other| survey(&[("n1", Ok(report(one))), ("n2", Ok(report(other)))]);
-        assert!(told(meter.add(seconds(1), &at(100, 900))).contains("first look"));
+        assert!(told(meter.add(seconds(1), &at(100, 900))).contains("first poll"));
         let load = meter.add(seconds(3), &at(300, 1000)).load.expect("a load");
         assert_eq!((load.members, load.operations_per_second, load.fullest_bytes), (2, 150.0, 10));
         assert_eq!((load.joinable, load.removable, load.largest_n), (1, 1, 3));

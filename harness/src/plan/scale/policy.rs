@@ -25,16 +25,16 @@ pub struct Policy {
     pub min: usize,
     /// The largest number of members.
     pub max: usize,
-    /// Requests a second for each member, on average.
+    /// Requests per second for each member, on average.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operations: Option<Thresholds>,
     /// The latency that 99 % of all requests do not exceed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub p99: Option<LatencyThresholds>,
-    /// Bytes of tables and logs of the member that has most.
+    /// Size of tables and logs on the fullest member, in bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_bytes: Option<Thresholds>,
-    /// The interval between two looks at the cluster.
+    /// How often the cluster is polled.
     #[serde(default = "ten_seconds", with = "duration")]
     #[schemars(with = "DurationText")]
     pub every: Duration,
@@ -42,7 +42,7 @@ pub struct Policy {
     #[serde(default = "one_minute", rename = "for", with = "duration")]
     #[schemars(with = "DurationText")]
     pub lasting: Duration,
-    /// How long after a change the next one may begin.
+    /// Cooldown after a membership change.
     #[serde(default = "five_minutes", with = "duration")]
     #[schemars(with = "DurationText")]
     pub pause: Duration,
@@ -164,19 +164,19 @@ impl Policy {
         });
         let all = [("operations", self.operations), ("p99", p99), ("disk-bytes", self.disk_bytes)];
         if all.iter().all(|(_, thresholds)| thresholds.is_none()) {
-            return Err(Mistake::at(&[], "watches nothing")
+            return Err(Mistake::at(&[], "has no thresholds")
                 .help("add thresholds, such as operations: { grow: 1000, shrink: 400 }"));
         }
         for (name, thresholds) in all {
             let Some(Thresholds { grow, shrink }) = thresholds else { continue };
             for (key, value) in [("grow", grow), ("shrink", shrink)] {
                 if !(value.is_finite() && value >= 0.0) {
-                    let message = format!("must be a number from 0 on, not {value}");
+                    let message = format!("must be a non-negative number, not {value}");
                     return Err(Mistake::at(steps![name, key], message));
                 }
             }
             if shrink >= grow {
-                let message = "must be below `grow`, or the cluster would grow and shrink in turns";
+                let message = "must be below `grow`, or the cluster would oscillate";
                 return Err(Mistake::at(steps![name, "shrink"], message));
             }
         }
@@ -216,9 +216,9 @@ mod tests {
             ("min: 3", "min: 6", "min: is above max: 6 > 5"),
             ("min: 3", "min: 0", "min: a cluster has at least 1 member"),
             ("shrink: 40", "shrink: 100", "operations.shrink: must be below `grow`"),
-            ("shrink: 40", "shrink: -1", "operations.shrink: must be a number from 0 on"),
-            ("grow: 100", "grow: .nan", "operations.grow: must be a number from 0 on"),
-            ("operations: { grow: 100, shrink: 40 }, ", "", ": watches nothing"),
+            ("shrink: 40", "shrink: -1", "operations.shrink: must be a non-negative number"),
+            ("grow: 100", "grow: .nan", "operations.grow: must be a non-negative number"),
+            ("operations: { grow: 100, shrink: 40 }, ", "", ": has no thresholds"),
             ("for: 5s", "every: 1ms", "every: must be at least 100ms"),
             ("for: 5s", "pause: 200h", "pause: must be at most"),
             (

@@ -29,7 +29,7 @@ impl Report {
         };
         let number = |name: &str| -> Result<u64, String> {
             let text = text(name)?;
-            text.parse().map_err(|_| format!("{name} is no number: {text}"))
+            text.parse().map_err(|_| format!("{name} is not a number: {text}"))
         };
         let names = text("nodes_down_list")?.split(',').filter(|name| !name.is_empty());
         Ok(Report {
@@ -54,7 +54,7 @@ impl Histogram {
             Some((bound.parse().ok()?, count.parse().ok()?))
         });
         let buckets = buckets.collect::<Option<_>>().map(Histogram);
-        buckets.ok_or_else(|| format!("latency_histogram_usec is no histogram: {text}"))
+        buckets.ok_or_else(|| format!("latency_histogram_usec is not a histogram: {text}"))
     }
 
     /// Returns the requests since `before`, or `None` if the counters began anew.
@@ -137,6 +137,6 @@ mod tests {
             assert!(why.contains(&format!("no field {name}")), "{why}");
         }
         let why = Report::parse(&info.replace("50=0", "50")).expect_err("no histogram");
-        assert!(why.contains("is no histogram"), "{why}");
+        assert!(why.contains("is not a histogram"), "{why}");
     }
 }

@@ -45,13 +45,22 @@ schemas! { |generator|
         "additionalProperties": { "type": "number", "minimum": 0 },
     }
     NodeName = { "type": "string", "pattern": "^n[1-9][0-9]*$", "examples": ["n1"] }
+    NodeOrRole = {
+        "type": "string",
+        "pattern": "^(n[1-9][0-9]*|role:[A-Za-z0-9_-]+)$",
+        "examples": ["n1", "role:router"],
+    }
     NodesOrLeader = {
         "anyOf": [
-            generator.subschema_for::<Vec<NodeName>>(),
-            generator.subschema_for::<NodeName>(),
+            generator.subschema_for::<Vec<NodeOrRole>>(),
+            generator.subschema_for::<NodeOrRole>(),
             { "const": "leader" },
             { "type": "array", "items": { "const": "leader" } },
         ],
+    }
+    Selectors = {
+        "anyOf": [{ "type": "string" }, { "type": "array", "items": { "type": "string" } }],
+        "examples": ["leader", "follower", "new-leader", "first", "second", "others", "all"],
     }
     NodeGroups = {
         "type": "object",

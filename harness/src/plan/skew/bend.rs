@@ -5,7 +5,7 @@
 //! ```
 //!
 //! One formula covers all kinds of [`Skew`](super::Skew), so a program that applies it need not
-//! know them. It is implemented twice, here and in `shim.c`; a system test checks both
+//! know them. It is implemented here, in `shim.c` and in `stub.rs`; a system test checks the first two
 //! against one table.
 //!
 //! *Invariants*: before `since` the clock is right; the shown time is never before 1970; nothing

@@ -19,36 +19,36 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::schema::values::{DurationText, SignedDurationText};
 
-/// An error of a clock. Signed durations are ahead of the true time (`500ms`) or behind it (`-2s`).
+/// A clock skew. Signed durations are ahead of the true time (`500ms`) or behind it (`-2s`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", rename_all_fields = "kebab-case", deny_unknown_fields)]
 pub enum Skew {
-    /// Wrong by a constant.
+    /// A constant offset.
     Offset {
         /// How far the clock is ahead.
         #[serde(with = "signed")]
         #[schemars(with = "SignedDurationText")]
         by: SignedDuration,
     },
-    /// Right for a while, then wrong by a constant.
+    /// Correct for a while, then offset by a constant.
     Jump {
         /// How far the clock is ahead after the jump.
         #[serde(with = "signed")]
         #[schemars(with = "SignedDurationText")]
         by: SignedDuration,
-        /// How long the clock is right before it jumps. The default is zero.
+        /// How long the clock is correct before it jumps. The default is zero.
         #[serde(default, with = "duration", skip_serializing_if = "Duration::is_zero")]
         #[schemars(with = "DurationText")]
         after: Duration,
     },
-    /// Right at first, then too fast or too slow.
+    /// Correct at first, then too fast or too slow.
     Drift {
         /// Microseconds gained in each second: 20 000 is 2% too fast, 1 000 000 twice as fast, and
         /// -500 000 half as fast. At -1 000 000 the clock stands still, and below that it runs
         /// backwards.
         ppm: i64,
     },
-    /// Alternates between two errors.
+    /// Alternates between two offsets.
     Strobe {
         /// How far the clock is ahead in the first period and in every second one after it.
         #[serde(with = "signed")]

@@ -36,10 +36,12 @@ impl Suite {
     /// Returns the nodes that clients with this placement may use.
     pub(crate) fn nodes_of(&self, placement: &Placement) -> Vec<String> {
         match placement {
-            Placement::Any | Placement::PerNode => self.node_names(),
+            Placement::Any | Placement::PerNode => self.client_nodes(),
+            Placement::Role(name) => self.nodes_of_role(name, &[]).unwrap_or_default(),
             Placement::Nodes(nodes) => nodes.clone(),
             Placement::Datacentre(name) => {
-                self.cluster.datacentres.get(name).cloned().unwrap_or_default()
+                let (nodes, serving) = (self.cluster.datacentres.get(name), self.client_nodes());
+                nodes.into_iter().flatten().filter(|it| serving.contains(it)).cloned().collect()
             }
         }
     }
@@ -166,7 +168,7 @@ mod tests {
         let refused = suite("  wan: { delay: 5ms }\n").expect_err("a mistake");
         assert!(refused.contains("cluster.wan: needs at least two data centres"), "{refused}");
         let refused = suite(&format!("{CENTRES}  wan: {{ loss: 2 }}\n"));
-        assert!(refused.expect_err("a mistake").contains("cluster.wan.loss: is a share"));
+        assert!(refused.expect_err("a mistake").contains("cluster.wan.loss: must be a fraction"));
     }
 
     #[test]

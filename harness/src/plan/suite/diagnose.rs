@@ -7,6 +7,7 @@ use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 use super::locate::{Step, locate};
 use super::store_options;
 use super::validate::Mistake;
+use crate::plan::aliases;
 
 /// A longer line is named, but not quoted.
 const QUOTED_BYTES_MAX: usize = 2_000;
@@ -39,13 +40,14 @@ impl SuiteError {
             column,
             message: in_plain_words(message),
             help: indented_by_tab(text, line)
-                .then(|| "indent with spaces: YAML takes no tabs".to_owned()),
+                .then(|| "indent with spaces: YAML does not allow tabs".to_owned()),
         }
     }
 
     /// Returns the error for well-formed YAML that asks for something invalid.
     pub(crate) fn meaning(file: &str, text: &str, mut mistake: Mistake) -> SuiteError {
         mistake.path = store_options::as_written(text, &mistake.path).unwrap_or(mistake.path);
+        respell_aliases(text, &mut mistake.path);
         let (line, column) = nearest(text, &mistake.path);
         SuiteError {
             file: file.to_owned(),
@@ -95,7 +97,7 @@ fn in_plain_words(message: &str) -> String {
         ("expected struct", "expected a map, the"),
         (
             "invalid type: unit variant, expected newtype variant",
-            "takes options: a map after it, if only {}",
+            "needs a map of options, even if empty: {}",
         ),
     ];
     if let Some((place, _)) =
@@ -104,6 +106,17 @@ fn in_plain_words(message: &str) -> String {
         return format!("{place}a duration is a number with a unit, such as 500ms, 30s or 2m");
     }
     WORDS.iter().fold(message.to_owned(), |text, (rust, plain)| text.replace(rust, plain))
+}
+
+/// Replaces stored names in `path` by the documented ones, where the text uses those.
+fn respell_aliases(text: &str, path: &mut [Step]) {
+    for index in 0..path.len() {
+        let Step::Key(key) = &path[index] else { continue };
+        let alias = Step::from(aliases::FAULTS.documented(aliases::FAULT_KEYS.documented(key)));
+        if alias != path[index] && locate(text, &path[..=index]).is_none() {
+            path[index] = alias;
+        }
+    }
 }
 
 /// Returns the position of the longest prefix of `path` that exists in the text.

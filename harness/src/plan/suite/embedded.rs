@@ -1,5 +1,7 @@
 //! Suites embedded in the binary, so that the first run needs no file.
 
+use crate::plan::aliases;
+
 /// A suite embedded in the binary.
 #[derive(Debug)]
 pub struct Embedded {
@@ -49,9 +51,21 @@ pub const OF_TARGETS: &[Embedded] = embedded!("targets/":
     "etcd-crashes"
     "etcd-disks"
     "etcd-single"
+    "etcd-held-write"
+    "etcd-defragment-crash"
+    "etcd-compaction-crash"
     "etcd-swarm"
     "etcd-isolation"
     "etcd-cas"
+    "etcd-membership"
+    "etcd-clocks"
+    "etcd-upgrade"
+    "etcd-lock"
+    "etcd-fencing"
+    "etcd-watch"
+    "etcd-deposed-leader"
+    "etcd-snapshot"
+    "etcd-compacted-reads"
     "redis"
     "redis-wait"
     "redis-append"
@@ -59,12 +73,26 @@ pub const OF_TARGETS: &[Embedded] = embedded!("targets/":
     "redis-cluster"
     "postgres"
     "postgres-sync"
+    "postgres-serializable"
     "postgres-impatient"
     "postgres-long-fork"
     "postgres-write-skew"
+    "postgres-phantom"
     "postgres-isolation"
     "nats"
     "nats-sync"
+    "nats-log"
+    "mysql-repeatable-read"
+    "mysql-serializable"
+    "galera-crash"
+    "galera-flush"
+    "mongodb-defaults"
+    "mongodb-majority"
+    "mongodb-sharded"
+    "rabbitmq-mirrored"
+    "rabbitmq-quorum"
+    "zookeeper"
+    "zookeeper-local-reads"
 );
 
 /// Benchmarks, which only `schism bench` takes.
@@ -152,7 +180,7 @@ impl Embedded {
             .chain(OF_TARGETS)
             .chain(BENCHMARKS)
             .chain(OF_BUGS)
-            .find(|embedded| embedded.name == name)
+            .find(|embedded| embedded.name == aliases::SUITES.stored(name))
     }
 }
 

@@ -25,7 +25,7 @@ use crate::plan::schema::values::{HostName, HostOrCommand};
 /// The forms of a host's name, for messages.
 const FORMS: &str = "ssh://[USER@]HOST[:PORT], docker:CONTAINER or kubectl:POD";
 
-/// A machine of the user.
+/// A remote machine that runs one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(remote = "Self", deny_unknown_fields)]
 #[schemars(rename = "RemoteHost", transform = or_name)]
@@ -178,7 +178,9 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
         let is_same = |other: &Host| (&other.via, &other.options) == (&host.via, &host.options);
         if let Some((other, _)) = hosts.iter().find(|(name, it)| *name < node && is_same(it)) {
             let mistake = Mistake::at(at, format!("is the host of {other} already"));
-            return Err(mistake.help("each node needs a host of its own, because hosts are cut"));
+            return Err(mistake.help(
+                "each node needs a host of its own, because partitions separate whole hosts",
+            ));
         }
     }
     if let Some(node) = suite.node_names().iter().find(|node| !hosts.contains_key(*node)) {

@@ -26,7 +26,9 @@ mod diagnose;
 mod embedded;
 mod hosts;
 mod locate;
+mod placement;
 mod rate;
+pub(crate) mod roles;
 pub(crate) mod store_options;
 mod timeouts;
 pub(crate) mod validate;
@@ -59,6 +61,7 @@ pub use hosts::{Host, Via};
 pub(crate) use locate::Step;
 #[cfg(test)]
 pub(crate) use locate::display;
+pub use placement::Placement;
 pub(crate) use rate::HIGHEST_OPEN;
 pub use rate::{Moment, Rate};
 pub use store_options::StoreOptions;
@@ -66,7 +69,7 @@ use store_options::{Bug, Keyspace, Sync};
 pub use timeouts::Timeouts;
 pub(crate) use validate::{
     DURATION_MAX, Mistake, different_nodes, known_keyspace, known_nodes, steps, validate,
-    validate_cluster,
+    validate_cluster, validate_faults,
 };
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
@@ -87,8 +90,8 @@ pub struct Suite {
     /// What the suite shows, in a sentence or two.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub about: String,
-    /// The checker that must report a violation, because the cluster cannot keep its promises.
-    /// `None`: no checker may report one.
+    /// The checker that must report a violation, in a suite that is expected to be invalid. `None`:
+    /// no checker may report one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub found_by: Option<String>,
     /// A bug planted in every node, to test that it is found.
@@ -100,13 +103,17 @@ pub struct Suite {
     #[serde(with = "singleton_map_recursive")]
     #[schemars(with = "Vec<Load>", length(min = 1))]
     pub workloads: Vec<Load>,
+    /// Workloads that only `schism explore` uses, one at a time and in place of `workloads`.
+    #[serde(default, with = "singleton_map_recursive", skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<Load>")]
+    pub explore_workloads: Vec<Load>,
     /// Duration of each phase of the run.
     pub phases: Phases,
     /// How long the harness waits for servers outside of the workloads' operations.
     #[serde(default, skip_serializing_if = "Timeouts::is_default")]
     pub timeouts: Timeouts,
-    /// Whether it is a violation if the cluster does not come to rest within the phase `quiesce`, or refuses clients
-    /// then. Otherwise such a run is undecided.
+    /// Whether it is a violation if the cluster does not converge within the phase `quiesce`, or
+    /// refuses clients then. Otherwise such a run is unknown.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub must_recover: bool,
     /// Whether each run uses a random subset of the faults, each faster by a random factor.
@@ -126,10 +133,10 @@ pub struct ClusterSpec {
     /// Number of nodes.
     #[schemars(range(min = 1, max = NODES_MAX))]
     pub nodes: usize,
-    /// How many of them, the last ones, are no members at first. They can `join` later.
+    /// How many of the nodes, the last ones, start outside the cluster. They can `join` later.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub spares: usize,
-    /// By which policy nodes join and leave as the load rises and falls. `None`: only faults change members.
+    /// Autoscaling policy. `None`: only faults change the membership.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scale: Option<Policy>,
     /// The servers to test. `None`: the bundled store.
@@ -166,7 +173,7 @@ pub struct ClusterSpec {
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub hint_age: Option<Duration>,
-    /// How often a node tells others whom it has heard of. `None`: the store's default.
+    /// How often a node gossips. `None`: the store's default.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub gossip_every: Option<Duration>,
@@ -184,7 +191,7 @@ pub struct ClusterSpec {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(with = "NodeGroups")]
     pub racks: Places,
-    /// Impairment of all links between data centres, in force during the whole run.
+    /// Impairment of all links between data centres, active during the whole run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wan: Option<Impairment>,
     /// Keyspaces by name, which is the prefix of a key before its first `:`. Only the bundled store
@@ -254,12 +261,11 @@ pub struct Load {
     #[serde(default, with = "singleton_map")]
     #[schemars(with = "Placement")]
     pub placement: Placement,
-    /// Operations a second of all these clients together, which may change with time. `None`: as fast as
-    /// possible.
+    /// Operations per second of all these clients together, which may change with time. `None`: as
+    /// fast as possible.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<Rate>,
-    /// Whether operations begin when they are due, or when the one before has ended. `None`: when they are
-    /// due if there is a rate.
+    /// Open-loop or closed-loop arrivals. `None`: an open loop if there is a rate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub arrivals: Option<ArrivalProcess>,
     /// How long a client waits for a reply before it records the operation as `info`.
@@ -291,23 +297,6 @@ impl Load {
     }
 }
 
-/// The nodes that clients use. A client talks to one node at a time; traffic between clients and
-/// nodes is never cut.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Placement {
-    /// Each client starts with a random node, and moves on to the next when a node does not answer.
-    #[default]
-    Any,
-    /// Clients are spread evenly over all nodes, and stay with their node.
-    PerNode,
-    /// Clients are spread evenly over these nodes, such as one side of a partition.
-    Nodes(#[schemars(with = "Vec<NodeName>")] Vec<String>),
-    /// Clients are in this data centre: each starts with a random node there, and moves on to the next
-    /// one there when a node does not answer.
-    Datacentre(String),
-}
-
 /// Duration of each phase of the run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -324,7 +313,7 @@ pub struct Phases {
     #[serde(with = "duration")]
     #[schemars(with = "DurationText")]
     pub recovery: Duration,
-    /// The longest time that replicas may take to agree after clients have stopped.
+    /// The longest time that replicas may take to converge after clients have stopped.
     #[serde(with = "duration")]
     #[schemars(with = "DurationText")]
     pub quiesce: Duration,

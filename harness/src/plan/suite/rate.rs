@@ -25,13 +25,13 @@ const LOWEST: f64 = 0.001;
 /// The highest rate of an open loop. No machine can send more, and above it intervals become too short to count.
 pub(crate) const HIGHEST_OPEN: f64 = 1e6;
 
-/// Operations a second, by the time since clients began to work.
+/// Operations per second, by the time since clients began to work.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Rate {
     /// A rate that never changes.
     Constant(#[schemars(range(min = LOWEST))] f64),
-    /// Rates at given times, between which the rate changes evenly.
+    /// Rates at given times, between which the rate changes linearly.
     Ramp(#[schemars(with = "RateRamp")] BTreeMap<Moment, f64>),
 }
 
@@ -50,7 +50,7 @@ impl Rate {
             return Some("names no rate: { 0s: 60, 20s: 600 }".to_owned());
         }
         let wrong = rates.into_iter().find(|rate| !(rate.is_finite() && *rate >= LOWEST))?;
-        Some(format!("is in operations a second, at least {LOWEST}, not {wrong}"))
+        Some(format!("must be at least {LOWEST} operations per second, not {wrong}"))
     }
 
     /// Returns the highest rate of all times.
@@ -113,7 +113,9 @@ impl<'de> Deserialize<'de> for Rate {
             type Value = Rate;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("operations a second: a number, or a map such as { 0s: 60, 20s: 600 }")
+                f.write_str(
+                    "operations per second: a number, or a map such as { 0s: 60, 20s: 600 }",
+                )
             }
 
             fn visit_f64<E>(self, rate: f64) -> Result<Rate, E> {

@@ -120,7 +120,7 @@ fn what_would_cut_nothing_is_refused() {
     ]
     .concat();
     let refused = Suite::parse("two.yaml", &text).expect_err("a bridge needs three").to_string();
-    assert!(refused.contains("shapes[3]: cuts nothing among fewer than three nodes"), "{refused}");
+    assert!(refused.contains("shapes[3]: needs at least three nodes"), "{refused}");
     let shapes = "shapes: [halves, isolate, one-way, bridge, majority-ring]";
     let refused = complaint(shapes, "groups: [[n1], []]");
     assert!(refused.contains("groups[1]: names no node"), "{refused}");
@@ -174,7 +174,7 @@ faults:
 ";
     let refused =
         Suite::parse("one.yaml", one).expect_err("no other node has the data").to_string();
-    assert!(refused.contains("faults[0].wipe: one node alone has nobody"), "{refused}");
+    assert!(refused.contains("faults[0].wipe: a single node has no replica"), "{refused}");
 }
 
 #[test]
@@ -216,7 +216,7 @@ fn an_age_of_hints_out_of_range_is_refused() {
 fn gossip_that_comes_too_late_for_a_heartbeat_is_refused() {
     for every in ["0s", "9ms", "251ms"] {
         let refused = complaint("timeout: 500ms", &format!("gossip-every: {every}"));
-        assert!(refused.contains("cluster.gossip-every: is 10ms to 250ms"), "{refused}");
+        assert!(refused.contains("cluster.gossip-every: must be from 10ms to 250ms"), "{refused}");
     }
 }
 

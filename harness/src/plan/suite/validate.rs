@@ -9,7 +9,7 @@ use workloads::WorkloadSpec;
 
 use super::locate::{Step, display};
 use super::rate::HIGHEST_OPEN;
-use super::{ArrivalProcess, Placement, Rate, Suite, datacentres, hosts};
+use super::{ArrivalProcess, Placement, Rate, Suite, datacentres, hosts, roles};
 use crate::plan::suite::{NODES_MAX, known_datacentre};
 use crate::plan::targets::Capability;
 
@@ -77,7 +77,28 @@ pub(crate) fn validate(suite: &Suite) -> Result<(), Mistake> {
     suite.timeouts.validate()?;
     scale(suite)?;
     faults(suite)?;
+    explore_workloads(suite)?;
     found_by(suite)
+}
+
+/// Checks a valid suite whose faults or phases have changed. The templates of a YAML target are slow to check,
+/// and do not depend on them.
+pub(crate) fn validate_faults(suite: &Suite) -> Result<(), Mistake> {
+    if crate::targets::registry::definition(&suite.cluster).is_none() {
+        return validate(suite);
+    }
+    cluster(suite)?;
+    phases(suite)?;
+    faults(suite)
+}
+
+fn explore_workloads(suite: &Suite) -> Result<(), Mistake> {
+    suite.explore_workloads.iter().enumerate().try_for_each(|(index, load)| {
+        let (workloads, explore_workloads) = (vec![load.clone()], Vec::new());
+        let result =
+            validate(&Suite { workloads, explore_workloads, found_by: None, ..suite.clone() });
+        result.map_err(|it| Mistake { path: steps!["explore-workloads", index].to_vec(), ..it })
+    })
 }
 
 /// Checks all that is needed to start the cluster.
@@ -135,6 +156,7 @@ fn cluster(suite: &Suite) -> Result<(), Mistake> {
         let message = format!("leaves no members: the cluster has {} nodes", cluster.nodes);
         return Err(Mistake::at(steps!["cluster", "spares"], message));
     }
+    roles::validate(suite)?;
     datacentres::validate(suite)?;
     hosts::validate(suite)?;
     cluster.database().validate(suite)
@@ -144,7 +166,7 @@ fn workloads(suite: &Suite) -> Result<(), Mistake> {
     if suite.workloads.is_empty() {
         return Err(Mistake::at(
             steps!["workloads"],
-            "without a workload there is nothing to judge",
+            "without a workload there is nothing to check",
         ));
     }
     let mut taken = BTreeSet::new();
@@ -167,7 +189,7 @@ fn workloads(suite: &Suite) -> Result<(), Mistake> {
             return Err(Mistake::at(steps!["workloads", index, "clients"], message));
         }
         if load.timeout.is_zero() {
-            let message = "must be longer than nothing";
+            let message = "must be greater than zero";
             return Err(Mistake::at(steps!["workloads", index, "timeout"], message));
         }
         if let Some(message) = load.rate.as_ref().and_then(Rate::mistake) {
@@ -176,12 +198,12 @@ fn workloads(suite: &Suite) -> Result<(), Mistake> {
         if load.arrival_process() != ArrivalProcess::ClosedLoop {
             let at = steps!["workloads", index, "arrivals"];
             let Some(rate) = &load.rate else {
-                let message = "needs a `rate`, from which the times of operations follow";
+                let message = "needs a `rate` to schedule operations";
                 return Err(Mistake::at(at, message));
             };
             if rate.highest() > HIGHEST_OPEN {
                 let message =
-                    format!("needs a `rate` of at most {HIGHEST_OPEN} operations a second");
+                    format!("needs a `rate` of at most {HIGHEST_OPEN} operations per second");
                 return Err(Mistake::at(at, message));
             }
         }
@@ -195,6 +217,7 @@ fn workloads(suite: &Suite) -> Result<(), Mistake> {
         if let Placement::Datacentre(name) = &load.placement {
             known_datacentre(suite, name, steps!["workloads", index, "placement", "datacentre"])?;
         }
+        roles::validate_placement(suite, &load.placement, steps!["workloads", index, "placement"])?;
     }
     Ok(())
 }
@@ -216,10 +239,10 @@ fn phases(suite: &Suite) -> Result<(), Mistake> {
         return Err(Mistake::at(steps!["phases", "faults"], "is empty, but there are faults"));
     }
     if (phases.warm_up + phases.faults + phases.recovery).is_zero() {
-        return Err(Mistake::at(steps!["phases"], "clients have no time to work"));
+        return Err(Mistake::at(steps!["phases"], "leaves no time for client operations"));
     }
     if phases.quiesce.is_zero() {
-        let message = "replicas need some time to agree before they are read";
+        let message = "replicas need some time to converge before they are read";
         return Err(Mistake::at(steps!["phases", "quiesce"], message));
     }
     Ok(())
@@ -247,7 +270,7 @@ fn scale(suite: &Suite) -> Result<(), Mistake> {
 
 fn faults(suite: &Suite) -> Result<(), Mistake> {
     if suite.swarm && suite.faults.is_empty() {
-        return Err(Mistake::at(steps!["swarm"], "a swarm needs faults to draw from"));
+        return Err(Mistake::at(steps!["swarm"], "a swarm needs faults to choose from"));
     }
     suite
         .faults

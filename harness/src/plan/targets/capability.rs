@@ -24,11 +24,13 @@ pub enum Capability {
     CrashPoints,
     /// A node exits with code 254 or 255 on a data directory that it must not use.
     DiskIdentity,
-    /// A node can restart with another build of `schism`.
+    /// A node can restart with another build of its program.
     Upgrade,
     /// The server injects clock and disk faults itself, as `schism node` does with `--clock` and
     /// `--disk-faults`, records coverage marks, and can have planted bugs. It needs no namespaces.
     Instrumented,
+    /// The harness sees the file operations of a node. Every target has this unless it is `Instrumented`.
+    FileOperations,
 }
 
 impl Capability {
@@ -45,6 +47,7 @@ impl Capability {
             Capability::CrashPoints => "crash points",
             Capability::DiskIdentity => "data directories that identify their node",
             Capability::Upgrade => "rolling upgrades",
+            Capability::FileOperations => "a data directory on FUSE",
         }
     }
 }

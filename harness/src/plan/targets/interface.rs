@@ -133,6 +133,7 @@ impl dyn Target {
     pub(crate) fn supports(&self, capability: Capability) -> bool {
         match capability {
             Capability::Membership => self.membership().is_some(),
+            Capability::FileOperations => !self.supports(Capability::Instrumented),
             other => self.capabilities().contains(&other),
         }
     }

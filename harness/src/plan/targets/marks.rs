@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Description;
+use crate::plan::suite::{Mistake, steps};
 
 /// How a server shows that it has reached a mark.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -28,12 +29,28 @@ impl fmt::Display for Sign {
 }
 
 impl Description {
+    /// Compiles the patterns of `fail-on-log`.
+    pub(crate) fn fatal_patterns(&self) -> Result<Vec<Regex>, Mistake> {
+        let patterns = self.fail_on_log.iter().enumerate().map(|(index, pattern)| {
+            let at = steps!["cluster", "target", "fail-on-log", index];
+            match Regex::new(pattern) {
+                Ok(regex) if regex.is_match("") => {
+                    Err(Mistake::at(at, "matches even an empty line"))
+                }
+                result => result.map_err(|error| {
+                    Mistake::at(at, format!("is not a regular expression: {error}"))
+                }),
+            }
+        });
+        patterns.collect()
+    }
+
     /// Refuses marks that could never be reached.
     pub(crate) fn validate_marks(&self) -> Result<(), String> {
         let has_metrics = self.metrics.as_ref().is_some_and(|it| it.starts_with("http://"));
         self.marks.iter().try_for_each(|(name, sign)| match sign {
             Sign::Log(pattern) => Regex::new(pattern).map(drop).map_err(|error| {
-                format!("the pattern of `{name}` is no regular expression: {error}")
+                format!("the pattern of `{name}` is not a regular expression: {error}")
             }),
             Sign::Metric(metric) if metric.contains('{') => {
                 Err(format!("the metric of `{name}` must be a name without labels"))

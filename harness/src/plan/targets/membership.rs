@@ -44,6 +44,8 @@ pub struct View {
     pub backlog: Option<String>,
     /// The bytes that the node has received from other replicas since its start.
     pub received_bytes: u64,
+    /// Whether the target has no epochs. Views are then compared by their members.
+    pub(crate) lacks_epoch: bool,
 }
 
 impl View {
@@ -51,6 +53,10 @@ impl View {
     pub fn new(epoch: u64, members: impl IntoIterator<Item = String>) -> View {
         let members = members.into_iter().map(|name| (name, Member::default())).collect();
         View { epoch, members, ..View::default() }
+    }
+
+    pub(crate) fn has_same_members(&self, other: &View) -> bool {
+        self.members.keys().eq(other.members.keys())
     }
 
     pub(crate) fn has_member(&self, name: &str) -> bool {
@@ -92,6 +98,14 @@ pub enum Change {
 }
 
 impl Change {
+    pub(crate) fn node(&self) -> &str {
+        let (Change::Join { node, .. }
+        | Change::Leave { node }
+        | Change::Remove { node, .. }
+        | Change::Reweigh { node, .. }) = self;
+        node
+    }
+
     /// Whether this change has begun in `view`, or is complete.
     pub(crate) fn is_in(&self, view: &View) -> bool {
         let staying = |name: &String| view.members.get(name).filter(|it| !it.is_leaving);

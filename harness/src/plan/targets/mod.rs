@@ -15,6 +15,7 @@ pub(crate) mod interface;
 mod marks;
 pub mod membership;
 mod node;
+mod role;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -30,6 +31,7 @@ pub use capability::Capability;
 pub use marks::Sign;
 pub(crate) use node::Shell;
 pub use node::{Launch, NodeContext, Peer};
+pub use role::NodeRole;
 
 use crate::plan::schema::values::TargetName;
 use crate::plan::suite::StoreOptions;
@@ -50,7 +52,7 @@ pub enum TargetSpec {
     Described(Box<Description>),
 }
 
-/// What a suite says of its servers. Absent fields are those of the target that it is like.
+/// Definition of a target. Absent fields are inherited from the target named in `like`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Description {
@@ -64,7 +66,16 @@ pub struct Description {
     /// The program, for `{{program}}` in the other fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<String>,
-    /// The command that starts a node, word by word.
+    /// The container image in which servers run: a `docker save` archive, an OCI directory or a local Docker image.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub image: Option<String>,
+    /// The path in the image at which `{{data}}` also appears. `None`: it holds the image's empty volumes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volume: Option<String>,
+    /// A command that compiles the server or client. It runs before each run, on this machine.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub build: Vec<String>,
+    /// The command that starts a node, as a list of arguments.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub start: Vec<String>,
     /// Files that are written to the node's directory before its first start, by name.
@@ -76,37 +87,72 @@ pub struct Description {
     /// The port for clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
-    /// Its other ports. A host on which one of them is taken is refused.
+    /// Its other ports. A host on which one of them is in use is refused.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_ports: Vec<u16>,
-    /// How a node shows that it serves clients. `None`: by accepting them.
+    /// Readiness check. `None`: the node accepts a client connection.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Check>")]
     pub ready: Option<Check>,
-    /// How a node shows that it leads the others. `None`: as its protocol tells.
+    /// Check that succeeds on the leader. `None`: the client protocol detects the leader.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Check>")]
     pub leader: Option<Check>,
-    /// The command that makes one cluster of the nodes, once all of them are ready.
+    /// The command that forms the cluster, once all nodes are ready.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub setup: Vec<String>,
     /// The command that makes a node the primary, for servers that do not elect one themselves.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub promote: Vec<String>,
-    /// The clients that speak to it.
+    /// The client for this target.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Speaks>")]
     pub client: Option<Speaks>,
     /// The URL of a node's metrics, in the text format of Prometheus.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metrics: Option<String>,
-    /// Coverage marks by name, each with the sign that a node has reached it.
+    /// Coverage marks by name, each with the log pattern or metric that shows that a node has reached it.
     #[serde(default, with = "singleton_map_recursive", skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(with = "BTreeMap<String, Sign>")]
     pub marks: BTreeMap<String, Sign>,
+    /// Groups of nodes with their own commands, in the order in which they start.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub roles: Vec<NodeRole>,
+    /// Whether each node has its own `/tmp`. `None`: only if the target has roles.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub private_tmp: Option<bool>,
+    /// Regular expressions. A matching line in a node's output makes the run invalid.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fail_on_log: Vec<String>,
+    /// The commands behind the faults `join`, `leave`, `remove` and `replace`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub membership: Option<MembershipCommands>,
+    /// Admin commands by name, such as a compaction. Each must be safe on any node at any time.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub actions: BTreeMap<String, Vec<String>>,
 }
 
-/// How a node shows something.
+/// Commands that change the members. They have the variables of a member, and `subject` is the node to change.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct MembershipCommands {
+    /// Prints the names or IP addresses of all members, as this node sees them.
+    pub list: Vec<String>,
+    /// Adds `subject`, which has been started. Empty: a node joins by itself.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub add: Vec<String>,
+    /// Removes `subject`, which may be unreachable.
+    pub remove: Vec<String>,
+    /// Decommissions `subject`, which is running. Empty: `remove` does that.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub leave: Vec<String>,
+    /// The size below which the cluster does not shrink. The default is 2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub min_members: Option<usize>,
+}
+
+/// A probe of a node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Check {
@@ -139,6 +185,11 @@ impl Description {
         Description { like: Some(name.to_owned()), ..Description::default() }
     }
 
+    /// Whether it says how a node starts. An image has a command of its own.
+    pub(crate) fn has_command(&self) -> bool {
+        !self.start.is_empty() || self.image.is_some()
+    }
+
     /// Returns this description, with the fields of `base` where it has none.
     pub(crate) fn over(&self, base: Description) -> Description {
         let own = self.clone();
@@ -147,6 +198,9 @@ impl Description {
             like: None,
             schism: None,
             program: own.program.or(base.program),
+            image: own.image.or(base.image),
+            volume: own.volume.or(base.volume),
+            build: own.build,
             start,
             files: base.files.into_iter().chain(own.files).collect(),
             environment: base.environment.into_iter().chain(own.environment).collect(),
@@ -163,6 +217,15 @@ impl Description {
             client: own.client.or(base.client),
             metrics: own.metrics.or(base.metrics),
             marks: base.marks.into_iter().chain(own.marks).collect(),
+            roles: if own.roles.is_empty() { base.roles } else { own.roles },
+            private_tmp: own.private_tmp.or(base.private_tmp),
+            membership: own.membership.or(base.membership),
+            actions: base.actions.into_iter().chain(own.actions).collect(),
+            fail_on_log: if own.fail_on_log.is_empty() {
+                base.fail_on_log
+            } else {
+                own.fail_on_log
+            },
         }
     }
 }

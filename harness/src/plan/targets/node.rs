@@ -25,8 +25,12 @@ pub struct NodeContext {
     pub data: PathBuf,
     /// All nodes in the order of their numbers, this one included.
     pub nodes: Vec<Peer>,
+    /// The counterpart of `home` in the run directory, on this machine.
+    pub(crate) local_home: PathBuf,
     /// The `schism` program of this run.
     pub(crate) schism: PathBuf,
+    /// False if the node's role has `clients: false`.
+    pub(crate) serves_clients: bool,
     pub(crate) timeouts: Timeouts,
     pub(crate) machine: Arc<dyn Shell>,
 }
@@ -34,13 +38,14 @@ pub struct NodeContext {
 impl NodeContext {
     /// Runs `command` on the node's machine. Returns an error unless it exits with 0 within `timeout`.
     pub async fn run(&self, command: &[String], timeout: Duration) -> Result<()> {
-        self.machine.run(command, timeout).await
+        self.machine.run(command, timeout).await.map(drop)
     }
 }
 
-/// Runs commands on the machine of a node.
+/// Runs commands on the machine of a node, and returns their standard output.
 pub(crate) trait Shell: Send + Sync {
-    fn run<'a>(&'a self, command: &'a [String], timeout: Duration) -> BoxFuture<'a, Result<()>>;
+    fn run<'a>(&'a self, command: &'a [String], timeout: Duration)
+    -> BoxFuture<'a, Result<String>>;
 }
 
 /// A node of the same cluster.
@@ -53,6 +58,8 @@ pub struct Peer {
     pub address: SocketAddr,
     /// Where an instrumented server reaches it, which may be through a relay.
     pub(crate) link: SocketAddr,
+    /// Whether it starts outside the cluster.
+    pub(crate) is_spare: bool,
 }
 
 /// How a node is started.

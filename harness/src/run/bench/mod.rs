@@ -54,12 +54,17 @@ impl Session {
     ) -> Result<Vec<Check>> {
         let mut cluster = Cluster::start(plan, directory).await?;
         let clients = super::await_service(plan, &cluster).await?;
-        let members = plan.suite.member_names().iter().map(|it| clients.nodes[it]).collect();
+        let members = plan
+            .suite
+            .member_names()
+            .iter()
+            .filter_map(|it| clients.nodes.get(it).copied())
+            .collect();
         let servers = self.serving(members).await?;
         let mut checks = self.on_servers(servers).await?;
         checks.extend(cluster.crashes()?.iter().map(|crash| Check {
             verdict: Verdict::Invalid,
-            summary: format!("Node {} ended by itself: {}.", crash.node, crash.status),
+            summary: format!("Node {} exited unexpectedly: {}.", crash.node, crash.status),
         }));
         cluster.stop().await?;
         Ok(checks)

@@ -40,7 +40,11 @@ pub(crate) fn measure_wan(wan: &Impaired, carried: &Carriage) -> Result<Note> {
     let note: Note =
         describe(&sum).into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect();
     if lacks(&wan.how, &sum) {
-        bail!("links between data centres were not as bad as {}: {}", wan.how, json!(note));
+        bail!(
+            "links between data centres did not show the impairment {}: {}",
+            wan.how,
+            json!(note)
+        );
     }
     Ok(note)
 }
@@ -160,7 +164,7 @@ mod tests {
         let note = measured(50 * 50_000).expect("as slow as it should be");
         assert_eq!(json!(note), json!({ "packets": 50, "mean delay in µs": 50_000 }));
         let why = measured(50 * 100).expect_err("much too fast").to_string();
-        assert!(why.contains("not as bad as 50ms ± 10ms"), "{why}");
+        assert!(why.contains("did not show the impairment 50ms ± 10ms"), "{why}");
     }
 
     #[test]

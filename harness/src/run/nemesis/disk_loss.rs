@@ -36,7 +36,7 @@ mod tests {
         let why = hindrance(["n2"], &standings(Ok(0))).expect("n2 has not caught up");
         assert_eq!(why, "n2 has not caught up since its own disk was lost");
         let why = hindrance([], &standings(Ok(1))).expect("n2 has to catch up for another reason");
-        assert_eq!(why, "n2 has yet to compare its copies with 1 replicas");
+        assert_eq!(why, "n2 has yet to sync with 1 replicas");
     }
 
     #[test]

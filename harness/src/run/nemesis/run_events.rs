@@ -39,6 +39,11 @@ impl Nemesis {
         self.record(Kind::Info, "limits", Note::from([("not checked".to_owned(), json!([what]))]))
     }
 
+    /// Records the keyspace whose final reads are repeated while data is missing, or that this has ended.
+    pub(crate) fn awaits_data(&self, keyspace: Option<&str>) -> Result<()> {
+        self.record(Kind::Info, "limits", Note::from([("awaits data".to_owned(), json!(keyspace))]))
+    }
+
     /// Records the assertions inside a node.
     pub(crate) fn assertions(&self, node: &str, assertions: &Assertions) -> Result<()> {
         let passed = assertions.iter().filter(|(_, it)| !it.is_coverage && it.passes > 0).count();

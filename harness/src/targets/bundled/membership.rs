@@ -20,16 +20,14 @@ impl MembershipApi for Bundled {
         Box::pin(async move {
             let mut view = view_of(&control::map(node.address, timeout).await?);
             let rows = control::ask(node.address, &["KV.MEMBERS"], timeout).await?;
-            add_health(&mut view, &rows).context("KV.MEMBERS was not answered by members")?;
+            add_health(&mut view, &rows).context("KV.MEMBERS did not return members")?;
             let info = control::info(node.address, timeout).await?;
             let field = |name| control::field(&info, name);
             view.received_bytes = field("exchange_received_bytes")?;
             view.backlog = match (field("catching_up")?, field("misplaced_records")?) {
                 (0, 0) => None,
                 (0, records) => Some(format!("has yet to hand over {records} records")),
-                (replicas, _) => {
-                    Some(format!("has yet to compare its copies with {replicas} replicas"))
-                }
+                (replicas, _) => Some(format!("has yet to sync with {replicas} replicas")),
             };
             Ok(view)
         })

@@ -14,7 +14,7 @@ const TIMER_MIN: Duration = Duration::from_millis(10);
 pub(super) fn options(suite: &Suite) -> Result<(), Mistake> {
     let cluster = &suite.cluster;
     if cluster.timeout.is_zero() {
-        return Err(Mistake::at(steps!["cluster", "timeout"], "must be longer than nothing"));
+        return Err(Mistake::at(steps!["cluster", "timeout"], "must be greater than zero"));
     }
     for (key, time) in [("reap-every", cluster.reap_every), ("hint-age", cluster.hint_age)] {
         if let Some(time) = time.filter(|it| !(TIMER_MIN..=DURATION_MAX).contains(it)) {
@@ -26,7 +26,7 @@ pub(super) fn options(suite: &Suite) -> Result<(), Mistake> {
         && !GOSSIP_EVERY_MS.contains(&(every.as_millis() as u64))
     {
         let (least, most) = GOSSIP_EVERY_MS.into_inner();
-        let message = format!("is {least}ms to {most}ms, not {every:?}");
+        let message = format!("must be from {least}ms to {most}ms, not {every:?}");
         return Err(Mistake::at(steps!["cluster", "gossip-every"], message));
     }
     if cluster.memtable_bytes == Some(0) {

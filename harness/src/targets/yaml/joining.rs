@@ -2,7 +2,7 @@
 
 use workloads::Speaks;
 
-use super::{Addresses, Definition};
+use super::{Addresses, Definition, Variables};
 use crate::plan::suite::store_options::TARGET as BUNDLED;
 use crate::plan::suite::{Mistake, steps};
 use crate::plan::targets::{DEFAULT_PORT, Description};
@@ -20,12 +20,18 @@ impl Description {
         let Description { port, ready, leader, setup, promote, client, schism, .. } = self;
         let without_effect = [
             ("schism", schism.is_some()),
+            ("image", self.image.is_some()),
+            ("volume", self.volume.is_some()),
             ("port", port.is_some()),
             ("ready", ready.is_some()),
             ("leader", leader.is_some()),
             ("setup", !setup.is_empty()),
             ("promote", !promote.is_empty()),
             ("client", client.is_some()),
+            ("membership", self.membership.is_some()),
+            ("fail-on-log", !self.fail_on_log.is_empty()),
+            ("roles", !self.roles.is_empty()),
+            ("private-tmp", self.private_tmp.is_some()),
         ];
         if let Some((field, _)) = without_effect.into_iter().find(|(_, is_set)| *is_set) {
             return Err(Mistake::at(
@@ -37,9 +43,16 @@ impl Description {
             serde_yaml::from_str(JOINING).expect("a test parses every built-in target");
         let base = Description { program: Some(program.to_owned()), ..base };
         let (name, client) = (BUNDLED.to_owned(), Speaks::Schism);
-        let definition = Definition { name, client, install: None, description: self.over(base) };
+        let definition = Definition {
+            name,
+            client,
+            base: None,
+            description: self.over(base),
+            by_role: Vec::new(),
+        };
         let address = ([10, 0, 0, 1], DEFAULT_PORT).into();
-        definition.example_launch(Some(Addresses { client: address, peer: address }))?;
+        let addresses = Some(Addresses { client: address, peer: address });
+        definition.templates(Variables::example("n1", DEFAULT_PORT, addresses)).launch()?;
         Ok(definition)
     }
 }

@@ -1,50 +1,68 @@
 //! A target that YAML describes: templates for its commands and files, and a built-in or subprocess client.
 
+pub(crate) mod clients;
 mod joining;
+mod membership;
+mod roles;
 mod setup;
 mod templates;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use itertools::Itertools as _;
 use tokio::net::TcpStream;
 use workloads::{BoxFuture, Driver, Speaks, Standing};
 
-pub(crate) use templates::{Addresses, Member, Variables};
+pub(crate) use templates::{Addresses, Member, Templates, Variables};
 
 use super::{Capability, Launch, NodeContext, ReplicaState, Sign, Target};
 use crate::cluster::http;
+use crate::cluster::process::output::PIPE_VARIABLE;
+use crate::cluster::sandbox::private_tmp;
 use crate::plan::Plan;
+use crate::plan::fault::FaultSpec;
 use crate::plan::suite::{Mistake, Suite, steps};
-use crate::plan::targets::{Check, DEFAULT_PORT, Description};
+use crate::plan::targets::membership::MembershipApi;
+use crate::plan::targets::{Check, Description};
 
 /// A description that is part of schism.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct BuiltIn {
     pub(crate) name: &'static str,
-    /// The Debian package with its program.
-    package: &'static str,
+    /// How to install its program.
+    pub(crate) install: &'static str,
+    /// The Python package that its client imports, if any.
+    pub(crate) driver: Option<&'static str>,
     pub(crate) text: &'static str,
 }
 
 impl BuiltIn {
     pub(super) const fn new(
         name: &'static str,
-        package: &'static str,
+        install: &'static str,
         text: &'static str,
     ) -> BuiltIn {
-        BuiltIn { name, package, text }
+        BuiltIn { name, install, driver: None, text }
+    }
+
+    pub(super) const fn with_driver(self, package: &'static str) -> BuiltIn {
+        BuiltIn { driver: Some(package), ..self }
     }
 
     pub(crate) fn description(&self) -> Description {
-        serde_yaml::from_str(self.text).expect("a test parses every built-in target")
-    }
-
-    /// Returns how to install its program.
-    pub(crate) fn install(&self) -> String {
-        format!("Debian: apt-get install {}", self.package)
+        // Every question about a suite's capabilities gets here.
+        static PARSED: Mutex<BTreeMap<&str, Description>> = Mutex::new(BTreeMap::new());
+        let parse =
+            || serde_yaml::from_str(self.text).expect("a test parses every built-in target");
+        PARSED
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .entry(self.name)
+            .or_insert_with(parse)
+            .clone()
     }
 }
 
@@ -53,20 +71,28 @@ impl BuiltIn {
 pub(crate) struct Definition {
     name: String,
     client: Speaks,
-    install: Option<String>,
+    base: Option<BuiltIn>,
     description: Description,
+    /// The complete description of each role.
+    by_role: Vec<Description>,
 }
 
 impl Definition {
     /// Completes `own` with the fields of `base`.
     pub(super) fn new(own: &Description, base: Option<&BuiltIn>) -> Result<Definition, Mistake> {
-        let name = own.like.as_ref().or(own.program.as_ref()).or(own.start.first());
-        let description = own.over(base.map(BuiltIn::description).unwrap_or_default());
+        let name = own.like.as_ref().or(server_name(own));
+        let mut description = own.over(base.map(BuiltIn::description).unwrap_or_default());
         let refuse = |message| Err(Mistake::at(steps!["cluster", "target"], message));
-        if description.start.is_empty() {
+        if !description.has_command() && description.roles.is_empty() {
             return refuse(
-                "says neither how its servers are started (`start`) nor which target it is like",
+                "needs `start`, the command that starts a server, or `like`, a built-in target",
             );
+        }
+        if !description.roles.is_empty() || !description.promote.is_empty() {
+            if own.membership.is_some() {
+                return refuse("`membership` cannot be combined with `roles` or `promote`");
+            }
+            description.membership = None;
         }
         let Some(client) = description.client.clone() else {
             return refuse(
@@ -74,15 +100,13 @@ impl Definition {
             );
         };
         if client == Speaks::Schism {
-            let message = "only the bundled store takes these clients";
+            let message = "only the bundled store supports these clients";
             return Err(Mistake::at(steps!["cluster", "target", "client"], message));
         }
-        let (name, install) = (name.cloned().unwrap_or_default(), base.map(BuiltIn::install));
-        Ok(Definition { name, client, install, description })
-    }
-
-    fn port(&self) -> u16 {
-        self.description.port.unwrap_or(DEFAULT_PORT)
+        let by_role = description.roles.iter().map(|it| it.over(&description)).collect_vec();
+        let name = name.or(by_role.first().and_then(server_name));
+        let (name, base) = (name.cloned().unwrap_or_default(), base.copied());
+        Ok(Definition { name, client, base, description, by_role })
     }
 
     fn has_subprocess_client(&self) -> bool {
@@ -105,10 +129,31 @@ impl Definition {
 
     async fn check_ready(&self, node: &NodeContext) -> Result<()> {
         let failed = || format!("failed to connect to {}", node.address);
-        match &self.description.ready {
+        match &self.description_of(&node.name).ready {
+            None if !node.serves_clients => {
+                TcpStream::connect(node.address).await.map(drop).with_context(failed)
+            }
             None => self.client.greet(node.address).await.with_context(failed),
             Some(check) => self.passes(node, "ready", check).await,
         }
+    }
+}
+
+fn server_name(description: &Description) -> Option<&String> {
+    description.image.as_ref().or(description.program.as_ref()).or(description.start.first())
+}
+
+fn validate_image(description: &Description, suite: &Suite) -> Result<(), Mistake> {
+    let refuse = |key: &str, message| Err(Mistake::at(steps!["cluster", "target", key], message));
+    match (&description.image, &description.volume) {
+        (None, Some(_)) => refuse("volume", "has no effect without `image`"),
+        (Some(_), _) if !suite.cluster.hosts.is_empty() => {
+            refuse("image", "runs only on this machine, not on `cluster.hosts`")
+        }
+        (_, Some(path)) if !path.starts_with('/') || path.trim_matches('/').is_empty() => {
+            refuse("volume", "must be an absolute path below the root, such as /var/lib/mysql")
+        }
+        _ => Ok(()),
     }
 }
 
@@ -117,8 +162,16 @@ impl Target for Definition {
         &self.name
     }
 
-    fn launch(&self, _: &Plan, node: &NodeContext) -> Result<Launch> {
-        Ok(Launch { install: self.install.clone(), ..self.templates(node.into()).launch()? })
+    fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
+        let mut launch = self.templates(node.into()).launch()?;
+        launch.files = self.client_files(plan).chain(launch.files).collect();
+        if self.description.private_tmp.unwrap_or(!self.by_role.is_empty()) {
+            launch.environment.insert(private_tmp::VARIABLE.to_owned(), "1".to_owned());
+        }
+        if !self.description.fail_on_log.is_empty() {
+            launch.environment.insert(PIPE_VARIABLE.to_owned(), "1".to_owned());
+        }
+        Ok(Launch { install: self.base.map(|it| it.install.to_owned()), ..launch })
     }
 
     fn driver(&self) -> Arc<dyn Driver> {
@@ -126,28 +179,43 @@ impl Target for Definition {
     }
 
     fn ports(&self) -> Vec<u16> {
-        [&[self.port()], &self.description.other_ports[..]].concat()
+        let own = self.example_nodes().map(|node| self.port_of(node));
+        own.chain(self.description.other_ports.iter().copied()).unique().collect()
     }
 
     fn capabilities(&self) -> Vec<Capability> {
         let is_protocol_known = !self.has_subprocess_client();
+        let descriptions = || self.node_descriptions().iter();
         let capabilities = [
-            (Capability::Leader, is_protocol_known || self.description.leader.is_some()),
+            (Capability::Leader, is_protocol_known || descriptions().any(|it| it.leader.is_some())),
             (Capability::Failover, !self.description.promote.is_empty()),
             (Capability::ReplicaReads, !self.client.needs_primary()),
             (Capability::Digests, is_protocol_known),
+            (Capability::Upgrade, descriptions().any(|it| it.program.is_some())),
         ];
         capabilities.into_iter().filter_map(|(it, has_it)| has_it.then_some(it)).collect()
     }
 
-    fn validate(&self, _: &Suite) -> Result<(), Mistake> {
-        self.example_launch(None).map_err(|it| it.below("cluster"))?;
+    fn membership(&self) -> Option<&dyn MembershipApi> {
+        self.description.membership.is_some().then_some(self)
+    }
+
+    fn validate(&self, suite: &Suite) -> Result<(), Mistake> {
+        self.node_descriptions().iter().try_for_each(|it| validate_image(it, suite))?;
+        self.validate_roles()
+            .and_then(|()| self.validate_templates())
+            .and_then(|()| self.validate_membership())
+            .map_err(|it| it.below("cluster"))?;
+        self.description.fatal_patterns()?;
         let marks = self.description.validate_marks();
         marks.map_err(|message| Mistake::at(steps!["cluster", "target", "marks"], message))
     }
 
     fn replicas(&self, suite: &Suite, _: &str) -> usize {
-        self.client.replicas(suite.cluster.nodes)
+        if suite.cluster.spares > 0 || suite.faults.iter().any(FaultSpec::changes_members) {
+            return 0;
+        }
+        self.client.replicas(suite.client_nodes().len())
     }
 
     fn marks(&self) -> BTreeMap<String, Sign> {
@@ -155,12 +223,9 @@ impl Target for Definition {
     }
 
     fn uses_program(&self) -> bool {
-        let mut without = self.clone();
-        without.description.program = None;
-        let process = |it: &Definition| {
-            it.example_launch(None).ok().map(|it| (it.command, it.environment, it.files))
-        };
-        process(self) != process(&without)
+        let program = &self.description.program;
+        self.example_nodes()
+            .any(|node| self.description_of(node).program == *program && self.starts_program(node))
     }
 
     fn protocol(&self) -> Option<Speaks> {
@@ -173,14 +238,15 @@ impl Target for Definition {
         nodes: &'a [NodeContext],
     ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async {
-            self.run_setup(suite, nodes).await?;
-            self.prepare_for_clients(suite, nodes).await
+            self.run_setup(&self.description.setup, suite, nodes).await?;
+            let serving = nodes.iter().filter(|it| it.serves_clients).cloned().collect_vec();
+            self.prepare_for_clients(suite, &serving).await
         })
     }
 
     fn ready<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<()>> {
         // Starting a program takes longer than a request.
-        let (timeout, key) = match self.description.ready {
+        let (timeout, key) = match self.description_of(&node.name).ready {
             Some(Check::Command(_)) => (node.timeouts.command(), "command"),
             _ => (node.timeouts.connect.unwrap_or(timeout), "connect"),
         };
@@ -197,6 +263,9 @@ impl Target for Definition {
     ) -> BoxFuture<'a, Result<ReplicaState>> {
         let timeout = node.timeouts.connect.unwrap_or(timeout);
         Box::pin(async move {
+            if !node.serves_clients {
+                return self.ready(node, timeout).await.map(|()| ReplicaState::default());
+            }
             if let Err(error) = self.ready(node, timeout).await
                 && !self.client.is_up_to_date(node.address, timeout).await
             {
@@ -215,8 +284,12 @@ impl Target for Definition {
         timeout: Duration,
     ) -> BoxFuture<'a, Result<Standing>> {
         Box::pin(async move {
-            let standing = self.client.standing(node.address, timeout).await?.unwrap_or_default();
-            let Some(check) = &self.description.leader else { return Ok(standing) };
+            let standing = if node.serves_clients {
+                self.client.standing(node.address, timeout).await?.unwrap_or_default()
+            } else {
+                Standing::default()
+            };
+            let Some(check) = &self.description_of(&node.name).leader else { return Ok(standing) };
             let timeout = timeout.max(node.timeouts.command());
             let leads = tokio::time::timeout(timeout, self.passes(node, "leader", check)).await?;
             Ok(Standing { leads: leads.is_ok(), ..standing })

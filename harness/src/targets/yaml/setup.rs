@@ -19,12 +19,30 @@ const RETRY_PAUSE: Duration = Duration::from_millis(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Definition {
-    /// Runs the command that makes one cluster of the nodes, if the target has one.
-    pub(super) async fn run_setup(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
-        let setup = &self.description.setup;
+    /// Runs the `setup` of the role that `nodes` have, if they have one.
+    pub(crate) async fn set_up_role(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
+        let Some(index) = nodes.first().and_then(|it| self.role_index(&it.name)) else {
+            return Ok(());
+        };
+        let result = self.run_setup(&self.by_role[index].setup, suite, nodes).await;
+        result.with_context(|| {
+            format!("`setup` of the role `{}` failed", self.description.roles[index].name)
+        })
+    }
+
+    /// Runs the command `setup` with the variables of the first node, unless it is empty.
+    pub(super) async fn run_setup(
+        &self,
+        setup: &[String],
+        suite: &Suite,
+        nodes: &[NodeContext],
+    ) -> Result<()> {
         let Some(node) = nodes.first().filter(|_| !setup.is_empty()) else { return Ok(()) };
         let command = self.templates(node.into()).command("setup", setup)?;
-        let may_be_early = self.description.ready.is_none() && self.has_subprocess_client();
+        let may_be_early = nodes.iter().any(|it| {
+            self.description_of(&it.name).ready.is_none()
+                && (self.has_subprocess_client() || !it.serves_clients)
+        });
         if may_be_early {
             let _ = timeout(suite.timeouts.startup() / 2, self.await_init(suite, nodes)).await;
         }
@@ -43,10 +61,11 @@ impl Definition {
 
     async fn await_init(&self, suite: &Suite, nodes: &[NodeContext]) {
         let Some(load) = suite.workloads.first() else { return };
-        let Ok(connector) = workloads::connector(&*load.workload.build(), &self.client, &[]) else {
+        let client = self.client_in(&nodes[0].local_home);
+        let Ok(connector) = workloads::connector(&*load.workload.build(), &client, &[]) else {
             return;
         };
-        for node in nodes {
+        for node in nodes.iter().filter(|it| it.serves_clients) {
             while let Err(error) = connector.connect(node.address, suite.connect_timeout()).await
                 && BrokenClient::of(&error).is_none()
             {
@@ -68,7 +87,7 @@ impl Definition {
                 Ok(Ok(())) => break,
                 Ok(Err(error)) if Instant::now() > deadline => {
                     return Err(error).with_context(|| {
-                        format!("{name} takes no clients within `timeouts.startup`")
+                        format!("{name} accepts no clients within `timeouts.startup`")
                     });
                 }
                 Err(_) if Instant::now() > deadline => {

@@ -33,7 +33,7 @@ use crate::plan::suite::Suite;
 use crate::trials::executor::{Executor, Exit, Job, Stop};
 
 /// The message of a run that has no verdict because it was stopped.
-const NOT_CHECKED: &str = "The run did not end, and was not judged.";
+const NOT_CHECKED: &str = "The run did not finish, and was not checked.";
 /// So many runs of each status keep their counterexamples in the record, which is rewritten after each run.
 const DETAILED_MAX: usize = 50;
 
@@ -59,15 +59,15 @@ pub(crate) struct Member {
     pub(crate) command: String,
 }
 
-/// Which run directories stay.
+/// Which run directories to keep.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Keep {
-    /// Those of runs that are not valid
+    /// Runs that are not valid
     #[default]
     Failed,
-    /// Every one
+    /// All runs
     All,
-    /// None; the reports still have witnesses, and the commands that repeat the runs
+    /// None; the reports still have counterexamples, and the commands that repeat the runs
     None,
 }
 

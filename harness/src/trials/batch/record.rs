@@ -67,13 +67,13 @@ impl Record {
         struct Version {
             format: u64,
         }
-        let Version { format } = serde_json::from_str(text).context("it is damaged")?;
+        let Version { format } = serde_json::from_str(text).context("it is corrupted")?;
         ensure!(
             format == FORMAT,
             "it has format {format}, and this schism reads format {FORMAT}: upgrade it"
         );
-        let mut record: Record = serde_json::from_str(text).context("it is damaged")?;
-        ensure!(!record.calls.is_empty() || !record.unread.is_empty(), "it records no call");
+        let mut record: Record = serde_json::from_str(text).context("it is corrupted")?;
+        ensure!(!record.calls.is_empty() || !record.unread.is_empty(), "it records no invocation");
         for call in &mut record.calls {
             call.selection.validate()?;
             for run in &mut call.runs {

@@ -84,7 +84,7 @@ impl Selection {
         let runs = self.seeds.count().saturating_mul(self.suites.len().max(1) as u64);
         ensure!(
             runs <= RUNS_MAX,
-            "{runs} runs are more than the {RUNS_MAX} that a batch may have: take fewer seeds"
+            "{runs} runs are more than the {RUNS_MAX} that a batch may have: use fewer seeds"
         );
         Ok(())
     }

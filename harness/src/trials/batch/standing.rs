@@ -171,7 +171,7 @@ fn retries(calls: &[Call]) -> Option<String> {
     let runs = calls.iter().flat_map(|call| &call.runs);
     let retried = runs.map(|run| (&run.suite, run.seed)).duplicates().count();
     (retried > 0).then(|| {
-        format!("Runs that were tried more than once: {retried}. The worst verdict of each stands.")
+        format!("Runs that were tried more than once: {retried}. The worst verdict of each counts.")
     })
 }
 

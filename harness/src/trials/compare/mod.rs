@@ -100,7 +100,7 @@ impl Comparison {
         ensure!(old == new, "the sides have different workloads: {old}, and {new}");
         let comparison = Comparison::of(&before, &after, pairs);
         let has_result = !(comparison.figures.is_empty() && comparison.promises.is_empty());
-        ensure!(has_result, "the sides have no figure in common; benchmarks need the same rates");
+        ensure!(has_result, "the sides have no metric in common; benchmarks need the same rates");
         Ok(comparison)
     }
 

@@ -25,7 +25,10 @@ pub(super) fn compare(homes: [&Path; 2]) -> Result<Comparison> {
     let place = |it: &Cell| (it.configuration.clone(), it.fault.clone(), it.keyspace.clone());
     let pairs = after.cells.iter().filter_map(|new| {
         let old = before.cells.iter().find(|old| place(old) == place(new))?;
-        Some((format!("{}, {}", after.row_name(new), new.fault), [old, new]))
+        Some((
+            format!("{}, {}", after.row_name(new), checker::display_name::sweep_fault(&new.fault)),
+            [old, new],
+        ))
     });
     let pairs: Vec<(String, [&Cell; 2])> = pairs.collect();
     ensure!(!pairs.is_empty(), "the sweeps have no configuration and fault in common");

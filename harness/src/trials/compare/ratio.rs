@@ -38,7 +38,7 @@ impl Ratio {
     ///
     /// *Requires* positive values, and as many on each side.
     pub fn of_pairs(before: &[f64], after: &[f64], confidence: f64) -> Option<Ratio> {
-        assert_eq!(before.len(), after.len(), "sides that alternated have as many runs");
+        assert_eq!(before.len(), after.len(), "paired sides must have the same number of runs");
         let differences = before.iter().zip(after).map(|(before, after)| (after / before).ln());
         let Moments { mean, variance, count } = Moments::of(&differences.collect::<Vec<_>>())?;
         Some(Ratio::around(mean, variance.sqrt(), count - 1.0, confidence))

@@ -114,7 +114,11 @@ fn read_bench(directory: PathBuf) -> Result<(RunInfo, Run)> {
 /// Reads a JSON file whose field `format` is at most `newest`.
 pub(super) fn read_versioned<T: DeserializeOwned>(path: &Path, newest: u32) -> Result<T> {
     let format = read::<serde_json::Value>(path)?["format"].as_u64();
-    ensure!(format <= Some(newest.into()), "{} is of a later release of schism", path.display());
+    ensure!(
+        format <= Some(newest.into()),
+        "{} was written by a later release of schism",
+        path.display()
+    );
     read(path)
 }
 

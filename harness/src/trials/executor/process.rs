@@ -2,6 +2,8 @@
 //!
 //! The process is `schism ARGUMENTS --runs DIR`. All that it prints goes to a file in that directory, and its verdict
 //! is read from its exit code and its reports.
+//!
+//! Each run needs its own process, because a process can enter its namespaces only before it has threads.
 
 use std::ffi::OsString;
 use std::fs::{self, File, TryLockError};

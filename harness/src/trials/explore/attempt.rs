@@ -12,9 +12,10 @@ use results::explore::{Bug, Undecided};
 use results::{RunDirectory, RunInfo, Summary};
 
 use super::symptom::{Symptom, fingerprint, recognise, symptoms};
-use super::{Explorer, State};
+use super::{Explorer, State, shapes};
 use crate::plan::Plan;
 use crate::plan::explore::Choices;
+use crate::plan::targets::Capability;
 use crate::trials::{Outcome, read};
 
 /// How the directory of a run that did not complete begins.
@@ -35,8 +36,9 @@ impl Attempt {
         explorer: &Explorer,
         state: &mut State,
     ) -> Result<()> {
-        let summary: Summary = read(&RunDirectory::open(&outcome.directory)?.summary())?;
-        self.count_coverage(&summary, state);
+        let run = RunDirectory::open(&outcome.directory)?;
+        let summary: Summary = read(&run.summary())?;
+        self.count_coverage(&run, &summary, state);
         // Saved explorations do not name the default target.
         let mut target = self.plan.suite.cluster.target_name();
         if target == crate::targets::bundled::NAME {
@@ -73,10 +75,14 @@ impl Attempt {
         self.count_undecided(&name, format!("the run did not complete: {cause}"), explorer, state)
     }
 
-    fn count_coverage(&self, summary: &Summary, state: &mut State) {
+    fn count_coverage(&self, run: &RunDirectory, summary: &Summary, state: &mut State) {
         let Choices { taken, offered, .. } = &self.choices;
         let reached = summary.marks.iter().filter(|(_, it)| it.hits > 0);
-        state.corpus.add(taken, reached.map(|(name, _)| name.as_str()));
+        let suite = &self.plan.suite;
+        let is_external = !suite.cluster.supports(Capability::Instrumented);
+        let shapes = is_external.then(|| shapes::collect(run, &suite.node_names()));
+        let marks = reached.map(|(name, _)| name).chain(shapes.iter().flatten());
+        state.corpus.add(taken, marks.map(String::as_str));
         state.results.add(summary);
         for (choice, option) in offered {
             let name = choice.split('#').next().unwrap_or(choice).to_owned();

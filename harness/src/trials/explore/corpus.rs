@@ -19,6 +19,8 @@ const FRESH: f64 = 0.5;
 const RUNS_MIN: u64 = 20;
 /// How many recipes are kept for a mark: the latest.
 const RECIPES_MAX: usize = 4;
+/// Log lines with random words would add marks without end.
+const MARKS_MAX: usize = 2000;
 
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Corpus {
@@ -40,6 +42,9 @@ impl Corpus {
     pub(super) fn add<'m>(&mut self, recipe: &Recipe, marks: impl IntoIterator<Item = &'m str>) {
         self.runs += 1;
         for mark in marks {
+            if self.marks.len() >= MARKS_MAX && !self.marks.contains_key(mark) {
+                continue;
+            }
             let reached = self.marks.entry(mark.to_owned()).or_default();
             reached.runs += 1;
             reached.recipes.push_front(recipe.clone());

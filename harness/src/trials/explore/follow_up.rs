@@ -36,7 +36,7 @@ impl FollowUp {
         let step = match bug.replays {
             None => repeated(bug, explorer),
             Some(replays) if is_frequent(replays) => shrunk(bug, explorer),
-            Some(_) => Ok(FollowUp::NotShrunk("it returns too rarely".to_owned())),
+            Some(_) => Ok(FollowUp::NotShrunk("it recurs too rarely".to_owned())),
         };
         match step {
             Ok(step) => Some(step),

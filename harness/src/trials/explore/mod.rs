@@ -6,10 +6,17 @@
 //! ```
 //!
 //! A second thread follows up one bug at a time, so that the search for others goes on.
+//!
+//! Half of the runs are generated afresh. The others keep three quarters of the choices of a run that reached a
+//! rare mark. A mark becomes less rare with each run that reaches it or is mutated for it. Random faults often
+//! miss, so runs that are unknown only because of `faults` or `reaping` count as valid for the exit code. The
+//! exit code is 1 if any invocation found a bug, 255 after an interrupt or five incomplete runs in a row, and 2
+//! if a run was incomplete, at least half were unknown, or no fault ever took effect.
 
 mod attempt;
 mod corpus;
 mod follow_up;
+mod shapes;
 mod state;
 mod symptom;
 
@@ -25,6 +32,7 @@ use results::explore::Bug;
 
 pub(crate) use state::{State, lock};
 
+use crate::plan::aliases;
 use crate::run::status_line;
 use crate::trials::executor::{Executor, LOG_INTERVAL, Stop};
 use crate::trials::{Outcome, Seeds};
@@ -73,7 +81,9 @@ impl Explorer {
         let ended =
             Search { explorer: self, state: Mutex::new(state), begun, earlier_ms }.execute();
         if earlier_runs > 0 && state.results.runs() == earlier_runs {
-            (self.report)("note: no run has ended in this call; all runs counted are earlier ones");
+            (self.report)(
+                "note: no run has finished in this invocation; all runs counted are earlier ones",
+            );
         }
         let _ = fs::remove_dir_all(self.scratch());
         state.save(&self.home).and(ended)
@@ -110,7 +120,7 @@ impl Explorer {
         let path = results::shell_word(path);
         [&self.command, words, &path]
             .into_iter()
-            .chain(self.executor.options.iter().map(String::as_str))
+            .chain(self.executor.options.iter().map(|it| aliases::RUN_OPTIONS.documented(it)))
             .join(" ")
     }
 }

@@ -15,7 +15,8 @@ pub(super) struct Symptom {
     pub(super) kind: Kind,
     /// The same for all runs that fail in this way.
     pub(super) fingerprint: String,
-    names_cause: bool,
+    /// Whether it is a new bug even beside a known symptom.
+    is_distinct: bool,
     pub(super) because: String,
 }
 
@@ -26,12 +27,16 @@ pub(super) fn symptoms(target: &str, findings: &[Finding]) -> Vec<Symptom> {
         finding.anomalies.iter().map(|anomaly| {
             let kind = Kind { checker: finding.checker.clone(), anomaly: anomaly.name.clone() };
             let cause = cause(anomaly);
-            let fingerprint =
-                fingerprint(&format!("{target} {kind} {}", cause.unwrap_or_default()));
+            let fingerprint = fingerprint(&format!(
+                "{target} {} ({}) {}",
+                kind.anomaly,
+                kind.checker,
+                cause.unwrap_or_default()
+            ));
             Symptom {
                 kind,
                 fingerprint,
-                names_cause: cause.is_some(),
+                is_distinct: cause.is_some() || !target.is_empty(),
                 because: anomaly.because.clone(),
             }
         })
@@ -42,16 +47,17 @@ pub(super) fn symptoms(target: &str, findings: &[Finding]) -> Vec<Symptom> {
 /// Returns the index of the bug that a run with these symptoms counts as, or else the symptom of a new bug.
 ///
 /// One cause breaks many promises, so one known symptom suffices. But a cause that was not seen before is always new.
+/// So is any new symptom of an external target, whose known bugs stay unfixed and appear in many runs.
 pub(super) fn recognise<'s>(symptoms: &'s [Symptom], bugs: &[Bug]) -> Result<usize, &'s Symptom> {
     let known =
         |it: &Symptom| bugs.iter().position(|bug| bug.symptoms.contains_key(&it.fingerprint));
     let index = symptoms.iter().find_map(known).ok_or(&symptoms[0])?;
-    symptoms.iter().find(|it| it.names_cause && known(it).is_none()).map_or(Ok(index), Err)
+    symptoms.iter().find(|it| it.is_distinct && known(it).is_none()).map_or(Ok(index), Err)
 }
 
-/// Returns the cause that an anomaly without a key names: of a crash the panic, or else the last line of the log.
+/// Returns the cause that an anomaly without a key or operations names: of a crash the panic, or else the last line of the log.
 fn cause(anomaly: &Anomaly) -> Option<&str> {
-    let text = anomaly.key.is_none().then_some(&anomaly.because)?;
+    let text = (anomaly.key.is_none() && anomaly.witness.is_empty()).then_some(&anomaly.because)?;
     Some(&text[text.find("panic").or_else(|| text.rfind(" / ")).unwrap_or(0)..])
 }
 

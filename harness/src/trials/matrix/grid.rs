@@ -8,19 +8,25 @@ use checker::Verdict;
 use super::prediction::Fate;
 use super::tally::{Sight, Tally};
 use super::{Cell, Matrix};
+use crate::plan::aliases::COLUMNS;
 
 /// Prefix of results that theory did not predict.
 const DISAGREES: &str = "!!";
 
-const LEGEND: &str = "\
-✓ never broken, ✗ found broken, ? no run could tell, ~ nothing is said, · not tried; !! not as predicted";
+const LEGEND: &str =
+    "✓ held, ✗ violated, ? unknown, ~ no prediction, · not run; !! not as predicted";
 
 /// Formats the results in `tallies`, which has the numbers of cells as keys. Rows without results
 /// are left out.
 pub(crate) fn grid(matrix: &Matrix, tallies: &BTreeMap<usize, Tally>) -> String {
     let columns = matrix.names(|cell| &cell.column);
-    let mut lines: Vec<Vec<String>> =
-        vec![[&["row"], &columns[..]].concat().into_iter().map(str::to_owned).collect()];
+    let mut lines: Vec<Vec<String>> = vec![
+        [&["row"], &columns[..]]
+            .concat()
+            .into_iter()
+            .map(|it| COLUMNS.documented(it).to_owned())
+            .collect(),
+    ];
     let cells: Vec<(usize, &Cell)> = matrix.cells.iter().enumerate().collect();
     for row in cells.chunks(columns.len()) {
         if row.iter().any(|(number, _)| tallies.contains_key(number)) {
@@ -57,23 +63,28 @@ fn mark(sight: &Sight) -> String {
 fn complaints(cell: &Cell, tally: &Tally) -> Vec<String> {
     let told = |sight: &Sight| {
         let promise = match sight.said.promise.as_str() {
-            "" => "every promise",
+            "" => "every property",
             promise => promise,
         };
         let told = match (sight.verdict(), &sight.broken) {
             (Verdict::Valid, _) => return None,
             (_, Some((seed, checker))) => {
-                format!("{promise} was to hold, and {checker} objects with seed {seed}")
+                format!(
+                    "{promise} was predicted to hold, but {checker} found a violation with seed {seed}"
+                )
             }
             (Verdict::Unknown, None) => {
-                format!("no run could tell what becomes of {promise}")
+                format!("{promise} was unknown in every run")
             }
             (Verdict::Invalid, None) => {
                 let why = &sight.said.why;
-                format!("{promise} was to break ({why}), and did not in {}", tally.counted())
+                format!(
+                    "{promise} was predicted to be violated ({why}), but held in {}",
+                    tally.counted()
+                )
             }
         };
-        Some(format!("{DISAGREES} {}, {}: {told}", cell.row, cell.column))
+        Some(format!("{DISAGREES} {}, {}: {told}", cell.row, COLUMNS.documented(&cell.column)))
     };
     tally.sights.iter().filter_map(told).collect()
 }
@@ -122,16 +133,16 @@ mod tests {
             seen(5, &[(kept, Verdict::Valid), ("faults", Verdict::Unknown)]),
         ]);
         insta::assert_snapshot!(grid(&matrix, &tallies), @r"
-        row  calm  cut        wipe
+        row  none  partition  wipe
         lww  ~     LIN✗ NLW✓  !!LIN✓ !!NLW✗
         abd  ✓     !!✗        NLW?
 
-        ✓ never broken, ✗ found broken, ? no run could tell, ~ nothing is said, · not tried; !! not as predicted
+        ✓ held, ✗ violated, ? unknown, ~ no prediction, · not run; !! not as predicted
 
-        !! lww, wipe: LIN was to break (inversion), and did not in 1 run
-        !! lww, wipe: NLW was to hold, and lost-writes objects with seed 7
-        !! abd, cut: every promise was to hold, and linearizability objects with seed 7
-        !! abd, wipe: no run could tell what becomes of NLW
+        !! lww, wipe: LIN was predicted to be violated (inversion), but held in 1 run
+        !! lww, wipe: NLW was predicted to hold, but lost-writes found a violation with seed 7
+        !! abd, partition: every property was predicted to hold, but linearizability found a violation with seed 7
+        !! abd, wipe: NLW was unknown in every run
         ");
     }
 }

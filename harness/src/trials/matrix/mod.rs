@@ -41,6 +41,7 @@ pub(crate) const EMBEDDED: &str = include_str!("../../../../ci/suites/matrix.yam
 #[serde(deny_unknown_fields)]
 struct Document {
     /// Short names of promises, each with the checker that judges it.
+    #[serde(rename = "properties", alias = "promises")]
     promises: BTreeMap<String, String>,
     /// The first line is the head: `row`, and the names of the columns. Each further line has the
     /// name of a row, and its cells.
@@ -117,12 +118,16 @@ impl Document {
     fn compose(&self) -> Result<Matrix, Mistake> {
         let Some((head, lines)) = self.table.split_first().filter(|(head, _)| head.len() > 1)
         else {
-            return Err(Mistake::at(steps!["table"], "begins with a head that names no column"));
+            return Err(Mistake::at(
+                steps!["table"],
+                "must begin with a header that names at least one column",
+            ));
         };
         let mut cells: Vec<Cell> = Vec::new();
         for (line, number) in lines.iter().zip(1_usize..) {
             if line.len() != head.len() {
-                let message = format!("has {} cells, and the head {}", line.len(), head.len());
+                let message =
+                    format!("has {} cells, but the header has {}", line.len(), head.len());
                 return Err(Mistake::at(steps!["table", number], message));
             }
             let (row, configuration) = named(&self.rows, "rows", line[0].as_deref(), [number, 0])?;
@@ -132,7 +137,7 @@ impl Document {
                 let mut suite = together((row, configuration), (column, trouble));
                 let at = steps!["table", number, place];
                 if cells.iter().any(|cell| cell.suite.suite == suite.suite) {
-                    return Err(Mistake::at(at, format!("`{}` stands here twice", suite.suite)));
+                    return Err(Mistake::at(at, format!("`{}` appears twice", suite.suite)));
                 }
                 validate(&suite).map_err(|mistake| at_its_source(mistake, row, column))?;
                 let predictions = self.predictions(said.as_deref().unwrap_or_default(), &suite);
@@ -174,6 +179,7 @@ fn named<'d, T>(
 /// Returns the suite of a cell.
 pub(super) fn together((row, of): (&str, &Row), (column, under): (&str, &Column)) -> Suite {
     Suite {
+        explore_workloads: Vec::new(),
         suite: format!("{row}-{column}"),
         about: format!("{} {}", of.about, under.about),
         found_by: None,

@@ -61,11 +61,11 @@ pub(super) fn read(
             (None, Some(last)) => {
                 last.why.extend([if last.why.is_empty() { "" } else { " " }, word]);
             }
-            (None, None) => return Err(format!("`{word}` comes before any promise")),
+            (None, None) => return Err(format!("`{word}` comes before any property")),
         }
     }
     match said.iter().find(|it| it.fate == Fate::Breaks && it.why.is_empty()) {
-        Some(it) => Err(format!("does not say why {} breaks", it.promise)),
+        Some(it) => Err(format!("gives no reason why {} is violated", it.promise)),
         None => Ok(said),
     }
 }
@@ -79,17 +79,17 @@ fn checkers(
     if promise.is_empty() {
         return match fate {
             Fate::Holds => Ok(judges.to_vec()),
-            Fate::Breaks => Err("does not say which promise breaks".to_owned()),
+            Fate::Breaks => Err("does not say which property is violated".to_owned()),
         };
     }
     let known = || names.keys().map(String::as_str).collect::<Vec<_>>().join(", ");
     let checker = names
         .get(promise)
-        .ok_or_else(|| format!("there is no promise `{promise}`, but there are {}", known()))?;
+        .ok_or_else(|| format!("there is no property `{promise}`; available: {}", known()))?;
     if judges.contains(checker) {
         return Ok(vec![checker.clone()]);
     }
-    Err(format!("`{checker}` is not asked of this row, but {}", judges.join(", ")))
+    Err(format!("this row does not run the checker `{checker}`, only {}", judges.join(", ")))
 }
 
 #[cfg(test)]
@@ -121,11 +121,11 @@ mod tests {
         let complaints = ["LIN✗", "✗ why", "why LIN✗", "FAST✓", "SIB✓"];
         let complaints = complaints.map(|cell| format!("{cell}: {}", said(cell).unwrap_err()));
         insta::assert_snapshot!(complaints.join("\n"), @r"
-        LIN✗: does not say why LIN breaks
-        ✗ why: does not say which promise breaks
-        why LIN✗: `why` comes before any promise
-        FAST✓: there is no promise `FAST`, but there are LIN, NLW, SIB
-        SIB✓: `false-siblings` is not asked of this row, but linearizability, lost-writes, crashes
+        LIN✗: gives no reason why LIN is violated
+        ✗ why: does not say which property is violated
+        why LIN✗: `why` comes before any property
+        FAST✓: there is no property `FAST`; available: LIN, NLW, SIB
+        SIB✓: this row does not run the checker `false-siblings`, only linearizability, lost-writes, crashes
         ");
     }
 }

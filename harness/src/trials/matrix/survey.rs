@@ -41,6 +41,7 @@ impl Survey {
         let work = |&number: &usize| self.run_cell(&matrix.cells[number]);
         let result = self.executor.for_each(numbers.iter().copied(), work, |number, tally| {
             let Cell { row, column, .. } = &matrix.cells[number];
+            let column = crate::plan::aliases::COLUMNS.documented(column);
             print(&format!("{}/{}  {row}, {column}: {tally}", tallies.len() + 1, numbers.len()));
             tallies.insert(number, tally);
             Ok(())

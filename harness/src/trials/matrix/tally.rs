@@ -87,13 +87,13 @@ impl Tally {
         self.sights.iter().any(|it| it.said.fate == Fate::Holds && it.broken.is_some())
     }
 
-    /// Formats the number of runs: `1 run`, `3 runs`, `3 runs of which 1 could not tell`.
+    /// Formats the number of runs: `1 run`, `3 runs`, `3 runs of which 1 had no verdict`.
     pub(super) fn counted(&self) -> String {
         let runs = format!("{} {}", self.runs, if self.runs == 1 { "run" } else { "runs" });
         if self.blank == 0 {
             runs
         } else {
-            format!("{runs} of which {} could not tell", self.blank)
+            format!("{runs} of which {} had no verdict", self.blank)
         }
     }
 
@@ -164,14 +164,14 @@ pub(super) mod tests {
         tally.add(1, &outcome(&blank));
         tally.add(2, &outcome(&blank[..1]));
         assert_eq!(tally.verdict(), Verdict::Valid, "one conclusive run must be enough");
-        assert_eq!(tally.counted(), "2 runs of which 1 could not tell");
+        assert_eq!(tally.counted(), "2 runs of which 1 had no verdict");
         tally.add(
             3,
             &outcome(&[("linearizability", Verdict::Invalid), ("faults", Verdict::Unknown)]),
         );
         assert_eq!(
             tally.counted(),
-            "3 runs of which 1 could not tell",
+            "3 runs of which 1 had no verdict",
             "a run that found a violation must not count as inconclusive"
         );
     }

@@ -109,7 +109,7 @@ fn a_mistake_is_shown_where_its_author_made_it() {
     ];
     let complaints = complaints.map(|(from, to)| complaint(from, to));
     insta::assert_snapshot!(complaints.join("\n\n"), @r"
-    error: rows.weak.cluster.keyspaces.latest.r: r is 1 to n (3), not 4
+    error: rows.weak.cluster.keyspaces.latest.r: r must be from 1 to n (3), not 4
      --> matrix.yaml:8:71
       |
     8 |     cluster: { nodes: 3, keyspaces: { latest: { policy: lww, n: 3, r: 4, w: 1 } } }
@@ -123,13 +123,13 @@ fn a_mistake_is_shown_where_its_author_made_it() {
        |
        = help: the cluster's nodes are n1, n2, n3
 
-    error: table[1][2]: does not say why LIN breaks
+    error: table[1][2]: gives no reason why LIN is violated
      --> matrix.yaml:4:19
       |
     4 |   - [ weak, ~,    LIN✗ NLW✓ ]
       |                   ^^^^
 
-    error: table[1]: has 2 cells, and the head 3
+    error: table[1]: has 2 cells, but the header has 3
      --> matrix.yaml:4:5
       |
     4 |   - [ weak,  LIN✗ two sides NLW✓ ]

@@ -101,12 +101,12 @@ impl Hunt {
 
     /// Returns the command that repeats the trial.
     pub(super) fn repeat(&self) -> String {
-        let healthy = if self.is_healthy { " --healthy" } else { "" };
+        let healthy = if self.is_healthy { " --control" } else { "" };
         format!("; repeat: schism run {} --seed {}{healthy}", self.bug, self.seed)
     }
 
     fn name(&self) -> String {
-        format!("{}{}", self.bug, if self.is_healthy { "-healthy" } else { "" })
+        format!("{}{}", self.bug, if self.is_healthy { "-control" } else { "" })
     }
 }
 
@@ -137,7 +137,7 @@ impl fmt::Display for Report {
             Report::Missed { runs } => write!(f, "NOT FOUND in {runs} runs"),
             Report::Twin(Verdict::Valid) => f.write_str("valid"),
             Report::Twin(verdict) => {
-                write!(f, "{}, and nothing is wrong", verdict.to_string().to_uppercase())
+                write!(f, "{}, although no bug is planted", verdict.to_string().to_uppercase())
             }
         }
     }

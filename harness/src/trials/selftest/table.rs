@@ -5,8 +5,16 @@ use checker::Verdict;
 use super::hunt::detector;
 use super::row::Row;
 
-const HEAD: [&str; 8] =
-    ["bug", "found", "median s", "95 % s", "operations", "witness", "found by", "healthy twin"];
+const HEAD: [&str; 8] = [
+    "bug",
+    "found",
+    "median s",
+    "95 % s",
+    "operations",
+    "counterexample",
+    "found by",
+    "control run",
+];
 
 /// Returns the table with aligned columns.
 pub(crate) fn table(rows: &[Row]) -> String {
@@ -64,8 +72,8 @@ mod tests {
         row.add(&Report::Twin(Verdict::Valid));
         row.add(&Report::Twin(Verdict::Unknown));
         insta::assert_snapshot!(table(&[row]), @r"
-        bug            found  median s  95 % s  operations  witness  found by         healthy twin
-        ack-one-short  3/4    3.0       9.0     300         3        linearizability  1/2 valid, 1 unknown
+        bug            found  median s  95 % s  operations  counterexample  found by         control run
+        ack-one-short  3/4    3.0       9.0     300         3               linearizability  1/2 valid, 1 unknown
         ");
     }
 }

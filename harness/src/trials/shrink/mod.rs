@@ -13,6 +13,7 @@
 //! is found reliably if many copies of the script run at once, each on keys of its own
 //! ([`Plan::copies`]). So few anomalies need a hundred operations.
 //!
+//! A long schedule is first halved ([`halving`]).
 //! If no script shows the anomaly, clients keep their generators, and only faults are left out.
 //! Each step is a real run, so the search has a time budget, and the best plan found within it is
 //! the result.
@@ -20,8 +21,10 @@
 //! Source: Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002
 //! (`ddmin`).
 
+mod halving;
 mod story;
 
+use std::cmp::Reverse;
 use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -29,14 +32,16 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail};
 use checker::shrink::minimal;
 use checker::{Anomaly, Finding};
+use itertools::Itertools as _;
 use results::RunDirectory;
+use workloads::Speaks;
 
 use crate::plan::Plan;
 use crate::plan::configuration;
 use crate::plan::schedule::PlannedFault;
 use crate::trials;
 use crate::trials::Kind;
-use crate::trials::executor::Executor;
+use crate::trials::executor::{Executor, Stop};
 use story::{Story, Told, with_faults};
 
 /// The longest idle times to try, shortest first.
@@ -103,6 +108,9 @@ struct Search<'s> {
     plan: Plan,
     kind: Kind,
     copies: u32,
+    /// Whether a single script showed the anomaly in every run. Smaller ones must then do so too, because
+    /// no copies make up for a race.
+    is_reliable: bool,
     tell: &'s dyn Fn(&str),
     tried: usize,
     failure: Option<anyhow::Error>,
@@ -127,16 +135,23 @@ impl Shrink {
         };
         let anomalies = alike(&findings, &kind);
         let history = crate::run::judge::read_history(&directory.history())?;
-        tell(&format!(
-            "{kind}: {} operations, {} faults",
-            history.operations().len(),
-            plan.faults.len()
-        ));
+        tell(&format!("{kind}: {} operations, {}", history.operations().len(), faults_of(&plan)));
         let story = Story::of(&plan, &history);
-        let mut search =
-            Search { how: self, plan, kind, copies: COPIES, tell, tried: 0, failure: None };
+        let mut search = Search {
+            how: self,
+            plan,
+            kind,
+            copies: COPIES,
+            is_reliable: false,
+            tell,
+            tried: 0,
+            failure: None,
+        };
         let smallest = search.smallest(&story, &anomalies);
-        let _ = fs::remove_dir_all(&self.scratch);
+        // The error of a failed run refers to its files.
+        if search.failure.as_ref().is_none_or(anyhow::Error::is::<Stop>) {
+            let _ = fs::remove_dir_all(&self.scratch);
+        }
         // This fails, as intended, if another search still uses the directory.
         let _ = self.scratch.parent().map(fs::remove_dir);
         match (smallest, search.failure) {
@@ -168,19 +183,25 @@ fn alike(findings: &[Finding], kind: &Kind) -> Vec<Anomaly> {
 
 impl Search<'_> {
     fn smallest(&mut self, story: &Story, anomalies: &[Anomaly]) -> Result<Plan> {
+        let halved = self.halved();
         let Some(story) = self.first_that_shows(story, anomalies) else {
-            return self.with_generators();
+            return halved.map_or_else(|| self.with_generators(), Ok);
         };
         let story = self.fewer_operations(&story);
         let story = self.fewer_faults(&story);
-        let hastened = GAPS.iter().map(|&gap| story.hastened(gap));
+        if let Some(plan) = halved.filter(|it| it.faults.len() * 2 <= story.faults.len()) {
+            return Ok(plan);
+        }
+        // A reliable script is short already, and shorter gaps would race with its faults.
+        let gaps = if self.is_reliable { &[] } else { &GAPS[..] };
+        let hastened = gaps.iter().map(|&gap| story.hastened(gap));
         let story = hastened
             .into_iter()
             .find(|hastened| self.shows_story(hastened) == Some(true))
             .unwrap_or(story);
         let plan = self.fewer_nodes(story.plan(&self.plan, self.copies));
         let alone = Plan { copies: 1, ..plan.clone() };
-        Ok(if self.shows(&alone) == Some(true) { alone } else { plan })
+        Ok(if plan.copies == 1 || self.shows(&alone) == Some(true) { alone } else { plan })
     }
 
     /// Returns the first story that shows the anomaly: the operations of a witness, those of its
@@ -196,6 +217,16 @@ impl Search<'_> {
         let of_key = only(&|told| key.as_ref().is_none_or(|key| told.key == *key));
         let witnesses = anomalies.iter().take(WITNESSES_MAX).map(of_witness);
         let mut witnesses = witnesses.filter(|story| !story.operations.is_empty());
+        if matches!(self.plan.suite.cluster.database().protocol(), Some(Speaks::Command(_))) {
+            // Each copy starts its own client processes, so a single short script is far quicker to try.
+            (self.copies, self.is_reliable) = (1, true);
+            let safest = witnesses.clone().sorted_by_key(|it| Reverse(it.margin().min(GAPS[2])));
+            let mut short = safest.take(3).map(|it| it.hastened(GAPS[2]));
+            if let Some(found) = short.find(|it| self.shows_story(it) == Some(true)) {
+                return Some(found);
+            }
+            (self.copies, self.is_reliable) = (COPIES, false);
+        }
         if let Some(found) = witnesses.find(|it| self.shows_story(it) == Some(true)) {
             return Some(found);
         }
@@ -223,7 +254,7 @@ impl Search<'_> {
         match self.shows(&plan) {
             Some(true) => {}
             Some(false) => {
-                bail!("{} did not come back: neither from its plan nor from a script", self.kind)
+                bail!("{} was not reproduced, either from its plan or from a script", self.kind)
             }
             None => bail!("no script showed {} in time; raise --time-limit", self.kind),
         }
@@ -269,6 +300,11 @@ impl Search<'_> {
     /// Returns whether `plan` shows the anomaly in most of its runs, or `None` if there is no time
     /// left.
     fn shows(&mut self, plan: &Plan) -> Option<bool> {
+        let all = self.how.tries;
+        self.shows_at_least(plan, if self.is_reliable { all } else { all / 2 + 1 })
+    }
+
+    fn shows_at_least(&mut self, plan: &Plan, runs: usize) -> Option<bool> {
         if self.failure.is_some() || Instant::now() >= self.how.deadline {
             return None;
         }
@@ -281,9 +317,9 @@ impl Search<'_> {
         match self.how.executor.count_anomaly(plan, &self.kind, self.how.tries, &scratch) {
             Ok(times) => {
                 let all = self.how.tries;
-                let is_there = times * 2 > all;
+                let is_there = times >= runs;
                 let (number, told, faults) = (self.tried, told(plan), faults_of(plan));
-                let verdict = if is_there { "still there" } else { "gone" };
+                let verdict = if is_there { "reproduced" } else { "not reproduced" };
                 (self.tell)(&format!(
                     "{number:>3}  {told}, {faults}: {verdict} ({times} of {all})"
                 ));

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use checker::{FaultWindow, Function, History, Operation, Value};
 
+use crate::plan::fault::Act;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::script::Line;
 use crate::plan::suite::{Phases, Placement};
@@ -85,6 +86,15 @@ impl Story {
             operations: asked.filter_map(told).collect(),
             faults: struck(plan, &history.faults()),
         }
+    }
+
+    /// Returns the least time between the start of an operation and the start or end of a fault. The
+    /// smaller it is, the more often a replay gets them in another order.
+    pub(super) fn margin(&self) -> Duration {
+        let edges = self.faults.iter().flat_map(|fault| [fault.at, fault.end()]);
+        let distances =
+            edges.flat_map(|edge| self.operations.iter().map(move |it| it.began.abs_diff(edge)));
+        distances.min().unwrap_or(Duration::MAX)
     }
 
     /// Returns the story without idle times longer than `gap`. A time is idle if no operation is
@@ -196,6 +206,9 @@ fn struck(plan: &Plan, windows: &[FaultWindow]) -> Vec<PlannedFault> {
         let at = whole(Duration::from_nanos(window.asked.or(window.begin)?));
         let end = window.recalled.or(window.end).map_or(at + planned.lasting, Duration::from_nanos);
         let lasting = whole(end.saturating_sub(at)).max(Duration::from_millis(1));
+        // The duration of a scenario is a time limit, which a replay may need in full.
+        let lasting =
+            if matches!(planned.act, Act::Scenario(_)) { planned.lasting } else { lasting };
         Some(PlannedFault { at, lasting, after_operations: None, ..planned.clone() })
     });
     struck.collect()

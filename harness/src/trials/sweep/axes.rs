@@ -32,16 +32,16 @@ pub(crate) struct Axes {
     /// Acknowledgements that a write waits for [default: 1 to N]
     #[arg(long, value_delimiter = ',', value_parser = value_parser!(u8).range(1..))]
     w: Vec<u8>,
-    /// Whose answers count: strict, sloppy
+    /// Quorum type: strict, sloppy
     #[arg(long, value_delimiter = ',', default_value = "strict", value_parser = named::<Quorum>)]
     quorum: Vec<Quorum>,
-    /// How conflicts end: register, lww, siblings
+    /// Conflict resolution: register, lww, siblings
     #[arg(long, value_delimiter = ',', default_value = "register", value_parser = named::<Policy>)]
     policy: Vec<Policy>,
     /// When a write is durable: always, never, or an interval such as 100ms
     #[arg(long, value_delimiter = ',', default_value = "always")]
     sync: Vec<store::Sync>,
-    /// Another server instead of the bundled store; see `schism targets`
+    /// An external target instead of the bundled store; see `schism targets`
     #[arg(long, conflicts_with_all = ["n", "r", "w", "quorum", "policy", "sync"])]
     target: Option<String>,
     /// Clients of that server, such as etcd,etcd-serializable
@@ -50,7 +50,7 @@ pub(crate) struct Axes {
     /// Nodes of the cluster [default: 5; with --target 3, for redis-cluster 6]
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(1..))]
     nodes: Option<u8>,
-    /// Operations a second, half of them reads [default: 1000; with --target 500]
+    /// Operations per second, half of them reads [default: 1000; with --target 500]
     #[arg(long, value_parser = value_parser!(u32).range(1..=30_000))]
     rate: Option<u32>,
 }
@@ -85,7 +85,7 @@ impl Axes {
             let kind = if *policy == Policy::Siblings { "set" } else { "register" };
             let keyspace = json!({ "policy": policy, "n": n, "r": r, "w": w, "quorum": quorum });
             let row = json!({
-                "about": format!("{nodes} nodes, policy {policy}, sync {sync}, {rate} operations a second."),
+                "about": format!("{nodes} nodes, policy {policy}, sync {sync}, {rate} operations per second."),
                 "cluster": {
                     "nodes": nodes, "sync": sync, "timeout": QUORUM_TIMEOUT, "keyspaces": { kind: keyspace },
                 },
@@ -107,12 +107,12 @@ impl Axes {
         }
         let rows = clients.into_iter().map(|client| {
             let name = client.as_str().unwrap_or(target).to_owned();
-            ensure!(name.starts_with(target), "--client {name} is no client of {target}");
+            ensure!(name.starts_with(target), "--client {name} is not a client of {target}");
             let speaks = named::<Speaks>(&name).unwrap_or_default();
             let kind = if speaks == Speaks::Nats { "set" } else { "register" };
             let placement = if speaks.needs_primary() { "any" } else { "per-node" };
             let row = json!({
-                "about": format!("{nodes} nodes of {target}, {rate} operations a second."),
+                "about": format!("{nodes} nodes of {target}, {rate} operations per second."),
                 "cluster": { "nodes": nodes, "target": { "like": target, "client": client } },
                 "workloads": [workload(kind, rate, nodes, placement)],
             });

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 
+use crate::plan::aliases;
 use crate::targets::Capability;
 use crate::trials::matrix::Column;
 
@@ -13,13 +14,14 @@ const TIMES_MS: [u64; 3] = [1200, 2500, 300];
 /// These times for other servers, which take longer to accept clients, and may have to elect a leader.
 const TIMES_OF_TARGETS_MS: [u64; 3] = [6000, 6000, 4000];
 
-/// A ready-made column.
+/// A predefined fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Fault {
     /// No fault
+    #[value(name = "none", alias = "calm")]
     Calm,
-    /// The network is cut into a majority and a minority
-    #[value(alias = "partition")]
+    /// The network is partitioned into a majority and a minority
+    #[value(name = "partition", alias = "cut")]
     Cut,
     /// Packets from and to one node are delayed by 20 ms
     Delay,
@@ -27,10 +29,10 @@ pub(crate) enum Fault {
     Kill,
     /// One node is paused
     Pause,
-    /// All nodes lose their power
-    #[value(alias = "power-loss")]
+    /// All nodes lose power
+    #[value(name = "power-loss", alias = "power")]
     Power,
-    /// The clock of one node is 2 s late
+    /// The clock of one node is 2 s behind
     Clock,
     /// One node loses its disk, and is down
     Wipe,
@@ -66,7 +68,7 @@ impl Fault {
         let strikes_leader = matches!(self, Fault::Cut | Fault::Kill | Fault::Pause | Fault::Wipe)
             && targets.iter().all(|it| it.contains(&Capability::Leader));
         let (nodes, whom) =
-            if strikes_leader { ("nodes: leader,", " It strikes the leader.") } else { ("", "") };
+            if strikes_leader { ("nodes: leader,", " It targets the leader.") } else { ("", "") };
         let fault =
             self.spec().map(|spec| format!("{{ {spec} {nodes} at: 0s, lasting: {ms}ms }} }}"));
         let text = format!(
@@ -75,7 +77,7 @@ impl Fault {
             fault.unwrap_or_default()
         );
         let column = serde_yaml::from_str(&text).expect("a test parses every ready-made column");
-        (value.get_name().to_owned(), column)
+        (aliases::COLUMNS.stored(value.get_name()).to_owned(), column)
     }
 
     /// Returns the entry of a suite's `faults`, up to its times.

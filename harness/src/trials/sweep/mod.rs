@@ -6,6 +6,10 @@
 //!
 //! All cells are run with one seed before any gets the next. So a machine that changes its speed affects all of them
 //! alike, and a sweep that is interrupted has as many cells as possible.
+//!
+//! Every cell gets one seed before any gets the next, so an interrupted sweep covers as much of the table as
+//! possible. Baseline latency is measured before the first fault, excluding the first third of that time (at
+//! most 2 s), in which clients connect. A run whose fault had no effect never shows that a property holds.
 
 mod axes;
 mod faults;

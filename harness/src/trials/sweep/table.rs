@@ -28,7 +28,7 @@ pub(crate) struct Table {
     /// The keys with predictions, which [`Matrix`] reads.
     #[serde(default, skip_serializing, rename = "table")]
     predictions: Option<IgnoredAny>,
-    #[serde(default, skip_serializing)]
+    #[serde(default, skip_serializing, rename = "properties", alias = "promises")]
     promises: Option<IgnoredAny>,
     /// Name and text of the file, if there is one.
     #[serde(skip)]

@@ -82,7 +82,7 @@ impl Case {
 
     fn stale_reads(&self) -> Expected {
         if self.fault == Fault::Cut && self.serves_both_sides() {
-            return Breaks("one side of the cut reads while the other writes".into());
+            return Breaks("one side of the partition reads while the other writes".into());
         }
         match self.loss() {
             // A read shows the loss only if it comes before the next write of its key.
@@ -114,7 +114,7 @@ impl Case {
                 Some(MayBreak("writes are synced late".into()))
             }
             Fault::Clock if self.policy == Policy::Lww => {
-                Some(Breaks("a write with a late clock loses to an older write".into()))
+                Some(Breaks("a write with a slow clock loses to an older write".into()))
             }
             Fault::Wipe if self.quorum.write == 1 => {
                 Some(MayBreak("the lost disk can hold the only copy".into()))

@@ -11,7 +11,7 @@ fn a_named_property_is_unknown_if_every_read_failed() {
     );
     for options in ["-p sequential", "-p linearizability --certificate proof", "--verify proof"] {
         let printed = workspace.schism(&format!("check h.log {options}"), 2);
-        assert_has(&(printed.out + &printed.err), "nothing was judged");
+        assert_has(&(printed.out + &printed.err), "nothing was checked");
     }
 }
 
@@ -43,4 +43,21 @@ fn an_initial_number_may_have_any_spelling() {
     workspace.schism("check h.log --initial 2.50", 0);
     workspace.write("keyword.log", "0 :invoke :read nil\n0 :ok :read :a\n");
     workspace.schism("check keyword.log --initial :a", 0);
+}
+
+#[test]
+fn predicate_write_skew_is_not_held_against_repeatable_read() {
+    let workspace = Workspace::new();
+    let line =
+        |n| format!("{{:process {n} :type :ok :f :txn :value [[:select 7 []] [:w {n} 7]]}}\n");
+    workspace.write("h.edn", &[1, 2].map(line).concat());
+    for (level, code) in [("snapshot-isolation", 0), ("serializable", 1)] {
+        workspace.schism(&format!("check h.edn -p {level} --certificate proof"), code);
+        workspace.schism("check h.edn --verify proof", code);
+    }
+    let suite = workspace.schism("suites postgres-phantom", 0).out;
+    workspace.write("suite.yaml", &suite.replace("[serializable]", "[repeatable-read]"));
+    for command in ["check h.edn -p repeatable-read", "run suite.yaml --plan-only"] {
+        assert_has(&workspace.schism(command, 254).err, "not checked for predicate reads");
+    }
 }

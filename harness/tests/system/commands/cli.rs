@@ -35,11 +35,13 @@ fn an_unknown_command_is_wrong_usage() {
 }
 
 #[test]
-fn help_teaches_and_is_no_error() {
+fn help_groups_the_commands_on_one_screen() {
     let output = schism(&["--help"], scratch().path());
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     assert_eq!(output.status.code(), Some(0));
-    for word in ["run", "demo", "replay", "check", "doctor", "Exit codes", "Examples"] {
+    assert!(text.lines().count() <= 40 && text.lines().all(|it| it.len() <= 80), "{text}");
+    for word in ["run", "demo", "replay", "check", "selftest", "Exit codes", "Get started:\n  init"]
+    {
         assert!(text.contains(word), "no `{word}` in:\n{text}");
     }
 }
@@ -58,7 +60,8 @@ fn help_on_running_names_every_fault_in_a_column_of_its_own() {
     let list = text.lines().skip_while(|line| !line.starts_with("Faults")).skip(1);
     let first_column =
         list.filter(|line| !line.starts_with("   ")).filter_map(|it| it.split_whitespace().next());
-    let faults = harness::plan::fault::catalogue().iter().map(|entry| entry.kind);
+    let faults =
+        harness::plan::fault::catalogue().iter().map(|it| checker::display_name::fault(it.kind));
     assert!(first_column.eq(faults), "{text}");
 }
 
@@ -146,12 +149,12 @@ fn a_directory_and_an_empty_file_are_told_from_a_history() {
     let scratch = scratch();
     let (code, text) = refused(&["check", "."], scratch.path());
     assert_eq!(code, Some(254), "{text}");
-    assert!(text.contains("not one of a run"), "{text}");
+    assert!(text.contains("not a run directory"), "{text}");
     std::fs::write(scratch.path().join("empty.jsonl"), "").expect("a file");
     let output = schism(&["check", "empty.jsonl"], scratch.path());
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(2), "{text}");
-    assert!(text.contains("no operation to judge"), "{text}");
+    assert!(text.contains("no operations"), "{text}");
 }
 
 #[test]
@@ -171,7 +174,7 @@ fn a_certificate_holds_for_its_own_history_in_any_format_and_for_no_other() {
     assert_eq!(schism(&causal, scratch.path()).status.code(), Some(0));
     let verified = schism(&["check", "h.jsonl", "--verify", "h.cert"], scratch.path());
     let said = String::from_utf8_lossy(&verified.stdout).into_owned();
-    assert_eq!(said, "The certificate holds: h.jsonl is valid (causal).\n");
+    assert_eq!(said, "The certificate is verified: h.jsonl is valid (causal).\n");
 }
 
 /// A read that returns 0 before any write.
@@ -212,7 +215,10 @@ fn what_keys_are_taken_for_is_said_unless_it_was_asked_for() {
     let told = |arguments: &[&str]| {
         let output = schism(&[&["check", "h.jsonl"], arguments].concat(), scratch.path());
         let text = String::from_utf8_lossy(&output.stdout);
-        text.split_whitespace().collect::<Vec<_>>().join(" ").contains("taken for: register; -m …")
+        text.split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ")
+            .contains("inferred model: register; override with -m")
     };
     assert_eq!([told(&[]), told(&["-m", "register"])], [true, false]);
 }
@@ -229,7 +235,7 @@ fn an_option_that_nothing_would_look_at_is_refused() {
         ("-p sessions -m lock", "-p linearizability"),
         ("-p durable --failed-cas-observes", "-p linearizability"),
         ("--quorum 3/1/1", "-p staleness"),
-        ("--certificate h.cert -p causal,set", "one promise"),
+        ("--certificate h.cert -p causal,set", "one property"),
         ("--certificate h.cert -p durable", "linearizability, sequential, causal"),
         ("--verify h.cert -m lock", "--model"),
         ("--verify h.cert --export h.edn", "--export"),
@@ -315,7 +321,7 @@ fn a_search_that_takes_too_long_ends_as_unknown_and_says_that_its_time_was_up() 
         let text = String::from_utf8_lossy(&judged.stdout);
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         assert_eq!(judged.status.code(), Some(2), "{budget}: {text}");
-        assert!(text.contains("the search gave up when its time was up"), "{budget}: {text}");
+        assert!(text.contains("the search gave up at its time limit"), "{budget}: {text}");
     }
     let (code, text) = refused(&["check", "hard.jsonl", "--time-budget", "soon"], scratch.path());
     assert_eq!(code, Some(254), "{text}");
@@ -442,7 +448,10 @@ fn a_machine_without_namespaces_is_told_the_remedy() {
     assert_eq!(code, Some(0), "{text}");
     assert!(text.contains("remedy: a limit of namespaces is reached"), "{text}");
     let tier = text.lines().last().unwrap_or_default();
-    assert!(tier.starts_with("ok      tier") && tier.contains("relays (loopback)"), "{text}");
+    assert!(
+        tier.starts_with("ok      network mode") && tier.contains("relays (loopback)"),
+        "{text}"
+    );
 }
 
 /// A suite that runs for a second.
@@ -468,7 +477,7 @@ fn a_machine_without_namespaces_runs_suites_on_relays_and_says_so_in_a_line() {
     let run = ["run", "short.yaml", "--seed", "1"];
     let (code, text) = without_namespaces(&run, scratch.path());
     assert_eq!(code, Some(0), "{text}");
-    let told: Vec<&str> = text.lines().filter(|line| line.starts_with("tier ")).collect();
+    let told: Vec<&str> = text.lines().filter(|line| line.starts_with("network ")).collect();
     let [told] = told[..] else { panic!("{text}") };
     assert!(told.contains("relays") && told.contains("schism doctor"), "{told}");
     assert!(text.contains("seed 1 · relays (loopback)"), "{text}");

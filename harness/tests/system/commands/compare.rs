@@ -61,10 +61,10 @@ fn the_exit_code_says_whether_the_second_side_is_worse() {
 
     let (code, said) = compare(&base, &make("broken", 4, 1.0, "invalid"));
     assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("0 of 4") && said.contains("4 of 4  broken more often"), "{said}");
+    assert!(said.contains("0 of 4") && said.contains("4 of 4  violated more often"), "{said}");
     let (code, said) = compare(&base, &make("once", 1, 1.0, "invalid"));
     assert_eq!(code, Some(2), "{said}");
-    assert!(said.contains("maybe chance") && said.contains("three runs on each side"), "{said}");
+    assert!(said.contains("not significant") && said.contains("three runs on each side"), "{said}");
 }
 
 #[test]

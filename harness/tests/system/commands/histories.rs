@@ -79,7 +79,7 @@ fn a_file_that_cannot_be_read_costs_only_its_own_verdict() {
     let verdicts = [0, 1, 2].map(|at| all[at]["verdict"].as_str().expect("a verdict"));
     assert_eq!((told.code, verdicts), (Some(254), ["valid", "unknown", "invalid"]));
     let error = all[1]["error"].as_str().expect("an error");
-    assert!(error.contains("process 9 completes what it never invoked"), "{error}");
+    assert!(error.contains("process 9 completes an operation it never invoked"), "{error}");
     assert!(all[0].get("error").is_none() && all[0].get("warnings").is_none(), "{}", told.told);
 }
 
@@ -88,7 +88,7 @@ fn a_history_cut_short_is_judged_up_to_there_with_a_warning() {
     let cut = format!("{OF_JEPSEN}{}", &OF_JEPSEN[..30]);
     let scratch = files(&[("cut.edn", &cut), ("only.edn", &OF_JEPSEN[..30])]);
     let told = check(scratch.path(), "--json cut.edn");
-    let warning = "line 5 is cut short, as by a writer that was stopped: judged without it";
+    let warning = "line 5 is truncated and was ignored";
     assert_eq!((told.code, told.errors), (Some(0), format!("warning: cut.edn: {warning}\n")));
     let all: serde_json::Value = serde_json::from_str(&told.told).expect("one document");
     assert_eq!(all[0]["warnings"], serde_json::json!([warning]));
@@ -145,7 +145,7 @@ fn the_clients_of_an_etcd_report_are_judged_together() {
     assert_eq!(check(scratch.path(), "lost").code, Some(1));
     let told = check(scratch.path(), "fine/client-2/operations.json");
     assert_eq!(told.code, Some(254));
-    assert!(told.errors.contains("one client of several") && told.errors.contains("fine"));
+    assert!(told.errors.contains("only one client") && told.errors.contains("fine"));
 }
 
 #[test]

@@ -57,12 +57,12 @@ fn a_sound_directory_is_told_and_0() {
     let scratch = written();
     let (code, text) = told("inspect", scratch.path());
     assert_eq!(code, Some(0), "{text}");
-    for words in ["MANIFEST", "TABLES", "LOG", "\"key-0000\"", "A start would succeed."] {
+    for words in ["MANIFEST", "TABLES", "LOG", "\"key-0000\"", "Startup would succeed."] {
         assert!(text.contains(words), "no `{words}` in:\n{text}");
     }
     let (code, text) = told("verify", scratch.path());
     assert_eq!(code, Some(0), "{text}");
-    assert!(text.contains("Sound: every byte read is as it was written."), "{text}");
+    assert!(text.contains("Intact: no corruption found."), "{text}");
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn a_damaged_block_is_seen_by_verify_alone() {
     assert_eq!(code, Some(1), "{text}");
     assert!(text.contains("keys from \"key-") && text.contains("checksum"), "{text}");
     assert!(text.contains(&*table.file_name().expect("a name").to_string_lossy()), "{text}");
-    assert!(text.trim_end().ends_with("Damaged: 1 problem."), "{text}");
+    assert!(text.trim_end().ends_with("Corrupt: 1 problem."), "{text}");
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn a_directory_no_node_would_start_on_is_1_for_both() {
     flip(&scratch.path().join("data/MANIFEST"), 9);
     let (code, text) = told("inspect", scratch.path());
     assert_eq!(code, Some(1), "{text}");
-    assert!(text.contains("A start would fail: data/MANIFEST is damaged at byte 0"), "{text}");
+    assert!(text.contains("Startup would fail: data/MANIFEST is corrupt at byte 0"), "{text}");
     assert!(
         text.contains("\"key-0000\""),
         "the tables must be listed although the manifest is damaged:\n{text}"
@@ -129,7 +129,7 @@ fn what_is_no_data_directory_is_wrong_usage() {
         std::fs::write(scratch.path().join("data"), "a file").expect("a file");
         let (code, text) = told(command, scratch.path());
         assert_eq!(code, Some(254), "{text}");
-        assert!(text.contains("data is no directory"), "{text}");
+        assert!(text.contains("data is not a directory"), "{text}");
         std::fs::remove_file(scratch.path().join("data")).expect("the file");
     }
     let bare = schism(&["store", "inspect"], scratch.path());

@@ -59,7 +59,7 @@ pub(super) fn docker(line: &str) -> Command {
 
 /// Returns the code in the last cell of the row that begins with `purpose`.
 fn documented_options(purpose: &str) -> String {
-    let manual = fs::read_to_string(project("docs/containers.md")).unwrap();
+    let manual = fs::read_to_string(project("docs/guides/containers.md")).unwrap();
     let row =
         manual.lines().find(|line| line.starts_with(&format!("| {purpose} |"))).expect(purpose);
     row.rsplit('|').nth(1).unwrap().split('`').nth(1).unwrap_or_default().to_owned()

@@ -1,6 +1,6 @@
 //! Tests schism in containers, and on containers as hosts, with a real Docker engine.
 //!
-//! The options of `docker run` are read from `docs/containers.md`, so the manual is what is tested.
+//! The options of `docker run` are read from `docs/guides/containers.md`, so the manual is what is tested.
 
 mod engine;
 mod hosts;

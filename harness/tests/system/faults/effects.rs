@@ -69,8 +69,21 @@ faults:
   - reconfigure: { weights: { n1: 2 }, at: 46s, lasting: 1s }
   # Each of three disks holds every key, so that a store which does not notice loses nothing either.
   - swap-disks: { nodes: [n1, n2], at: 53s, lasting: 500ms }
+  - command: { run: [echo, '{{node}}'], at: 0s, lasting: 100ms }
+  - client-partition: { nodes: [n2], at: 3s, lasting: 700ms }
+  - hold: { nodes: [n1], at: 2300ms, lasting: 600ms }
+  - scenario: { steps: [start: { pause: { lasting: 100ms } }], at: 0s, lasting: 2s }
   - restart: { at: 59s, lasting: 10s }
   - rollback: { nodes: [n3], at: 72s, lasting: 2s }
+";
+
+/// The fault that cannot share a suite with lost disks.
+const ONE_CORRUPTED_FILE: &str = "
+suite: one-corrupted-file
+cluster: { nodes: 3, keyspaces: { register: { policy: register, n: 3, r: 2, w: 3 } } }
+workloads: [{ workload: { register: {} }, clients: 3, rate: 60 }]
+phases: { warm-up: 2s, faults: 1s, recovery: 2s, quiesce: 60s }
+faults: [{ file-corruption: { files: 'log*', at: 0s, lasting: 300ms } }]
 ";
 
 /// One change of each kind to the members of a working cluster.
@@ -120,6 +133,7 @@ fn every_fault_leaves_evidence_and_a_sound_store_survives_it() {
         ("one-of-each", ONE_OF_EACH),
         ("one-change-of-each", ONE_CHANGE_OF_EACH),
         ("one-datacentre", ONE_DATACENTRE),
+        ("one-corrupted-file", ONE_CORRUPTED_FILE),
     ];
     let runs = suites.map(|(name, text)| std::thread::spawn(move || run(name, text, "1")));
     let mut faults = Vec::new();
@@ -130,7 +144,8 @@ fn every_fault_leaves_evidence_and_a_sound_store_survives_it() {
         faults.extend(found);
     }
     let kinds: Vec<&str> = faults.iter().map(|fault| fault.kind.as_str()).collect();
-    for entry in harness::plan::fault::catalogue() {
+    // The bundled store has no `crash-point`.
+    for entry in harness::plan::fault::catalogue().iter().filter(|it| it.kind != "crash-point") {
         assert!(kinds.contains(&entry.kind), "no {} among {kinds:?}", entry.kind);
     }
     for fault in &faults {
@@ -356,7 +371,9 @@ faults:
 ";
 
 /// One fault of each kind, on nodes that are dead the whole time.
-const ON_THE_DEAD: [&str; 23] = [
+const ON_THE_DEAD: [&str; 27] = [
+    "command: { nodes: [n1], run: [echo] }",
+    "file-corruption: { node: n1 }",
     "kill: [n1]",
     "restart: { nodes: [n1, n2] }",
     "pause: [n1]",
@@ -370,6 +387,8 @@ const ON_THE_DEAD: [&str; 23] = [
     "partition: { n1: [n2], n2: [n1] }",
     "impair: { links: { n1: [n2], n2: [n1] }, how: { delay: 50ms } }",
     "damage: { node: n2, files: log, decay: bit-flip }",
+    "hold: { node: n1, peers: [n2], direction: both }",
+    "scenario: { name: idle, reserved: [], nodes: [n1], seed: 1, steps: [start: { kill: {} }] }",
     "wipe: n1",
     "rollback: n2",
     "reconfigure: { nodes: [n1, n2, n3], weights: { n1: 2 } }",
@@ -404,10 +423,12 @@ fn a_fault_of_any_kind_that_finds_nothing_to_break_makes_the_run_unknown() {
     assert_eq!(output.status.code(), Some(2), "{}", said(&output));
     let history = history(scratch.path(), "nobody-home");
     let told = Faults::new().check(&history).summary;
-    let unnamed = (2..=24).find(|number| !told.contains(&format!("fault {number} (")));
+    let unnamed = (2..=26).find(|number| !told.contains(&format!("fault {number} (")));
     assert_eq!(unnamed, None, "{told}");
     let faults = history.faults();
-    for entry in harness::plan::fault::catalogue() {
+    // Clients send packets to dead nodes too, and the bundled store has no `crash-point`.
+    let exempt = ["client-partition", "crash-point"];
+    for entry in harness::plan::fault::catalogue().iter().filter(|it| !exempt.contains(&it.kind)) {
         let idle = faults.iter().rfind(|fault| fault.kind == entry.kind);
         assert!(idle.is_some_and(|fault| !fault.bit), "{}: {idle:#?}", entry.kind);
     }

@@ -9,3 +9,4 @@ mod rate;
 mod reconfigure;
 mod skew;
 mod wipes;
+mod yaml_targets;

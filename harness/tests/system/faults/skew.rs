@@ -163,7 +163,7 @@ fn a_node_does_not_start_on_a_clock_that_is_none() {
         .expect("the binary can be started");
     let said = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(254), "{said}");
-    assert!(said.contains("failed to follow the clock of nowhere"), "{said}");
+    assert!(said.contains("failed to open the clock control file nowhere"), "{said}");
 }
 
 /// Returns the time that `date` prints, in microseconds since 1970.

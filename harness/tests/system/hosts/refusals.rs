@@ -32,7 +32,7 @@ fn via_command(lab: &Lab, path: &str, more: &str) -> String {
 fn a_host_whose_port_is_taken_is_refused() {
     let lab = Lab::with_hosts(3);
     let _server = lab.hosts[2].machine.inside(|| TcpListener::bind("0.0.0.0:7001").unwrap());
-    let expected = "n3 on ssh://10.77.0.3: port 7001 of 10.77.0.3 is taken";
+    let expected = "n3 on ssh://10.77.0.3: port 7001 of 10.77.0.3 is in use";
     assert_refused(&lab, &lab.all_by_ssh(), expected);
 }
 
@@ -52,7 +52,7 @@ fn a_host_that_sends_from_another_address_is_refused_because_its_cuts_would_leak
     lab.hosts[1].machine.ip("address add 10.77.0.22/24 dev eth0");
     let mut hosts = lab.all_by_ssh();
     hosts[1] = hosts[1].replace("{ via", "{ address: 10.77.0.22, via");
-    assert_refused(&lab, &hosts, "a cut of 10.77.0.22 would leak; set `address: 10.77.0.2`");
+    assert_refused(&lab, &hosts, "a partition of 10.77.0.22 would leak; set `address: 10.77.0.2`");
 }
 
 #[test]

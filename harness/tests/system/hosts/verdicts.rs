@@ -65,7 +65,7 @@ fn stale_reads_are_found_on_hosts_of_which_one_is_the_jump_host_of_another() {
     hosts[1] = lab.via_ssh(2, "-J, 10.77.0.1");
     let (code, printed) = lab.run(Embedded::named("stale-reads").unwrap().text, &hosts);
     assert_eq!(code, Some(1), "{printed}");
-    for expected in ["host    n1 on ssh://10.77.0.1\n", "cuts    all IPv4 traffic", "stale read"] {
+    for expected in ["host    n1 on ssh://10.77.0.1\n", "blocks  all IPv4 traffic", "stale read"] {
         assert!(printed.contains(expected), "{expected} is not in {printed}");
     }
     assert_eq!(rules(), before);

@@ -79,30 +79,35 @@ fn a_bug_is_reported_once_and_its_command_shows_it_again() {
 fn a_resume_changes_neither_the_tier_nor_the_plan_of_a_bug() {
     let scratch = Scratch::new();
     scratch.write("mine.yaml", SIBLINGS);
-    let words = "mine.yaml --bug context-dropped --seed 1 --jobs 1 --fail-fast --tier relays";
+    let words =
+        "mine.yaml --bug context-dropped --seed 1 --jobs 1 --fail-fast --network-mode relays";
     scratch.schism(&format!("explore {words}"), 1);
     let directory = &results(&scratch).unwrap().bugs[0].directory;
     scratch.write(&format!("{LATEST}/{directory}/smallest.yaml"), "shrunk for another anomaly");
     scratch.schism(&format!("explore --resume {LATEST} --for 0s"), 1);
     let repeat = &results(&scratch).unwrap().bugs[0].repeat;
-    assert!(repeat.ends_with("/plan.yaml --tier relays"), "{repeat}");
+    assert!(repeat.ends_with("/plan.yaml --network-mode relays"), "{repeat}");
 }
 
 #[test]
 #[ignore = "slow tier"]
 fn printed_commands_keep_their_tier_and_paths_with_spaces() {
     let scratch = Scratch::new();
-    scratch.write("my suite.yaml", &format!("{SIBLINGS}bug: context-dropped\n"));
+    // With one client and no fault, the shrunk plan does not depend on a race.
+    let (suite, _) = SIBLINGS.rsplit_once("faults: [").unwrap();
+    let suite = suite.replace("clients: 2", "clients: 1");
+    scratch.write("my suite.yaml", &format!("{suite}bug: context-dropped\n"));
     // Calls `schism`, and returns the arguments of the command that it prints after `label`.
     let follow = |words: &[String], label: &str, code: i32| {
         let output = scratch.command("").args(words).env_remove("CARGO").output().unwrap();
         assert_eq!(output.status.code(), Some(code), "{words:?}: {output:?}");
         let said = String::from_utf8(output.stdout).unwrap();
         let command = said.lines().rev().find_map(|line| line.strip_prefix(label)).expect(&said);
-        assert!(command.ends_with(" --tier relays"), "{command}");
+        assert!(command.ends_with(" --network-mode relays"), "{command}");
         shlex::split(command).unwrap().split_off(1)
     };
-    let run = shlex::split("run 'my suite.yaml' --seed 1 --runs 'my runs' --tier relays").unwrap();
+    let run = shlex::split("run 'my suite.yaml' --seed 1 --runs 'my runs' --network-mode relays")
+        .unwrap();
     assert_eq!(follow(&run, "Repeat  ", 1), run);
     let shrink = follow(&run, "Shrink  ", 1);
     let replay = follow(&shrink, "Repeat  ", 0);
@@ -131,7 +136,7 @@ fn a_killed_exploration_resumes_with_all_that_it_had() {
     std::fs::remove_file(scratch.path("mine.yaml")).unwrap();
     let said = scratch.schism(&format!("explore --resume {LATEST} --for 1s"), 0);
     assert!(said.contains("No bug found") && said.contains("hint-replayed"), "{said}");
-    assert!(said.contains("no run has ended in this call"), "{said}");
+    assert!(said.contains("no run has finished in this invocation"), "{said}");
     let second = results(&scratch).unwrap();
     assert!(second.duration_ms > first.duration_ms && second.valid == first.valid, "{second:?}");
     assert_eq!(second.overlaps["kill"]["kill"], second.runs());
@@ -143,14 +148,11 @@ fn a_server_that_never_starts_ends_the_exploration_with_the_cause() {
     require::namespaces();
     let scratch = Scratch::new();
     let etcd = scratch.schism("suites etcd", 0);
-    scratch.write(
-        "mine.yaml",
-        &etcd.replace("target: etcd", "target: { like: etcd, program: ./none }"),
-    );
+    scratch.write("mine.yaml", &etcd.replace("like: etcd", "like: etcd, program: ./none"));
     let said = scratch.schism("explore mine.yaml", 255);
     assert!(said.contains("gave up") && said.contains("./none"), "{said}");
     let said = scratch.schism(&format!("explore --resume {LATEST}"), 255);
-    assert!(said.contains("gave up") && !said.contains("no run has ended"), "{said}");
+    assert!(said.contains("gave up") && !said.contains("no run has finished"), "{said}");
     assert!(scratch.schism("explore --resume .", 254).contains("no exploration to resume"));
 }
 
@@ -190,7 +192,7 @@ phases: {{ warm-up: 2s, faults: 0s, recovery: 0s, quiesce: 30s }}
         )
     };
     scratch.write("mine.yaml", &suite("("));
-    assert!(scratch.schism("run mine.yaml", 254).contains("`own` is no regular expression"));
+    assert!(scratch.schism("run mine.yaml", 254).contains("`own` is not a regular expression"));
     require::target(&["etcd"]);
     scratch.write("mine.yaml", &suite("NO_SUCH_[A-Z]+"));
     scratch.schism("run mine.yaml", 0);

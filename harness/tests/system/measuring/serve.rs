@@ -100,7 +100,7 @@ fn between(text: &str, before: &str, after: &str) -> Vec<String> {
 #[test]
 fn runs_at_any_depth_are_listed_once_and_can_be_filtered_and_sorted() {
     let server = Server::start();
-    assert!(server.get("/", 200).contains("No run is here yet."));
+    assert!(server.get("/", 200).contains("No runs yet."));
     server.add_recorded("explore/1/bugs/a");
     server.add_valid("calm/9", 9);
     server.add_valid("calm/10", 10);
@@ -140,10 +140,10 @@ fn unfinished_damaged_and_older_runs_are_listed_as_such_and_changes_are_seen() {
     server.scratch.write("runs/without-findings/findings.json", "");
     for (path, state, note) in [
         ("killed", "unfinished", "still running, or it failed"),
-        ("cut", "damaged", "summary.json is damaged"),
+        ("cut", "damaged", "summary.json is corrupted"),
         ("later", "damaged", "summary.json has an unknown format"),
         ("old", "invalid", "older format"),
-        ("without-findings", "invalid", "findings.json is damaged"),
+        ("without-findings", "invalid", "findings.json is corrupted"),
     ] {
         let query = format!("suite=stale-reads&verdict={state}&text={}", note.replace(' ', "+"));
         assert!(server.listed(&query).contains(&path.to_owned()), "{path}");
@@ -183,14 +183,14 @@ fn the_difference_of_two_runs_has_promises_figures_and_keys_of_their_suites() {
     };
     let older_first = rows("/compare?run=strong&run=weak");
     for row in [
-        "linearizability (register) | broken | not broken",
+        "linearizability (register) | violated | not violated",
         "register ok | 100.0 % | 100.0 % | 1.00",
         "cluster.keyspaces.register.r | 1 | 3",
     ] {
         assert!(older_first.contains(row), "{row} in:\n{older_first}");
     }
     assert!(
-        server.get("/compare?run=strong&run=weak", 200).contains("Broken in only one of these")
+        server.get("/compare?run=strong&run=weak", 200).contains("Violated in only one of these")
     );
     assert!(rows("/compare?before=strong&after=weak").contains("register.r | 3 | 1"));
     assert!(server.get("/compare?run=weak&run=killed", 200).contains("killed has no verdict"));

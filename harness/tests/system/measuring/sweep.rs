@@ -53,9 +53,9 @@ fn a_cut_shows_the_choice_between_consistency_and_availability() {
     scratch.schism("sweep table.yaml --fault cut --lasting 3s --seeds 1 --runs weaker", 0);
     let said = scratch.schism("compare runs/sweep/latest weaker/latest", 1);
     let is_lost = |line: &str| {
-        line.contains("strong, cut: stale-reads") && line.ends_with("broken more often")
+        line.contains("strong, partition: stale-reads") && line.ends_with("violated more often")
     };
-    assert!(said.lines().any(is_lost) && !said.contains("weak, cut: stale-reads"), "{said}");
+    assert!(said.lines().any(is_lost) && !said.contains("weak, partition: stale-reads"), "{said}");
     assert!(
         scratch
             .schism("compare weaker/latest runs/sweep/latest", 0)

@@ -72,13 +72,13 @@ fn every_mistake_is_named_before_anything_starts() {
     here.write("twin.yaml", &here.read("good.yaml").replace("clients: 1", "clients: 2"));
     for (line, parts) in [
         ("good.yaml typo.yaml absent.yaml", &["typo.yaml:8", "the suite absent.yaml"][..]),
-        ("good.yaml twin.yaml", &["good.yaml and twin.yaml are both called `good`"]),
+        ("good.yaml twin.yaml", &["good.yaml and twin.yaml are both named `good`"]),
         ("good.yaml --shard 1/2", &["--shard needs --seeds"]),
         ("good.yaml --seeds 4 --shard 0/2", &["counted from 1/2 to 2/2"]),
         ("good.yaml --seeds 9..3", &["no seeds from 9 to 3"]),
         ("good.yaml --seeds 0", &["is a count of seeds"]),
-        ("good.yaml --seed 1..3", &["for several say --seeds"]),
-        ("good.yaml --seeds 1000000", &["take fewer seeds"]),
+        ("good.yaml --seed 1..3", &["for several, use --seeds"]),
+        ("good.yaml --seeds 1000000", &["use fewer seeds"]),
         ("good.yaml --seeds 2 --seed 1", &["cannot be used with"]),
         ("good.yaml bad.yaml --plan-only", &["--plan-only takes one suite"]),
         ("good.yaml --results good.yaml/out", &["failed to create good.yaml/out"]),

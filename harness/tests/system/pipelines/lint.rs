@@ -55,12 +55,17 @@ fn shellcheck_accepts_every_script_and_every_step() {
 
 #[test]
 fn the_manual_shows_the_pipelines_that_are_tested_and_every_input() {
-    let manual = text("docs/ci.md");
+    let manual = text("docs/guides/ci.md");
+    assert_has(&manual, &text(WORKFLOWS[0]));
     for file in WORKFLOWS.into_iter().chain(OTHER_RECIPES) {
-        assert!(manual.contains(&text(file)), "docs/ci.md differs from {file}");
+        let is_shown = manual.contains(&text(file)) || manual.contains(&format!("{file})"));
+        assert!(is_shown, "docs/guides/ci.md neither shows {file} nor links to it");
     }
     for input in action()["inputs"].as_mapping().unwrap().keys() {
         let input = input.as_str().unwrap();
-        assert!(manual.contains(&format!("`{input}`")), "docs/ci.md lacks the input {input}");
+        assert!(
+            manual.contains(&format!("`{input}`")),
+            "docs/guides/ci.md lacks the input {input}"
+        );
     }
 }

@@ -95,7 +95,7 @@ fn a_shard_that_is_missing_or_damaged_is_named_and_is_no_success() {
     assert_has(&here.schism("merge s s/4 --results absent", 255).out, "failed to read s/4");
     let newer = record.replace("\"format\": 1", "\"format\": 2");
     for (name, text, why) in
-        [("cut", &record[..record.len() / 2], "damaged"), ("newer", &newer, "format 2")]
+        [("cut", &record[..record.len() / 2], "corrupted"), ("newer", &newer, "format 2")]
     {
         here.write("s/2/batch.json", text);
         here.schism(&format!("merge s --results {name}"), 255);

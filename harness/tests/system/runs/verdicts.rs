@@ -138,9 +138,9 @@ fn a_plan_that_is_valid_in_namespaces_is_valid_on_relays() {
     let text = said(&output);
     assert_eq!(output.status.code(), Some(0), "{text}");
     assert!(text.contains("seed 14 · relays (loopback)"), "{text}");
-    assert!(text.contains("all took effect, left evidence and ended"), "{text}");
+    assert!(text.contains(" with evidence") && !text.contains("left no evidence"), "{text}");
     assert!(
-        text.contains("--tier relays\n"),
+        text.contains("--network-mode relays\n"),
         "the command that repeats the run must name the tier: {text}"
     );
 }

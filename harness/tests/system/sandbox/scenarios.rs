@@ -88,7 +88,7 @@ fn a_new_set_of_cuts_replaces_the_old_and_keeps_its_count() {
 fn a_refused_set_of_cuts_leaves_the_old_one_in_force() {
     for probe in everyone() {
         let seen = probe.observe("atomic");
-        assert_eq!(seen["unknown_node"], "failed to cut off n9: no such node in this network");
+        assert_eq!(seen["unknown_node"], "failed to partition n9: no such node in this network");
         assert_eq!(
             seen["dropped n1 n2"], "2",
             "the old cut must drop a packet before the refusal and one after it"
@@ -217,7 +217,7 @@ fn as_many_nodes_as_there_may_be_can_all_be_apart() {
         assert_eq!(seen["pairs_dropped"], "50", "each node must lose one packet to the next");
         assert_eq!(
             seen["one_more"],
-            "failed to build the network: 51 nodes asked for, at most 50 can be cut at once"
+            "failed to build the network: 51 nodes requested, at most 50 can be partitioned at once"
         );
     }
 }
@@ -338,7 +338,10 @@ fn the_doctor_finds_here_what_these_tests_use_and_leaves_nothing() {
     for probe in everyone() {
         let before = leftovers::Machine::now();
         let seen = probe.observe("doctor");
-        assert_eq!(seen["tier"], format!("Ok(\"namespaces ({})\")", probe.expected_privilege()));
+        assert_eq!(
+            seen["network mode"],
+            format!("Ok(\"namespaces ({})\")", probe.expected_privilege())
+        );
         assert_eq!(seen.len(), 9, "{seen:?}");
         for (part, outcome) in &seen {
             // Some systems let only root mount disks in user space.

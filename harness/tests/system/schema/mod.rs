@@ -110,7 +110,7 @@ fn typical_mistakes_are_refused_by_both() {
         ("suite: accounts", "name: accounts"),
         ("nodes: 3", "nodes: 51"),
         ("nodes: 3", "nodes: [n1, n2, n3]"),
-        ("nodes: 3", "nodes: 3, target: mysql"),
+        ("nodes: 3", "nodes: 3, target: oracle"),
         ("sync: 100ms", "sync: true"),
         ("sync: 100ms", "weights: { n1: 1001 }"),
         ("sync: 100ms", "hosts: { n1: db1 }"),

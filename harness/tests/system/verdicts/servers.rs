@@ -33,7 +33,7 @@ fn an_assertion_that_failed_before_a_restart_is_a_violation() {
         &workspace.schism("run suite.yaml", 1).out,
         r#"On n1, assertion "terms grow" failed"#,
     );
-    assert_has(&workspace.schism("run suite.yaml", 0).out, "none failed");
+    assert_has(&workspace.schism("run suite.yaml --verbose", 0).out, "none failed");
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn a_missed_deadline_names_its_key() {
 fn every_client_gets_the_timeout_of_its_workload() {
     let workspace = suite("", "", "must-recover: true");
     workspace.script("client", "tee -a requests | python3 client.py");
-    assert_has(&workspace.schism("run suite.yaml", 0).out, "no replicas were compared");
+    assert_has(&workspace.schism("run suite.yaml --verbose", 0).out, "no replicas were compared");
     let requests = workspace.read("requests");
     assert_has(&requests, "timeout_ms");
     assert_eq!(

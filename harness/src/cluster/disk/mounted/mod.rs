@@ -6,16 +6,18 @@
 //!
 //! It works with every program, also with those that are linked statically, and needs no privilege
 //! beyond `/dev/fuse`. As on the disk of the bundled store, operations can be ordered to fail, and a
-//! power loss discards what was not synced. `docs/disks.md` states the model.
+//! power loss discards what was not synced. `docs/reference/disks.md` states the model.
 //!
 //! What a server has written through a memory map counts as written when the kernel hands it on, at
 //! the latest when the power is lost.
 //!
 //! Source: Linux, `Documentation/filesystems/fuse.rst`.
 
+mod call;
 mod handles;
 mod inode;
 mod names;
+mod observer;
 mod reply;
 mod service;
 mod tree;
@@ -30,6 +32,7 @@ use rand::Rng;
 
 use super::power::Outage;
 use super::{Lost, Remains};
+pub(crate) use observer::{Observer, Trace};
 use service::Service;
 use tree::{ROOT, Tree};
 
@@ -40,6 +43,7 @@ const THREADS: usize = 16;
 pub(crate) struct MountedDisk {
     data: PathBuf,
     tree: Arc<Tree>,
+    pub(crate) observer: Arc<Observer>,
     /// `None` once it is unmounted.
     session: Option<BackgroundSession>,
 }
@@ -58,9 +62,14 @@ impl MountedDisk {
             MountOption::NoDev,
             MountOption::NoSuid,
         ];
-        let service = Service::new(Arc::clone(&tree), &data.with_extension("contents"));
+        let observer = Arc::default();
+        let service = Service::new(
+            Arc::clone(&tree),
+            Arc::clone(&observer),
+            &data.with_extension("contents"),
+        );
         let session = Some(fuser::spawn_mount(service, data, &config)?);
-        Ok(MountedDisk { data: data.to_owned(), tree, session })
+        Ok(MountedDisk { data: data.to_owned(), tree, observer, session })
     }
 
     /// Begins a power loss: no fsync completes until the result is dropped.

@@ -38,8 +38,13 @@ impl Names {
 
     /// Returns the directory of each name of `id`.
     pub(super) fn parents(&self, id: Id) -> impl Iterator<Item = Id> {
+        self.places(id).map(|(directory, _)| *directory)
+    }
+
+    /// Returns each name of `id`.
+    pub(super) fn places(&self, id: Id) -> impl Iterator<Item = &Place> {
         let range = (id, Place::default())..(id + 1, Place::default());
-        self.places.range(range).map(|(_, (directory, _))| *directory)
+        self.places.range(range).map(|(_, place)| place)
     }
 
     /// Returns how many names `id` has.

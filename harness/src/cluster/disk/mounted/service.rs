@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use fuser::{
-    BsdFileFlags, Errno, FileHandle, FileType, Filesystem, FopenFlags, INodeNo, InitFlags,
-    KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
+    BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, INodeNo,
+    InitFlags, KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
     ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, ReplyXattr,
     Request, TimeOrNow, WriteFlags,
 };
@@ -17,14 +17,18 @@ use nix::sys::stat::SFlag;
 use nix::sys::statvfs::statvfs;
 use store::storage::lsm::vfs::VfsFile;
 
+use super::call::Call;
 use super::handles::Handles;
 use super::names::Id;
+use super::observer::Observer;
 use super::reply::{FIRST, FOR_LONG, answer, done, entry, sized};
 use super::tree::{Listing, Open, Tree};
+use crate::plan::fault::FileOperation::{self, Create, Fsync, Remove, Rename, Resize, Write};
 
 /// The disk as the kernel sees it.
 pub(super) struct Service {
     tree: Arc<Tree>,
+    observer: Arc<Observer>,
     /// A directory on the disk that has the contents.
     below: PathBuf,
     files: Handles<Open>,
@@ -33,13 +37,31 @@ pub(super) struct Service {
 }
 
 impl Service {
-    pub(super) fn new(tree: Arc<Tree>, below: &Path) -> Service {
+    pub(super) fn new(tree: Arc<Tree>, observer: Arc<Observer>, below: &Path) -> Service {
         Service {
             tree,
+            observer,
             below: below.to_owned(),
             files: Handles::new(),
             directories: Handles::new(),
         }
+    }
+
+    /// Shows the observer an operation on inodes, or on names in directories.
+    fn admit(&self, operation: FileOperation, on: &[(INodeNo, Option<&OsStr>)]) -> io::Result<()> {
+        let paths = on.iter().map(|(id, name)| self.tree.path(id.0, *name)).collect();
+        self.observer.admit(&Call { operation, paths })
+    }
+
+    fn make(
+        &self,
+        (parent, name): (INodeNo, &OsStr),
+        kind: (FileType, u32),
+        request: &Request,
+        target: &OsStr,
+    ) -> io::Result<FileAttr> {
+        self.admit(Create, &[(parent, Some(name))])?;
+        self.tree.make((parent.0, name), kind, (request.uid(), request.gid()), target)
     }
 
     fn open_file(&self, id: Id) -> io::Result<FileHandle> {
@@ -61,10 +83,6 @@ fn kind_of(mode: u32) -> FileType {
         SFlag::S_IFSOCK => FileType::Socket,
         _ => FileType::RegularFile,
     }
-}
-
-fn owner(request: &Request) -> (u32, u32) {
-    (request.uid(), request.gid())
 }
 
 fn time(asked: Option<TimeOrNow>) -> Option<SystemTime> {
@@ -107,7 +125,10 @@ impl Filesystem for Service {
         _: Option<BsdFileFlags>,
         reply: ReplyAttr,
     ) {
-        let resized = size.map_or(Ok(()), |size| self.tree.truncate(&*self.tree.open(id.0)?, size));
+        let resized = size.map_or(Ok(()), |size| {
+            self.admit(Resize, &[(id, None)])?;
+            self.tree.truncate(&*self.tree.open(id.0)?, size)
+        });
         let times = (time(accessed), time(modified));
         let touched = resized.and_then(|()| self.tree.touch(id.0, mode, (uid, gid), times));
         let found = touched.and_then(|()| self.tree.attributes(id.0));
@@ -129,7 +150,7 @@ impl Filesystem for Service {
         reply: ReplyEntry,
     ) {
         let kind = (kind_of(mode), mode & !umask);
-        entry(reply, self.tree.make((parent.0, name), kind, owner(request), OsStr::new("")));
+        entry(reply, self.make((parent, name), kind, request, OsStr::new("")));
     }
 
     fn mkdir(
@@ -142,7 +163,7 @@ impl Filesystem for Service {
         reply: ReplyEntry,
     ) {
         let kind = (FileType::Directory, mode & !umask);
-        entry(reply, self.tree.make((parent.0, name), kind, owner(request), OsStr::new("")));
+        entry(reply, self.make((parent, name), kind, request, OsStr::new("")));
     }
 
     fn symlink(
@@ -154,19 +175,21 @@ impl Filesystem for Service {
         reply: ReplyEntry,
     ) {
         let kind = (FileType::Symlink, 0o777);
-        entry(reply, self.tree.make((parent.0, name), kind, owner(request), target.as_os_str()));
+        entry(reply, self.make((parent, name), kind, request, target.as_os_str()));
     }
 
     fn link(&self, _: &Request, id: INodeNo, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
-        entry(reply, self.tree.link(id.0, parent.0, name));
+        let admitted = self.admit(Create, &[(parent, Some(name))]);
+        entry(reply, admitted.and_then(|()| self.tree.link(id.0, parent.0, name)));
     }
 
     fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        done(reply, self.tree.remove(parent.0, name));
+        let admitted = self.admit(Remove, &[(parent, Some(name))]);
+        done(reply, admitted.and_then(|()| self.tree.remove(parent.0, name)));
     }
 
-    fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        done(reply, self.tree.remove(parent.0, name));
+    fn rmdir(&self, request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        self.unlink(request, parent, name, reply);
     }
 
     fn rename(
@@ -179,7 +202,11 @@ impl Filesystem for Service {
         flags: RenameFlags,
         reply: ReplyEmpty,
     ) {
-        done(reply, self.tree.rename((parent.0, name), (target.0, new), flags));
+        let admitted = self.admit(Rename, &[(parent, Some(name)), (target, Some(new))]);
+        done(
+            reply,
+            admitted.and_then(|()| self.tree.rename((parent.0, name), (target.0, new), flags)),
+        );
     }
 
     fn create(
@@ -193,7 +220,7 @@ impl Filesystem for Service {
         reply: ReplyCreate,
     ) {
         let kind = (FileType::RegularFile, mode & !umask);
-        let file = self.tree.make((parent.0, name), kind, owner(request), OsStr::new(""));
+        let file = self.make((parent, name), kind, request, OsStr::new(""));
         let opened = file.and_then(|file| Ok((file, self.open_file(file.ino.0)?)));
         answer!(reply, opened, (file, handle) => {
             reply.created(&FOR_LONG, &file, FIRST, handle, FopenFlags::FOPEN_KEEP_CACHE);
@@ -223,18 +250,21 @@ impl Filesystem for Service {
     fn write(
         &self,
         _: &Request,
-        _: INodeNo,
+        id: INodeNo,
         handle: FileHandle,
         offset: u64,
         data: &[u8],
-        _: WriteFlags,
+        origin: WriteFlags,
         flags: OpenFlags,
         _: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
         // The kernel itself sends an fsync after a synchronous write.
         let is_synchronous = OFlag::from_bits_truncate(flags.0).contains(OFlag::O_DSYNC);
-        let file = self.files.get(handle);
+        // Stores to a memory map are in the page cache already, so they survive a kill.
+        let is_writeback = origin.contains(WriteFlags::FUSE_WRITE_CACHE);
+        let admitted = self.admit(Write, &[(id, None)]);
+        let file = if is_writeback { Ok(()) } else { admitted }.and(self.files.get(handle));
         let written = file.and_then(|file| self.tree.write(&file, offset, data, is_synchronous));
         answer!(reply, written, bytes => reply.written(bytes as u32));
     }
@@ -257,8 +287,9 @@ impl Filesystem for Service {
         reply.ok();
     }
 
-    fn fsync(&self, _: &Request, _: INodeNo, handle: FileHandle, data: bool, reply: ReplyEmpty) {
-        done(reply, self.files.get(handle).and_then(|file| self.tree.sync(&file, data)));
+    fn fsync(&self, _: &Request, id: INodeNo, handle: FileHandle, data: bool, reply: ReplyEmpty) {
+        let file = self.admit(Fsync, &[(id, None)]).and(self.files.get(handle));
+        done(reply, file.and_then(|file| self.tree.sync(&file, data)));
     }
 
     fn opendir(&self, _: &Request, id: INodeNo, _: OpenFlags, reply: ReplyOpen) {
@@ -299,7 +330,8 @@ impl Filesystem for Service {
     }
 
     fn fsyncdir(&self, _: &Request, id: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
-        done(reply, self.tree.sync_directory(id.0));
+        let admitted = self.admit(Fsync, &[(id, None)]);
+        done(reply, admitted.and_then(|()| self.tree.sync_directory(id.0)));
     }
 
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
@@ -318,14 +350,15 @@ impl Filesystem for Service {
     fn fallocate(
         &self,
         _: &Request,
-        _: INodeNo,
+        id: INodeNo,
         handle: FileHandle,
         offset: u64,
         length: u64,
         mode: i32,
         reply: ReplyEmpty,
     ) {
-        let (file, mode) = (self.files.get(handle), FallocateFlags::from_bits_retain(mode));
+        let file = self.admit(Resize, &[(id, None)]).and(self.files.get(handle));
+        let mode = FallocateFlags::from_bits_retain(mode);
         done(reply, file.and_then(|file| self.tree.allocate(&file, offset, length, mode)));
     }
 

@@ -153,6 +153,20 @@ impl Tree {
         (state.inodes.keys().copied().collect(), names.collect())
     }
 
+    /// Returns a path of `id` relative to the root, followed by `name`.
+    pub(super) fn path(&self, mut id: Id, name: Option<&OsStr>) -> String {
+        let state = self.state();
+        let mut parts = Vec::from_iter(name.map(OsStr::to_string_lossy));
+        while id != ROOT {
+            let Some((directory, name)) = state.names.places(id).next() else {
+                return "(deleted)".to_owned();
+            };
+            parts.insert(0, name.to_string_lossy());
+            id = *directory;
+        }
+        if parts.is_empty() { ".".to_owned() } else { parts.join("/") }
+    }
+
     pub(super) fn attributes(&self, id: Id) -> io::Result<FileAttr> {
         let state = self.state();
         let inode = state.inodes.get(&id).ok_or(Errno::ENOENT)?;

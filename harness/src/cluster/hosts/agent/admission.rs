@@ -34,9 +34,8 @@ pub(super) fn admit(hello: &Hello, home: &Path, ssh_connection: &str) -> Result<
     let address = choose(hello.address, ssh_address, &own_addresses()?)?;
     hello.ports.iter().try_for_each(|&port| ensure_free(address, port))?;
     if hello.needs_sandbox {
-        sandbox::enter_on_host().context(
-            "servers other than the bundled store need namespaces, so that their children end with them",
-        )?;
+        sandbox::enter_on_host()
+            .context("external targets need namespaces, so that their children end with them")?;
     } else {
         sandbox::stay_outside()?;
     }
@@ -84,7 +83,7 @@ fn choose(given: Option<Ipv4Addr>, ssh: Option<Ipv4Addr>, own: &[Ipv4Addr]) -> R
 fn ensure_free(address: Ipv4Addr, port: u16) -> Result<()> {
     match TcpListener::bind((address, port)) {
         Err(error) if error.kind() == ErrorKind::AddrInUse => bail!(
-            "port {port} of {address} is taken; stop the program that has it, or use another host"
+            "port {port} of {address} is in use; stop the program that uses it, or use another host"
         ),
         bound => bound.map(drop).with_context(|| format!("failed to listen on {address}:{port}")),
     }
@@ -99,7 +98,7 @@ pub(super) fn ensure_source(address: Ipv4Addr, peer: Ipv4Addr) -> Result<()> {
     let source = socket.local_addr()?.ip();
     ensure!(
         source == address,
-        "the host reaches {peer} from {source}, so a cut of {address} would leak; set `address: {source}`"
+        "the host reaches {peer} from {source}, so a partition of {address} would leak; set `address: {source}`"
     );
     Ok(())
 }

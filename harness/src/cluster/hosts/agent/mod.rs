@@ -73,7 +73,8 @@ fn receive() -> Result<ToAgent> {
     if !line.ends_with('\n') {
         return Ok(ToAgent::Leave);
     }
-    serde_json::from_str(&line).context("this is no message of a harness; only runs start agents")
+    serde_json::from_str(&line)
+        .context("invalid message from the harness; `schism agent` is internal")
 }
 
 fn print(message: &FromAgent) -> io::Result<()> {
@@ -95,7 +96,9 @@ impl Dispatcher {
                 ToAgent::Leave => return Ok(()),
                 ToAgent::Heartbeat => {
                     let renewed = self.firewall.as_mut().map_or(Ok(()), Firewall::renew);
-                    renewed.context("failed to renew the cuts").map(|()| FromAgent::Alive)?
+                    renewed
+                        .context("failed to renew the partition rules")
+                        .map(|()| FromAgent::Alive)?
                 }
                 ToAgent::Call(number, Call::Firewall(call)) => {
                     FromAgent::reply(number, self.answer(call))
@@ -125,7 +128,7 @@ impl Dispatcher {
             (FirewallCall::Dropped, Some(firewall)) => {
                 Ok(json!(BTreeMap::from_iter(firewall.dropped()?)))
             }
-            (_, None) => bail!("the table for cuts was not created"),
+            (_, None) => bail!("the nftables table for partitions was not created"),
         }
     }
 }
@@ -134,12 +137,12 @@ impl Dispatcher {
 fn refusal(error: &io::Error) -> anyhow::Error {
     let remedy = match error.kind() {
         ErrorKind::PermissionDenied => {
-            "log in as root or set `sudo: true` for the host; give a container the capability \
-             NET_ADMIN, and SYS_ADMIN too for servers other than the bundled store; or leave out \
-             partitions"
+            "log in as root or set `sudo: true` for the host; give a container the \
+                capability NET_ADMIN, and SYS_ADMIN too for external targets; or leave out \
+                partitions"
         }
         ErrorKind::AlreadyExists => "rename the nftables table `ip schism`, which exists already",
         _ => "use a host with Linux 5.13 or later, and the module nf_tables",
     };
-    anyhow!("the plan cuts links, but nftables refused: {error}\n  remedy: {remedy}")
+    anyhow!("the plan has partitions, but nftables refused: {error}\n  remedy: {remedy}")
 }

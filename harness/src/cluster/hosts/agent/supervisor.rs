@@ -71,7 +71,7 @@ impl Supervisor {
     async fn take(&mut self, number: u64, call: NodeCall) {
         let instance = self.instance.as_mut().context("the node was not created");
         let answer = match call {
-            NodeCall::Create(setup) => Instance::create(*setup, None).map(|instance| {
+            NodeCall::Create(setup) => Instance::create(*setup, None, None).map(|instance| {
                 self.instance = Some(instance);
                 Value::Null
             }),
@@ -86,7 +86,7 @@ impl Supervisor {
                 Ok(Value::Null)
             }
             NodeCall::SlowestSync => {
-                let watch = self.disk.take().context("the disk is not watched");
+                let watch = self.disk.take().context("the disk has no fault injection layer");
                 return self.reply_later(number, async { watch?.finish().await });
             }
             NodeCall::ReadClock { client, patience } => {

@@ -135,7 +135,7 @@ impl Bridge {
             .controller(self.index)
             .up()
             .build();
-        self.netlink.add(cable, format!("create the virtual cable to {address}")).await?;
+        self.netlink.add(cable, format!("create the veth pair to {address}")).await?;
         within_network(network, || set_up_node(address))
             .map_err(|source| FabricError::Namespace { source })??;
         self.netlink.index(&name).await
@@ -179,6 +179,6 @@ pub(crate) fn try_link_kinds() -> [Result<(), FabricError>; 2] {
     };
     [
         attempt(LinkBridge::new(BRIDGE).build(), "bridge"),
-        attempt(LinkVeth::new("cable1", "cable2").build(), "virtual cable"),
+        attempt(LinkVeth::new("cable1", "cable2").build(), "veth pair"),
     ]
 }

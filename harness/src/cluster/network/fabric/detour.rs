@@ -71,7 +71,7 @@ impl Detour {
         &self,
         work: impl FnOnce(&mut Carrier) -> T + Send + 'static,
     ) -> T {
-        const ALIVE: &str = "the detour's thread runs until its handle is dropped";
+        const ALIVE: &str = "the packet forwarding thread runs until its handle is dropped";
         let (reply, answer) = channel();
         let errand: Errand = Box::new(move |carrier| drop(reply.send(work(carrier))));
         self.errands.as_ref().expect(ALIVE).send(errand).expect(ALIVE);
@@ -152,6 +152,9 @@ pub(super) struct Carrier {
     /// packet would take longer than delivering it.
     taps: Epoll,
     waiting: BinaryHeap<Reverse<Waiting>>,
+    /// Pairs whose packets stay in `parked` when they are due.
+    held: Vec<Pair>,
+    parked: Vec<Waiting>,
     /// Open while there is anything to carry.
     outlet: Option<Outlet>,
     frame: Vec<u8>,
@@ -171,6 +174,8 @@ impl Carrier {
             links: Vec::new(),
             taps: Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)?,
             waiting: BinaryHeap::new(),
+            held: Vec::new(),
+            parked: Vec::new(),
             outlet: None,
             frame: Vec::new(),
             passages: Vec::new(),
@@ -226,12 +231,20 @@ impl Carrier {
         close_in_background(closed);
     }
 
+    /// Holds exactly the packets of `pairs` from now on, and releases all others in order.
+    pub(super) fn hold(&mut self, pairs: Vec<Pair>) {
+        self.held = pairs;
+        self.waiting.extend(self.parked.drain(..).map(Reverse));
+        self.send_due();
+    }
+
     /// Returns the totals of each pair so far.
     pub(super) fn carried(&mut self) -> Vec<(Pair, Carried)> {
         self.links.iter_mut().map(|link| (link.route.pair, link.carried())).collect()
     }
 
     fn sever(&mut self, place: usize) {
+        self.waiting.extend(self.parked.drain(..).map(Reverse));
         let on_link = self.waiting.iter().filter(|Reverse(copies)| copies.link == place);
         let copies = on_link.map(|Reverse(copies)| copies.copies()).sum();
         self.waiting.retain(|Reverse(copies)| copies.link != place);
@@ -343,6 +356,10 @@ impl Carrier {
             && let Some(Reverse(due)) = self.waiting.pop()
         {
             let link = &mut self.links[due.link];
+            if self.held.contains(&link.route.pair) {
+                self.parked.push(due);
+                continue;
+            }
             let outlet = self.outlet.as_ref().expect("the outlet must be open while packets wait");
             if outlet.send(link.route.to_cable, &due.bytes).is_ok() {
                 let delay = self.began.elapsed().saturating_sub(due.arrived);
@@ -363,7 +380,8 @@ impl Carrier {
 
     /// Closes sockets and frees buffers once there is nothing to carry.
     fn rest(&mut self) {
-        let is_idle = self.waiting.is_empty() && self.links.iter().all(|link| link.tap.is_none());
+        let is_empty = self.waiting.is_empty() && self.parked.is_empty();
+        let is_idle = is_empty && self.links.iter().all(|link| link.tap.is_none());
         if is_idle && let Some(outlet) = self.outlet.take() {
             close_in_background(vec![outlet]);
             self.frame = Vec::new();

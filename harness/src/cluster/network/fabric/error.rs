@@ -18,8 +18,8 @@ pub enum FabricError {
     Outside,
     /// A link could not be created or changed.
     #[error(
-        "failed to {doing}: {}\n  remedy: `schism doctor` tries each part of the network alone and \
-         says what is missing",
+        "failed to {doing}: {}\n  remedy: `schism doctor` tests each network feature and \
+         reports what is missing",
         in_words(source)
     )]
     Link {
@@ -54,7 +54,7 @@ pub enum FabricError {
         address: Ipv4Addr,
     },
     /// A cut names a node that the network does not have.
-    #[error("failed to cut off {node}: no such node in this network")]
+    #[error("failed to partition {node}: no such node in this network")]
     NoSuchNode {
         /// The unknown name.
         node: String,
@@ -71,7 +71,7 @@ pub enum FabricError {
     },
     /// The detour for packets of impaired links could not be opened.
     #[error(
-        "failed to open the detour for packets of impaired links: {source}\n  remedy: each \
+        "failed to set up packet forwarding for impaired links: {source}\n  remedy: each \
          directed pair of nodes takes a packet socket; `ulimit -n` says how many files may be open"
     )]
     Detour {
@@ -86,7 +86,7 @@ pub enum FabricError {
     },
     /// There are more nodes than one atomic cut can name.
     #[error(
-        "failed to build the network: {asked} nodes asked for, at most {most} can be cut at once"
+        "failed to build the network: {asked} nodes requested, at most {most} can be partitioned at once"
     )]
     TooManyNodes {
         /// Number of nodes asked for.

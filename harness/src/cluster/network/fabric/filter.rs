@@ -24,7 +24,8 @@ impl Filter {
     /// Atomically replaces the pairs that are cut, and those that take the detour.
     pub(super) fn replace(&mut self, cuts: &[Pair], detours: &[Pair]) -> Result<(), FabricError> {
         let replaced = self.0.commit(bridge::replace(cuts, detours));
-        replaced.map_err(|source| FabricError::Filter { doing: "change the cuts", source })
+        replaced
+            .map_err(|source| FabricError::Filter { doing: "update the partition rules", source })
     }
 
     /// Returns how many packets each pair has lost to cuts since the filter was loaded.

@@ -11,8 +11,8 @@
 //!                    is cut or impaired       when they are due, if at all
 //! ```
 //!
-//! Clients connect to nodes from the bridge itself, a path that the forward hook does not see. So
-//! traffic between harness and nodes is never cut.
+//! Clients connect to nodes from the bridge itself, a path that the forward hook does not see. The
+//! input and output hooks drop their packets if a partition names `clients`.
 //!
 //! **Cuts drop IPv4 packets only.** A rule looks up source and destination address, which are
 //! adjacent in the header. ARP passes on purpose: otherwise the kernel would mark neighbours as
@@ -75,6 +75,8 @@ use link::Route;
 
 /// Address from which the harness's clients connect.
 pub const HARNESS_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 66, 0, 254);
+/// The name of that address in partitions.
+pub(crate) const CLIENTS: &str = "clients";
 /// Interval between two checks whether a link is up.
 const LOOK_AGAIN: Duration = Duration::from_millis(1);
 /// How long a new link may take until the first packet passes.
@@ -194,7 +196,9 @@ impl Fabric {
             let refuse = |why| FabricError::Impairment { from: from.clone(), to: to.clone(), why };
             impairment.validate().map_err(|nonsense| refuse(nonsense.to_string()))?;
             match (self.places.get(from), self.places.get(to)) {
-                (Some(_), Some(_)) if from == to => Err(refuse("that is one node".to_owned())),
+                (Some(_), Some(_)) if from == to => {
+                    Err(refuse("both ends are the same node".to_owned()))
+                }
                 (Some(sender), Some(receiver)) => {
                     Ok((Pair { from: sender.address, to: receiver.address }, *impairment))
                 }
@@ -203,6 +207,15 @@ impl Fabric {
         });
         let addressed = addressed.collect::<Result<_, _>>()?;
         self.reroute(self.cuts.clone(), addressed)
+    }
+
+    /// Holds the packets of exactly these links. *Requires* that each has an impairment, which may be empty.
+    pub(crate) fn set_held(&mut self, links: &Grudge) -> Result<(), FabricError> {
+        let pairs = self.addressed(links)?;
+        if let Some(detour) = &self.detour {
+            detour.ask(|carrier| carrier.hold(pairs));
+        }
+        Ok(())
     }
 
     /// Returns what the detour did since the fabric was built, for each pair `(from, to)` that was
@@ -271,8 +284,8 @@ impl Fabric {
 
     fn addressed(&self, grudge: &Grudge) -> Result<Vec<Pair>, FabricError> {
         let find = |node: &str| {
-            let place = self.places.get(node);
-            place.map(|p| p.address).ok_or_else(|| FabricError::NoSuchNode { node: node.into() })
+            let endpoint = endpoints(&self.places).find(|(name, _)| *name == node);
+            endpoint.map(|it| it.1).ok_or_else(|| FabricError::NoSuchNode { node: node.into() })
         };
         let pairs = grudge.pairs();
         pairs.map(|(from, to)| Ok(Pair { from: find(from)?, to: find(to)? })).collect()
@@ -280,8 +293,8 @@ impl Fabric {
 
     fn named(&self, pair: Pair) -> (String, String) {
         let name = |address| {
-            let owner = self.places.iter().find(|(_, place)| place.address == address);
-            owner.expect("pairs are made from places, which are never removed").0.clone()
+            let owner = endpoints(&self.places).find(|it| it.1 == address);
+            owner.expect("pairs are made from places, which are never removed").0.to_owned()
         };
         (name(pair.from), name(pair.to))
     }
@@ -312,9 +325,15 @@ impl Fabric {
     }
 }
 
-/// Returns all directed pairs of different nodes.
+/// Returns the names and addresses of the nodes and the clients.
+fn endpoints(places: &BTreeMap<String, Place>) -> impl Iterator<Item = (&str, Ipv4Addr)> {
+    let nodes = places.iter().map(|(name, place)| (name.as_str(), place.address));
+    nodes.chain([(CLIENTS, HARNESS_ADDRESS)])
+}
+
+/// Returns all directed pairs of different endpoints.
 fn pairs(places: &BTreeMap<String, Place>) -> Vec<Pair> {
-    let addresses = || places.values().map(|place| place.address);
+    let addresses = || endpoints(places).map(|(_, address)| address);
     let all = addresses().flat_map(|from| addresses().map(move |to| Pair { from, to }));
     all.filter(|pair| pair.from != pair.to).collect()
 }

@@ -11,6 +11,8 @@
 //! } }
 //! ```
 //!
+//! The chains `requests` and `replies` apply the second and third rule to the packets of clients.
+//!
 //! Source and destination are adjacent in an IPv4 header, so one load of eight bytes at offset 12
 //! gives a directed pair, which is looked up in a [`Set`]. Packets that take the detour are not
 //! lost, so their rule has no counter. The rules never change, only the sets do. A new cut is one
@@ -29,7 +31,7 @@ use netlink_packet_netfilter::nftables::{
 };
 
 use super::message::{Message, batch};
-use super::rule::{ACCEPT, DROP, add, chain, compare, conclude, drop_pairs, load_meta};
+use super::rule::{ACCEPT, CHAIN, DROP, add, chain, compare, conclude, drop_pairs, load_meta};
 use super::set::Set;
 use super::{Pair, TABLE};
 
@@ -46,7 +48,7 @@ pub(in crate::cluster::network) fn install(pairs: &[Pair]) -> Vec<Message> {
         (NfTablesMessage::NewTable(table.clone()), NLM_F_CREATE),
         (NfTablesMessage::DeleteTable(table.clone()), 0),
         (NfTablesMessage::NewTable(table), NLM_F_CREATE),
-        (chain(InetHookNumber::Forward), NLM_F_CREATE),
+        (chain(CHAIN, InetHookNumber::Forward), NLM_F_CREATE),
     ];
     let sets = [Set::Cut, Set::Detoured, Set::Dropped];
     changes.extend(sets.map(|set| (set.make(), NLM_F_CREATE)));
@@ -58,7 +60,14 @@ pub(in crate::cluster::network) fn install(pairs: &[Pair]) -> Vec<Message> {
         drop_pairs(&[Set::Cut, Set::Dropped]),
         drop_pairs(&[Set::Detoured]),
     ];
-    changes.extend(rules.map(|rule| (add(rule), NLM_F_CREATE | NLM_F_APPEND)));
+    changes.extend(rules.map(|rule| (add(CHAIN, rule), NLM_F_CREATE | NLM_F_APPEND)));
+    for (name, hook) in
+        [("requests", InetHookNumber::LocalOut), ("replies", InetHookNumber::LocalIn)]
+    {
+        changes.push((chain(name, hook), NLM_F_CREATE));
+        let rules = [accept_all_but_ipv4(), drop_pairs(&[Set::Cut, Set::Dropped])];
+        changes.extend(rules.map(|rule| (add(name, rule), NLM_F_CREATE | NLM_F_APPEND)));
+    }
     batch(Bridge, changes)
 }
 
@@ -134,7 +143,7 @@ mod tests {
     #[test]
     fn the_largest_grudge_fits_into_one_datagram() {
         let nodes = crate::plan::suite::NODES_MAX;
-        let pairs = vec![PAIR; nodes * (nodes - 1)];
+        let pairs = vec![PAIR; nodes * (nodes + 1)];
         for batch in [install(&pairs), replace(&pairs, &pairs)] {
             let bytes: usize = batch.iter().map(Message::buffer_len).sum();
             assert!(bytes <= DATAGRAM_BYTES_MAX, "{bytes} bytes for {nodes} nodes");

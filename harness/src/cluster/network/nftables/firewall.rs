@@ -29,7 +29,9 @@ use netlink_packet_netfilter::nftables::{
 };
 
 use super::message::batch;
-use super::rule::{ACCEPT, add, chain, compare, conclude, drop_pairs, load_bytes, load_meta};
+use super::rule::{
+    ACCEPT, CHAIN, add, chain, compare, conclude, drop_pairs, load_bytes, load_meta,
+};
 use super::set::Set;
 use super::{Netfilter, Pair, TABLE};
 
@@ -61,14 +63,14 @@ impl Firewall {
             vec![TableAttribute::Name(TABLE.into()), TableAttribute::Flags(TableFlags::Owner)];
         let mut changes = vec![
             (NfTablesMessage::NewTable(TableMessage { attributes }), NLM_F_CREATE | NLM_F_EXCL),
-            (chain(InetHookNumber::LocalIn), NLM_F_CREATE),
+            (chain(CHAIN, InetHookNumber::LocalIn), NLM_F_CREATE),
             (Set::Leased.make(), NLM_F_CREATE),
             (Set::Dropped.make(), NLM_F_CREATE),
             (Set::Dropped.add(&pairs(peers, own)), NLM_F_CREATE),
         ];
         let open = open_ports.iter().flat_map(|&port| PORT_OFFSETS.map(|at| accept_port(at, port)));
         let rules = open.chain([drop_pairs(&[Set::Leased, Set::Dropped])]);
-        changes.extend(rules.map(|rule| (add(rule), NLM_F_CREATE | NLM_F_APPEND)));
+        changes.extend(rules.map(|rule| (add(CHAIN, rule), NLM_F_CREATE | NLM_F_APPEND)));
         let mut netfilter = Netfilter::open()?;
         netfilter.commit(batch(IPv4, changes))?;
         Ok(Firewall { netfilter, own, cut: Vec::new(), leased: Instant::now() })

@@ -9,7 +9,8 @@ use netlink_packet_netfilter::nftables::{
 use super::TABLE;
 use super::set::Set;
 
-const CHAIN: &str = "cuts";
+/// The chain for packets between nodes.
+pub(super) const CHAIN: &str = "cuts";
 pub(super) const ACCEPT: u32 = 1;
 pub(super) const DROP: u32 = 0;
 /// `NFT_PAYLOAD_NETWORK_HEADER`.
@@ -17,10 +18,10 @@ const NETWORK_HEADER: u32 = 1;
 const ADDRESSES_OFFSET: u32 = 12;
 
 /// Returns the message that creates the chain at `hook`. It accepts what no rule drops.
-pub(super) fn chain(hook: InetHookNumber) -> NfTablesMessage {
+pub(super) fn chain(name: &str, hook: InetHookNumber) -> NfTablesMessage {
     let attributes = vec![
         ChainAttribute::Table(TABLE.into()),
-        ChainAttribute::Name(CHAIN.into()),
+        ChainAttribute::Name(name.into()),
         ChainAttribute::Hook(vec![Hook::Number(hook.into()), Hook::Priority(0)]),
         ChainAttribute::Policy(ACCEPT),
         ChainAttribute::Type("filter".into()),
@@ -29,11 +30,11 @@ pub(super) fn chain(hook: InetHookNumber) -> NfTablesMessage {
 }
 
 /// Returns the message that adds a rule to the chain.
-pub(super) fn add(rule: Vec<Expressions>) -> NfTablesMessage {
+pub(super) fn add(chain: &str, rule: Vec<Expressions>) -> NfTablesMessage {
     let expressions = rule.into_iter().map(Into::into).collect();
     let attributes = vec![
         RuleAttribute::Table(TABLE.into()),
-        RuleAttribute::Chain(CHAIN.into()),
+        RuleAttribute::Chain(chain.into()),
         RuleAttribute::Expressions(expressions),
     ];
     NfTablesMessage::NewRule(RuleMessage { attributes })

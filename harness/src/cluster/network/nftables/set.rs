@@ -3,9 +3,9 @@
 //! As `nft list ruleset` shows them:
 //!
 //! ```text
-//! set cut      { type ipv4_addr . ipv4_addr; size 870 }
-//! set detoured { type ipv4_addr . ipv4_addr; size 870 }
-//! set dropped  { type ipv4_addr . ipv4_addr; size 870; counter
+//! set cut      { type ipv4_addr . ipv4_addr; size 2550 }
+//! set detoured { type ipv4_addr . ipv4_addr; size 2550 }
+//! set dropped  { type ipv4_addr . ipv4_addr; size 2550; counter
 //!                elements = { 10.66.0.1 . 10.66.0.2 counter packets 3 bytes 180, … } }
 //! ```
 //!
@@ -27,8 +27,8 @@ use netlink_packet_netfilter::nftables::{
 use super::{LEASE, Pair, TABLE};
 use crate::plan::suite::NODES_MAX;
 
-/// Number of directed pairs between the largest number of nodes.
-const PAIRS_MAX: u32 = (NODES_MAX * (NODES_MAX - 1)) as u32;
+/// Number of directed pairs between the largest number of nodes and the clients.
+const PAIRS_MAX: u32 = (NODES_MAX * (NODES_MAX + 1)) as u32;
 const PAIR_BYTES: u32 = 8;
 /// Two IPv4 addresses, in the type numbers of `nft`. The kernel only stores this, for tools that
 /// list the set.
@@ -123,7 +123,7 @@ impl Set {
 /// Parses pairs and their packet counts from a part of [`Set::Dropped`], as the kernel lists it
 /// after the header.
 ///
-/// It iterates over the received bytes without copying, because fifty nodes have 2450 pairs, and
+/// It iterates over the received bytes without copying, because fifty nodes have 2550 pairs, and
 /// each fault reads them twice.
 pub(super) fn counted(listed: &[u8]) -> impl Iterator<Item = (Pair, u64)> {
     let elements = listed.get(FAMILY_BYTES..).and_then(|it| attribute(it, ELEMENTS));
@@ -204,7 +204,7 @@ mod tests {
     /// The length of an attribute has 16 bits, and an overflow would not be reported.
     #[test]
     fn all_pairs_fit_into_one_attribute() {
-        let nodes = 1..=u8::try_from(NODES_MAX).unwrap();
+        let nodes = 0..=u8::try_from(NODES_MAX).unwrap();
         let pairs = nodes.clone().flat_map(|from| nodes.clone().map(move |to| pair(from, to)));
         let pairs: Vec<Pair> = pairs.filter(|pair| pair.from != pair.to).collect();
         assert_eq!(pairs.len(), PAIRS_MAX as usize);

@@ -77,7 +77,7 @@ impl Netfilter {
                 }
             }
         }
-        Err(io::Error::other("the kernel broke off the list of pairs"))
+        Err(io::Error::other("the kernel truncated the list of address pairs"))
     }
 
     /// Sends messages as one datagram, and returns the sequence number of the first.

@@ -71,7 +71,7 @@ pub enum RelayError {
     /// There are no free addresses on loopback.
     #[error(
         "failed to find free addresses on loopback (127.0.0.0/8): {source}\n  remedy: `schism \
-         doctor` tries whether there are any"
+         doctor` checks whether there are any"
     )]
     Addresses {
         /// Error of the last attempt.

@@ -1,13 +1,25 @@
-# etcd: one member a node. Debian: etcd-server.
+# etcd: one member per node. Debian: etcd-server.
 program: etcd
 port: 2379
 other-ports: [2380]
 files:
+  remove.sh: |
+    # Asks this member to remove the one with the IP address $1.
+    set -eu
+    ask() { curl --silent --show-error --fail --max-time 2 --data "$2" "http://{{ip}}:{{port}}/v3/cluster/member/$1"; }
+    id=$(ask list '{}' | tr '{' '\n' | sed -n 's|^"ID":"\([0-9]*\)".*"http://'"$1"':2380".*|\1|p')
+    ask remove "{\"ID\":\"$id\"}"
+  compact.sh: |
+    # Discards all history before the current revision, and waits until it has left the disk.
+    set -eu
+    ask() { curl --silent --show-error --fail --max-time 5 --data "$2" "http://{{ip}}:{{port}}/v3/$1"; }
+    revision=$(ask maintenance/status '{}' | sed -n 's|.*"revision":"\([0-9]*\)".*|\1|p')
+    ask kv/compaction "{\"revision\":$revision,\"physical\":true}"
   join.sh: |
-    # A member that has lost its data joins as a new one, once the others have removed the old one.
+    # A spare node, or a member that has lost its data, joins as a new member once any old entry is removed.
     set -eu
     ask() {
-      for ip in{% for m in members if m.node != node %} {{m.ip}}{% endfor %}; do
+      for ip in{% for m in members + spares if m.node != node %} {{m.ip}}{% endfor %}; do
         curl --silent --fail --max-time 2 --data "$2" "http://$ip:{{port}}/v3/cluster/member/$1" && return
       done
       return 1
@@ -16,14 +28,19 @@ files:
       all=$(ask list '{}') || return 1
       old=$(echo "$all" | tr '{' '\n' | sed -n 's|^"ID":"\([0-9]*\)".*"http://{{ip}}:2380".*|\1|p')
       if [ -n "$old" ]; then ask remove "{\"ID\":\"$old\"}" || return 1; fi
-      ask add '{"peerURLs":["http://{{ip}}:2380"]}'
+      all=$(ask add '{"peerURLs":["http://{{ip}}:2380"]}')
     }
     state=new
-    # Killed early enough, it has files, but not the log that knows who it is.
+    # If it was killed early enough, it has files but no WAL with its identity.
     if [ -e {{home|quote}}/wiped ] && [ ! -e {{data|quote}}/member/wal ]; then
       rm -rf {{data|quote}}/*
       state=existing
       until join; do sleep 0.2; done
+      peers=
+      for peer in{% for m in members + spares %} {{m.node}}=http://{{m.ip}}:2380{% endfor %}; do
+        case $all in *"${peer#*=}"*) peers=$peers,$peer ;; esac
+      done
+      set -- "$@" "--initial-cluster=${peers#,}"
     fi
     exec "$@" --initial-cluster-state=$state
 start:
@@ -37,12 +54,18 @@ start:
   - --listen-peer-urls=http://{{ip}}:2380
   - --initial-advertise-peer-urls=http://{{ip}}:2380
   - --initial-cluster={% for m in members %}{{m.node}}=http://{{m.ip}}:2380{% if not loop.last %},{% endif %}{% endfor %}
-  # Without it, a member that was cut off forces an election when it returns.
+  # Without it, a member that was partitioned forces an election when it returns.
   - --pre-vote
   - --logger=zap
   - --log-level=warn
 ready: { http: "http://{{ip}}:{{port}}/health?exclude=NOSPACE" }
 client: etcd
+membership:
+  list: [curl, --silent, --show-error, --fail, --max-time, "1", --data, "{}", "http://{{ip}}:{{port}}/v3/cluster/member/list"]
+  remove: [sh, "{{home}}/remove.sh", "{{subject.ip}}"]
+actions:
+  compact: [sh, "{{home}}/compact.sh"]
+  defragment: [curl, --silent, --show-error, --fail, --max-time, "5", --data, "{}", "http://{{ip}}:{{port}}/v3/maintenance/defragment"]
 metrics: "http://{{ip}}:{{port}}/metrics"
 marks:
   leader-seen: { metric: etcd_server_leader_changes_seen_total }

@@ -3,7 +3,7 @@ program: nats-server
 port: 4222
 other-ports: [6222]
 files:
-  # Settings of JetStream of a suite's own, such as `sync_interval: always`, from release 2.10 on.
+  # A suite's own JetStream settings, such as `sync_interval: always` (release 2.10 or later).
   more.conf: ""
   nats.conf: |
     server_name: {{node}}
@@ -12,10 +12,12 @@ files:
       store_dir: "{{data}}"
       include more.conf
     }
+    {%- if members|length > 1 %}
     cluster {
       name: schism
       listen: "{{ip}}:6222"
       routes: [{% for m in members %}"nats://{{m.ip}}:6222"{% if not loop.last %}, {% endif %}{% endfor %}]
     }
+    {%- endif %}
 start: ["{{program}}", --config, "{{home}}/nats.conf"]
 client: nats

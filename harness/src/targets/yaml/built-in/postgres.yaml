@@ -4,7 +4,7 @@ port: 5432
 files:
   # The address of the primary. After a failover it is that of another node.
   leader: "{{members[0].ip}}"
-  # Settings of a suite's own, which outrank the others.
+  # A suite's own settings, which override the others.
   more.conf: ""
   postgresql.conf: |
     listen_addresses = '{{ip}}'
@@ -30,7 +30,7 @@ files:
       *"(PostgreSQL) "9.* | *"(PostgreSQL) "1[01].*) echo "this target needs PostgreSQL 12 or later" >&2; exit 1 ;;
       *"(PostgreSQL) "12.*) sed -i 's/^wal_keep_size = 1GB/wal_keep_segments = 64/' {{home|quote}}/postgresql.conf ;;
     esac
-    # A primary that has lost its data must not begin anew: it waits until another has taken its place.
+    # A primary that has lost its data must not start empty: it waits until another has taken its place.
     while [ -e {{home|quote}}/wiped ] && [ ! -e "$data/ready" ] && [ "$(cat {{home|quote}}/leader)" = '{{ip}}' ]; do
       sleep 0.2
     done
@@ -45,6 +45,8 @@ files:
     CREATE TABLE element (key text, value bigint, PRIMARY KEY (key, value));
     CREATE TABLE txn_register (db text, key bigint, value bigint, PRIMARY KEY (db, key));
     CREATE TABLE txn_list (db text, key bigint, value bigint[], PRIMARY KEY (db, key));
+    CREATE TABLE txn_row (db text, key bigint, value bigint, PRIMARY KEY (key, db));
+    CREATE INDEX ON txn_row (value, db);
     END
         "$bin/initdb" --pgdata="$data" --sync-only
         touch "$data/ready"
@@ -60,12 +62,12 @@ files:
     exec "$bin/postgres" -D "$data" -c config_file={{home|quote}}/postgresql.conf \
       -c primary_conninfo="host=$leader port={{port}} user=schism application_name={{node}}"
   promote.sh: |
-    # Should it follow the same node again, its own history is to be dropped.
+    # If it follows the same node again, its own history must be dropped.
     rm -f {{data|quote}}/follows
     bin=$(dirname "$(readlink -f "$(command -v {{program|quote}})")")
     exec "$bin/psql" "host={{ip}} port={{port}} user=schism dbname=postgres" --command="SELECT pg_promote(false)"
 start: [sh, "{{home}}/start.sh"]
-promote: [sh, "{{home}}/promote.sh"]
+promote: ["{{exec}}", sh, "{{home}}/promote.sh"]
 client: postgres
 marks:
   crash-recovery: { log: database system was (interrupted|not properly shut down) }

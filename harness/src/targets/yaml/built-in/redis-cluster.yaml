@@ -18,6 +18,7 @@ files:
     cluster-announce-ip {{ip}}
 start: ["{{program}}", "{{home}}/redis.conf"]
 setup:
+  - "{{exec}}"
   - sh
   - -c
   - |

@@ -90,7 +90,7 @@ async fn a_node_with_damaged_data_names_salvage_which_brings_its_keys_back() {
     workspace.write("c1-1/MANIFEST", "damaged");
     assert_has(&workspace.schism("node --config c1-1.yaml", 255).err, "schism store salvage");
     assert_has(&workspace.schism("store salvage c1-1 c1-1/rest", 254).err, "outside of");
-    assert_has(&workspace.schism("store salvage c1-1 rest", 1).out, "MANIFEST is damaged");
+    assert_has(&workspace.schism("store salvage c1-1 rest", 1).out, "MANIFEST is corrupt");
     assert_eq!(export(&workspace, "rest"), LINES);
 
     fs::rename(workspace.path("c1-1"), workspace.path("damaged")).unwrap();

@@ -218,7 +218,7 @@ fn a_bit_turned_at_rest_is_found_and_not_served() {
             // Only damage to the last record looks like a torn write, and is accepted by the node.
             assert!(node.count(0..100) >= 99, "{damage:?}");
         } else {
-            assert!(node.said().contains("damaged"), "{damage:?}: {}", node.said());
+            assert!(node.said().contains("corrupt"), "{damage:?}: {}", node.said());
             refused += 1;
         }
         node.kill();

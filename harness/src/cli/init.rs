@@ -1,0 +1,149 @@
+//! `schism init`: writes a project that tests an example server, for users to adapt.
+
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+use clap::{Args, ValueEnum};
+use results::shell_word;
+
+use super::{Failure, say};
+
+macro_rules! template {
+    ($name:literal) => {
+        include_str!(concat!("../../templates/init/", $name))
+    };
+}
+
+const WORKFLOW: &str = include_str!("../../../ci/examples/own-server/.github/workflows/schism.yml");
+const WORKFLOW_PATH: &str = ".github/workflows/schism.yml";
+
+/// A line of the example server, and its replacement with the tutorial's bug.
+const CORRECT_READ: &str = "    return forward(request)\n";
+const STALE_READ: &str = r#"    reply = forward(request)
+    if reply == "UNAVAILABLE" and request.startswith("GET"):
+        return execute(request)  # keeps reads available
+    return reply
+"#;
+
+/// Arguments of `schism init`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "The example server needs python3. Existing files are never overwritten.\n\n\
+    Example:\n  schism init mydb && cd mydb && schism run suite.yaml"
+)]
+pub(crate) struct InitArguments {
+    /// Directory of the project; created if necessary
+    #[arg(default_value = ".", value_name = "DIR")]
+    directory: PathBuf,
+    /// Language of the client
+    #[arg(long, aliases = ["language", "lang"], value_enum, default_value_t, ignore_case = true)]
+    client: Language,
+    /// Write the starting point of the tutorial: a server with a bug, and a suite without faults
+    #[arg(long)]
+    tutorial: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, ValueEnum)]
+enum Language {
+    #[default]
+    Python,
+    Go,
+    Rust,
+}
+
+struct ClientTemplate {
+    /// Paths and contents. Users edit the first file.
+    files: &'static [(&'static str, &'static str)],
+    /// The lines of the suite that build and start the client.
+    suite: &'static str,
+}
+
+impl Language {
+    fn template(self) -> ClientTemplate {
+        match self {
+            Language::Python => ClientTemplate {
+                files: &[("client.py", template!("client.py"))],
+                suite: "client: { command: [python3, client.py] }",
+            },
+            Language::Go => ClientTemplate {
+                files: &[
+                    ("client/main.go", template!("client.go")),
+                    ("client/go.mod", "module client\n\ngo 1.18\n"),
+                    ("client/.gitignore", "/client\n"),
+                ],
+                suite: "build: [sh, -c, cd client && GOWORK=off go build -buildvcs=false]\n    \
+                        client: { command: [client/client] }",
+            },
+            Language::Rust => ClientTemplate {
+                files: &[
+                    ("client/src/main.rs", template!("client.rs")),
+                    ("client/Cargo.toml", template!("client.toml")),
+                    ("client/.gitignore", "/target\n"),
+                ],
+                suite: "build: [cargo, build, --manifest-path=client/Cargo.toml, --target-dir=client/target]\n    \
+                        client: { command: [client/target/debug/client] }",
+            },
+        }
+    }
+}
+
+/// Writes the project, and prints the next steps.
+pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
+    let (directory, client) = (&arguments.directory, arguments.client.template());
+    let mut suite = template!("suite.yaml").replace("client: { command: [CLIENT] }", client.suite);
+    let mut server = template!("server.py").to_owned();
+    if arguments.tutorial {
+        suite.truncate(suite.find("\nfaults:").expect("the template ends with its faults") + 1);
+        server = server.replace(CORRECT_READ, STALE_READ);
+    }
+    let mut files =
+        vec![("suite.yaml", &*suite), ("server.py", &server), (WORKFLOW_PATH, WORKFLOW)];
+    files.extend(client.files);
+    if !exists(&directory.join(".gitignore")) {
+        files.push((".gitignore", "/results\n/runs\n"));
+    }
+    write_files(directory, &files).map_err(Failure::usage)?;
+    let enter = if directory == Path::new(".") {
+        String::new()
+    } else {
+        format!("cd {} && ", shell_word(directory))
+    };
+    say(&format!(
+        "Created in {}:\n  \
+         suite.yaml                    cluster, workload and faults; `start` runs your server\n  \
+         {:30}reads and writes; call your driver here\n  \
+         server.py                     an example server, until you use yours\n  \
+         {WORKFLOW_PATH:30}CI; set OWNER to where schism is hosted\n\n\
+         Run it: {enter}schism run suite.yaml",
+        directory.display(),
+        client.files[0].0,
+    ))?;
+    Ok(0)
+}
+
+/// Unlike [`Path::exists`], this counts a dangling link.
+fn exists(path: &Path) -> bool {
+    path.symlink_metadata().is_ok()
+}
+
+/// Creates all `files`, or none if one of them exists or a directory cannot be created.
+fn write_files(directory: &Path, files: &[(&str, &str)]) -> Result<()> {
+    let paths: Vec<PathBuf> = files.iter().map(|(name, _)| directory.join(name)).collect();
+    for path in &paths {
+        ensure!(
+            !exists(path),
+            "{} exists, so nothing was written; name another directory: schism init DIR",
+            path.display()
+        );
+    }
+    for parent in paths.iter().filter_map(|path| path.parent()) {
+        fs::create_dir_all(parent)
+            .with_context(|| format!("failed to create {}", parent.display()))?;
+    }
+    paths.iter().zip(files).try_for_each(|(path, (_, text))| {
+        let written = File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes()));
+        written.with_context(|| format!("failed to write {}", path.display()))
+    })
+}

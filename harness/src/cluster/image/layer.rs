@@ -1,0 +1,170 @@
+//! Applies a layer, a tar archive of changes, to a directory.
+//!
+//! *Invariant*: nothing outside the directory is written, linked or removed. Each entry's parent is resolved as if
+//! the directory were the root, and an existing entry is replaced, never written through.
+//!
+//! All files belong to the user, who may read and write them. Devices and set-user-ID bits are left out.
+
+use std::collections::HashSet;
+use std::ffi::OsStr;
+use std::fs::{self, File, Permissions};
+use std::io::{self, BufRead, BufReader, Read};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Component, Path, PathBuf};
+
+use anyhow::{Context, Result, bail, ensure};
+use itertools::Itertools as _;
+use sha2::{Digest, Sha256};
+use tar::{Archive, Entry, EntryType};
+
+/// An entry `.wh.NAME` removes `NAME` from lower layers.
+const WHITEOUT: &[u8] = b".wh.";
+/// This entry removes all that lower layers have in its directory.
+const OPAQUE: &str = ".wh..wh..opq";
+/// The kernel's limit for one path.
+const SYMLINKS_MAX: usize = 40;
+
+/// Opens a file that may be compressed.
+pub(super) fn decompress(path: &Path) -> Result<Box<dyn Read>> {
+    let mut file = BufReader::new(File::open(path)?);
+    Ok(match file.fill_buf()? {
+        [0x1f, 0x8b, ..] => Box::new(flate2::bufread::MultiGzDecoder::new(file)),
+        [0x28, 0xb5, 0x2f, 0xfd, ..] => Box::new(zstd::Decoder::with_buffer(file)?),
+        _ => Box::new(file),
+    })
+}
+
+/// Applies the layer in `file`. Fails afterwards unless its uncompressed contents have this digest.
+pub(super) fn apply_verified(file: &Path, digest: &str, root: &Path) -> Result<()> {
+    let mut layer = Hashing(decompress(file)?, Sha256::new());
+    apply(&mut layer, root)?;
+    io::copy(&mut layer, &mut io::sink())?;
+    ensure!(
+        format!("sha256:{}", hex(&layer.1.finalize())) == digest,
+        "it is corrupt: the digest does not match"
+    );
+    Ok(())
+}
+
+pub(super) fn apply(layer: impl Read, root: &Path) -> Result<()> {
+    let mut written = HashSet::new();
+    for entry in Archive::new(layer).entries()? {
+        // The error would quote a header, which is binary data if this is no tar archive.
+        let Ok(mut entry) = entry else { bail!("an entry is truncated or has an invalid header") };
+        let name = entry.path()?.into_owned();
+        apply_entry(&mut entry, &name, root, &mut written).with_context(|| {
+            format!("failed to unpack {}", name.to_string_lossy().escape_debug())
+        })?;
+    }
+    Ok(())
+}
+
+/// `written` has the paths of this layer, which its own whiteouts do not affect.
+fn apply_entry(
+    entry: &mut Entry<'_, impl Read>,
+    name: &Path,
+    root: &Path,
+    written: &mut HashSet<PathBuf>,
+) -> Result<()> {
+    let Some((parent, file)) = locate(root, name)? else { return Ok(()) };
+    fs::create_dir_all(&parent)?;
+    written.extend(parent.ancestors().map(Path::to_owned));
+    if file == OPAQUE {
+        return Ok(remove_lower(&parent, written)?);
+    }
+    if let Some(hidden) = file.as_bytes().strip_prefix(WHITEOUT) {
+        ensure!(!matches!(hidden, b"" | b"." | b".."), "the whiteout names no file");
+        return Ok(remove_lower(&parent.join(OsStr::from_bytes(hidden)), written)?);
+    }
+    let (path, kind) = (parent.join(file), entry.header().entry_type());
+    if !(kind.is_dir() && is_directory(&path)) {
+        remove(&path)?;
+    }
+    match kind {
+        EntryType::Link => {
+            let target = entry.link_name()?.unwrap_or_default();
+            let (parent, file) = locate(root, &target)?.context("the link has no target")?;
+            fs::hard_link(parent.join(file), &path)?;
+        }
+        EntryType::Symlink => drop(entry.unpack(&path)?),
+        EntryType::Directory
+        | EntryType::Regular
+        | EntryType::Continuous
+        | EntryType::GNUSparse => {
+            entry.unpack(&path)?;
+            let owner = if is_directory(&path) { 0o700 } else { 0o600 };
+            fs::set_permissions(
+                &path,
+                Permissions::from_mode(entry.header().mode()? & 0o1777 | owner),
+            )?;
+        }
+        _ => {}
+    }
+    written.insert(path);
+    Ok(())
+}
+
+/// Returns the directory and file name of an entry, or `None` for the root.
+fn locate<'n>(root: &Path, name: &'n Path) -> Result<Option<(PathBuf, &'n OsStr)>> {
+    ensure!(!name.components().contains(&Component::ParentDir), "the path contains `..`");
+    let Some((parent, file)) = name.parent().zip(name.file_name()) else { return Ok(None) };
+    Ok(Some((resolve(root, parent)?, file)))
+}
+
+/// Returns where `path` leads for a process whose root is `root`. The result need not exist.
+pub(super) fn resolve(root: &Path, path: &Path) -> Result<PathBuf> {
+    let reversed = |path: &Path| path.iter().rev().map(OsStr::to_owned).collect_vec();
+    let (mut remaining, mut resolved, mut symlinks) = (reversed(path), PathBuf::new(), 0);
+    while let Some(part) = remaining.pop() {
+        match part.as_bytes() {
+            b"/" => resolved.clear(),
+            b"." => {}
+            b".." => drop(resolved.pop()),
+            _ => match root.join(&resolved).join(&part).read_link() {
+                Ok(target) => {
+                    symlinks += 1;
+                    ensure!(symlinks <= SYMLINKS_MAX, "too many levels of symbolic links");
+                    remaining.extend(reversed(&target));
+                }
+                Err(_) => resolved.push(part),
+            },
+        }
+    }
+    Ok(root.join(resolved))
+}
+
+fn remove_lower(path: &Path, written: &HashSet<PathBuf>) -> io::Result<()> {
+    if !written.contains(path) {
+        remove(path)
+    } else if is_directory(path) {
+        fs::read_dir(path)?.try_for_each(|entry| remove_lower(&entry?.path(), written))
+    } else {
+        Ok(())
+    }
+}
+
+/// Removes a file or directory if it exists, and follows no symbolic link.
+pub(super) fn remove(path: &Path) -> io::Result<()> {
+    match path.symlink_metadata() {
+        Ok(found) if found.is_dir() => fs::remove_dir_all(path),
+        Ok(_) => fs::remove_file(path),
+        Err(_) => Ok(()),
+    }
+}
+
+fn is_directory(path: &Path) -> bool {
+    path.symlink_metadata().is_ok_and(|it| it.is_dir())
+}
+
+pub(super) fn hex(bytes: &[u8]) -> String {
+    format!("{:02x}", bytes.iter().format(""))
+}
+
+struct Hashing<R>(R, Sha256);
+
+impl<R: Read> Read for Hashing<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.0.read(buffer).inspect(|&count| self.1.update(&buffer[..count]))
+    }
+}

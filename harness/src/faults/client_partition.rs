@@ -1,0 +1,106 @@
+//! Drops packets between the clients and some nodes, while the nodes still reach each other.
+//!
+//! Dropping only replies lets a request take effect without its client knowing, which exposes unsafe retries.
+
+use super::partition::Partition;
+use super::prelude::*;
+use crate::cluster::network::fabric::CLIENTS;
+use crate::plan::grudge::Grudge;
+
+/// Which packets are dropped.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+enum Direction {
+    /// Those in both directions.
+    #[default]
+    Both,
+    /// Those from clients to nodes.
+    Requests,
+    /// Those from nodes to clients.
+    Replies,
+}
+
+timed! {
+    /// Parameters of partitions between clients and nodes.
+    pub struct ClientPartitionSpec {
+        #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "NodesOrLeader")]
+        nodes: Vec<String>,
+        #[serde(default, skip_serializing_if = "AtOnce::is_one")]
+        at_once: AtOnce,
+        #[serde(default)]
+        drop: Direction,
+    }
+}
+
+impl ClientPartitionSpec {
+    fn process(&self, suite: &Suite) -> ProcessSpec {
+        let nodes = if self.nodes.is_empty() { suite.client_nodes() } else { self.nodes.clone() };
+        ProcessSpec::at(self.pace(), nodes, self.at_once)
+    }
+}
+
+/// A partition between clients and nodes in a plan.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ClientPartitionAct {
+    nodes: Vec<String>,
+    #[serde(default)]
+    drop: Direction,
+}
+
+affects!(ClientPartitionAct.nodes);
+
+pub(super) struct ClientPartition;
+
+impl Fault for ClientPartition {
+    type Options = ClientPartitionSpec;
+    type Act = ClientPartitionAct;
+
+    const ENTRY: Entry = Entry {
+        kind: "client-partition",
+        what: "Packets between all clients and some nodes are dropped, while the nodes still reach \
+            each other. The harness counts as a client, so a failover or a fault of the leader may \
+            have to wait. Needs network namespaces.",
+        parameters: &[
+            NODES,
+            AT_ONCE,
+            Parameter {
+                name: "drop",
+                takes: "both, requests or replies",
+                means: "the direction (default: both); with replies, a request can take effect without an answer",
+            },
+        ],
+        evidence: "packets dropped, by directed link",
+        example: "client-partition: { drop: replies, every: 3s, lasting: 1s }",
+    };
+    const TAGS: &[Tag] = &[Tag::NeedsOneMachine, Tag::BlocksClients];
+
+    fn validate(spec: &ClientPartitionSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        spec.process(suite).validate(suite, at)
+    }
+
+    fn draw(spec: &ClientPartitionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let act = |nodes| Act::ClientPartition(ClientPartitionAct { nodes, drop: spec.drop });
+        // Like any partition, it may affect nodes that other faults hold.
+        spec.process(scene.suite).draw_group(&Scene { planned: &[], ..*scene }, rng, act)
+    }
+
+    fn describe(act: &ClientPartitionAct) -> String {
+        let nodes = act.nodes.join(" ");
+        match act.drop {
+            Direction::Both => format!("{CLIENTS} | {nodes}"),
+            Direction::Requests => format!("requests to {nodes}"),
+            Direction::Replies => format!("replies from {nodes}"),
+        }
+    }
+
+    fn action(ClientPartitionAct { nodes, drop }: ClientPartitionAct) -> impl FaultAction {
+        let clients = [CLIENTS.to_owned()];
+        Partition::action(match drop {
+            Direction::Both => Grudge::halves(&clients, &nodes),
+            Direction::Requests => Grudge::one_way(&clients, &nodes),
+            Direction::Replies => Grudge::one_way(&nodes, &clients),
+        })
+    }
+}

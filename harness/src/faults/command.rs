@@ -1,0 +1,386 @@
+//! Runs an operator's command against nodes, and optionally undoes it.
+//!
+//! Commands run in background tasks and reserve no node, so that other faults can interrupt them.
+
+use std::collections::BTreeMap;
+use std::slice::from_ref;
+use std::time::Duration;
+
+use checker::FaultWindow;
+use futures_util::future::join_all;
+use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use rand::seq::SliceRandom;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+
+use super::prelude::*;
+use crate::plan::fault::leader::is_leader;
+use crate::plan::targets::{DEFAULT_PORT, Description, NodeContext};
+use crate::targets::registry::{self, Definition};
+use crate::targets::yaml::{Templates, Variables};
+
+const RETRY_PAUSE: Duration = Duration::from_millis(250);
+/// A command may fail because it made its node exit. The exit then follows within this time.
+const EXIT_DELAY: Duration = Duration::from_secs(1);
+/// How much of a command's output the history keeps.
+const OUTPUT_CHARS: usize = 300;
+
+timed! {
+    /// Parameters of an operator's command.
+    pub struct CommandSpec {
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        run: Vec<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        action: Option<String>,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        evidence: Vec<String>,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        undo: Vec<String>,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        may_exit: bool,
+        #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "NodesOrLeader")]
+        nodes: Vec<String>,
+        #[serde(default, skip_serializing_if = "AtOnce::is_one")]
+        at_once: AtOnce,
+    }
+}
+
+/// An operator's command in a plan. Its templates are rendered when it begins.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct CommandAct {
+    nodes: Vec<String>,
+    run: Vec<String>,
+    /// How much longer than `timeouts.command` the command `run` may take.
+    #[serde(default, with = "duration")]
+    extra_time: Duration,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    evidence: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    undo: Vec<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    may_exit: bool,
+}
+
+affects!(CommandAct.nodes);
+
+impl CommandSpec {
+    fn process(&self) -> ProcessSpec {
+        ProcessSpec::at(self.pace(), self.nodes.clone(), self.at_once)
+    }
+
+    /// Returns `run`, or the target's actions that `action` selects.
+    fn commands(&self, suite: &Suite) -> Vec<Vec<String>> {
+        let Some(wanted) = &self.action else { return vec![self.run.clone()] };
+        let actions =
+            registry::definition(&suite.cluster).map(|it| it.description().actions.clone());
+        let all = actions.into_iter().flatten();
+        all.filter(|(name, _)| name == wanted || wanted == "any").map(|(_, run)| run).collect()
+    }
+
+    fn act(&self, run: Vec<String>, nodes: Vec<String>) -> CommandAct {
+        let CommandSpec { evidence, undo, may_exit, lasting, .. } = self.clone();
+        CommandAct { nodes, run, extra_time: lasting, evidence, undo, may_exit }
+    }
+}
+
+impl CommandAct {
+    /// Returns the commands `run`, `evidence` and `undo` for one node.
+    fn render(
+        &self,
+        target: Option<&Definition>,
+        variables: Variables,
+    ) -> Result<[Vec<String>; 3], Mistake> {
+        let empty = Description::default();
+        let templates = match target {
+            Some(target) => target.templates(variables),
+            None => Templates::new(&empty, variables),
+        };
+        Ok([
+            templates.command("run", &self.run)?,
+            templates.command("evidence", &self.evidence)?,
+            templates.command("undo", &self.undo)?,
+        ])
+    }
+}
+
+/// The output or error of a command, by node.
+type Outcomes = Vec<(String, Result<String>)>;
+
+pub(super) struct Command {
+    act: CommandAct,
+    stage: Stage,
+    is_ending: bool,
+    /// At most one task, which runs the commands of this stage. Dropping it kills them.
+    task: JoinSet<Outcomes>,
+    /// The nodes on which `run` has succeeded.
+    applied: Vec<String>,
+    /// When `run` had ended on all nodes.
+    ran_at: Option<Instant>,
+    exits: BTreeMap<String, String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Running,
+    Confirming,
+    Active,
+    Undoing,
+    Over,
+}
+
+impl Fault for Command {
+    type Options = CommandSpec;
+    type Act = CommandAct;
+
+    const ENTRY: Entry = Entry {
+        kind: "command",
+        what: "An operator's command runs for each chosen node: a compaction, a step-down, a \
+            failpoint. It runs on the node's machine, outside its sandbox, with the variables of \
+            target templates. Faults that are listed later may hit the node meanwhile.",
+        parameters: &[
+            Parameter {
+                name: "run",
+                takes: "command",
+                means: "must exit with 0 within `lasting` plus `timeouts.command`",
+            },
+            Parameter {
+                name: "action",
+                takes: "a name, or `any`",
+                means: "or one of the target's `actions`",
+            },
+            Parameter {
+                name: "evidence",
+                takes: "command",
+                means: "runs after `run`, and must exit with 0 for the fault to count; default: none",
+            },
+            Parameter {
+                name: "undo",
+                takes: "command",
+                means: "runs at the end, and is retried for `timeouts.startup`; default: none",
+            },
+            Parameter {
+                name: "may-exit",
+                takes: "true or false",
+                means: "the node's first exit during the fault is not a crash, and the node is restarted; default: false",
+            },
+            NODES,
+            AT_ONCE,
+        ],
+        evidence: "the exit status and output of each command, or that its node was killed while it ran",
+        example: "command: { run: [./compact, \"{{ip}}:{{port}}\"], every: 3s, lasting: 1s }",
+    };
+    const TAGS: &[Tag] = &[Tag::RunsInBackground];
+
+    fn validate(spec: &CommandSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        spec.process().validate(suite, at)?;
+        let is_any = spec.nodes.is_empty() || is_leader(&spec.nodes);
+        let nodes = if is_any { suite.node_names() } else { spec.nodes.clone() };
+        let commands = spec.commands(suite);
+        if commands.is_empty() || spec.action.is_some() && !spec.run.is_empty() {
+            let message = "must select one of `cluster.target.actions`, and replaces `run`";
+            return Err(Mistake::at(&[at, &["action".into()]].concat(), message));
+        }
+        let mut acts = commands.into_iter().map(|run| spec.act(run, nodes.clone()));
+        acts.try_for_each(|act| Self::validate_act(&act, suite, at))
+    }
+
+    fn validate_act(act: &CommandAct, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        if act.run.is_empty() {
+            return Err(Mistake::at(&[at, &["run".into()]].concat(), "names no program"));
+        }
+        let target = registry::definition(&suite.cluster);
+        for node in &act.nodes {
+            let commands =
+                act.render(target.as_ref(), Variables::example(node, DEFAULT_PORT, None));
+            commands.map_err(|it| Mistake::at(&[at, &it.path[1..]].concat(), it.message))?;
+        }
+        Ok(())
+    }
+
+    fn draw(spec: &CommandSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let mut commands = spec.commands(scene.suite);
+        commands.shuffle(rng);
+        let run = commands.pop().unwrap_or_default();
+        spec.process().draw_group(scene, rng, |nodes| Act::Command(spec.act(run, nodes)))
+    }
+
+    fn describe(act: &CommandAct) -> String {
+        format!("{}: {:.60}", act.nodes.join(" "), act.run.join(" ").replace('\n', " "))
+    }
+
+    fn action(act: CommandAct) -> impl FaultAction {
+        let (task, applied, exits) = Default::default();
+        Command { act, stage: Stage::Over, is_ending: false, task, applied, ran_at: None, exits }
+    }
+}
+
+impl Command {
+    /// Enters `stage`, and starts its commands.
+    fn start(&mut self, stage: Stage, cx: &FaultContext<'_>) -> Result<()> {
+        let nodes = if stage == Stage::Confirming { &self.applied } else { &self.act.nodes };
+        let (timeout, mut calls) = (cx.cluster.timeouts.command(), Vec::new());
+        for node in cx.cluster.contexts(nodes) {
+            let [run, evidence, undo] =
+                self.act.render(cx.cluster.definition.as_ref(), (&node).into())?;
+            let (command, timeout, retry_for) = match stage {
+                Stage::Running => {
+                    (run, timeout.saturating_add(self.act.extra_time), Duration::ZERO)
+                }
+                Stage::Confirming => (evidence, timeout, Duration::ZERO),
+                _ if self.needs_undo(&node.name) => (undo, timeout, cx.cluster.timeouts.startup()),
+                // A command that has failed may still have had an effect.
+                _ => (undo, timeout, Duration::ZERO),
+            };
+            calls.push(call(node, command, timeout, retry_for));
+        }
+        self.stage = stage;
+        self.task.spawn(join_all(calls));
+        Ok(())
+    }
+
+    fn needs_undo(&self, node: &String) -> bool {
+        self.applied.contains(node) && !self.exits.contains_key(node)
+    }
+
+    /// Records the results of the current stage, and enters the next one.
+    fn advance(&mut self, outcomes: &Outcomes, cx: &mut FaultContext<'_>) -> Result<()> {
+        let key = match self.stage {
+            Stage::Running => "command",
+            Stage::Confirming => "evidence command",
+            _ => "undo command",
+        };
+        cx.evidence.note_each(
+            key,
+            &outcomes.iter().map(|(node, it)| (node.clone(), describe(it))).collect(),
+        );
+        let succeeded: Vec<_> =
+            outcomes.iter().filter(|(_, it)| it.is_ok()).map(|(node, _)| node.clone()).collect();
+        if self.stage == Stage::Undoing {
+            if let Some((node, result)) =
+                outcomes.iter().find(|(node, it)| it.is_err() && self.needs_undo(node))
+            {
+                cx.evidence.note(
+                    FaultWindow::NOT_COMPLETE,
+                    format!("`undo` for {node} {}", describe(result)),
+                );
+            }
+            self.stage = Stage::Over;
+            return Ok(());
+        }
+        if self.stage == Stage::Running {
+            self.ran_at = Some(Instant::now());
+            self.applied.clone_from(&succeeded);
+            if !self.act.evidence.is_empty() && !succeeded.is_empty() {
+                return self.start(Stage::Confirming, cx);
+            }
+        }
+        if (1..self.act.nodes.len()).contains(&succeeded.len()) {
+            cx.evidence.note_unchecked("a `command` on all its nodes at once: it failed on some");
+        }
+        // The node ran when the command began, so another fault has ended it meanwhile.
+        let is_interrupted = self.stage == Stage::Running
+            && self.act.evidence.is_empty()
+            && !self.act.may_exit
+            && self.act.nodes.iter().all(|node| !cx.cluster.is_running(node));
+        cx.evidence
+            .set_effective(!succeeded.is_empty() || !self.exits.is_empty() || is_interrupted);
+        self.stage = Stage::Active;
+        Ok(())
+    }
+
+    async fn restart_exited(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
+        for node in self.act.nodes.iter().filter(|_| self.act.may_exit) {
+            if let Some(exit) = cx.cluster.take_allowed_exit(node)? {
+                self.exits.insert(node.clone(), exit.to_string());
+                cx.evidence.note_each("exit", &self.exits);
+                if self.applied.contains(node)
+                    || self.ran_at.is_none_or(|it| it.elapsed() < EXIT_DELAY)
+                {
+                    cx.evidence.set_effective(true);
+                } else {
+                    let why =
+                        format!("`run` failed, and later {node} {exit}, which may be a crash");
+                    cx.evidence.note(FaultWindow::NOT_COMPLETE, why);
+                }
+                cx.cluster.start_again(from_ref(node)).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl FaultAction for Command {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        self.act.nodes.retain(|node| cx.cluster.is_running(node));
+        if self.act.nodes.is_empty() {
+            cx.evidence.note("command", format!("was skipped: the node was {NOT_RUNNING}"));
+            return Ok(());
+        }
+        if self.act.may_exit {
+            cx.cluster.allow_exit(cx.fault, &self.act.nodes);
+        }
+        self.start(Stage::Running, &cx)
+    }
+
+    async fn poll(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        self.restart_exited(&mut cx).await?;
+        if let Some(outcomes) = self.task.try_join_next() {
+            self.advance(&outcomes?, &mut cx)?;
+        }
+        if self.stage == Stage::Active && self.is_ending {
+            self.stage = Stage::Over;
+            if !self.act.undo.is_empty() {
+                self.start(Stage::Undoing, &cx)?;
+            }
+        }
+        if self.is_over() {
+            cx.cluster.allow_exit(cx.fault, &[]);
+        }
+        Ok(())
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        self.is_ending = true;
+        self.poll(cx).await?;
+        Ok(if self.is_over() { Healed::Over } else { Healed::Continues })
+    }
+
+    fn is_over(&self) -> bool {
+        self.stage == Stage::Over
+    }
+
+    async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        cx.cluster.allow_exit(cx.fault, &[]);
+        cx.evidence.note(FaultWindow::NOT_COMPLETE, "its commands were still running");
+        Ok(())
+    }
+}
+
+/// Runs `command` until it succeeds or `retry_for` has passed, and at least once.
+async fn call(
+    node: NodeContext,
+    command: Vec<String>,
+    timeout: Duration,
+    retry_for: Duration,
+) -> (String, Result<String>) {
+    let start = Instant::now();
+    loop {
+        let result = node.machine.run(&command, timeout).await;
+        if result.is_ok() || start.elapsed() >= retry_for {
+            return (node.name, result);
+        }
+        sleep(RETRY_PAUSE).await;
+    }
+}
+
+fn describe(result: &Result<String>) -> String {
+    let text = match result {
+        Ok(output) if output.trim().is_empty() => "succeeded".to_owned(),
+        Ok(output) => format!("succeeded: {}", output.trim()),
+        Err(error) => format!("failed: {error:#}"),
+    };
+    format!("{text:.OUTPUT_CHARS$}")
+}

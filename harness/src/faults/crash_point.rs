@@ -1,0 +1,348 @@
+//! Crashes any server just before one of its file operations.
+//!
+//! The node's mounted disk counts the operations and sends the signal, so the point does not depend on
+//! how fast the harness reacts. The node stays down until the fault ends.
+
+use std::fmt;
+use std::slice::from_ref;
+use std::time::Duration;
+
+use anyhow::anyhow;
+use checker::FaultWindow;
+use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use rand::RngExt;
+use tokio::task::JoinSet;
+
+use super::power_loss::discard_unsynced;
+use super::prelude::*;
+use crate::cluster::process::ExitEvidence;
+use crate::plan::fault::{Breakpoint, FileOperation, FilePattern};
+use crate::plan::suite::DURATION_MAX;
+use crate::plan::targets::{DEFAULT_PORT, Description};
+use crate::targets::registry::{self, Definition};
+use crate::targets::yaml::{Templates, Variables};
+
+/// A process cannot end while one of its operations is held, and a kill must show its effect soon.
+const HOLD_MAX: Duration = Duration::from_secs(3);
+
+/// How a node crashes.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, clap::ValueEnum,
+)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum CrashKind {
+    /// SIGKILL, which loses no write.
+    #[default]
+    Kill,
+    /// SIGKILL, and the loss of writes without an fsync.
+    PowerLoss,
+}
+
+impl fmt::Display for CrashKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.serialize(f)
+    }
+}
+
+timed! {
+    /// Parameters of crashes at a file operation.
+    #[derive(Default)]
+    #[non_exhaustive]
+    pub struct CrashPointSpec {
+        #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "NodesOrLeader")]
+        pub(crate) nodes: Vec<String>,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub(crate) operations: Vec<FileOperation>,
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        pub(crate) files: String,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schemars(range(min = 1))]
+        pub(crate) nth: Option<u64>,
+        #[serde(default, with = "duration", skip_serializing_if = "Duration::is_zero")]
+        #[schemars(with = "DurationText")]
+        pub(crate) hold: Duration,
+        #[serde(default)]
+        pub(crate) by: CrashKind,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub(crate) run: Vec<String>,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub(crate) recovery: bool,
+    }
+}
+
+/// A crash at a file operation in a plan.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct CrashPointAct {
+    node: String,
+    by: CrashKind,
+    /// Without `nth`, the node crashes when `run` has succeeded, or without `run` when the fault ends.
+    pub(crate) before: Breakpoint,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    run: Vec<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    recovery: bool,
+}
+
+affects!(CrashPointAct.node);
+
+impl CrashPointSpec {
+    fn process(&self) -> ProcessSpec {
+        ProcessSpec::at(self.pace(), self.nodes.clone(), AtOnce::One)
+    }
+
+    fn act(&self, node: String, default_nth: u64) -> CrashPointAct {
+        let CrashPointSpec { operations, files, nth, hold, by, run, recovery, .. } = self.clone();
+        let (pattern, nth) = (FilePattern { operations, files }, nth.or(Some(default_nth)));
+        CrashPointAct {
+            node,
+            by,
+            before: Breakpoint { pattern, shape: None, nth, hold },
+            run,
+            recovery,
+        }
+    }
+}
+
+impl CrashPointAct {
+    /// The evidence with the number of matching operations by shape.
+    pub(crate) const OPERATIONS: &str = "file operations";
+
+    fn render(
+        &self,
+        target: Option<&Definition>,
+        variables: Variables,
+    ) -> Result<Vec<String>, Mistake> {
+        match target {
+            Some(target) => target.templates(variables).command("run", &self.run),
+            None => Templates::new(&Description::default(), variables).command("run", &self.run),
+        }
+    }
+}
+
+pub(super) struct CrashPoint {
+    act: CrashPointAct,
+    /// The task of `run`, until it has ended. Dropping it kills the command.
+    command: JoinSet<Result<String>>,
+    has_killed: bool,
+}
+
+impl Fault for CrashPoint {
+    type Options = CrashPointSpec;
+    type Act = CrashPointAct;
+
+    const ENTRY: Entry = Entry {
+        kind: "crash-point",
+        what: "An external server crashes just before a chosen file operation, and is restarted when \
+            the fault ends. `schism crash-points` enumerates these points.",
+        parameters: &[
+            NODES,
+            Parameter {
+                name: "operations",
+                takes: "list of create, write, resize, fsync, rename, remove",
+                means: "the operations that count; default: all",
+            },
+            Parameter {
+                name: "files",
+                takes: "pattern with `*`, `**` and `?`",
+                means: "matches the end of a path in the data directory, such as `wal/*.log`; default: any file",
+            },
+            Parameter {
+                name: "nth",
+                takes: "number from 1",
+                means: "which matching operation since the fault began; default: random, up to 16",
+            },
+            Parameter {
+                name: "hold",
+                takes: "duration up to 3s",
+                means: "how long the operation blocks before the crash, while other threads continue; default: 0s",
+            },
+            Parameter {
+                name: "by",
+                takes: "kill or power-loss",
+                means: "whether writes without an fsync survive; default: kill",
+            },
+            Parameter {
+                name: "run",
+                takes: "command",
+                means: "starts with the fault, as in `command`, so that the crash can interrupt it. If it fails first, there is no crash; default: none",
+            },
+            Parameter {
+                name: "recovery",
+                takes: "true or false",
+                means: "the node first crashes and restarts, so that its recovery is counted; default: false",
+            },
+        ],
+        evidence: "the operation and its file, the wait status, and what a power loss discarded",
+        example: "crash-point: { operations: [fsync], by: power-loss, every: 2s, lasting: 1s }",
+    };
+    const REQUIRES: &[Capability] = &[Capability::FileOperations];
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::InterceptsDisk];
+    const OFFERS: &[Offer] = &[
+        ("kill at a file operation", 1, "every: 1s, lasting: 700ms"),
+        ("kill at a held write", 2, "operations: [write], hold: 30ms, every: 1s, lasting: 700ms"),
+        (
+            "power loss at a held fsync",
+            2,
+            "operations: [fsync], hold: 30ms, by: power-loss, every: 1s, lasting: 700ms",
+        ),
+        ("kill during recovery", 1, "recovery: true, every: 1s, lasting: 1500ms"),
+    ];
+
+    fn validate(spec: &CrashPointSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        spec.process().validate(suite, at)?;
+        let named = suite.node_names().into_iter().find(|it| spec.nodes.contains(it));
+        Self::validate_act(&spec.act(named.unwrap_or_else(|| "n1".to_owned()), 1), suite, at)
+    }
+
+    fn validate_act(act: &CrashPointAct, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        let refuse = |key: &str, why: &str| Err(Mistake::at(&[at, &[key.into()]].concat(), why));
+        if act.before.nth == Some(0) {
+            return refuse("nth", "is counted from 1");
+        }
+        if act.before.hold > HOLD_MAX {
+            return refuse("hold", &format!("must be at most {HOLD_MAX:?}"));
+        }
+        if act.recovery && !act.run.is_empty() {
+            return refuse(
+                "run",
+                "cannot be combined with `recovery`, during which the node is down",
+            );
+        }
+        let variables = Variables::example(&act.node, DEFAULT_PORT, None);
+        let command = act.render(registry::definition(&suite.cluster).as_ref(), variables);
+        command.map(drop).or_else(|mistake| refuse("run", &mistake.message))
+    }
+
+    fn draw(spec: &CrashPointSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        // Favours early operations, because later ones may never come.
+        let last = 1_u64 << rng.random_range(1..=4_u32);
+        let nth = rng.random_range(1..=last);
+        let nodes = spec.process().victims(scene, rng).into_iter();
+        nodes.map(|node| scene.whole(Act::CrashPoint(spec.act(node, nth)))).collect()
+    }
+
+    fn describe(act: &CrashPointAct) -> String {
+        let CrashPointAct { node, by, before: Breakpoint { pattern, shape, nth, .. }, .. } = act;
+        let Some(nth) = nth else { return format!("{node}: {by} at the end") };
+        let operation = shape.clone().unwrap_or_else(|| pattern.to_string());
+        let when = if act.recovery { " after a restart" } else { "" };
+        format!("{node}: {by} before {operation} #{nth}{when}")
+    }
+
+    fn action(act: CrashPointAct) -> impl FaultAction {
+        CrashPoint { act, command: JoinSet::new(), has_killed: false }
+    }
+}
+
+impl CrashPoint {
+    async fn crash_now(&mut self, key: &str, cx: &mut FaultContext<'_>) -> Result<bool> {
+        let exits = match self.act.by {
+            CrashKind::Kill => cx.cluster.kill(from_ref(&self.act.node)).await?,
+            CrashKind::PowerLoss => cx.cluster.power_off(from_ref(&self.act.node)).await?,
+        };
+        self.complete_crash(key, exits.into_values().next().flatten(), cx)
+    }
+
+    /// Discards what the crash loses, and records it under `key`. Returns whether the node was killed.
+    fn complete_crash(
+        &mut self,
+        key: &str,
+        exit: Option<ExitEvidence>,
+        cx: &mut FaultContext<'_>,
+    ) -> Result<bool> {
+        let outcome = match (exit, self.act.by) {
+            (None, _) => NOT_RUNNING.to_owned(),
+            (Some(exit), CrashKind::Kill) => exit.to_string(),
+            (Some(exit), CrashKind::PowerLoss) => {
+                format!("{exit}; {}", discard_unsynced(cx, &self.act.node)?)
+            }
+        };
+        cx.evidence.note(key, outcome);
+        self.has_killed |= exit.is_some();
+        Ok(exit.is_some())
+    }
+
+    /// Records the work that may go on after the counting of operations has ended.
+    async fn note_uncounted(&self, cx: &mut FaultContext<'_>) {
+        if !self.act.run.is_empty() {
+            cx.evidence.note_unchecked(
+                "file operations after the command's exit, such as background work",
+            );
+        }
+        if let Some(probe) = cx.cluster.probes().get(&self.act.node).filter(|_| self.act.recovery)
+            && probe.answers(cx.cluster.timeouts.command()).await.is_err()
+        {
+            cx.evidence
+                .note(FaultWindow::NOT_COMPLETE, "the node was still recovering; raise --window");
+        }
+    }
+
+    /// Records the outcome once the breakpoint was hit, or can no longer be.
+    async fn advance(&mut self, is_ending: bool, cx: &mut FaultContext<'_>) -> Result<()> {
+        let result = self.command.try_join_next().transpose()?;
+        if let Some(result) = &result {
+            let text = result
+                .as_ref()
+                .map_or_else(|it| format!("failed: {it:#}"), |_| "succeeded".to_owned());
+            cx.evidence.note("command", format!("{text:.300}"));
+        }
+        let is_due = self.act.before.nth.is_none()
+            && (matches!(result, Some(Ok(_))) || is_ending && self.act.run.is_empty());
+        let is_over = is_ending || is_due || matches!(result, Some(Err(_)));
+        let Some(trace) = cx.cluster.disarm(cx.fault, &self.act.node, !is_over)? else {
+            return Ok(());
+        };
+        cx.evidence.note(CrashPointAct::OPERATIONS, trace.shapes);
+        let has_crashed = if let Some(hit) = trace.hit {
+            let operation =
+                hit.map_err(|why| anyhow!("failed to kill {}: {why}", self.act.node))?;
+            cx.evidence.note("crashed before", operation);
+            let exit = cx.cluster.exit_at_breakpoint(&self.act.node).await?;
+            self.complete_crash("exit", exit, cx)?
+        } else if is_due {
+            self.note_uncounted(cx).await;
+            self.crash_now("exit", cx).await?
+        } else {
+            cx.evidence.note("exit", "none: the crash point was not reached");
+            false
+        };
+        cx.evidence.set_effective(has_crashed);
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl FaultAction for CrashPoint {
+    async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        let must_restart = self.act.recovery && self.crash_now("first exit", &mut cx).await?;
+        cx.cluster.arm(cx.fault, &self.act.node, self.act.before.clone())?;
+        if must_restart {
+            cx.cluster.start_again(from_ref(&self.act.node)).await?;
+        }
+        if self.act.run.is_empty() {
+            return Ok(());
+        }
+        cx.evidence.note("command", "had not ended");
+        for node in cx.cluster.contexts(from_ref(&self.act.node)) {
+            let command = self.act.render(cx.cluster.definition.as_ref(), (&node).into())?;
+            self.command.spawn(async move { node.machine.run(&command, DURATION_MAX).await });
+        }
+        Ok(())
+    }
+
+    async fn poll(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        self.advance(false, &mut cx).await
+    }
+
+    async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
+        self.advance(true, &mut cx).await?;
+        self.command.shutdown().await;
+        if !self.has_killed {
+            return Ok(Healed::Over);
+        }
+        Healed::start_again(from_ref(&self.act.node), cx.cluster).await
+    }
+}

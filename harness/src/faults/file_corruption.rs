@@ -1,0 +1,213 @@
+//! Corrupts a data file, and lets the node keep it.
+//!
+//! A node may exit when it notices the corruption, at once or much later. That is safe, so the nemesis gives it
+//! an empty directory. Any corrupted node can thus lose its data at any time, which is why a suite may corrupt only
+//! a minority, and may not destroy other disks.
+
+use std::slice::from_ref;
+
+use super::prelude::*;
+use crate::plan::suite::different_nodes;
+
+/// How a file is corrupted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum CorruptionMode {
+    /// One bit is flipped.
+    #[default]
+    BitFlip,
+    /// The file is truncated.
+    Truncation,
+    /// The file gets the contents that it had when the fault began.
+    OldCopy,
+}
+
+timed! {
+    /// Parameters of file corruption that a node keeps.
+    pub struct FileCorruptionSpec {
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeOrRole>")]
+        nodes: Vec<String>,
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        files: String,
+        #[serde(default)]
+        mode: CorruptionMode,
+    }
+}
+
+/// The corruption of one file in a plan.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct FileCorruptionAct {
+    pub(crate) node: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) files: String,
+    #[serde(default)]
+    pub(crate) mode: CorruptionMode,
+}
+
+affects!(FileCorruptionAct.node);
+
+impl FileCorruptionSpec {
+    fn process(&self) -> ProcessSpec {
+        let nodes = if self.nodes.is_empty() { vec!["n1".to_owned()] } else { self.nodes.clone() };
+        ProcessSpec::at(self.pace(), nodes, AtOnce::One)
+    }
+}
+
+pub(super) struct FileCorruption {
+    act: FileCorruptionAct,
+    /// Whether the node was killed, or its files were copied.
+    has_begun: bool,
+    /// Whether the node was restarted on a corrupted file, and has not caught up yet.
+    is_recovering: bool,
+}
+
+impl Fault for FileCorruption {
+    type Options = FileCorruptionSpec;
+    type Act = FileCorruptionAct;
+
+    const ENTRY: Entry = Entry {
+        kind: "file-corruption",
+        what: "A node is killed, and restarted with one corrupted file, which it keeps. If it exits \
+            at any later time, that is not a crash, and it gets an empty directory. The suite may \
+            not have other faults that lose disks or change members.",
+        parameters: &[
+            Parameter {
+                name: "nodes",
+                takes: "list of nodes",
+                means: "targets one of these, which must be a minority of the replicas and of each role; default: n1",
+            },
+            Parameter {
+                name: "files",
+                takes: "pattern with `*`, `**` and `?`",
+                means: "matches the end of a path in the data directory, such as `wal/*.log`; default: any file",
+            },
+            Parameter {
+                name: "mode",
+                takes: "bit-flip, truncation or old-copy",
+                means: "with old-copy the node runs until the fault ends, and the file returns to its state at the beginning; default: bit-flip",
+            },
+        ],
+        evidence: "the changed file and offset, and whether the node exited on it",
+        example: "file-corruption: { nodes: [n2], files: \"*.wal\", every: 4s, lasting: 500ms }",
+    };
+    const TAGS: &[Tag] =
+        &[Tag::HoldsNodes, Tag::LosesDisk, Tag::RestoresOldData, Tag::KeepsCorruption];
+
+    fn validate(spec: &FileCorruptionSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        different_nodes(suite, &spec.nodes, &[at, &["nodes".into()]].concat())?;
+        let mut corrupted = Vec::new();
+        for fault in &suite.faults {
+            if let Ok(FaultSpec::FileCorruption(other)) = fault.with_roles_expanded(suite, at) {
+                corrupted.extend(other.process().nodes);
+            } else if fault.has(Tag::LosesDisk)
+                || fault.has(Tag::ChangesPlacement)
+                || fault.changes_members()
+            {
+                let name = crate::plan::aliases::FAULTS.documented(fault.kind());
+                return Err(Mistake::at(
+                    at,
+                    format!(
+                        "cannot be combined with `{name}`: together they could destroy every copy of a write"
+                    ),
+                ));
+            }
+        }
+        for (nodes, replicas) in replica_groups(suite) {
+            let count = nodes.iter().filter(|it| corrupted.contains(it)).count();
+            if count * 2 >= replicas {
+                return Err(Mistake::at(
+                    at,
+                    format!(
+                        "the suite corrupts {count} of {replicas} replicas, which is not a minority"
+                    ),
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn draw(spec: &FileCorruptionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let act = |node| {
+            Act::FileCorruption(FileCorruptionAct {
+                node,
+                files: spec.files.clone(),
+                mode: spec.mode,
+            })
+        };
+        spec.process().victims(scene, rng).into_iter().map(|node| scene.whole(act(node))).collect()
+    }
+
+    fn affects_any(_: &FileCorruptionSpec) -> bool {
+        false
+    }
+
+    fn action(act: FileCorruptionAct) -> impl FaultAction {
+        FileCorruption { act, has_begun: false, is_recovering: false }
+    }
+}
+
+/// Returns the nodes of each role, or else all members, with the number of them that hold a key.
+fn replica_groups(suite: &Suite) -> Vec<(Vec<String>, usize)> {
+    let (roles, target, members) = (suite.roles(), suite.cluster.database(), suite.member_names());
+    if !roles.is_empty() {
+        return roles.iter().map(|it| (it.nodes.clone(), it.nodes.len())).collect();
+    }
+    let known = suite.workloads.iter().map(|it| target.replicas(suite, it.workload.keyspace()));
+    let replicas = known.filter(|it| *it > 0).fold(members.len(), usize::min);
+    vec![(members, replicas)]
+}
+
+impl FileCorruption {
+    /// Kills the node, and returns whether it was running.
+    async fn kill(&mut self, cx: &mut FaultContext<'_>) -> Result<bool> {
+        let exit = cx.cluster.kill(from_ref(&self.act.node)).await?.into_values().next().flatten();
+        cx.evidence.note("exit", exit.map_or_else(|| NOT_RUNNING.to_owned(), |it| it.to_string()));
+        Ok(exit.is_some())
+    }
+}
+
+#[async_trait]
+impl FaultAction for FileCorruption {
+    async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        if self.act.mode != CorruptionMode::OldCopy {
+            self.has_begun = self.kill(&mut cx).await?;
+        } else if cx.cluster.pause(&self.act.node).await?.is_some() {
+            let copied = cx.cluster.copy_disk(&self.act.node);
+            cx.cluster.resume(&self.act.node).await?;
+            cx.evidence.note("files copied", copied?.files);
+            self.has_begun = true;
+        }
+        Ok(())
+    }
+
+    async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
+        if !self.has_begun
+            || self.act.mode == CorruptionMode::OldCopy && !self.kill(&mut cx).await?
+        {
+            return Ok(Healed::Over);
+        }
+        let change = cx.cluster.corrupt_file(cx.fault, &self.act)?;
+        self.is_recovering = change.is_some();
+        cx.evidence.set_effective(change.is_some());
+        cx.evidence.note(
+            "damaged",
+            change.as_deref().unwrap_or("nothing: no matching file could be changed"),
+        );
+        Healed::start_again(from_ref(&self.act.node), cx.cluster).await
+    }
+
+    fn is_over(&self) -> bool {
+        !self.is_recovering
+    }
+
+    async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        if std::mem::take(&mut self.is_recovering)
+            && !cx.evidence.notes().contains_key("on the damaged disk")
+        {
+            cx.evidence.note("on the damaged disk", "it kept running");
+        }
+        Ok(())
+    }
+}

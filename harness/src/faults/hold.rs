@@ -1,0 +1,165 @@
+//! Holds the packets between a node and its peers, and then delivers them all.
+
+use super::prelude::*;
+use crate::plan::fault::leader::is_leader;
+use crate::plan::grudge::Grudge;
+use crate::plan::suite::different_nodes;
+
+timed! {
+    /// Parameters of held traffic.
+    pub struct HoldSpec {
+        #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "NodesOrLeader")]
+        nodes: Vec<String>,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<NodeOrRole>")]
+        peers: Vec<String>,
+        #[serde(default)]
+        direction: Direction,
+    }
+}
+
+/// Which packets are held, as the node sees them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+enum Direction {
+    Inbound,
+    Outbound,
+    #[default]
+    Both,
+}
+
+/// Held traffic in a plan.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct HoldAct {
+    node: String,
+    peers: Vec<String>,
+    direction: Direction,
+}
+
+impl Affected for HoldAct {
+    fn named(&self) -> &[String] {
+        self.node.named()
+    }
+    fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
+        self.node.rename(new_name);
+        self.peers.rename(new_name);
+    }
+}
+
+impl HoldAct {
+    fn held_links(&self) -> Grudge {
+        match self.direction {
+            Direction::Inbound => Grudge::one_way(&self.peers, self.named()),
+            Direction::Outbound => Grudge::one_way(self.named(), &self.peers),
+            Direction::Both => Grudge::halves(self.named(), &self.peers),
+        }
+    }
+}
+
+pub(super) struct Hold {
+    links: Grudge,
+    /// The counters of queued and dropped packets when the fault began.
+    before: (u64, u64),
+}
+
+impl Fault for Hold {
+    type Options = HoldSpec;
+    type Act = HoldAct;
+
+    const ENTRY: Entry = Entry {
+        kind: "hold",
+        what: "Packets between a node and its peers are held, and delivered in order when the fault \
+            ends. Unlike after a partition, old messages arrive at once. A link holds up to 10,000 \
+            packets, and a partition of the link discards them.",
+        parameters: &[
+            NODES,
+            Parameter {
+                name: "peers",
+                takes: "list of nodes",
+                means: "the other ends of the links; default: all other nodes",
+            },
+            Parameter {
+                name: "direction",
+                takes: "inbound, outbound or both",
+                means: "which packets of the node are held; default: both",
+            },
+        ],
+        evidence: "packets held",
+        example: "hold: { direction: inbound, every: 2s, lasting: 1s }",
+    };
+    const TAGS: &[Tag] = &[Tag::CutsLinks, Tag::CausesTimeouts, Tag::NeedsOneMachine];
+    const OFFERS: &[Offer] = &[("held traffic", 1, "every: 700ms, lasting: 1400ms")];
+
+    fn validate(spec: &HoldSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        ProcessSpec::at(spec.pace(), spec.nodes.clone(), AtOnce::One).validate(suite, at)?;
+        let of_peers = &[at, &["peers".into()]].concat();
+        different_nodes(suite, &spec.peers, of_peers)?;
+        if is_leader(&spec.nodes) && !spec.peers.is_empty() {
+            return Err(Mistake::at(of_peers, "may include the leader")
+                .help("a scenario can name the link between `leader` and `follower`"));
+        }
+        if candidates(spec, suite).is_empty() {
+            return Err(Mistake::at(at, "a single node has no links"));
+        }
+        Ok(())
+    }
+
+    fn validate_act(act: &HoldAct, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        different_nodes(suite, &[&act.peers, act.named()].concat(), at).map_err(|it| it.up_to(at))
+    }
+
+    fn draw(spec: &HoldSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let node = shuffled(&candidates(spec, scene.suite), rng).swap_remove(0);
+        let peers = peers(spec, scene.suite, &node);
+        vec![scene.whole(Act::Hold(HoldAct { node, peers, direction: spec.direction }))]
+    }
+
+    fn describe(act: &HoldAct) -> String {
+        act.held_links().links()
+    }
+
+    fn is_outage(_: &HoldSpec) -> bool {
+        true
+    }
+
+    fn action(act: HoldAct) -> impl FaultAction {
+        Hold { links: act.held_links(), before: (0, 0) }
+    }
+}
+
+/// Returns the eligible nodes that have a peer.
+fn candidates(spec: &HoldSpec, suite: &Suite) -> Vec<String> {
+    let is_any = spec.nodes.is_empty() || is_leader(&spec.nodes);
+    let mut nodes = if is_any { suite.node_names() } else { spec.nodes.clone() };
+    nodes.retain(|node| !peers(spec, suite, node).is_empty());
+    nodes
+}
+
+fn peers(spec: &HoldSpec, suite: &Suite, node: &str) -> Vec<String> {
+    let mut peers = if spec.peers.is_empty() { suite.node_names() } else { spec.peers.clone() };
+    peers.retain(|it| it != node);
+    peers
+}
+
+#[async_trait]
+impl FaultAction for Hold {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        cx.cluster.hold(cx.fault, &self.links)?;
+        self.before = cx.cluster.queued_packets(&self.links)?;
+        Ok(())
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        let queued = cx.cluster.queued_packets(&self.links)?.0.saturating_sub(self.before.0);
+        cx.cluster.release(cx.fault)?;
+        let dropped = cx.cluster.queued_packets(&self.links)?.1.saturating_sub(self.before.1);
+        cx.evidence.set_effective(queued > 0);
+        cx.evidence.note("packets held", queued);
+        if dropped > 0 {
+            cx.evidence.note("packets dropped", dropped);
+        }
+        Ok(Healed::Over)
+    }
+}

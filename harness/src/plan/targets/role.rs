@@ -1,0 +1,93 @@
+//! A role: a group of nodes with their own command, such as the routers of a sharded cluster.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_yaml::with::singleton_map;
+
+use super::{Check, Description};
+use crate::plan::schema::values::NodeName;
+
+/// A group of nodes that run the same command. Absent keys are inherited from the target, except `setup`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct NodeRole {
+    /// The name: letters, digits, `-` and `_`.
+    pub name: String,
+    /// The nodes that have this role.
+    #[schemars(with = "Vec<NodeName>")]
+    pub nodes: Vec<String>,
+    /// Whether clients and final reads use these nodes. The default is true.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    clients: Option<bool>,
+    /// The value of `{{program}}`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    program: Option<String>,
+    /// The container image of these nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    image: Option<String>,
+    /// The path in the image at which `{{data}}` also appears.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    volume: Option<String>,
+    /// The command that starts a node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    start: Vec<String>,
+    /// Files in addition to the target's.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    files: BTreeMap<String, String>,
+    /// Environment variables in addition to the target's.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    environment: BTreeMap<String, String>,
+    /// The port on which the nodes serve.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    port: Option<u16>,
+    /// Readiness check.
+    #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Check>")]
+    ready: Option<Check>,
+    /// Check that succeeds on the leader.
+    #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Check>")]
+    leader: Option<Check>,
+    /// A command that runs once, when these nodes are ready and before the next role starts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    setup: Vec<String>,
+}
+
+impl NodeRole {
+    pub(crate) fn serves_clients(&self) -> bool {
+        self.clients.unwrap_or(true)
+    }
+
+    /// Returns the description of this role's nodes.
+    pub(crate) fn over(&self, target: &Description) -> Description {
+        let NodeRole {
+            program,
+            image,
+            volume,
+            start,
+            files,
+            environment,
+            port,
+            ready,
+            leader,
+            setup,
+            ..
+        } = self.clone();
+        let own = Description {
+            program,
+            image,
+            volume,
+            start,
+            files,
+            environment,
+            port,
+            ready,
+            leader,
+            ..Description::default()
+        };
+        Description { setup, ..own.over(target.clone()) }
+    }
+}

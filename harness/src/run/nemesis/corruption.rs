@@ -1,0 +1,33 @@
+//! Replaces the disks of nodes that exit on a corrupted file, also long after the fault.
+
+use anyhow::Result;
+
+use super::Nemesis;
+use crate::cluster::Cluster;
+use crate::plan::fault::Tag;
+
+impl Nemesis {
+    /// Restarts each node that has exited on a corrupted file with an empty directory, unless a fault holds it.
+    /// Returns whether there was one.
+    pub(crate) async fn replace_corrupted_disks(&mut self, cluster: &mut Cluster) -> Result<bool> {
+        let (held, mut has_replaced) = (self.held(), false);
+        for node in cluster.corrupted_nodes().into_iter().filter(|it| !held.contains(it)) {
+            let Some(exit) = cluster.exit_on_old_copy(&node)? else { continue };
+            let outcome = format!("{exit}; restarted with an empty directory");
+            match self
+                .behind
+                .values_mut()
+                .find(|it| it.fault.act.has(Tag::KeepsCorruption) && it.started.contains(&node))
+            {
+                Some(state) => state.evidence.note("on the damaged disk", outcome),
+                None => self.not_checked(&format!(
+                    "whether an earlier file corruption is why {node} {outcome}"
+                ))?,
+            }
+            cluster.erase(&node)?;
+            cluster.start_again(&[node]).await?;
+            has_replaced = true;
+        }
+        Ok(has_replaced)
+    }
+}

@@ -1,0 +1,54 @@
+//! Searches the nodes' logs for the target's `fail-on-log` patterns, and records matches as failed assertions.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader};
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use checker::Kind;
+use regex_lite::Regex;
+use results::RunDirectory;
+use serde_json::json;
+
+use super::Nemesis;
+use crate::cluster::Cluster;
+
+impl Nemesis {
+    /// Records the first match of each pattern in each node's log.
+    pub(crate) fn search_logs(&self, cluster: &Cluster, run: &RunDirectory) -> Result<()> {
+        let Some(target) = &cluster.definition else { return Ok(()) };
+        let patterns = target.description().fatal_patterns()?;
+        for node in cluster.addresses().keys().filter(|_| !patterns.is_empty()) {
+            let log = run.node(node).join("node.log");
+            let failed = match first_matches(&log, &patterns) {
+                // A spare node may never have run.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                result => result.with_context(|| format!("failed to read {}", log.display()))?,
+            };
+            let passed = patterns.len() - failed.len();
+            let fields =
+                [("node", json!(node)), ("passed", json!(passed)), ("failed", json!(failed))];
+            self.record(
+                Kind::Info,
+                "assertions",
+                fields.map(|(name, it)| (name.to_owned(), it)).into(),
+            )?;
+        }
+        Ok(())
+    }
+}
+
+fn first_matches(log: &Path, patterns: &[Regex]) -> io::Result<BTreeMap<String, String>> {
+    let mut matches = BTreeMap::new();
+    for (line, number) in BufReader::new(File::open(log)?).split(b'\n').zip(1_u64..) {
+        let line = line?;
+        let line = String::from_utf8_lossy(line.strip_suffix(b"\r").unwrap_or(&line));
+        for pattern in patterns.iter().filter(|it| it.is_match(&line)) {
+            matches.entry(pattern.to_string()).or_insert_with(|| {
+                format!("line {number} of node.log matches `fail-on-log`: {line:.400}")
+            });
+        }
+    }
+    Ok(matches)
+}

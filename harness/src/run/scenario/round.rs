@@ -1,0 +1,301 @@
+//! One pass through the steps of a scenario.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::Result;
+use rand::RngExt;
+use rand::rngs::ChaCha8Rng;
+use serde_json::json;
+use tokio::time::Instant;
+
+use super::RoundContext;
+use super::trigger::{LeaderQuery, Listener};
+use crate::plan::fault::{Act, ScenarioAct, Scene, Tag, TimedAct, Window};
+use crate::plan::scenario::{Bindings, FaultStep, ScenarioStep, Trigger, needs_leader};
+use crate::plan::schedule::PlannedFault;
+use crate::plan::shuffled;
+
+pub(super) enum RoundState {
+    Waiting,
+    Completed,
+    Abandoned(String),
+}
+
+/// A step that is impossible with the nodes of this round. It ends the round, and not the run.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(super) struct ImpossibleStep(pub(super) String);
+
+pub(super) struct Round<'p> {
+    /// The index of the scenario among the suite's faults.
+    entry: usize,
+    act: &'p ScenarioAct,
+    rng: ChaCha8Rng,
+    /// Empty until the round has begun.
+    bindings: Bindings,
+    leader: LeaderQuery,
+    /// The index of the current step, and when that began.
+    step: usize,
+    since: Instant,
+    /// The share of its time that a current `sleep-up-to` takes.
+    sleep_share: f64,
+    listener: Option<Listener>,
+    faults: Vec<StepFault<'p>>,
+    /// The faults that a step or their duration has ended.
+    stopped: Vec<u64>,
+}
+
+/// A fault that a step has drawn. Its times count from `drawn_at`.
+struct StepFault<'p> {
+    step: usize,
+    source: &'p FaultStep,
+    planned: PlannedFault,
+    drawn_at: Instant,
+    has_begun: bool,
+}
+
+impl<'p> Round<'p> {
+    pub(super) fn new(entry: usize, act: &'p ScenarioAct, mut rng: ChaCha8Rng) -> Round<'p> {
+        let (bindings, leader, listener, faults, stopped) = Default::default();
+        let (since, sleep_share) = (Instant::now(), rng.random());
+        Round {
+            entry,
+            act,
+            rng,
+            bindings,
+            leader,
+            step: 0,
+            since,
+            sleep_share,
+            listener,
+            faults,
+            stopped,
+        }
+    }
+
+    /// Takes steps until one has to wait. After the last one, faults with a duration run their course.
+    pub(super) async fn advance(&mut self, cx: &mut RoundContext<'_, '_>) -> Result<RoundState> {
+        if self.bindings.order.is_empty() && !self.bind(cx) {
+            return Ok(RoundState::Waiting);
+        }
+        self.apply_due_faults(cx).await?;
+        while let Some(step) = self.act.steps.get(self.step) {
+            match self.take(step, cx).await {
+                Ok(true) => {
+                    (self.step, self.since, self.sleep_share) =
+                        (self.step + 1, Instant::now(), self.rng.random());
+                }
+                Ok(false) => return Ok(RoundState::Waiting),
+                Err(error) => {
+                    let why: ImpossibleStep = error.downcast()?;
+                    return Ok(RoundState::Abandoned(format!("{why} {}", self.position())));
+                }
+            }
+        }
+        let is_pending = self.faults.iter().any(|it| it.source.has_duration());
+        Ok(if is_pending { RoundState::Waiting } else { RoundState::Completed })
+    }
+
+    /// Heals the remaining faults, the latest first, and resumes all clients.
+    pub(super) async fn heal(&mut self, cx: &mut RoundContext<'_, '_>) -> Result<()> {
+        let is_cut_short = self.step < self.act.steps.len();
+        while let Some(fault) = self.faults.pop() {
+            if is_cut_short || fault.source.has_duration() {
+                cx.nemesis.allow_no_effect(fault.planned.fault);
+            }
+            cx.nemesis.end(cx.cluster, fault.planned.fault).await?;
+        }
+        cx.run.paused.send_modify(BTreeSet::clear);
+        Ok(())
+    }
+
+    pub(super) fn time_in_step(&self) -> Duration {
+        self.since.elapsed()
+    }
+
+    /// Describes how far the round has come.
+    pub(super) fn position(&self) -> String {
+        match self.act.steps.get(self.step) {
+            _ if self.bindings.order.is_empty() => {
+                "before all nodes were back and any needed leader was known".to_owned()
+            }
+            Some(step) => format!("at steps[{}], {}", self.step, json!(step)),
+            None => "before the last fault was over".to_owned(),
+        }
+    }
+
+    /// Chooses the nodes, once earlier faults have released them. Returns whether it has.
+    fn bind(&mut self, cx: &mut RoundContext<'_, '_>) -> bool {
+        if cx.nemesis.is_recovering() || !cx.nemesis.claimed().is_empty() {
+            return false;
+        }
+        let leader =
+            needs_leader(&self.act.steps).then(|| self.leader.poll(cx.cluster, &self.act.nodes));
+        if leader == Some(None) {
+            return false;
+        }
+        let (mut order, leader) = (shuffled(&self.act.nodes, &mut self.rng), leader.flatten());
+        order.retain(|node| !cx.cluster.is_spare(node));
+        order.sort_by_key(|node| Some(node) != leader.as_ref());
+        (self.bindings.order, self.since) = (order, Instant::now());
+        !self.bindings.order.is_empty()
+    }
+
+    /// Works on `step`, and returns whether it is done.
+    async fn take(
+        &mut self,
+        step: &'p ScenarioStep,
+        cx: &mut RoundContext<'_, '_>,
+    ) -> Result<bool> {
+        self.listen(cx)?;
+        let suite = &cx.run.plan.suite;
+        match step {
+            ScenarioStep::Start(source) => {
+                if self.faults.last().is_none_or(|it| it.step != self.step) {
+                    self.draw(source, cx)?;
+                    self.apply_due_faults(cx).await?;
+                }
+            }
+            ScenarioStep::Stop(label) => {
+                let step =
+                    self.faults.iter().find(|it| it.source.label() == label).map(|it| it.step);
+                self.stop(|it| Some(it.step) == step, cx).await?;
+            }
+            ScenarioStep::Sleep(time) => return Ok(self.since.elapsed() >= *time),
+            ScenarioStep::SleepUpTo(time) => {
+                return Ok(self.since.elapsed() >= time.mul_f64(self.sleep_share));
+            }
+            ScenarioStep::PauseClients(nodes) => {
+                let nodes = self.bindings.select(nodes, suite).map_err(ImpossibleStep)?;
+                cx.run.paused.send_modify(|paused| paused.extend(nodes));
+            }
+            ScenarioStep::ResumeClients(nodes) => {
+                let nodes = self.bindings.select(nodes, suite).map_err(ImpossibleStep)?;
+                cx.run.paused.send_modify(|paused| paused.retain(|it| !nodes.contains(it)));
+            }
+            ScenarioStep::Await(trigger) if self.has_happened(trigger, cx)? => self.listener = None,
+            ScenarioStep::Await(_) => return self.keep_waiting(),
+        }
+        // The nemesis delays a disk loss or membership change until it is safe. Later steps must not overtake it.
+        let is_delayed =
+            |it: &StepFault<'_>| it.step == self.step && cx.nemesis.is_delayed(it.planned.fault);
+        if self.faults.iter().any(is_delayed) { self.keep_waiting() } else { Ok(true) }
+    }
+
+    fn keep_waiting(&self) -> Result<bool> {
+        if self.act.timeout.is_some_and(|it| self.since.elapsed() > it) {
+            return Err(ImpossibleStep("`timeout` ran out".to_owned()).into());
+        }
+        Ok(false)
+    }
+
+    /// Starts to listen for the next event. A log line or file operation may be caused by the steps just before.
+    fn listen(&mut self, cx: &mut RoundContext<'_, '_>) -> Result<()> {
+        let next = self.act.steps[self.step..].iter().enumerate().find(|(_, it)| it.is_wait());
+        if let (None, Some((distance, ScenarioStep::Await(trigger)))) = (&self.listener, next)
+            && (distance == 0 || !matches!(trigger, Trigger::Operations { .. }))
+        {
+            self.listener = Listener::start(trigger, &self.bindings, cx)?;
+        }
+        Ok(())
+    }
+
+    fn has_happened(&mut self, trigger: &Trigger, cx: &mut RoundContext<'_, '_>) -> Result<bool> {
+        if let Some(listener) = &mut self.listener {
+            return listener.has_fired(cx.cluster);
+        }
+        if *trigger == Trigger::NewLeader {
+            self.bindings.new_leader = self.leader.poll(cx.cluster, &self.bindings.order[1..]);
+            return Ok(self.bindings.new_leader.is_some());
+        }
+        Ok(!self.stopped.iter().any(|fault| cx.nemesis.is_recovering_from(*fault)))
+    }
+
+    fn draw(
+        &mut self,
+        source: &'p FaultStep,
+        cx: &mut RoundContext<'_, '_>,
+    ) -> Result<(), ImpossibleStep> {
+        let suite = &cx.run.plan.suite;
+        let spec = source.bind(&self.bindings, suite).map_err(ImpossibleStep)?;
+        let window = Window {
+            at: suite.phases.warm_up,
+            lasting: spec.pace().lasting,
+            after_operations: None,
+        };
+        let acts = spec.draw(&Scene { suite, planned: &[], window }, &mut self.rng);
+        if acts.is_empty()
+            || acts
+                .iter()
+                .any(|new| self.faults.iter().any(|it| conflict(&it.planned.act, &new.act)))
+        {
+            return Err(ImpossibleStep("no node was free".to_owned()));
+        }
+        for TimedAct { after, lasting, act } in acts {
+            cx.run.last_fault += 1;
+            let (fault, spec) = (cx.run.last_fault, self.entry);
+            let lasting = if source.has_duration() { lasting } else { Duration::MAX / 2 };
+            let planned = PlannedFault {
+                fault,
+                spec,
+                at: after,
+                after_operations: None,
+                lasting,
+                leader: None,
+                act,
+            };
+            cx.nemesis.note_step(fault, self.step);
+            if source.is_optional() {
+                cx.nemesis.allow_no_effect(fault);
+            }
+            self.faults.push(StepFault {
+                step: self.step,
+                source,
+                planned,
+                drawn_at: Instant::now(),
+                has_begun: false,
+            });
+        }
+        Ok(())
+    }
+
+    async fn apply_due_faults(&mut self, cx: &mut RoundContext<'_, '_>) -> Result<()> {
+        // The duration of a delayed fault counts from its injection.
+        for fault in self.faults.iter_mut().filter(|it| cx.nemesis.is_delayed(it.planned.fault)) {
+            fault.drawn_at = Instant::now();
+        }
+        let current = self.step;
+        self.stop(
+            |it| it.has_begun && it.step < current && it.drawn_at.elapsed() >= it.planned.end(),
+            cx,
+        )
+        .await?;
+        for fault in &mut self.faults {
+            if !fault.has_begun && fault.drawn_at.elapsed() >= fault.planned.at {
+                fault.has_begun = true;
+                cx.nemesis.begin(cx.cluster, &fault.planned).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn stop(
+        &mut self,
+        is_due: impl Fn(&StepFault<'_>) -> bool,
+        cx: &mut RoundContext<'_, '_>,
+    ) -> Result<()> {
+        while let Some(index) = self.faults.iter().position(&is_due) {
+            let fault = self.faults.remove(index).planned.fault;
+            cx.nemesis.end(cx.cluster, fault).await?;
+            self.stopped.push(fault);
+        }
+        Ok(())
+    }
+}
+
+/// Whether both faults need control of the same process.
+fn conflict(one: &Act, other: &Act) -> bool {
+    let can_share = one.has(Tag::SharesNodes) && other.has(Tag::SharesNodes);
+    !can_share && one.holds().iter().any(|node| other.holds().contains(node))
+}

@@ -1,0 +1,154 @@
+//! Detects the events that scenarios wait for. Nothing here blocks the run.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Seek, SeekFrom};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use anyhow::Result;
+use checker::{Event, Kind, Process};
+use regex_lite::Regex;
+use tokio::task::JoinSet;
+
+use super::RoundContext;
+use super::round::ImpossibleStep;
+use crate::cluster::{Cluster, leadership};
+use crate::plan::fault::FilePattern;
+use crate::plan::scenario::{Bindings, Trigger};
+use crate::run::recorder::Observer;
+
+const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(30);
+/// The operations of built-in workloads that the name `update` excludes.
+const READS: [&str; 5] = ["read", "read-replica", "read-at", "watch", "poll"];
+
+/// Asks nodes in the background which of them is the leader.
+#[derive(Default)]
+pub(super) struct LeaderQuery(JoinSet<leadership::Standings>);
+
+impl LeaderQuery {
+    /// Returns the leader among `nodes`, if a query has just found one.
+    pub(super) fn poll(&mut self, cluster: &Cluster, nodes: &[String]) -> Option<String> {
+        if self.0.is_empty() {
+            let mut probes = cluster.probes();
+            probes.retain(|name, _| nodes.contains(name));
+            self.0.spawn(async {
+                tokio::time::sleep(LEADER_POLL_INTERVAL).await;
+                leadership::ask(probes).await
+            });
+        }
+        cluster.leader(&self.0.try_join_next()?.ok()?)
+    }
+}
+
+/// Listens for one event on some nodes.
+pub(super) enum Listener {
+    Exit(Vec<String>),
+    /// Each log has the offset of its first unread line.
+    Log(Regex, Vec<(PathBuf, u64)>),
+    File {
+        pattern: FilePattern,
+        nodes: Vec<String>,
+        before: u64,
+    },
+    Operations(Arc<Mutex<Countdown>>),
+}
+
+impl Listener {
+    /// Returns `None` for the events that the round detects itself.
+    pub(super) fn start(
+        trigger: &Trigger,
+        bindings: &Bindings,
+        cx: &mut RoundContext<'_, '_>,
+    ) -> Result<Option<Listener>> {
+        let select = |nodes| bindings.select(nodes, &cx.run.plan.suite).map_err(ImpossibleStep);
+        Ok(Some(match trigger {
+            Trigger::NewLeader | Trigger::Recovery => return Ok(None),
+            Trigger::Exit(nodes) => Listener::Exit(select(nodes)?),
+            Trigger::Log { pattern, nodes } => {
+                let logs = select(nodes)?.into_iter().map(|node| {
+                    let path = cx.run.directory.node(&node).join("node.log");
+                    let length = path.metadata().map_or(0, |it| it.len());
+                    (path, length)
+                });
+                Listener::Log(Regex::new(pattern)?, logs.collect())
+            }
+            Trigger::File { pattern, nodes } => {
+                let nodes = select(nodes)?;
+                let before = count_file_operations(cx.cluster, &nodes, pattern)?;
+                Listener::File { pattern: pattern.clone(), nodes, before }
+            }
+            Trigger::Operations { count, names, nodes } => {
+                let (names, nodes, pending) = (names.clone(), select(nodes)?, BTreeSet::new());
+                let countdown =
+                    Arc::new(Mutex::new(Countdown { names, nodes, pending, remaining: *count }));
+                cx.run.recorder.observe(Arc::<Mutex<Countdown>>::downgrade(&countdown));
+                Listener::Operations(countdown)
+            }
+        }))
+    }
+
+    pub(super) fn has_fired(&mut self, cluster: &mut Cluster) -> Result<bool> {
+        Ok(match self {
+            Listener::Exit(nodes) => nodes.iter().any(|node| !cluster.is_running(node)),
+            // A spare node has no log yet.
+            Listener::Log(pattern, logs) => {
+                logs.iter_mut().any(|log| search(log, pattern).unwrap_or(false))
+            }
+            Listener::File { pattern, nodes, before } => {
+                count_file_operations(cluster, nodes, pattern)? > *before
+            }
+            Listener::Operations(countdown) => {
+                countdown.lock().unwrap_or_else(PoisonError::into_inner).remaining == 0
+            }
+        })
+    }
+}
+
+fn count_file_operations(
+    cluster: &mut Cluster,
+    nodes: &[String],
+    pattern: &FilePattern,
+) -> Result<u64> {
+    nodes.iter().map(|node| cluster.count_file_operations(node, pattern)).sum()
+}
+
+/// Reads the complete lines from `offset` to the current end, and returns whether one matches.
+fn search((path, offset): &mut (PathBuf, u64), pattern: &Regex) -> io::Result<bool> {
+    let (mut log, mut line) = (BufReader::new(File::open(path)?), Vec::new());
+    let end = log.get_ref().metadata()?.len();
+    log.seek(SeekFrom::Start(*offset))?;
+    while *offset < end && log.read_until(b'\n', &mut line)? > 0 && line.ends_with(b"\n") {
+        *offset += line.len() as u64;
+        if pattern.is_match(String::from_utf8_lossy(&line).trim_end_matches(['\r', '\n'])) {
+            return Ok(true);
+        }
+        line.clear();
+    }
+    Ok(false)
+}
+
+/// Counts down the matching operations that begin and succeed.
+pub(super) struct Countdown {
+    names: Vec<String>,
+    nodes: Vec<String>,
+    /// The processes with a matching operation in flight.
+    pending: BTreeSet<u32>,
+    remaining: u64,
+}
+
+impl Observer for Countdown {
+    fn observe(&mut self, event: &Event) {
+        let (Process::Client(process), name) = (event.process, event.f.name()) else { return };
+        let is_wanted = |it: &String| it == name || it == "update" && !READS.contains(&name);
+        if event.kind != Kind::Invoke {
+            let has_succeeded = self.pending.remove(&process) && event.kind == Kind::Ok;
+            self.remaining = self.remaining.saturating_sub(has_succeeded.into());
+        } else if (self.names.is_empty() || self.names.iter().any(is_wanted))
+            && event.node.as_ref().is_some_and(|it| self.nodes.contains(it))
+        {
+            self.pending.insert(process);
+        }
+    }
+}

@@ -1,0 +1,128 @@
+//! Membership changes through the commands of a YAML target.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use minijinja::context;
+use workloads::BoxFuture;
+
+use super::{Definition, Templates};
+use crate::plan::suite::{Mistake, steps};
+use crate::plan::targets::membership::{Change, ChangeError, MembershipApi, View};
+use crate::plan::targets::{MembershipCommands, NodeContext};
+
+impl Definition {
+    fn commands(&self) -> &MembershipCommands {
+        self.description
+            .membership
+            .as_ref()
+            .expect("only a target with these commands has the capability")
+    }
+
+    /// Returns the size below which the cluster must not shrink.
+    pub(crate) fn min_members(&self) -> usize {
+        self.description.membership.as_ref().and_then(|it| it.min_members).unwrap_or(2)
+    }
+
+    pub(super) fn validate_membership(&self) -> Result<(), Mistake> {
+        let Some(MembershipCommands { list, add, remove, leave, .. }) =
+            &self.description.membership
+        else {
+            return Ok(());
+        };
+        let refuse = |message| Err(Mistake::at(steps!["target", "membership"], message));
+        if list.is_empty() || remove.is_empty() {
+            return refuse("needs the commands `list` and `remove`");
+        }
+        if self.min_members() == 0 {
+            return refuse("`min-members` must be at least 1");
+        }
+        let templates = self.example_templates("n1");
+        templates.command("membership", list)?;
+        let templates = with_subject(templates, "n2", 2, [10, 0, 0, 2].into());
+        [add, remove, leave]
+            .into_iter()
+            .try_for_each(|it| templates.command("membership", it).map(drop))
+    }
+
+    async fn list_members(&self, node: &NodeContext) -> Result<View> {
+        let command = self.templates(node.into()).command("membership", &self.commands().list)?;
+        let output = node.machine.run(&command, node.timeouts.command()).await?;
+        let words: Vec<_> =
+            output.split(|it: char| !it.is_ascii_alphanumeric() && it != '.').collect();
+        let listed = node.nodes.iter().filter(|it| {
+            words.contains(&it.name.as_str())
+                || words.contains(&it.address.ip().to_string().as_str())
+        });
+        let view = View { lacks_epoch: true, ..View::new(0, listed.map(|it| it.name.clone())) };
+        ensure!(
+            view.has_member(&node.name),
+            "`membership.list` does not print the node's own name or IP address"
+        );
+        Ok(view)
+    }
+
+    /// Returns the command for the next step of `change`. An error means that `via` cannot take it.
+    async fn next_command(&self, via: &NodeContext, change: &Change) -> Result<Vec<String>> {
+        let MembershipCommands { add, remove, leave, .. } = self.commands();
+
+        let view = self.list_members(via).await?;
+        let (command, subject) = match change {
+            _ if change.is_in(&view) => return Ok(Vec::new()),
+            Change::Join { replaces: Some(lost), .. } if view.has_member(lost) => (remove, lost),
+            Change::Join { node, .. } => (add, node),
+            Change::Leave { node } if !leave.is_empty() => (leave, node),
+            Change::Leave { node } | Change::Remove { node, .. } => (remove, node),
+            Change::Reweigh { .. } => unreachable!("`reweigh` requires keyspaces"),
+        };
+        let index = via
+            .nodes
+            .iter()
+            .position(|it| it.name == *subject)
+            .expect("plans name only nodes of the cluster");
+        let templates = with_subject(
+            self.templates(via.into()),
+            subject,
+            index + 1,
+            via.nodes[index].address.ip(),
+        );
+        Ok(templates.command("membership", command)?)
+    }
+}
+
+fn with_subject<'d>(
+    templates: Templates<'d>,
+    node: &str,
+    number: usize,
+    ip: IpAddr,
+) -> Templates<'d> {
+    templates.with(context! { subject => context! { node, number, ip } })
+}
+
+impl MembershipApi for Definition {
+    fn view<'a>(&'a self, node: &'a NodeContext, _: Duration) -> BoxFuture<'a, Result<View>> {
+        Box::pin(self.list_members(node))
+    }
+
+    fn request<'a>(
+        &'a self,
+        via: &'a NodeContext,
+        change: &'a Change,
+        _: Duration,
+    ) -> BoxFuture<'a, Result<(), ChangeError>> {
+        Box::pin(async move {
+            let command = self
+                .next_command(via, change)
+                .await
+                .map_err(|it| ChangeError::Refused(format!("{it:#}")))?;
+            if command.is_empty() {
+                return Ok(());
+            }
+            // An exit code does not tell whether the members may still commit the change.
+            via.run(&command, via.timeouts.command())
+                .await
+                .map_err(|it| ChangeError::Indeterminate(format!("{it:#}")))
+        })
+    }
+}

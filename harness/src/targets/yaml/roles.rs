@@ -1,0 +1,60 @@
+//! Looks up the settings of a node, which its role may override.
+
+use super::Definition;
+use crate::plan::suite::{Mistake, steps};
+use crate::plan::targets::{DEFAULT_PORT, Description};
+
+impl Definition {
+    /// Returns the settings of the whole target.
+    pub(crate) fn description(&self) -> &Description {
+        &self.description
+    }
+
+    pub(super) fn role_index(&self, node: &str) -> Option<usize> {
+        self.description.roles.iter().position(|role| role.nodes.iter().any(|it| it == node))
+    }
+
+    /// Returns the settings of `node`: those of its role, or else of the target.
+    pub(crate) fn description_of(&self, node: &str) -> &Description {
+        self.role_index(node).map_or(&self.description, |index| &self.by_role[index])
+    }
+
+    /// Returns the settings of each role, or else those of the target.
+    pub(crate) fn node_descriptions(&self) -> &[Description] {
+        if self.by_role.is_empty() {
+            std::slice::from_ref(&self.description)
+        } else {
+            &self.by_role
+        }
+    }
+
+    /// Returns one node of each role, or else the first node.
+    pub(super) fn example_nodes(&self) -> impl Iterator<Item = &str> {
+        let roles = &self.description.roles;
+        let firsts = roles.iter().filter_map(|it| it.nodes.first()).map(String::as_str);
+        firsts.chain(roles.is_empty().then_some("n1"))
+    }
+
+    pub(crate) fn port_of(&self, node: &str) -> u16 {
+        self.description_of(node).port.unwrap_or(DEFAULT_PORT)
+    }
+
+    pub(crate) fn serves_clients(&self, node: &str) -> bool {
+        self.role_index(node).is_none_or(|index| self.description.roles[index].serves_clients())
+    }
+
+    pub(super) fn validate_roles(&self) -> Result<(), Mistake> {
+        if let Some(index) = self.by_role.iter().position(|it| !it.has_command()) {
+            return Err(Mistake::at(
+                steps!["target", "roles", index],
+                "needs `start`, because the target has none",
+            ));
+        }
+        if !self.by_role.is_empty() && !self.description.promote.is_empty() {
+            let message =
+                "cannot be combined with `promote`, because a failover restarts all nodes";
+            return Err(Mistake::at(steps!["target", "roles"], message));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,163 @@
+//! Enumerates crash points: one run counts a node's file operations, and one more run crashes before each.
+//!
+//! Threads interleave differently in every run, so a point is the n-th operation of one shape, not of all.
+//!
+//! *Invariant*: a point that no run has reached never counts as valid.
+
+use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::time::Instant;
+
+use anyhow::{Context, Result, ensure};
+use checker::{FaultWindow, Verdict};
+use itertools::Itertools as _;
+use results::{RunDirectory, Summary};
+
+use super::executor::{Executor, LOG_INTERVAL};
+use super::{Outcome, read};
+use crate::plan::Plan;
+use crate::plan::fault::{Act, CrashPointAct};
+use crate::run::status_line;
+
+/// How many runs a point gets while their verdict is unknown.
+const ATTEMPTS: usize = 3;
+/// The row of the run that counts the operations, and crashes after them.
+const AT_THE_END: &str = "(the end)";
+
+/// The options of an enumeration.
+pub(crate) struct Enumeration {
+    /// How many operations of each shape are tried.
+    pub(crate) depth: u64,
+    /// The directory of the runs. Valid ones are removed.
+    pub(crate) home: PathBuf,
+    pub(crate) executor: Executor,
+}
+
+/// The last run for one point.
+pub(crate) struct Trial {
+    shape: String,
+    pub(crate) fault: FaultWindow,
+    pub(crate) outcome: Outcome,
+    not_checked: Vec<String>,
+}
+
+/// The results of an enumeration.
+#[derive(Default)]
+pub(crate) struct Tally {
+    /// The number of operations by shape.
+    pub(crate) seen: BTreeMap<String, u64>,
+    pub(crate) trials: Vec<Trial>,
+}
+
+impl Enumeration {
+    /// Tries the points of `plan` until one fails. *Requires* that its only fault is a `crash-point`.
+    pub(crate) fn execute(&self, plan: &Plan, tally: &mut Tally) -> Result<()> {
+        let begun = Instant::now();
+        let first = self.try_point(plan, 1, None)?;
+        let (evidence, verdict) = (first.fault.evidence.clone(), first.outcome.verdict);
+        *tally.seen.entry(first.shape.clone()).or_default() += 1;
+        tally.trials.push(first);
+        let seen = evidence.get(CrashPointAct::OPERATIONS).cloned().unwrap_or_default();
+        let seen: BTreeMap<String, u64> = serde_json::from_value(seen).unwrap_or_default();
+        let mut points = Vec::new();
+        for (shape, &count) in &seen {
+            *tally.seen.entry(shape.clone()).or_default() += count;
+            points.extend((1..=count.min(self.depth)).map(|nth| (nth, shape.as_str())));
+        }
+        if verdict != Verdict::Valid {
+            return Ok(());
+        }
+        ensure!(!seen.is_empty(), NoOperations);
+        points.sort_unstable();
+        let (has_failed, total) = (Cell::new(false), points.len());
+        status_line::print_above(&format!("seed {}: trying {total} more crash points", plan.seed));
+        self.executor.for_each_with_status(
+            (2..).zip(points).take_while(|_| !has_failed.get()),
+            |&(number, point)| self.try_point(plan, number, Some(point)),
+            |_, trial| {
+                tally.trials.push(trial);
+                has_failed.set(tally.verdict() == Verdict::Invalid);
+                Ok(())
+            },
+            |ended, running| {
+                let seconds = begun.elapsed().as_secs();
+                status_line::update(LOG_INTERVAL, || {
+                    format!("{seconds} s  {ended} of {total} done, {running} running")
+                });
+            },
+        )
+    }
+
+    fn try_point(&self, plan: &Plan, number: u64, point: Option<(u64, &str)>) -> Result<Trial> {
+        let (mut plan, (nth, shape)) = (plan.clone(), point.unzip());
+        // The fault's number selects what survives a power loss, while the seed keeps the workload the same.
+        plan.faults[0].fault = number;
+        let Act::CrashPoint(act) = &mut plan.faults[0].act else {
+            unreachable!("the fault is a crash point")
+        };
+        (act.before.nth, act.before.shape) = (nth, shape.map(str::to_owned));
+        let directory = self.home.join(format!("{}-{number}", plan.seed));
+        let mut outcome = self.executor.run_plan(&plan, &directory)?;
+        for _ in 1..ATTEMPTS {
+            if outcome.verdict == Verdict::Unknown {
+                std::fs::remove_dir_all(&directory)?;
+                outcome = self.executor.run_plan(&plan, &directory)?;
+            }
+        }
+        let Summary { mut faults, not_checked, .. } =
+            read(&RunDirectory::open(&directory)?.summary())?;
+        let fault = faults.pop().with_context(|| {
+            format!("the run in {} ended before its fault", directory.display())
+        })?;
+        if outcome.verdict == Verdict::Valid {
+            let _ = std::fs::remove_dir_all(&directory);
+        }
+        Ok(Trial { shape: shape.unwrap_or(AT_THE_END).to_owned(), fault, outcome, not_checked })
+    }
+}
+
+/// There is nothing to enumerate.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the node made no matching file operation; check that it writes to {{{{data}}}}, or raise --window"
+)]
+pub(crate) struct NoOperations;
+
+impl Tally {
+    /// Returns the first trial with the worst verdict.
+    pub(crate) fn worst(&self) -> Option<&Trial> {
+        self.trials.iter().rev().max_by_key(|it| it.outcome.verdict)
+    }
+
+    pub(crate) fn verdict(&self) -> Verdict {
+        self.worst().map_or(Verdict::Unknown, |it| it.outcome.verdict)
+    }
+
+    pub(crate) fn not_checked(&self) -> BTreeSet<&String> {
+        self.trials.iter().flat_map(|it| &it.not_checked).collect()
+    }
+
+    /// Returns a table with the results of each shape's points.
+    pub(crate) fn table(&self) -> String {
+        let head = ["crash before", "valid", "invalid", "unknown", "not reached", "not tried"];
+        let mut rows = vec![head.map(str::to_owned).to_vec()];
+        for (shape, &seen) in &self.seen {
+            let mut counts = [0, 0, 0, 0, seen];
+            for trial in self.trials.iter().filter(|it| it.shape == *shape) {
+                let column = match trial.outcome.verdict {
+                    Verdict::Valid => 0,
+                    Verdict::Invalid => 1,
+                    Verdict::Unknown if trial.fault.bit => 2,
+                    Verdict::Unknown => 3,
+                };
+                counts[column] += 1;
+                counts[4] -= 1;
+            }
+            rows.push(
+                [shape.clone()].into_iter().chain(counts.map(|it| it.to_string())).collect_vec(),
+            );
+        }
+        results::align_columns("", &rows, 1..head.len())
+    }
+}

@@ -1,0 +1,60 @@
+//! Halves the fault schedule of a long run.
+//!
+//! If each fault causes the anomaly with a small probability, no short plan shows it in most runs, and
+//! delta debugging keeps every fault. So a half is accepted when any of its runs shows the anomaly.
+
+use super::Search;
+use super::story::with_faults;
+use crate::plan::Plan;
+use crate::plan::schedule::PlannedFault;
+
+/// With fewer faults, scripts are quick enough to try first.
+const FAULTS_MIN: usize = 20;
+
+impl Search<'_> {
+    /// Returns the shortest part of a long schedule that has shown the anomaly. Clients keep their generators.
+    pub(super) fn halved(&mut self) -> Option<Plan> {
+        let has_fixed_times = self.plan.faults.iter().all(|it| it.after_operations.is_none());
+        if self.plan.faults.len() < FAULTS_MIN || !has_fixed_times || !self.plan.script.is_empty() {
+            return None;
+        }
+        let mut plan = self.plan.clone();
+        while plan.faults.len() > 1 {
+            let (early, late) = plan.faults.split_at(plan.faults.len() / 2);
+            let mut halves = [early, late].map(|it| excerpt(&plan, it)).into_iter();
+            let Some(half) = halves.find(|it| self.shows_at_least(it, 1) == Some(true)) else {
+                break;
+            };
+            plan = half;
+        }
+        (plan.faults.len() < self.plan.faults.len()).then_some(plan)
+    }
+}
+
+/// Returns `plan` with a faults phase that begins and ends with `faults`.
+fn excerpt(plan: &Plan, faults: &[PlannedFault]) -> Plan {
+    let mut plan = with_faults(plan.clone(), faults);
+    let first = faults.iter().map(|it| it.at).min().unwrap_or_default();
+    let last = faults.iter().map(PlannedFault::end).max().unwrap_or_default();
+    for fault in &mut plan.faults {
+        fault.at = plan.suite.phases.warm_up + fault.at.saturating_sub(first);
+    }
+    plan.suite.phases.faults = last.saturating_sub(first);
+    plan
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::suite::{Embedded, Suite};
+
+    #[test]
+    fn the_late_half_becomes_a_valid_plan_of_half_the_length() {
+        let suite = Suite::parse("suite", Embedded::named("etcd-crashes").unwrap().text).unwrap();
+        let plan = Plan::resolve(suite, 1);
+        let half = excerpt(&plan, &plan.faults[plan.faults.len() / 2..]);
+        Plan::parse("half", &serde_yaml::to_string(&half).unwrap()).unwrap();
+        assert_eq!(half.faults[0].at, plan.suite.phases.warm_up);
+        assert!(half.working_time() < plan.working_time().mul_f64(0.6));
+    }
+}

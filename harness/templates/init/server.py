@@ -1,0 +1,79 @@
+"""An example to replace with your own server: a replicated key-value store, in memory.
+
+Usage: server.py ADDRESS PRIMARY_ADDRESS
+
+Backups forward requests to the primary, and copy its data twice a second.
+Requests and replies are lines of text:
+
+    SET key value   OK
+    GET key         the value, or null
+    LOCAL key       this node's own copy of the value
+
+The reply UNAVAILABLE means that a request had no effect, and UNKNOWN that it may have had one.
+"""
+
+import contextlib
+import json
+import socket
+import socketserver
+import sys
+import threading
+import time
+
+ADDRESS, PRIMARY = [(ip, int(port)) for ip, port in (it.split(":") for it in sys.argv[1:])]
+data: dict[str, int] = {}
+
+
+def execute(request: str) -> str:
+    """Executes a request on this node's copy."""
+    command, *arguments = request.split()
+    if command == "SET":
+        data[arguments[0]] = int(arguments[1])
+        return "OK"
+    return json.dumps(data.copy() if command == "DUMP" else data.get(arguments[0]))
+
+
+def forward(request: str) -> str:
+    """Sends a request to the primary."""
+    try:
+        connection = socket.create_connection(PRIMARY, timeout=0.3)
+    except OSError:
+        return "UNAVAILABLE"
+    try:
+        with connection:
+            connection.sendall(request.encode())
+            return connection.makefile().readline().strip() or "UNKNOWN"
+    except OSError:
+        return "UNKNOWN"
+
+
+def serve(request: str) -> str:
+    if ADDRESS == PRIMARY or request.startswith("LOCAL"):
+        return execute(request)
+    return forward(request)
+
+
+def replicate() -> None:
+    while True:
+        if (reply := forward("DUMP\n")).startswith("{"):
+            with contextlib.suppress(ValueError):  # the primary died within its reply
+                data.update(json.loads(reply))
+        time.sleep(0.5)
+
+
+class Handler(socketserver.StreamRequestHandler):
+    def handle(self) -> None:
+        with contextlib.suppress(ConnectionError):
+            for line in self.rfile:
+                self.wfile.write(f"{serve(line.decode())}\n".encode())
+
+
+class Server(socketserver.ThreadingTCPServer):
+    allow_reuse_address = True
+    daemon_threads = True
+    request_queue_size = 128
+
+
+if ADDRESS != PRIMARY:
+    threading.Thread(target=replicate, daemon=True).start()
+Server(ADDRESS, Handler).serve_forever()

@@ -1,0 +1,50 @@
+//! Tests how runs find the ready-made clients. `.ci/old-releases` runs those against their servers.
+
+use serde_json::json;
+
+use super::{Workspace, assert_has, prepare, require, shell, suite, yaml};
+use crate::workspace::expect;
+
+/// Keeps registers in its own process, so it passes only if that serves all connections.
+const CLIENT: &str = "
+import adapter
+values = {}
+class Memory(adapter.Client):
+    writes = 0
+    def is_connected(self): return False
+    def write(self, request):
+        self.writes += 1
+        if self.writes > 2: raise adapter.Definite(f'write {self.writes} is refused')
+        values[request['key']] = request['value']
+    def read(self, request): return {'value': values.get(request['key'])}
+adapter.serve(lambda host, port, timeout: Memory())
+";
+
+#[test]
+#[ignore = "slow tier"]
+fn clients_and_commands_find_the_shared_protocol_loop() {
+    require::target(&["python3"]);
+    let mut suite = suite(1, "test -e {{clients|quote}}/mysql_client.py", "");
+    suite["cluster"]["target"]["client"] =
+        json!({ "command": shell("PYTHONPATH={{clients|quote}} exec python3 memory.py") });
+    suite["workloads"] = yaml(
+        "[{ workload: { register: { checkers: [linearizability] } }, clients: 3, rate: 60, timeout: 10s }]",
+    );
+    suite["phases"]["warm-up"] = json!("2s");
+    let here = prepare(&suite);
+    here.write("memory.py", CLIENT);
+    expect(here.command("run suite.yaml --seed 1 --runs").arg("my runs"), 0);
+    let history = here.read("my runs/test/latest/history.jsonl");
+    assert_has(&history, "write 3 is refused");
+    assert!(!history.contains("write 4 is refused"), "a lost connection must be replaced");
+}
+
+#[test]
+fn a_missing_driver_is_named_before_a_server_starts() {
+    let here = Workspace::new();
+    let without_python =
+        |line, code| expect(here.command(line).env("PATH", here.path("none")), code);
+    assert_has(&without_python("run mysql-serializable", 255).err, "pip install pymysql");
+    assert_has(&without_python("targets", 0).out, "its client needs: pip install kazoo");
+    assert_has(&without_python("targets mysql_client.py", 0).out, "import pymysql");
+}

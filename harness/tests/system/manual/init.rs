@@ -1,0 +1,108 @@
+//! Runs the projects that `schism init` writes, and the tutorial.
+
+use std::env;
+use std::path::Path;
+
+use itertools::Itertools as _;
+
+use super::Page;
+use crate::require;
+use crate::workspace::{Workspace, assert_has, expect, project};
+
+/// Builds the Rust client from cached crates, and lints it.
+const CARGO_ENVIRONMENT: [(&str, &str); 3] = [
+    ("CARGO_NET_OFFLINE", "true"),
+    ("RUSTC_WORKSPACE_WRAPPER", "clippy-driver"),
+    ("RUSTFLAGS", "-Dwarnings"),
+];
+
+#[test]
+fn init_writes_nothing_if_one_of_its_files_exists() {
+    let here = Workspace::new();
+    here.write("mine/client.py", "mine");
+    here.write("mine/.gitignore", "mine");
+    assert_has(&here.schism("init mine", 254).err, "client.py exists");
+    assert_eq!(here.list("mine"), [".gitignore", "client.py"]);
+
+    here.schism("init mine --client go", 0);
+    here.schism("run mine/suite.yaml --plan-only", 0);
+    assert_eq!([here.read("mine/client.py"), here.read("mine/.gitignore")], ["mine"; 2]);
+}
+
+#[test]
+fn a_failed_build_ends_the_run_without_a_verdict() {
+    let here = Workspace::new();
+    let target =
+        "cluster:\n  target: { like: schism, build: [sh, -c, 'echo $((6 * 7)) errors; false'] }";
+    here.write("built.yaml", &here.read("good.yaml").replace("cluster:", target));
+    here.schism("run built.yaml --plan-only", 0);
+    assert_has(&here.schism("run built.yaml", 255).err, "42 errors");
+}
+
+/// Runs the project as generated, and then with the tutorial's server, whose bug the client must expose.
+fn assert_project_works(language: &str, compiler: &str) {
+    require::target(&["python3", compiler]);
+    let here = Workspace::new();
+    here.schism(&format!("init --client {language}"), 0);
+    let run = |code| expect(here.command("run suite.yaml --seed 1").envs(CARGO_ENVIRONMENT), code);
+    assert_has(&run(0).out, "2 faults, 2 with evidence");
+    here.schism("init buggy --tutorial", 0);
+    here.write("server.py", &here.read("buggy/server.py"));
+    assert_has(&run(1).out, "stale read");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_python_project_works() {
+    assert_project_works("python", "python3");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_go_project_works() {
+    assert_project_works("go", "go");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_rust_project_works() {
+    assert_project_works("rust", "cargo");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_commands_of_the_tutorial_end_as_it_says() {
+    require::target(&["python3"]);
+    let tutorial = Page::read(project("docs/guides/tutorial.md"));
+    let mut lines = tutorial.blocks("sh").flat_map(str::lines).map(|line| {
+        line.split_once("# exit code ").map_or(line.to_owned(), |(command, code)| {
+            format!("code=0; {command} || code=$?; test $code = {code}")
+        })
+    });
+    let here = Workspace::new();
+    let directory = Path::new(env!("CARGO_BIN_EXE_schism")).parent().unwrap();
+    let path = format!("{}:{}", directory.display(), env::var("PATH").unwrap());
+    let printed = expect(here.program("sh").args(["-exc", &lines.join("\n")]).env("PATH", path), 0);
+    assert_has(&printed.out, "stale read (linearizability): ");
+    assert_eq!(here.totals("tutorial/results"), "3 valid");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_client_that_never_reads_a_value_or_never_reaches_a_node_is_not_valid() {
+    require::target(&["python3"]);
+    let here = Workspace::new();
+    here.schism("init --tutorial", 0);
+    let suite = here
+        .read("suite.yaml")
+        .replace("ops-per-key: 50", "ops-per-key: 5, checkers: [linearizability]");
+    here.write("suite.yaml", &suite.replace("quiesce: 30s", "quiesce: 3s"));
+    let client = here.read("client.py");
+    for (correct, mistake, message) in [
+        ("int(reply)", "itn(reply)", "NameError"),
+        ("int(port)", "int(port) + ip.endswith('.3')", "n3 was not tested"),
+    ] {
+        here.write("client.py", &client.replacen(correct, mistake, 1));
+        assert_has(&here.schism("run suite.yaml --seed 1", 2).out, message);
+    }
+}
