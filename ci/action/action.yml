@@ -1,7 +1,7 @@
-# The manual of this action is docs/ci.md. Inputs reach scripts only through the environment, so that no value can
+# The manual of this action is docs/guides/ci.md. Inputs reach scripts only through the environment, so that no value can
 # become shell code.
 name: schism
-description: Install schism, run suites under faults, and keep the reports. Or join the results of shards.
+description: Install schism, run suites under faults, and keep the reports. Or merge the results of shards.
 
 inputs:
   suites:
@@ -11,13 +11,13 @@ inputs:
     description: A range such as 101..120, or a count such as 20. If empty, one random seed
     default: ""
   shard:
-    description: The part of the runs that this job does, such as 2/4
+    description: The shard that this job runs, such as 2/4
     default: ""
   time-limit:
-    description: When to stop, such as 20m. Leave two minutes to the timeout of the job
+    description: When to stop, such as 20m. Leave two minutes before the job's timeout
     default: ""
   jobs:
-    description: Runs at the same time. If empty, as many as the machine bears
+    description: Concurrent runs. If empty, chosen automatically from the CPU load
     default: ""
   fail-fast:
     description: Whether to stop at the first run that is invalid, or in which the harness fails
@@ -32,7 +32,7 @@ inputs:
     description: What to do (run, or merge to join the shards of this workflow that have the same name)
     default: run
   name:
-    description: Begins the names of the artifact and of the directory. Each batch of a workflow needs its own
+    description: Prefix of the artifact and directory names. Each batch of a workflow needs its own
     default: schism
   working-directory:
     description: Where schism runs. Relative paths of suites, and in suites, start there

@@ -23,7 +23,7 @@ unpack() {
     fi
     mkdir "$home/bin"
     if ! tar -xzf - -C "$home/bin" --strip-components=1 <"$archive" || [ ! -x "$home/bin/schism" ]; then
-        fail "the package is no archive that \`cargo ci package\` has made"
+        fail "the package is not an archive made by \`cargo ci package\`"
     fi
 }
 
@@ -32,9 +32,9 @@ install_package() {
     if [[ $PACKAGE =~ ^https?:// ]]; then
         archive=$home/package.tar.gz
         download "$PACKAGE" "$archive" ||
-            fail "failed to download ${PACKAGE%%\?*}; fetch a private package in a step before, and give its path"
+            fail "failed to download ${PACKAGE%%\?*}; fetch a private package in an earlier step, and give its path"
     fi
-    [ -f "$archive" ] || fail "the package $PACKAGE is no file; a relative path starts at $PWD"
+    [ -f "$archive" ] || fail "the package $PACKAGE is not a file; a relative path starts at $PWD"
     unpack "$archive" "$SHA256"
 }
 

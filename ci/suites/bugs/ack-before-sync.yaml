@@ -1,4 +1,4 @@
-# Bug: writes are acknowledged before their fsync, so a power loss takes them.
+# Bug: writes are acknowledged before their fsync, so a power loss discards them.
 suite: ack-before-sync
 about: >-
   One node with the only copy. It loses power, and with it writes that were acknowledged but not yet synced.

@@ -1,8 +1,8 @@
-# Bug: the acknowledgement of one stand-in counts for two replicas. Then its disk is lost.
+# Bug: the acknowledgement of one fallback replica counts for two replicas. Then its disk is lost.
 suite: ack-counted-twice
 about: >-
-  Three nodes, N=2 R=1 W=2, sloppy quorums. One node is cut off, and stands in for both replicas of a key: its
-  acknowledgement counts twice. Then it loses its disk, and the acknowledged writes are gone.
+  Three nodes, N=2 R=1 W=2, sloppy quorums. One node is partitioned, and is the fallback for both replicas of a key:
+  its acknowledgement counts twice. Then it loses its disk, and the acknowledged writes are gone.
 
 bug: ack-counted-twice
 found-by: lost-writes

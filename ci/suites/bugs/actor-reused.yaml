@@ -1,9 +1,9 @@
 # Bug: a node that lost its disk reuses its identity and counters, so its new writes look like old ones.
 suite: actor-reused
 about: >-
-  Three nodes, N=3 R=1 W=2. While n3 is cut off, n1 and n2 store writes. Then n1 loses its disk, and stores
-  writes together with n3, which has not seen the earlier ones. When all are connected again, both groups of
-  writes must be there.
+  Three nodes, N=3 R=1 W=2. While n3 is partitioned, n1 and n2 store writes. Then n1 loses its disk, and stores
+  writes together with n3, which has not seen the earlier ones. When all are connected again, both groups of writes
+  must be there.
 
 bug: actor-reused
 found-by: lost-writes

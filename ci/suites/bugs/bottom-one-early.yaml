@@ -1,4 +1,4 @@
-# Bug: a merge drops tombstones although the next level still has their keys.
+# Bug: a compaction drops tombstones although the next level still has their keys.
 suite: bottom-one-early
 about: >-
   One node with small memtables, and no faults. Values sink to the last level, and are deleted and reaped later. The

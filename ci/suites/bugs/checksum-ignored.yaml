@@ -15,7 +15,7 @@ cluster:
     latest: { policy: lww, n: 2, r: 1, w: 2 }
 
 workloads:
-  # Mostly reads, because a damaged value that was overwritten is never read.
+  # Mostly reads, because a corrupted value that was overwritten is never read.
   - workload:
       register:
         keyspace: latest
@@ -31,4 +31,4 @@ workloads:
 phases: { warm-up: 500ms, faults: 3200ms, recovery: 200ms, quiesce: 5s }
 
 faults:
-  - damage: { files: table, every: 200ms, lasting: 200ms }
+  - corruption: { files: table, every: 200ms, lasting: 200ms }

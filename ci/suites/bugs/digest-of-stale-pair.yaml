@@ -21,4 +21,4 @@ workloads:
 phases: { warm-up: 200ms, faults: 1s, recovery: 200ms, quiesce: 20s }
 
 faults:
-  - disk: { nodes: [n3], trouble: { slow-syncs: 50ms }, at: 0s, lasting: 1s }
+  - disk: { nodes: [n3], error: { slow-syncs: 50ms }, at: 0s, lasting: 1s }

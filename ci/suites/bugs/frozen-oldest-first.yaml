@@ -21,4 +21,4 @@ workloads:
 phases: { warm-up: 200ms, faults: 2s, recovery: 0s, quiesce: 20s }
 
 faults:
-  - disk: { trouble: { slow-syncs: 10ms }, at: 0s, lasting: 2s }
+  - disk: { error: { slow-syncs: 10ms }, at: 0s, lasting: 2s }

@@ -1,8 +1,8 @@
-# Bug: a stand-in without room for a hint drops it, and acknowledges the write.
+# Bug: a fallback replica without room for a hint drops it, and acknowledges the write.
 suite: full-stand-in-acks
 about: >-
   Five nodes, N=3 R=2 W=2, sloppy quorums, and room for few hints. All replicas of some keys are down. Once the
-  stand-ins are full, writes of these keys must fail.
+  fallback replicas are full, writes of these keys must fail.
 
 bug: full-stand-in-acks
 found-by: lost-writes

@@ -1,8 +1,8 @@
-# Bug: a node gossips only with members that it believes up.
+# Bug: a node gossips only with members that it has marked up.
 suite: gossip-skips-down
 about: >-
-  Two nodes are cut off from each other until each believes the other down. After the partition they must believe
-  each other up again.
+  Two nodes are partitioned from each other until each marks the other down. After the partition they must mark each
+  other up again.
 
 bug: gossip-skips-down
 found-by: recovery

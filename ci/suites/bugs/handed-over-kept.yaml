@@ -1,9 +1,9 @@
-# Bug: a node keeps old records of keys it is no replica of, and brings them back when it is one again.
+# Bug: a node keeps old records of keys it is not a replica of, and brings them back when it is one again.
 suite: handed-over-kept
 about: >-
-  Three nodes, N=3 R=2 W=2. All are stopped, and start with N=2: each key then has a node that is no replica of it
-  and hands its record over. Keys are deleted, and their tombstones removed. With N=3 again, the third node must not
-  have the deleted values.
+  Three nodes, N=3 R=2 W=2. All are stopped, and start with N=2: each key then has a node that is not a replica of
+  it and hands its record over. Keys are deleted, and their tombstones removed. With N=3 again, the third node must
+  not have the deleted values.
 
 bug: handed-over-kept
 found-by: resurrection

@@ -1,7 +1,7 @@
 # Bug: a hint counts toward W=3, although reads of the missing replica do not see it.
 suite: hint-counts-as-replica
 about: >-
-  Three nodes, N=3 R=1 W=3. While one is cut off, the others store hints for it and acknowledge writes. Reads
+  Three nodes, N=3 R=1 W=3. While one is partitioned, the others store hints for it and acknowledge writes. Reads
   that only ask the isolated node miss these writes.
 
 bug: hint-counts-as-replica

@@ -1,9 +1,9 @@
 # Bug: a hint is deleted once a single replica has it, although the disk with its second copy was lost.
 suite: hint-for-one
 about: >-
-  Five nodes, N=3 R=2 W=2, sloppy quorums. All replicas of some keys are down, and stand-ins store writes with
-  W=2. One stand-in loses its disk. The replicas return, and one of them receives the hints of the other
-  stand-in. Once every node reports that it has caught up, that replica loses its disk.
+  Five nodes, N=3 R=2 W=2, sloppy quorums. All replicas of some keys are down, and fallback replicas store writes
+  with W=2. One fallback replica loses its disk. The replicas return, and one of them receives the hints of the
+  other fallback replica. Once every node reports that it has caught up, that replica loses its disk.
 
 bug: hint-for-one
 found-by: lost-writes

@@ -1,8 +1,8 @@
 # Bug: after a restart, hints are numbered from zero again and overwrite older ones on disk.
 suite: hint-numbers-reused
 about: >-
-  Two nodes, one copy of each key, sloppy quorums. While n2 is down, its stand-in n1 is killed twice. The hints that
-  it took before the first kill must survive the second.
+  Two nodes, one copy of each key, sloppy quorums. While n2 is down, its fallback replica n1 is killed twice. The
+  hints that it took before the first kill must survive the second.
 
 bug: hint-numbers-reused
 found-by: lost-writes

@@ -1,4 +1,4 @@
-# Bug: hints keep their owner when the members change.
+# Bug: hints keep their owner when the membership changes.
 suite: hints-not-readdressed
 about: >-
   Three members, N=3 R=2 W=2. One is lost and replaced while clients write. The hints that it left must go to its

@@ -1,7 +1,7 @@
 # Bug: hints beyond a few are dropped, and there is no anti-entropy to transfer what they held.
 suite: hints-overflow
 about: >-
-  Three nodes, N=3 R=2 W=2. n3 is cut off for so long that the space for hints is full, and never receives the
+  Three nodes, N=3 R=2 W=2. n3 is partitioned for so long that the space for hints is full, and never receives the
   other writes.
 
 bug: hints-overflow

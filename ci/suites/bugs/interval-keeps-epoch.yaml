@@ -1,7 +1,7 @@
 # Bug: a node that syncs at an interval keeps its epoch over a restart.
 suite: interval-keeps-epoch
 about: >-
-  Two nodes, N=2 R=1 W=2, with an fsync once a minute. A shutdown makes the epoch of n1 durable. Then n1 loses its
+  Two nodes, N=2 R=1 W=2, with an fsync once a minute. A shutdown makes the epoch of n1 durable. Then n1 loses
   power, and gives new values the dots of those that only n2 still has.
 
 bug: interval-keeps-epoch

@@ -22,4 +22,4 @@ workloads:
 phases: { warm-up: 500ms, faults: 4s, recovery: 200ms, quiesce: 20s }
 
 faults:
-  - disk: { nodes: [n2], trouble: { slow-syncs: 40ms }, at: 0s, lasting: 4s }
+  - disk: { nodes: [n2], error: { slow-syncs: 40ms }, at: 0s, lasting: 4s }

@@ -21,4 +21,4 @@ workloads:
 phases: { warm-up: 300ms, faults: 1500ms, recovery: 300ms, quiesce: 20s }
 
 faults:
-  - disk: { trouble: { slow-syncs: 10ms }, at: 0s, lasting: 1500ms }
+  - disk: { error: { slow-syncs: 10ms }, at: 0s, lasting: 1500ms }

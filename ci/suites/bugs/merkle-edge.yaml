@@ -1,7 +1,7 @@
 # Bug: Merkle trees omit the last child of each node, so their roots are equal although some keys differ.
 suite: merkle-edge
 about: >-
-  Three nodes, N=3 R=2 W=2. n3 misses writes while it is cut off, and the others are killed before they store
+  Three nodes, N=3 R=2 W=2. n3 misses writes while it is partitioned, and the others are killed before they store
   hints. Anti-entropy transfers what n3 lacks, except for keys in the omitted parts of the trees.
 
 bug: merkle-edge

@@ -1,7 +1,7 @@
 # Bug: Merkle trees are not rebuilt after a restart, so they agree whatever the replicas held before.
 suite: merkle-stale
 about: >-
-  Three nodes, N=3 R=2 W=2. n3 misses writes while it is cut off, and all nodes are killed before hints are
+  Three nodes, N=3 R=2 W=2. n3 misses writes while it is partitioned, and all nodes are killed before hints are
   stored. Their Merkle trees do not cover data from before the restart, so n3 never receives what it lacks.
 
 bug: merkle-stale

@@ -1,8 +1,8 @@
-# Bug: after a change of members, records are not moved to their new replicas.
+# Bug: after a membership change, records are not moved to their new replicas.
 suite: misplaced-forgotten
 about: >-
-  Three of six nodes hold all keys, N=3 R=2 W=2, until all are stopped and the other three join. One key in
-  twenty then has only new replicas. The nodes that hold it are no replicas any more, and must hand it over.
+  Three of six nodes hold all keys, N=3 R=2 W=2, until all are stopped and the other three join. One key in twenty
+  then has only new replicas. The nodes that hold it are no longer replicas, and must hand it over.
 
 bug: misplaced-forgotten
 found-by: lost-writes

@@ -1,8 +1,8 @@
 # Bug: a node that is catching up answers reads after an exchange with any one replica.
 suite: one-exchange-suffices
 about: >-
-  Three nodes, N=3 R=2 W=2. n3 misses writes while it is cut off. Then n1 is cut off instead, and n2 loses its disk.
-  n2 must refuse reads until it has reached n1, which alone has these writes.
+  Three nodes, N=3 R=2 W=2. n3 misses writes while it is partitioned. Then n1 is partitioned instead, and n2 loses
+  its disk. n2 must refuse reads until it has reached n1, which alone has these writes.
 
 bug: one-exchange-suffices
 found-by: stale-reads

@@ -1,8 +1,8 @@
 # Bug: a node refuses connections from nodes that it cannot reach. After a one-way partition both sides wait forever.
 suite: one-way-livelock
 about: >-
-  Two nodes, N=2 R=2 W=1. For a second, packets in one direction are dropped, until no connection is left.
-  Then each node tries to connect again and again, and is refused.
+  Two nodes, N=2 R=2 W=1. For a second, packets in one direction are dropped, until no connection is left. Then each
+  node tries to connect repeatedly, and is refused.
 
 bug: one-way-livelock
 found-by: liveness

@@ -1,8 +1,8 @@
 # Bug: a node that is catching up counts its own copy in the reads that it coordinates.
 suite: own-copy-unchecked
 about: >-
-  Three nodes, N=3 R=2 W=2. While n3 is cut off, n1 and n2 store writes. Then n1 loses its disk and reaches only n3:
-  it must refuse reads.
+  Three nodes, N=3 R=2 W=2. While n3 is partitioned, n1 and n2 store writes. Then n1 loses its disk and reaches only
+  n3: it must refuse reads.
 
 bug: own-copy-unchecked
 found-by: linearizability

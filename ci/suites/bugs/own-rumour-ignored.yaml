@@ -1,8 +1,8 @@
 # Bug: a node does not raise its heartbeat above what the others remember of it.
 suite: own-rumour-ignored
 about: >-
-  Three nodes. One loses its disk, and starts with a clock that is an hour late, so that its heartbeats look older
-  than those before. The others must believe it up again.
+  Three nodes. One loses its disk, and starts with a clock that is an hour behind, so that its heartbeats look older
+  than those before. The others must mark it up again.
 
 bug: own-rumour-ignored
 found-by: recovery

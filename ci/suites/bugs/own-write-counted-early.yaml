@@ -21,5 +21,5 @@ workloads:
 phases: { warm-up: 300ms, faults: 2s, recovery: 200ms, quiesce: 20s }
 
 faults:
-  - disk: { nodes: [n1], trouble: { slow-syncs: 40ms }, at: 0s, lasting: 2s }
-  - disk: { nodes: [n3], trouble: { slow-syncs: 40ms }, at: 0s, lasting: 2s }
+  - disk: { nodes: [n1], error: { slow-syncs: 40ms }, at: 0s, lasting: 2s }
+  - disk: { nodes: [n3], error: { slow-syncs: 40ms }, at: 0s, lasting: 2s }

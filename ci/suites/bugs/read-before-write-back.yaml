@@ -21,5 +21,5 @@ workloads:
 phases: { warm-up: 200ms, faults: 1500ms, recovery: 200ms, quiesce: 20s }
 
 faults:
-  - disk: { nodes: [n2], trouble: { slow-syncs: 50ms }, at: 0s, lasting: 1500ms }
-  - disk: { nodes: [n3], trouble: { slow-syncs: 50ms }, at: 0s, lasting: 1500ms }
+  - disk: { nodes: [n2], error: { slow-syncs: 50ms }, at: 0s, lasting: 1500ms }
+  - disk: { nodes: [n3], error: { slow-syncs: 50ms }, at: 0s, lasting: 1500ms }

@@ -1,7 +1,7 @@
 # Bug: tombstones are removed after a fixed time, so a node that was away for longer brings deleted values back.
 suite: reaped-on-timer
 about: >-
-  Three nodes, N=3 R=2 W=2. While n3 is cut off keys are deleted, and the others are killed before they store
+  Three nodes, N=3 R=2 W=2. While n3 is partitioned keys are deleted, and the others are killed before they store
   hints. Their tombstones are removed after a fixed time. When n3 returns, it spreads the deleted values.
 
 bug: reaped-on-timer

@@ -1,7 +1,7 @@
-# Bug: members accept the requests of one that was taken out of the cluster.
+# Bug: members accept the requests of a node that was removed from the cluster.
 suite: removed-still-served
 about: >-
-  Four members, N=3 R=2 W=2. One is cut off, and taken out because it seems dead. When it reaches another member
+  Four members, N=3 R=2 W=2. One is partitioned, and removed because it seems dead. When it reaches another member
   again, both acknowledge writes that the new replicas of their keys miss.
 
 bug: removed-still-served
@@ -15,7 +15,7 @@ cluster:
 
 workloads:
   - workload: { register: { keyspace: register, keys: 10 } }
-    # Some clients stay with the member that is taken out.
+    # Some clients stay with the member that is removed.
     clients: 12
     placement: per-node
     rate: 600

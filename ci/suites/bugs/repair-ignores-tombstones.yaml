@@ -1,9 +1,8 @@
 # Bug: anti-entropy transfers values but not deletions.
 suite: repair-ignores-tombstones
 about: >-
-  Three nodes, N=3 R=2 W=2. While n3 is cut off keys are deleted, and the others are killed before they store
-  hints. Anti-entropy leaves the old values on n3, and copies them to all replicas once the tombstones are
-  removed.
+  Three nodes, N=3 R=2 W=2. While n3 is partitioned keys are deleted, and the others are killed before they store
+  hints. Anti-entropy leaves the old values on n3, and copies them to all replicas once the tombstones are removed.
 
 bug: repair-ignores-tombstones
 found-by: resurrection

@@ -1,7 +1,7 @@
-# Bug: after a timeout, the late reply is taken for the reply to the next request.
+# Bug: after a timeout, the late reply is mistaken for the reply to the next request.
 suite: reply-of-another
 about: >-
-  Three nodes, N=3 R=2 W=2. The links of one are so slow that every reply on them is late. It is taken for the
+  Three nodes, N=3 R=2 W=2. The links of one are so slow that every reply on them is late. It is mistaken for the
   reply to the next request, which may be for another key.
 
 bug: reply-of-another

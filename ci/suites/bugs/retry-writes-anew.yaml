@@ -1,7 +1,7 @@
 # Bug: a write that a replica missed is repeated with a new version, and replaces later writes.
 suite: retry-writes-anew
 about: >-
-  Three nodes, N=3 R=2 W=2. One is cut off. When the connections to it break, the others repeat the writes that
+  Three nodes, N=3 R=2 W=2. One is partitioned. When the connections to it break, the others repeat the writes that
   were on their way there, with new versions. They replace what clients have written since.
 
 bug: retry-writes-anew

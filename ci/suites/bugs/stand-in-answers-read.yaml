@@ -1,8 +1,8 @@
 # Bug: a node without a copy of the key counts toward R=2, and answers that there is no value.
 suite: stand-in-answers-read
 about: >-
-  Three nodes, N=2 R=2 W=1. One is cut off, and answers reads in place of the replicas that it cannot reach.
-  It has none of their acknowledged writes.
+  Three nodes, N=2 R=2 W=1. One is partitioned, and answers reads in place of the replicas that it cannot reach. It
+  has none of their acknowledged writes.
 
 bug: stand-in-answers-read
 found-by: stale-reads

@@ -1,7 +1,7 @@
 # Bug: a node that stopped responding is never contacted again, even after the partition has healed.
 suite: suspected-forever
 about: >-
-  Three nodes, N=3 R=2 W=2. One is cut off for a second. Afterwards it and the others never try to connect
+  Three nodes, N=3 R=2 W=2. One is partitioned for a second. Afterwards it and the others never try to connect
   again, and its clients get no answers.
 
 bug: suspected-forever

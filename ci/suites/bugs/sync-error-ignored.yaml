@@ -21,4 +21,4 @@ workloads:
 phases: { warm-up: 200ms, faults: 600ms, recovery: 200ms, quiesce: 5s }
 
 faults:
-  - disk: { trouble: { failing-syncs: 1.0 }, at: 0s, lasting: 500ms }
+  - disk: { error: { failing-syncs: 1.0 }, at: 0s, lasting: 500ms }

@@ -1,7 +1,7 @@
 # Bug: a write that timed out is reported as not done, although some replicas have it.
 suite: timeout-is-definite
 about: >-
-  Three nodes, N=3 R=1 W=3. While one is cut off no write gets all acknowledgements, and each is reported as
+  Three nodes, N=3 R=1 W=3. While one is partitioned no write gets all acknowledgements, and each is reported as
   failed. Later reads return these values.
 
 bug: timeout-is-definite

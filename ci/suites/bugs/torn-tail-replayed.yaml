@@ -1,8 +1,8 @@
 # Bug: a half-written record at the end of the log is replayed.
 suite: torn-tail-replayed
 about: >-
-  One node with the only copy. It crashes in the middle of a write to its log. After the restart it takes the
-  written half, with zeros behind it, for the value of a client.
+  One node with the only copy. It crashes in the middle of a write to its log. After the restart it returns the
+  written half, padded with zeros, as a value.
 
 bug: torn-tail-replayed
 found-by: lost-writes

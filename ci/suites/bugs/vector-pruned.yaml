@@ -1,4 +1,4 @@
-# Bug: version vectors are cut to two entries, so ordered versions of three nodes become siblings.
+# Bug: version vectors are pruned to two entries, so ordered versions of three nodes become siblings.
 suite: vector-pruned
 about: >-
   Three nodes, N=3 R=2 W=2, and no faults. Clients of all nodes overwrite what they have read, and a value
