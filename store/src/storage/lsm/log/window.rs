@@ -11,6 +11,7 @@ use crate::storage::engine::EngineError;
 
 /// Minimum number of bytes read at once.
 const WINDOW_BYTES: usize = 256 << 10;
+const ZEROS: &[u8] = &[0; 512];
 
 /// A segment file with a buffered part of it.
 #[derive(Debug)]
@@ -82,7 +83,10 @@ impl Window {
         while end > from {
             let begin = end.saturating_sub(WINDOW_BYTES as u64).max(from);
             self.fill(begin, usize::try_from(end - begin).expect("at most WINDOW_BYTES"))?;
-            if let Some(last) = self.bytes.iter().rposition(|&byte| byte != 0) {
+            // Segments are preallocated, so most of the search is over zeros. Skip them by blocks.
+            let blank = self.bytes.rchunks(ZEROS.len()).take_while(|it| *it == ZEROS).count();
+            let rest = &self.bytes[..self.bytes.len() - blank * ZEROS.len()];
+            if let Some(last) = rest.iter().rposition(|&byte| byte != 0) {
                 return Ok(begin + last as u64 + 1);
             }
             end = begin;
@@ -93,7 +97,9 @@ impl Window {
     /// Reads `bytes` bytes at `offset` into the window, fewer at the end of the file.
     fn fill(&mut self, offset: u64, bytes: usize) -> Result<(), EngineError> {
         let left = usize::try_from(self.length - offset).unwrap_or(usize::MAX);
-        self.bytes.resize(bytes.min(left), 0);
+        if self.bytes.len() != bytes.min(left) {
+            self.bytes = vec![0; bytes.min(left)];
+        }
         self.begin = offset;
         let read = self.file.read_at(&mut self.bytes, offset);
         read.map_err(EngineError::io("read", &self.path))
