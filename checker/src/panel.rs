@@ -11,6 +11,7 @@ use crate::judge::{
     Pipelines, Quiescence, Reaping, Resurrection, Scaling, Service, SetFull, Starvation,
 };
 use crate::keyspace::Keyspace;
+use crate::ledger::Datum;
 use crate::level::{ClientOrder, Level};
 use crate::model::{Foreign, ModelHints, ModelName, Taken};
 use crate::pipeline;
@@ -134,7 +135,11 @@ fn of_objects(keyspace: &Keyspace, history: &History) -> &'static [Promise] {
         return &[Promise::Watch];
     }
     let acquires = entries.filter(|it| lock::is_leased(ledger, it));
-    match acquires.map(|it| it.reply.number().is_some()).max() {
+    // A token that was recorded as text makes `fencing` unknown, which is better than unchecked.
+    let is_token = |it: Datum| {
+        it.number().or_else(|| ledger.words().str(it.spelling()?).parse().ok()).is_some()
+    };
+    match acquires.map(|it| is_token(it.reply)).max() {
         Some(true) => &[Promise::Leases, Promise::Fencing],
         Some(false) => &[Promise::Leases],
         None => &[],

@@ -244,6 +244,20 @@ fn a_run_none_of_whose_updates_was_acknowledged_is_unknown() {
 }
 
 #[test]
+fn errors_of_replica_reads_do_not_hide_the_error_of_the_clients() {
+    let errors = [("read", "cause"), ("read-replica", "effect"), ("read-replica", "effect")];
+    let lines = errors.map(|(f, error)| {
+        let event = format!(r#""time":0,"process":0,"f":"{f}","key":"register:0","node":"n1""#);
+        format!(
+            "{{{event},\"type\":\"invoke\"}}\n{{{event},\"type\":\"fail\",\"error\":\"{error}\"}}\n"
+        )
+    });
+    let history = History::parse(lines.concat().as_bytes()).unwrap();
+    let summary = Activity::new("register").check(&history).summary;
+    assert!(summary.ends_with("most often: cause"), "{summary}");
+}
+
+#[test]
 fn what_may_have_done_anything_leaves_a_key_unknown() {
     let history = recorded("register-unknown-function.unknown");
     let judges: [Box<dyn Checker>; 3] = [

@@ -59,6 +59,7 @@ fn a_log_is_checked_against_the_offsets_that_polls_ask_for() {
         conflicting offsets = 1 send 3 > ok 20
         duplicate record = 1 poll 21 > ok [[30 2]]
         reordered sends = 0 send 3 > ok 15
+        valid = 0 send 3 > info 3; 2 send 4 > ok 30; 1 poll 0 > ok [[10 1] [20 2] [30 4] [40 3]]
         aborted read = 0 send 3 > fail 3; 1 poll 21 > ok [[30 3]]
         read from the future = 1 poll 21 > ok [[30 3]]; 0 send 3 > ok 30
         read of a value never written = 1 poll 21 > ok [[30 3]]",
@@ -81,6 +82,7 @@ fn the_consumers_of_a_kafka_history_continue_where_they_left_off() {
         valid = 1 subscribe [7] > ok [7]; 1 POLL [4 3] END; 1 POLL [2 2] END
         valid = 1 poll [[:poll]] > fail [[:poll {7 [[2 2]]}]]; 1 POLL [4 3] END
         precommitted read = 2 txn [[:send 8 1] [:poll]] > ok [[:send 8 [0 1]] [:poll {8 [[0 1]]}]]
+        reordered sends = 3 txn [[:send 7 4] [:send 7 5]] > info nil; 1 POLL [2 2] [4 3] [5 5] [6 4] END
         valid = TORN; 2 POLL [2 2] [4 3] END
         lost record = TORN; 2 POLL [2 2] [4 3] [6 5] END";
     let expand = |text: &str| {
@@ -166,6 +168,9 @@ fn a_lock_changes_hands_only_after_a_release_or_the_end_of_its_lease() {
         valid = 0 renew A > info A; 1 acquire B > ok 6
         overlapping leases = 0 renew A; 1 acquire B > ok 6; 0 renew > info A
         overlapping leases = 0 renew A > fail A; 0 renew A > ok true; 1 acquire B > ok 6
+        overlapping leases = 0 release A > fail A; 0 renew A > ok true; 1 acquire B > ok 6
+        unknown = 0 release A > ok true; 1 acquire B > ok 6; 0 renew A > ok true
+        unknown = 1 acquire B > info B; 2 renew B > ok true
         duplicate fencing token = WAIT; 1 acquire B > ok 5
         nonmonotonic fencing token = WAIT; 1 acquire B > ok 4
         unknown = WAIT; 1 acquire B > ok true";
@@ -173,6 +178,7 @@ fn a_lock_changes_hands_only_after_a_release_or_the_end_of_its_lease() {
     let late_reply =
         "valid = 1 acquire B; 0 acquire A > ok 5; 0 renew A > ok true; 1 acquire > ok 4";
     assert_cases(None, "", &expand(late_reply));
+    assert_cases(None, "", &expand(r#"unknown = 0 acquire A > ok "5""#));
     let plain = "valid = 0 acquire A > ok A; 0 release nil > ok nil; 1 acquire B > ok B";
     assert_cases(None, "", &expand(plain));
     let exclusion = "lock held twice = WAIT; 1 acquire B > ok 6; 0 release A > ok false
@@ -200,6 +206,8 @@ fn watches_and_historical_reads_agree_with_the_revisions_of_updates() {
         valid = 2 delete nil > info nil; 1 write 3 > ok 40; 1 delete nil > ok nil
         valid = 2 delete nil > info nil; 1 delete nil > ok nil; 1 watch {:revision 31} > ok [[40 nil]]
         delete missed a value = 2 delete nil > info nil; 1 delete nil > ok nil; 1 write 3 > ok 40; 1 delete nil > ok nil
+        delete missed a value = 1 delete nil > ok 40; 2 write 3 > info 3; 1 read-at 45 > ok 3; 1 delete nil > ok nil
+        valid = 1 delete nil > ok 40; 2 write 3 > info 3; 1 delete nil > ok 50; 1 read-at 45 > ok 3; 1 delete nil > ok nil
         delete of an absent value = 1 delete nil > ok 40; 1 delete nil > ok 50
         valid = 2 write 3 > info 3; 1 delete nil > ok 40; 1 delete nil > ok 50
         read from the future = 1 write {:value 3 :read_revision 99} > ok 40
@@ -221,6 +229,15 @@ fn watches_and_historical_reads_agree_with_the_revisions_of_updates() {
         wrong historical read = 2 delete nil > info nil; 1 read-at 15 > ok nil
         wrong historical read = 2 write 3 > info 3; 1 read-at 30 > ok 3
         wrong historical read = 2 write 3 > info 3; 1 read-at 40 > ok 3; 1 read-at 40 > ok 2
+        missed event = 2 write 3 > info 3; 1 read-at 40 > ok 3; 1 watch {:revision 31} > ok [[40]]
+        missed event = 2 delete nil > info nil; 1 read-at 40 > ok nil; 1 watch {:revision 31} > ok [[40]]
+        valid = 2 write 3 > info 3; 1 read-at 40 > ok 3; 1 watch {:revision 32} > ok [[40]]
+        valid = 2 write 3 > info 3; 1 read-at 40 > ok 3; 1 watch {:revision 31} > ok [[39]]
+        wrong historical read = 2 write 3 > info 3; 1 write 4 > ok 50; 1 read-at 40 > ok 3; 1 read-at 60 > ok 3
+        wrong historical read = 2 write 3 > info 3; 1 read-at 40 > ok 3; 1 read-at 41 > ok 2
+        wrong historical read = 2 write 3 > info 3; 1 read-at 25 > ok 3
+        conflicting revisions = 2 delete nil; 1 delete nil > ok 40; 2 delete > ok 40
+        nonmonotonic revision = 1 write 3 > ok 50; 2 delete nil > info nil; 1 watch {:revision 31} > ok [[40 nil]]
         wrong historical read = 1 read-at 5 > ok 1
         wrong historical read = 1 read-at 30 > ok nil
         wrong historical read = 1 read-at 30 > ok :future",
@@ -231,8 +248,17 @@ fn watches_and_historical_reads_agree_with_the_revisions_of_updates() {
 fn a_value_is_not_lost_while_a_node_refuses_the_drain() {
     assert_cases(
         Some(Promise::AtLeastOnce),
-        "0 enqueue 1 > ok 1; 1 dequeue nil FINAL :node 1 > ok nil;",
+        "0 enqueue 1 > ok 1; 0 enqueue 2 > ok 2; 1 dequeue nil FINAL :node 1 > ok nil;",
         "unknown = 2 dequeue nil FINAL :node 2 > fail nil
+        unknown = 2 dequeue nil FINAL :node 2 > info nil
+        lost element = 2 dequeue nil FINAL :node 1 > info nil
         lost element = 2 dequeue nil FINAL :node 2 > ok nil",
     );
+}
+
+#[test]
+fn a_watch_with_an_initial_value_is_unknown() {
+    let history =
+        history("1 watch {:revision 1} > ok [[1 0]]").starting_with(&checker::Value::Int(0));
+    assert_eq!(Promise::Watch.checker(&Terms::default()).check(&history).verdict, Verdict::Unknown);
 }

@@ -17,6 +17,9 @@ const RELIABLE_NANOS_PER_MS: u64 = 990_000;
 /// Allows for servers that round times to milliseconds.
 const ROUNDING_NANOS: u64 = 2_000_000;
 
+const STRAY_RENEWAL: &str =
+    "a renewal succeeded after a release or without a successful acquire; renew only held locks";
+
 /// One successful acquire, and what became of it.
 struct Hold<'h> {
     acquire: &'h Entry,
@@ -45,8 +48,9 @@ fn expiry(ledger: &Ledger, entry: &Entry) -> Option<u64> {
     Some(entry.began_at.saturating_add(lease))
 }
 
-/// Returns the holds, in the order in which they were acknowledged.
-fn holds<'h>(ledger: &Ledger, entries: &[&'h Entry]) -> Result<Vec<Hold<'h>>, String> {
+/// Returns the holds, in the order in which they were acknowledged, and whether a successful renewal belongs to none.
+fn holds<'h>(ledger: &Ledger, entries: &[&'h Entry]) -> Result<(Vec<Hold<'h>>, bool), String> {
+    let mut has_stray_renewal = false;
     let (mut holds, mut by_owner) = (Vec::<Hold<'h>>::new(), HashMap::new());
     for &entry in entries {
         let malformed = || unsupported(ledger, entry) + "; expected `owner` and `lease_ms`";
@@ -74,10 +78,12 @@ fn holds<'h>(ledger: &Ledger, entries: &[&'h Entry]) -> Result<Vec<Hold<'h>>, St
                 });
             }
             ("renew", true) => {
-                if let Some(&at) = by_owner.get(&owner) {
-                    holds[at].renewal = entry;
-                    holds[at].expires_at = expiry(ledger, entry).ok_or_else(malformed)?;
-                }
+                let Some(&at) = by_owner.get(&owner) else {
+                    has_stray_renewal = true;
+                    continue;
+                };
+                holds[at].renewal = entry;
+                holds[at].expires_at = expiry(ledger, entry).ok_or_else(malformed)?;
             }
             ("renew", false) => {
                 let Some(hold) = by_owner.get(&owner).map(|at| &mut holds[*at]) else { continue };
@@ -86,8 +92,10 @@ fn holds<'h>(ledger: &Ledger, entries: &[&'h Entry]) -> Result<Vec<Hold<'h>>, St
                 hold.expires_at = hold.expires_at.min(expiry(ledger, entry).ok_or_else(malformed)?);
             }
             ("release", _) => {
-                if let Some(at) = by_owner.remove(&owner) {
-                    holds[at].end.get_or_insert(entry);
+                let Some(&at) = by_owner.get(&owner) else { continue };
+                holds[at].end.get_or_insert(entry);
+                if entry.may_have_happened() {
+                    by_owner.remove(&owner);
                     holds[at].release = Some(entry);
                 }
             }
@@ -96,12 +104,13 @@ fn holds<'h>(ledger: &Ledger, entries: &[&'h Entry]) -> Result<Vec<Hold<'h>>, St
     }
     holds.retain(|it| it.end.is_none_or(|end| it.acquire.precedes(end)));
     holds.sort_by_key(|it| it.acquire.completed);
-    Ok(holds)
+    Ok((holds, has_stray_renewal))
 }
 
 /// Checks that no two clients rely on the lock at once, whether or not their leases have expired.
 pub(crate) fn check_exclusion(report: &mut Report<'_>, entries: &[&Entry]) -> Result<(), String> {
-    for [first, second] in holds(report.ledger, entries)?.array_windows() {
+    let (holds, has_stray_renewal) = holds(report.ledger, entries)?;
+    for [first, second] in holds.array_windows() {
         // A client that never releases the lock has stopped working after its last request.
         let last = first.end.unwrap_or(first.renewal);
         if second.acquire.precedes(last) {
@@ -114,7 +123,7 @@ pub(crate) fn check_exclusion(report: &mut Report<'_>, entries: &[&Entry]) -> Re
             });
         }
     }
-    Ok(())
+    if has_stray_renewal { Err(STRAY_RENEWAL.to_owned()) } else { Ok(()) }
 }
 
 /// Checks that no two clients hold unexpired leases at once.
@@ -122,7 +131,7 @@ pub(crate) fn check_leases(report: &mut Report<'_>, entries: &[&Entry]) -> Resul
     if report.ledger.is_untimed() {
         return Err("leases cannot be checked in a history without times".to_owned());
     }
-    let mut holds = holds(report.ledger, entries)?;
+    let (mut holds, has_stray_renewal) = holds(report.ledger, entries)?;
     let was_acquired = !holds.is_empty();
     holds.retain(|it| it.acquire.ended_at < it.expires_at);
     if was_acquired && holds.is_empty() {
@@ -146,15 +155,16 @@ pub(crate) fn check_leases(report: &mut Report<'_>, entries: &[&Entry]) -> Resul
             });
         }
     }
-    Ok(())
+    if has_stray_renewal { Err(STRAY_RENEWAL.to_owned()) } else { Ok(()) }
 }
 
 /// Checks that tokens are unique, and increase in the real-time order of the acquires.
 pub(crate) fn check_tokens(report: &mut Report<'_>, entries: &[&Entry]) -> Result<(), String> {
-    let holds = holds(report.ledger, entries)?;
+    let (holds, _) = holds(report.ledger, entries)?;
     let tokens = holds.iter().map(|it| Some((it.acquire.reply.number()?, it.acquire)));
-    let mut tokens: Vec<_> =
-        tokens.collect::<Option<_>>().ok_or("an acquire returned no fencing token")?;
+    let mut tokens: Vec<_> = tokens
+        .collect::<Option<_>>()
+        .ok_or("an acquire returned no integer as its fencing token")?;
     tokens.sort_by_key(|it| it.0);
     let Some(mut latest) = tokens.first().copied() else { return Ok(()) };
     for &[previous, (token, acquire)] in tokens.array_windows() {

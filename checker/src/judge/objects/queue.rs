@@ -40,7 +40,15 @@ impl<'h> Queue<'h> {
                     queue.drains.push((entry, false));
                 }
                 _ if !entry.may_have_happened() => {}
-                (Function::Dequeue, None) => queue.indeterminate_dequeues.push(entry),
+                (Function::Dequeue, None) => {
+                    queue.indeterminate_dequeues.push(entry);
+                    // A timeout does not undo a drain that its node has completed.
+                    if report.is_final(entry)
+                        && queue.drains.iter().rev().all(|it| it.0.node != entry.node)
+                    {
+                        queue.drains.push((entry, false));
+                    }
+                }
                 (Function::Drain, None) => queue.has_indeterminate_drain = true,
                 (Function::Dequeue, Some(value)) if !matches!(value, Datum::List(_)) => {
                     queue.deliveries.extend((!value.is_nil()).then_some((entry, value)));

@@ -42,12 +42,15 @@ impl Activity {
         Activity { taken: Some(taken), ..self }
     }
 
-    /// Returns the error that most operations ended with, if any did with one.
+    /// Returns the error that most operations ended with, if any did with one. Replica reads
+    /// are left out: they come last, and their errors are often consequences of the clients'.
     fn most_frequent_error<'h>(&self, history: &'h History) -> Option<&'h str> {
         let mut counts = BTreeMap::<&str, usize>::new();
         let is_ours = |key: Option<&str>| key.is_none_or(|key| self.keyspace.covers(key));
         for operation in history.operations().iter().filter(|it| is_ours(it.key.as_deref())) {
-            if let Some(error) = &operation.error {
+            if let Some(error) = &operation.error
+                && operation.f != Function::ReadReplica
+            {
                 *counts.entry(error).or_default() += 1;
             }
         }

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use hashbrown::{HashMap, HashSet};
 
 pub(crate) use self::parse::is_log_operation;
-use self::parse::{Partition, Poll, Start};
+use self::parse::{Partition, Poll, Send, Start};
 use super::{Report, Writers, last_by_node, show};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::histories::prose::count;
@@ -91,25 +91,15 @@ fn check(
     }
     let committed =
         log.sends.iter().filter(|it| it.entry.is_ok() || proven.contains(&it.entry.invoked));
-    let mut last_sends = HashMap::new();
     for send in committed.clone() {
         let Some(offset) = send.offset else { continue };
         contents.place(report, send.entry, offset, send.value);
-        let last = last_sends.insert(send.entry.process, (offset, send.entry));
-        if let Some((higher, earlier)) = last.filter(|it| it.0 > offset) {
-            report.add("reordered sends", &[earlier, send.entry], &|it| {
-                format!(
-                    "Then {} got offset {higher}. However the same producer's next record, in {}, got the \
-                     lower offset {offset}",
-                    it[0], it[1]
-                )
-            });
-        }
     }
     contents.polled.extend(&log.uncommitted_reads);
     for poll in &log.polls {
         contents.add_poll(report, poll);
     }
+    contents.check_send_order(report, committed.clone());
     for poll in &log.polls {
         contents.check_continuity(report, poll);
     }
@@ -164,6 +154,26 @@ impl<'h> Contents<'h> {
                         it[0]
                     )
                 });
+            }
+        }
+    }
+
+    /// Checks that the offsets of each producer increase. Polls supply those that sends did not return.
+    fn check_send_order(&self, report: &mut Report<'_>, sends: impl Iterator<Item = &'h Send<'h>>) {
+        let mut last_sends = HashMap::new();
+        for send in sends {
+            let polled =
+                || self.by_value.get(&send.value).filter(|_| self.writers.repeated.is_none());
+            let Some(offset) = send.offset.or_else(|| Some(polled()?.0)) else { continue };
+            let last = last_sends.insert(send.entry.process, (offset, send.entry));
+            if let Some((higher, earlier)) = last.filter(|it| it.0 > offset) {
+                report.add("reordered sends", &[earlier, send.entry], &|it| {
+                format!(
+                    "Then {} got offset {higher}. However the same producer's next record, in {}, got the \
+                     lower offset {offset}",
+                    it[0], it[1]
+                )
+            });
             }
         }
     }

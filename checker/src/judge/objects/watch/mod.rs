@@ -9,6 +9,8 @@
 //!
 //! Watches and reads may always return "compacted", because operators and the store itself compact too.
 
+mod reads;
+
 use std::collections::BTreeMap;
 
 use hashbrown::HashMap;
@@ -18,6 +20,9 @@ use crate::ledger::{Datum, Entry, Ledger};
 
 /// A revision with the new value, nil for a delete, or `None` for a progress notification.
 type Notification = (i64, Option<Datum>);
+
+/// A successful watch, with its first revision and what it received.
+type Watch<'h> = (&'h Entry, (i64, Vec<Notification>));
 
 /// The known changes of one key.
 #[derive(Default)]
@@ -61,6 +66,9 @@ fn describe(ledger: &Ledger, value: Datum) -> String {
 
 pub(crate) fn check(report: &mut Report<'_>, entries: &[&Entry]) -> Result<(), String> {
     let (ledger, mut changes) = (report.ledger, Changes::default());
+    if !ledger.initial(entries[0].key).is_nil() {
+        return Err("an initial value has no revision; record it as a write".to_owned());
+    }
     for write in entries.iter().filter(|it| ledger.function(it).name() == "write") {
         changes.writers.add(written(ledger, write), write);
     }
@@ -106,29 +114,13 @@ pub(crate) fn check(report: &mut Report<'_>, entries: &[&Entry]) -> Result<(), S
         changes.check_watch(report, watch, *start, notifications);
     }
     changes.check_updates(report, updates, entries);
-    changes.check_empty_deletes(report, entries);
-    let mut first_reads = HashMap::new();
-    for (read, revision) in reads {
-        changes.check_read(report, read, revision);
-        if name(ledger, read.reply) == Some("future") {
-            continue;
-        }
-        let first = *first_reads.entry(revision).or_insert(read);
-        if first.reply != read.reply {
-            report.add("wrong historical read", &[first, read], &|it| {
-                let [one, other] = [first, read].map(|it| show(ledger, it.reply));
-                format!(
-                    "Then {} returned {one} for revision {revision}. However {} returned {other}",
-                    it[0], it[1]
-                )
-            });
-        }
-    }
+    changes.check_empty_deletes(report, entries, &reads);
+    changes.check_reads(report, &reads, &watches);
     if has_events { Ok(()) } else { Err("no watch received an event".to_owned()) }
 }
 
 impl<'h> Changes<'h> {
-    /// Checks the acknowledged `updates`, and the indeterminate writes that watches have shown.
+    /// Checks the acknowledged `updates`, and the indeterminate ones that watches have shown.
     fn check_updates(
         &self,
         report: &mut Report<'_>,
@@ -141,6 +133,22 @@ impl<'h> Changes<'h> {
             match self.by_value.get(&written(ledger, write)) {
                 Some((revision, _)) => updates.push((*revision, write)),
                 None => unseen_writes += 1,
+            }
+        }
+        for &(revision, update) in &updates {
+            let (value, first) = self.by_revision[&revision];
+            if first != update && value.is_nil() && written(ledger, update).is_nil() {
+                report.add("conflicting revisions", &[first, update], &|it| {
+                    format!(
+                        "Then {} deleted the value at revision {revision}. However so did {}",
+                        it[0], it[1]
+                    )
+                });
+            }
+        }
+        for (&revision, (value, source)) in &self.by_revision {
+            if value.is_nil() && start(ledger, source).is_some() && ledger.has_real_time() {
+                updates.extend(self.first_indeterminate_delete.map(|it| (revision, it)));
             }
         }
         let neighbours = self.by_revision.iter().zip(self.by_revision.iter().skip(1));
@@ -274,7 +282,12 @@ impl<'h> Changes<'h> {
     }
 
     /// Checks that the key can have been absent during each delete that found nothing.
-    fn check_empty_deletes(&self, report: &mut Report<'_>, entries: &[&Entry]) {
+    fn check_empty_deletes(
+        &self,
+        report: &mut Report<'_>,
+        entries: &[&Entry],
+        reads: &[(&Entry, i64)],
+    ) {
         let ledger = report.ledger;
         if !ledger.has_real_time() {
             return;
@@ -283,16 +296,18 @@ impl<'h> Changes<'h> {
         let mut changes: Vec<_> =
             self.by_revision.iter().map(|(at, it)| (*at, it.0, it.1)).collect();
         let deletes: Vec<_> = changes.iter().filter(|it| it.1.is_nil()).copied().collect();
+        // A read may be the only sign that an indeterminate write has happened.
+        let sightings = reads.iter().map(|&(read, at)| (at, read.reply, read));
+        changes.extend(sightings.filter(|it| self.writers.first.contains_key(&it.1)));
         changes.sort_by_key(|it| it.2.completed);
         let (mut changes, mut latest) = (changes.into_iter().peekable(), None);
         let mut excused: Vec<&Entry> = Vec::new();
         for &empty in entries.iter().filter(|it| is_delete(it) && it.replied() == Some(Datum::Nil))
         {
             while let Some(change) = changes.next_if(|it| it.2.precedes(empty)) {
-                latest = latest.max(Some(change.0));
+                latest = [change].into_iter().chain(latest).max_by_key(|it| it.0);
             }
-            let Some(revision) = latest else { continue };
-            let (value, source) = self.by_revision[&revision];
+            let Some((revision, value, source)) = latest else { continue };
             let next = deletes.get(deletes.partition_point(|it| it.0 < revision));
             let is_in_time = |delete: Option<&Entry>| delete.is_some_and(|it| !empty.precedes(it));
             if value.is_nil() || is_in_time(next.and_then(|it| self.earliest_delete(ledger, it.0)))
@@ -314,40 +329,5 @@ impl<'h> Changes<'h> {
                 });
             }
         }
-    }
-
-    /// Checks that a read returns the last change up to `revision`, or one whose revision is unknown.
-    fn check_read(&self, report: &mut Report<'_>, read: &Entry, revision: i64) {
-        let (ledger, result) = (report.ledger, read.reply);
-        let last = self.by_revision.range(..=revision).next_back();
-        let next = self.by_revision.range(revision..).next();
-        // Whether an indeterminate update cannot be the last one up to `revision`.
-        let is_excluded =
-            |update: &Entry| next.is_some_and(|(at, it)| *at == revision || it.1.precedes(update));
-        let evidence = if name(ledger, result) == Some("future") {
-            next.filter(|(_, it)| it.1.precedes(read))
-        } else if last.map_or(Datum::Nil, |(_, it)| it.0) == result {
-            None
-        } else if result.is_nil() {
-            let delete = self.first_indeterminate_delete.filter(|_| self.unseen_deletes > 0);
-            last.filter(|_| delete.is_none_or(|it| read.precedes(it) || is_excluded(it)))
-        } else {
-            report.check_origin(&self.writers, read, result);
-            match self.by_value.get(&result) {
-                Some((at, _)) if *at > revision => self.by_revision.get_key_value(at),
-                Some(_) => last,
-                None => last.filter(|it| *it.0 == revision),
-            }
-        };
-        let Some((at, &(value, source))) = evidence else { return };
-        report.add("wrong historical read", &[source, read], &|it| {
-            format!(
-                "Then {} has {} at revision {at}. However {} returned {} for revision {revision}",
-                it[0],
-                describe(ledger, value),
-                it[1],
-                show(ledger, result)
-            )
-        });
     }
 }
