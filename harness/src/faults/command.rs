@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::prelude::*;
+use crate::cluster::process::command::is_start_failure;
 use crate::plan::fault::leader::is_leader;
 use crate::plan::targets::{DEFAULT_PORT, Description, NodeContext};
 use crate::targets::registry::{self, Definition};
@@ -153,7 +154,7 @@ impl Fault for Command {
             Parameter {
                 name: "evidence",
                 takes: "command",
-                means: "runs after `run`, and must exit with 0 for the fault to count; default: none",
+                means: "runs after `run`, and must exit with 0 for the fault to count, unless the node exits under `may-exit`; default: none",
             },
             Parameter {
                 name: "undo",
@@ -283,7 +284,13 @@ impl Command {
         let is_interrupted = self.stage == Stage::Running
             && self.act.evidence.is_empty()
             && !self.act.may_exit
-            && self.act.nodes.iter().all(|node| !cx.cluster.is_running(node));
+            && outcomes.iter().all(|(node, result)| {
+                !cx.cluster.is_running(node)
+                    && result.as_ref().is_err_and(|it| !is_start_failure(it))
+            });
+        if is_interrupted {
+            cx.evidence.note_unchecked("how far a `command` got: it failed, and its node was down");
+        }
         cx.evidence
             .set_effective(!succeeded.is_empty() || !self.exits.is_empty() || is_interrupted);
         self.stage = Stage::Active;

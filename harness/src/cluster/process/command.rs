@@ -41,3 +41,13 @@ pub(crate) async fn run(words: &[String], patience: Duration) -> Result<String> 
     Ok(String::from_utf8_lossy(&done.stdout[..done.stdout.len().min(OUTPUT_BYTES_MAX)])
         .into_owned())
 }
+
+/// Whether an error of [`run`] means that the program, or one that its shell called, could not be started.
+/// It reads the message, which is all that arrives from another host.
+pub(crate) fn is_start_failure(error: &anyhow::Error) -> bool {
+    let message = format!("{error:#}");
+    match message.split_once(": exit status: ") {
+        Some((_, status)) => status.starts_with("126:") || status.starts_with("127:"),
+        None => message.contains("failed to start "),
+    }
+}

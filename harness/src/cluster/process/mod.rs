@@ -17,7 +17,7 @@
 //!
 //! Source: proc_pid_stat(5), prctl(2).
 
-pub(super) mod command;
+pub(crate) mod command;
 mod evidence;
 mod files;
 mod killer;

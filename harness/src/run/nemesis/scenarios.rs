@@ -32,9 +32,9 @@ impl Nemesis {
         self.step_notes.entry(fault).or_default().insert(FaultWindow::OPTIONAL.into(), true.into());
     }
 
-    /// Whether `fault` was requested, but is not safe to inject yet.
-    pub(crate) fn is_delayed(&self, fault: u64) -> bool {
-        self.held_back.contains_key(&fault)
+    /// Returns the reason if `fault` was requested, but is not safe to inject yet.
+    pub(crate) fn delay(&self, fault: u64) -> Option<&str> {
+        self.held_back.get(&fault).map(|(_, why)| why.as_str())
     }
 
     /// Whether `fault` was healed, but its nodes are not back or its action still runs.

@@ -115,7 +115,9 @@ impl<'p> Scenarios<'p> {
         let Some(mut scenario) = self.active.remove(&number) else { return Ok(()) };
         // The time limit always interrupts a last round, which matters only if that was stuck.
         if scenario.completed == 0 || scenario.round.time_in_step() > scenario.fault.lasting / 3 {
-            scenario.abandoned.push(format!("`lasting` ran out {}", scenario.round.position()));
+            scenario
+                .abandoned
+                .push(format!("`lasting` ran out {}", scenario.round.position(nemesis)));
         }
         scenario.round.heal(&mut RoundContext { run: &mut self.shared, cluster, nemesis }).await?;
         scenario.record_end(nemesis)

@@ -15,6 +15,7 @@ use crate::plan::fault::{Act, ScenarioAct, Scene, Tag, TimedAct, Window};
 use crate::plan::scenario::{Bindings, FaultStep, ScenarioStep, Trigger, needs_leader};
 use crate::plan::schedule::PlannedFault;
 use crate::plan::shuffled;
+use crate::run::nemesis::Nemesis;
 
 pub(super) enum RoundState {
     Waiting,
@@ -89,7 +90,10 @@ impl<'p> Round<'p> {
                 Ok(false) => return Ok(RoundState::Waiting),
                 Err(error) => {
                     let why: ImpossibleStep = error.downcast()?;
-                    return Ok(RoundState::Abandoned(format!("{why} {}", self.position())));
+                    return Ok(RoundState::Abandoned(format!(
+                        "{why} {}",
+                        self.position(cx.nemesis)
+                    )));
                 }
             }
         }
@@ -115,12 +119,14 @@ impl<'p> Round<'p> {
     }
 
     /// Describes how far the round has come.
-    pub(super) fn position(&self) -> String {
+    pub(super) fn position(&self, nemesis: &Nemesis) -> String {
+        let delay = self.faults.iter().find_map(|it| nemesis.delay(it.planned.fault));
+        let delay = delay.map(|why| format!(": {why}")).unwrap_or_default();
         match self.act.steps.get(self.step) {
             _ if self.bindings.order.is_empty() => {
                 "before all nodes were back and any needed leader was known".to_owned()
             }
-            Some(step) => format!("at steps[{}], {}", self.step, json!(step)),
+            Some(step) => format!("at steps[{}], {}{delay}", self.step, json!(step)),
             None => "before the last fault was over".to_owned(),
         }
     }
@@ -178,8 +184,9 @@ impl<'p> Round<'p> {
             ScenarioStep::Await(_) => return self.keep_waiting(),
         }
         // The nemesis delays a disk loss or membership change until it is safe. Later steps must not overtake it.
-        let is_delayed =
-            |it: &StepFault<'_>| it.step == self.step && cx.nemesis.is_delayed(it.planned.fault);
+        let is_delayed = |it: &StepFault<'_>| {
+            it.step == self.step && cx.nemesis.delay(it.planned.fault).is_some()
+        };
         if self.faults.iter().any(is_delayed) { self.keep_waiting() } else { Ok(true) }
     }
 
@@ -262,7 +269,9 @@ impl<'p> Round<'p> {
 
     async fn apply_due_faults(&mut self, cx: &mut RoundContext<'_, '_>) -> Result<()> {
         // The duration of a delayed fault counts from its injection.
-        for fault in self.faults.iter_mut().filter(|it| cx.nemesis.is_delayed(it.planned.fault)) {
+        for fault in
+            self.faults.iter_mut().filter(|it| cx.nemesis.delay(it.planned.fault).is_some())
+        {
             fault.drawn_at = Instant::now();
         }
         let current = self.step;

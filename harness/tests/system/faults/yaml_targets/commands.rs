@@ -102,3 +102,19 @@ fn a_command_that_fails_on_some_nodes_is_reported() {
         "command: { run: [test, '{{node}}', '=', n1], at-once: all, at: 0s, lasting: 100ms }";
     assert_has(&history(&run(&suite(2, "", fault), 0)), "it failed on some");
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn a_kill_excuses_a_failed_command_only_if_that_has_started() {
+    for (command, code) in
+        [("./absent", 2), ("sh, -c, ./absent", 2), ("sh, -c, 'sleep 1; false'", 0)]
+    {
+        let mut suite = with_command("", &format!("run: [{command}]"));
+        suite["phases"]["faults"] = json!("5s");
+        suite["faults"]
+            .as_array_mut()
+            .unwrap()
+            .push(json!({ "kill": { "at": "0s", "lasting": "5s" } }));
+        assert_eq!(history(&run(&suite, code)).contains("how far a `command` got"), code == 0);
+    }
+}
