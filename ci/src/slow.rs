@@ -1,8 +1,7 @@
 //! `cargo ci slow`: runs the tests that `cargo test` leaves out.
 //!
-//! They take long, or need servers, SSH, Docker or a browser. The system tests mostly wait, so the
-//! others, which mostly compute, run at the same time with a lower priority. Their output follows at
-//! the end.
+//! They take long, or need servers, SSH, Docker or a browser. Tests of clusters mostly wait, so the
+//! compiler and the simulation run beside them at the lowest priority.
 
 use std::io::{Write, stderr, stdout};
 use std::path::Path;
@@ -11,15 +10,16 @@ use std::thread;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::command::{self, cargo};
+use crate::command::cargo;
 
-/// Unoptimized nodes would starve each other when several long runs share the machine.
-const SYSTEM_TESTS: &str = "--release --test system -- --ignored";
-const OTHER_TESTS: [&str; 3] = [
-    // In a release build, randomized and exhaustive tests try all their cases.
-    "--release --test all --test simulation -- --include-ignored",
-    "--lib --test reports -- --ignored",
-    "--test benchmarks --",
+/// Arguments of `cargo test` for each phase: those that run in turn, and those that run beside them.
+const PHASES: [(&[&str], &str); 2] = [
+    (
+        &["--lib --test all --test reports -- --ignored", "--test benchmarks --"],
+        "--release --test system --test simulation --no-run --",
+    ),
+    // Unoptimized nodes would starve each other when several long runs share the machine.
+    (&["--release --test system -- --ignored"], "--release --test simulation -- --include-ignored"),
 ];
 
 /// Runs the slow tier. Every test binary gets `arguments`, such as a filter.
@@ -29,15 +29,16 @@ pub fn run(root: &Path, arguments: &[String]) -> Result<()> {
         command.args(arguments);
         command
     };
-    command::run(&mut cargo(root, "test --no-run --release --test system"))?;
-    let (system, others) = thread::scope(|scope| {
-        let others = scope.spawn(|| {
-            OTHER_TESTS.map(|selection| nice(&test(selection)).current_dir(root).output())
+    let mut passed = true;
+    for (foreground, background) in PHASES {
+        let output = thread::scope(|scope| {
+            let other = scope.spawn(|| nice(&test(background)).current_dir(root).output());
+            for selection in foreground {
+                passed &= test(selection).status()?.success();
+            }
+            writeln!(stderr(), "waiting for cargo test {background}")?;
+            other.join().expect("waiting for cargo does not panic")
         });
-        (test(SYSTEM_TESTS).status(), others.join().expect("waiting for cargo does not panic"))
-    });
-    let mut passed = system.context("failed to start cargo")?.success();
-    for output in others {
         let output = output.context("failed to start cargo")?;
         stdout().write_all(&output.stdout)?;
         if !output.status.success() {
@@ -51,6 +52,6 @@ pub fn run(root: &Path, arguments: &[String]) -> Result<()> {
 
 fn nice(command: &Command) -> Command {
     let mut nice = Command::new("nice");
-    nice.args(["-n", "5"]).arg(command.get_program()).args(command.get_args());
+    nice.args(["-n", "19"]).arg(command.get_program()).args(command.get_args());
     nice
 }

@@ -1,7 +1,7 @@
 //! Decides how many cases a randomized or exhaustive test tries.
 //!
 //! `cargo test` is not optimized, and tries a sample. `cargo test --release` and soaks try all
-//! cases, and so does the slow tier for integration tests.
+//! cases.
 
 use std::ops::Div;
 

@@ -193,7 +193,10 @@ fn find_violation(
 fn the_first_seeds_violate_no_property() {
     match number_from_environment(SEED) {
         Some(seed) => is_well_alone(Plan::new(seed, None)),
-        None => all_is_well(0..QUICK_SEEDS),
+        None => std::thread::scope(|scope| {
+            scope.spawn(|| all_is_well(0..QUICK_SEEDS / 2));
+            all_is_well(QUICK_SEEDS / 2..QUICK_SEEDS);
+        }),
     }
 }
 

@@ -23,9 +23,9 @@ fn of(name: &str) -> Space {
 }
 
 /// Draws runs, asserts that none of them must lose data, and returns all options that were chosen.
-fn draw_survivable_runs(count: u64) -> BTreeSet<String> {
+fn draw_survivable_runs(seeds: std::ops::Range<u64>) -> BTreeSet<String> {
     let mut options = BTreeSet::new();
-    for seed in 0..count {
+    for seed in seeds {
         let (plan, recipe) = drawn(&Space::default(), seed, None);
         let has = |kind| plan.faults.iter().any(|fault| fault.act.kind() == kind);
         let loses_power = has("power-loss") || has("disk") || has("crash-at");
@@ -51,16 +51,19 @@ fn draw_survivable_runs(count: u64) -> BTreeSet<String> {
 
 #[test]
 fn no_fault_is_drawn_that_must_lose_data() {
-    assert!(draw_survivable_runs(150).contains("lww"));
+    assert!(draw_survivable_runs(0..150).contains("lww"));
 }
 
 #[test]
 #[ignore = "slow tier"]
 fn every_fault_of_the_catalogue_is_drawn() {
-    let options = draw_survivable_runs(2000);
-    for offer in faults::catalogue().iter().filter(|it| it.spec.kind() != "crash-point") {
-        assert!(options.contains(&offer.label), "`{}` is never drawn", offer.label);
-    }
+    let offers = faults::catalogue().into_iter().filter(|it| it.spec.kind() != "crash-point");
+    let mut missing: BTreeSet<_> = offers.map(|it| it.label).collect();
+    let is_complete = (0..2000).any(|seed| {
+        missing = &missing - &draw_survivable_runs(seed..seed + 1);
+        missing.is_empty()
+    });
+    assert!(is_complete, "never drawn: {missing:?}");
 }
 
 /// Returns 200 runs of three nodes with these kinds of faults.

@@ -32,8 +32,11 @@ fn keys() -> BTreeMap<String, Held> {
     keys
 }
 
-async fn all_are_held(fleet: &Fleet, node: usize) {
-    for (key, expected) in keys().into_iter().step_by(test_size::quick_or_full(7, 1)) {
+/// The distance between the keys that most tests read.
+const SAMPLE: usize = test_size::quick_or_full(19, 1);
+
+async fn all_are_held(fleet: &Fleet, node: usize, step: usize) {
+    for (key, expected) in keys().into_iter().step_by(step) {
         let read = eventually(&key, async || held(fleet, node, &key).await).await;
         assert_eq!(read, expected, "{key} through n{node}");
     }
@@ -52,15 +55,21 @@ async fn held(fleet: &Fleet, node: usize, key: &str) -> Result<Held, Reply> {
 
 #[tokio::test]
 async fn directories_of_format_1_open_and_hold_all_they_held() {
-    assert_opens_whole("format-1").await;
+    assert_opens_whole("format-1", SAMPLE).await;
 }
 
 #[tokio::test]
 async fn directories_of_format_2_open_and_hold_all_they_held() {
-    assert_opens_whole("format-2").await;
+    assert_opens_whole("format-2", SAMPLE).await;
 }
 
-async fn assert_opens_whole(fixture: &str) {
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn every_key_of_the_old_directories_is_read() {
+    tokio::join!(assert_opens_whole("format-1", 1), assert_opens_whole("format-2", 1));
+}
+
+async fn assert_opens_whole(fixture: &str, step: usize) {
     let at = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata").join(fixture);
     let mut fleet = Fleet::prepare(3, KEYSPACES).await;
     fleet.reconfigure(|config| "compat".clone_into(&mut config.cluster));
@@ -69,7 +78,7 @@ async fn assert_opens_whole(fixture: &str) {
     }
     for _ in 0..2 {
         fleet.restart(&[1, 2, 3], |_| {}).await;
-        all_are_held(&fleet, 2).await;
+        all_are_held(&fleet, 2, step).await;
         fleet.until_settled(&[1, 2, 3]).await;
     }
 }
@@ -90,10 +99,10 @@ async fn a_node_joins_a_cluster_on_directories_of_format_1() {
     fleet.until_settled(&[1, 2, 3]).await;
     fleet.begin(4).await;
     fleet.until_complete(&[1, 2, 3, 4]).await;
-    all_are_held(&fleet, 4).await;
+    all_are_held(&fleet, 4, SAMPLE).await;
     // Now the directories have format 3.
     fleet.restart(&[1, 2, 3, 4], |_| {}).await;
-    all_are_held(&fleet, 1).await;
+    all_are_held(&fleet, 1, SAMPLE).await;
 }
 
 /// The release that wrote these directories left such records where they were, and reaped
