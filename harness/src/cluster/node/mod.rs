@@ -225,8 +225,10 @@ impl Node {
     /// Returns the end of the last lines of the log, joined into one.
     pub(super) fn end_of_log(&self) -> String {
         let log = self.directory.join(LOG);
-        let text = std::fs::read_to_string(&log).unwrap_or_default();
-        let lines: Vec<&str> = text.lines().rev().filter(|line| !line.is_empty()).take(3).collect();
+        let text = std::fs::read(&log).unwrap_or_default();
+        let text = String::from_utf8_lossy(&text);
+        let lines: Vec<&str> =
+            text.lines().map(str::trim).rev().filter(|line| !line.is_empty()).take(3).collect();
         if lines.is_empty() {
             return format!("{} is empty", log.display());
         }

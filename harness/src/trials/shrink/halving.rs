@@ -13,7 +13,7 @@ const FAULTS_MIN: usize = 20;
 
 impl Search<'_> {
     /// Returns the shortest part of a long schedule that has shown the anomaly. Clients keep their generators.
-    pub(super) fn halved(&mut self) -> Option<Plan> {
+    pub(super) fn halve(&mut self) -> Option<Plan> {
         let has_fixed_times = self.plan.faults.iter().all(|it| it.after_operations.is_none());
         if self.plan.faults.len() < FAULTS_MIN || !has_fixed_times || !self.plan.script.is_empty() {
             return None;
@@ -28,6 +28,11 @@ impl Search<'_> {
             plan = half;
         }
         (plan.faults.len() < self.plan.faults.len()).then_some(plan)
+    }
+
+    /// Returns the halved plan if it is simpler than a script with `faults`.
+    pub(super) fn halved_if_better(&self, faults: &[PlannedFault]) -> Option<&Plan> {
+        self.halved.as_ref().filter(|it| it.faults.len() * 2 <= faults.len())
     }
 }
 

@@ -111,6 +111,8 @@ struct Search<'s> {
     /// Whether a single script showed the anomaly in every run. Smaller ones must then do so too, because
     /// no copies make up for a race.
     is_reliable: bool,
+    /// The result of halving a long fault schedule.
+    halved: Option<Plan>,
     tell: &'s dyn Fn(&str),
     tried: usize,
     failure: Option<anyhow::Error>,
@@ -143,6 +145,7 @@ impl Shrink {
             kind,
             copies: COPIES,
             is_reliable: false,
+            halved: None,
             tell,
             tried: 0,
             failure: None,
@@ -183,14 +186,14 @@ fn alike(findings: &[Finding], kind: &Kind) -> Vec<Anomaly> {
 
 impl Search<'_> {
     fn smallest(&mut self, story: &Story, anomalies: &[Anomaly]) -> Result<Plan> {
-        let halved = self.halved();
+        self.halved = self.halve();
         let Some(story) = self.first_that_shows(story, anomalies) else {
-            return halved.map_or_else(|| self.with_generators(), Ok);
+            return self.halved.take().map_or_else(|| self.with_generators(), Ok);
         };
         let story = self.fewer_operations(&story);
         let story = self.fewer_faults(&story);
-        if let Some(plan) = halved.filter(|it| it.faults.len() * 2 <= story.faults.len()) {
-            return Ok(plan);
+        if let Some(plan) = self.halved_if_better(&story.faults) {
+            return Ok(plan.clone());
         }
         // A reliable script is short already, and shorter gaps would race with its faults.
         let gaps = if self.is_reliable { &[] } else { &GAPS[..] };
@@ -229,6 +232,10 @@ impl Search<'_> {
         }
         if let Some(found) = witnesses.find(|it| self.shows_story(it) == Some(true)) {
             return Some(found);
+        }
+        // Minimizing thousands of operations under the whole of a long schedule would take hours.
+        if self.halved.is_some() {
+            return None;
         }
         // Many operations in one script need no copies.
         self.copies = 1;
@@ -323,7 +330,10 @@ impl Search<'_> {
                 (self.tell)(&format!(
                     "{number:>3}  {told}, {faults}: {verdict} ({times} of {all})"
                 ));
-                if is_there && let Err(failure) = trials::write_yaml(plan, &self.how.out) {
+                if is_there
+                    && self.halved_if_better(&plan.faults).is_none()
+                    && let Err(failure) = trials::write_yaml(plan, &self.how.out)
+                {
                     self.failure = Some(failure);
                     return None;
                 }

@@ -10,6 +10,7 @@ mod members;
 mod ready_made;
 mod roles;
 mod scenarios;
+mod shrinking;
 
 use std::fs;
 
