@@ -89,7 +89,7 @@ impl Coverage {
     pub(crate) fn headline(&self) -> String {
         let all = self.marks.len();
         if all == 0 {
-            return "no marks".to_owned();
+            return "no declared marks".to_owned();
         }
         format!("{} of {} reached", all - self.never().count(), counted(all as u64, "mark"))
     }

@@ -42,6 +42,9 @@ pub(super) fn draw(space: &Space, choices: &mut Choices) -> Suite {
         *choices.one_of("nodes", if space.nodes.is_empty() { &NODES } else { &space.nodes[..] });
     let mut suite = Suite { bug: space.bug, ..idle_cluster(members, choices) };
     let quorums = if members >= 4 && choices.one_in("two data centres", 6) {
+        if space.faults.is_empty() && choices.one_in("a third data centre, and one is lost", 2) {
+            return with_lost_datacentre(suite, choices);
+        }
         two_datacentres(&mut suite, choices)
     } else {
         Quorums::draw(members, choices)
@@ -68,6 +71,22 @@ pub(super) fn draw(space: &Space, choices: &mut Choices) -> Suite {
     }
     clients::vary(&mut suite, choices);
     suite
+}
+
+/// Puts one replica in each of three data centres, and destroys a small one. A majority of the members must
+/// survive to agree on its removal.
+fn with_lost_datacentre(mut suite: Suite, choices: &mut Choices) -> Suite {
+    let names = suite.node_names();
+    let [east, west, north] =
+        [0, 1, 2].map(|first| names.iter().skip(first).step_by(3).collect_vec());
+    suite.cluster.datacentres = parsed(json!({ "east": east, "west": west, "north": north }));
+    suite.phases.quiesce *= 2;
+    let quorums =
+        Quorums { n: 1, r: Level::Quorum, w: Level::Quorum, is_sloppy: false, overlap: true };
+    add_workloads(&mut suite, quorums, choices);
+    clients::vary(&mut suite, choices);
+    let loss = json!({ "datacentres": ["west", "north"], "at": "500ms", "lasting": "6s" });
+    faults::with(&suite, parsed(json!({ "lose-datacentre": loss })))
 }
 
 /// Lets one node lose acknowledged writes, which another replica keeps. Quorums then no longer overlap,
@@ -133,10 +152,6 @@ fn survivable_scenarios(suite: &Suite, quorums: Quorums) -> Vec<Offer> {
     }
     let mut offers = scenarios::fitting(suite, &[]);
     offers.retain(|it| !it.spec.has(Tag::InterceptsDisk) && survives(suite, quorums, &it.spec));
-    let spec = parsed(json!({ "lose-datacentre": { "at": "500ms", "lasting": "12s" } }));
-    if quorums.overlap && faults::fits(suite, &spec) {
-        offers.push(Offer { label: "lost data centre".to_owned(), weight: 1, spec });
-    }
     offers
 }
 

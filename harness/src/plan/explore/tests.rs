@@ -66,6 +66,15 @@ fn every_fault_of_the_catalogue_is_drawn() {
     assert!(is_complete, "never drawn: {missing:?}");
 }
 
+#[test]
+fn a_lost_data_centre_is_drawn_for_any_cluster_of_four_or_more() {
+    for nodes in 4..=7 {
+        let space = Space { nodes: vec![nodes], ..Space::default() };
+        let mut faults = (0..100).flat_map(|seed| drawn(&space, seed, None).0.faults);
+        assert!(faults.any(|it| it.act.kind() == "lose-datacentre"), "{nodes} nodes");
+    }
+}
+
 /// Returns 200 runs of three nodes with these kinds of faults.
 fn runs_with(kinds: &[&str]) -> impl Iterator<Item = (Plan, Recipe)> {
     let faults = kinds.iter().map(ToString::to_string).collect();
