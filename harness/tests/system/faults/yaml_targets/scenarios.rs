@@ -136,3 +136,14 @@ fn a_working_action_does_not_excuse_a_misspelled_one() {
         yaml("{ a: [echo, a], b: [echo, b], c: [echo, c], d: [./ehco] }");
     assert_has(&history(&run(&suite, 2)), "./ehco");
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn leaders_are_the_nodes_that_the_target_names() {
+    let steps = "start: { command: { nodes: leader, run: [sh, -c, 'echo n3 > leader'] } }, \
+        await: new-leader, start: { pause: { nodes: new-leader, lasting: 100ms } }";
+    let mut suite = scenario(3, "echo n2 > leader", "10s", steps);
+    suite["cluster"]["target"]["leader"] = yaml("command: [grep, '{{node}}', leader]");
+    let run = run(&suite, 0);
+    assert_eq!(["command", "pause"].map(|kind| fault(&run, kind).nodes), [["n2"], ["n3"]]);
+}
