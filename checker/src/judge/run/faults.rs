@@ -17,9 +17,6 @@ use crate::finding::{Checker, Finding, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
 
-/// How many unconfirmed faults a summary describes. The report lists all faults.
-const LISTED_MAX: usize = 3;
-
 /// Checks that the faults of the nemesis took effect.
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
@@ -61,10 +58,6 @@ impl Checker for Faults {
         let (off, due): (Vec<&FaultWindow>, Vec<&FaultWindow>) = faults.iter().partition(excused);
         let (idle, due) = without_ineffective(due);
         let mut open: Vec<String> = due.iter().copied().filter_map(lack).collect();
-        if open.len() > LISTED_MAX + 1 {
-            let others = open.drain(LISTED_MAX..).count();
-            open.push(format!("{others} more are unconfirmed"));
-        }
         open.extend(
             self.left_out.iter().map(|it| format!("the fault schedule had no room for {it}")),
         );
@@ -171,13 +164,6 @@ mod tests {
         let history = History::parse(lines.as_bytes()).unwrap();
         let finding = Faults::new().at_least(2).check(&history);
         (finding.verdict, finding.summary)
-    }
-
-    #[test]
-    fn a_summary_describes_only_the_first_unconfirmed_faults() {
-        let (verdict, summary) = judged(&[0, 1, 2, 3, 4].map(|it| struck(it, false)).concat());
-        assert_eq!((verdict, summary.matches("no evidence").count()), (Verdict::Unknown, 3));
-        assert!(summary.ends_with("; 2 more are unconfirmed"), "{summary}");
     }
 
     #[test]
