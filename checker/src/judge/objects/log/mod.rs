@@ -70,7 +70,7 @@ fn proven_commits(partitions: &[Partition<'_>]) -> HashSet<u32> {
     committed
 }
 
-/// What is known about the contents of one log.
+/// The records of one log that sends and polls have shown, indexed by offset and by value.
 #[derive(Default)]
 struct Contents<'h> {
     writers: Writers<'h>,
