@@ -4,6 +4,8 @@
 //! If some of its keys were written and others failed, the reply is `UNCERTAIN`, whatever the other
 //! failures are.
 
+mod members;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -291,30 +293,6 @@ impl ClientHandler {
     async fn delete_one(&self, key: Bytes) -> Result<bool, Failure> {
         let latency = self.requests.latency(Request::Delete, &key);
         timed(latency, self.coordinator.delete(key)).await
-    }
-
-    /// One entry for each member: what it is, and what this node believes of it.
-    fn members(&self) -> Reply {
-        let members = self.maps.members().into_iter().map(|member| {
-            let suspicions = member.suspicions.iter().map(|suspicion| {
-                let seconds = format!("{:.1}", suspicion.for_ms as f64 / 1000.0);
-                Reply::Array(vec![text(suspicion.by.to_string()), text(seconds)])
-            });
-            let fields = [
-                ("node", text(member.member.node.clone())),
-                ("client", text(member.member.client.to_string())),
-                ("peer", text(member.member.peer.to_string())),
-                ("weight", text(member.member.weight.to_string())),
-                ("datacentre", text(member.member.datacentre.clone())),
-                ("rack", text(member.member.rack.clone())),
-                ("share", text(format!("{:.4}", member.share))),
-                ("health", text(member.health.to_owned())),
-                ("suspected-by", Reply::Array(suspicions.collect())),
-                ("awaited", text(member.awaited.clone())),
-            ];
-            Reply::Map(fields.into_iter().map(|(name, value)| (Reply::bulk(name), value)).collect())
-        });
-        Reply::Array(members.collect())
     }
 
     fn roots(&self) -> Reply {
