@@ -277,19 +277,24 @@ bugs! {
 }
 
 impl Bug {
+    /// Whether this build has the Cargo feature `planted-bugs`.
+    pub const AVAILABLE: bool = cfg!(feature = "planted-bugs");
+
     /// Plants this bug in the process, before the node starts.
     ///
     /// *Panics* if the process has another bug: a failure could then not be attributed to either.
+    /// *Requires* [`Bug::AVAILABLE`].
     pub fn plant(self) {
         let before = PLANTED.swap(self.number(), Relaxed);
         assert!(before == 0 || before == self.number(), "a process can have only one planted bug");
+        assert!(self.is_planted(), "this build lacks the feature `planted-bugs`");
         tracing::warn!("this node has a planted bug, {self}: {}", self.story());
     }
 
     /// Whether this bug is planted.
     #[inline]
     pub(crate) fn is_planted(self) -> bool {
-        PLANTED.load(Relaxed) == self.number()
+        Bug::AVAILABLE && PLANTED.load(Relaxed) == self.number()
     }
 
     fn number(self) -> u8 {

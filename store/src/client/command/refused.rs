@@ -25,7 +25,7 @@ pub enum Refused {
     #[error("ERR syntax error")]
     Syntax,
     /// An option of Redis that this store does not have.
-    #[error("ERR option '{0}' is not supported: values do not expire, and SET has no conditions")]
+    #[error("ERR option '{0}' is not supported")]
     UnsupportedOption(String),
     /// The value of `R` or `W` is invalid.
     #[error(
@@ -82,6 +82,12 @@ pub enum Refused {
     /// A client's name contains a space or an unprintable byte.
     #[error("ERR Client names cannot contain spaces, newlines or special characters.")]
     ClientName,
+    /// The expiry time of this command is out of range.
+    #[error("ERR invalid expire time in '{0}' command")]
+    ExpireTime(&'static str),
+    /// The cursor of `SCAN` is not an unsigned 64-bit number.
+    #[error("ERR invalid cursor")]
+    Cursor,
 }
 
 /// The number of bytes of the arguments that an error shows.
