@@ -23,15 +23,23 @@
 //! replaces: n3            # optional, with `join`: takes the place of this dead member
 //! accept-loss: true       # optional, with `replaces`: even if it may hold the only copies of writes
 //! ```
+//!
+//! See docs/store/security.md for `auth` and `tls`, and docs/store/deployment.md for host names and `listen`.
 
 mod causality;
 mod keyspace;
 mod level;
+mod member;
+mod password;
 mod schema;
+mod security;
 
 pub use causality::Causality;
 pub use keyspace::{Keyspace, Policy, Quorum};
 pub use level::{Level, may_hold_all_copies, overlap};
+pub use member::Member;
+pub use password::PasswordHash;
+pub use security::{Auth, ClientTls, PeerTls, Right, Tls, TlsMode, User};
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -76,6 +84,15 @@ pub struct Config {
     /// Whether to replace that member even if it may hold the only copies of acknowledged writes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub accept_loss: bool,
+    /// The addresses to bind; by default those of this node's entry in `members`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub listen: Listen,
+    /// Users and their rights. Without it, every client may send every command.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub auth: Option<Auth>,
+    /// TLS for clients and between nodes.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub tls: Tls,
 }
 
 /// Limits on requests, hints and memory.
@@ -137,54 +154,19 @@ impl Default for Limits {
     }
 }
 
-/// One node of the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The addresses that a node binds, where they differ from those that its entry in `members` advertises.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Member {
-    /// Its name, unique in the cluster.
-    pub node: String,
+#[non_exhaustive]
+pub struct Listen {
     /// The address for clients.
-    pub client: SocketAddr,
+    pub client: Option<SocketAddr>,
     /// The address for other nodes.
-    pub peer: SocketAddr,
-    /// The number of its shares of the ring; each share is a fixed number of virtual nodes.
-    #[serde(default = "one")]
-    pub weight: u32,
-    /// The data centre it is in. Members without one are together in a data centre without a name.
-    #[serde(default, alias = "datacenter", skip_serializing_if = "String::is_empty")]
-    pub datacentre: String,
-    /// The rack it is in, whose nodes may fail together. Members without one share no rack.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub rack: String,
-    /// The text from which its positions on the ring are hashed, if that is not its name. A member that
-    /// replaces another has the seed of that one.
-    #[serde(default, rename = "token-seed", skip_serializing_if = "Option::is_none")]
-    pub token_seed: Option<String>,
+    pub peer: Option<SocketAddr>,
 }
 
-impl Member {
-    /// A member of weight 1 whose site has no name.
-    pub fn new(node: impl Into<String>, client: SocketAddr, peer: SocketAddr) -> Member {
-        let (datacentre, rack) = (String::new(), String::new());
-        Member {
-            node: node.into(),
-            client,
-            peer,
-            weight: one(),
-            datacentre,
-            rack,
-            token_seed: None,
-        }
-    }
-
-    /// The text from which its positions on the ring are hashed.
-    pub fn seed(&self) -> &str {
-        self.token_seed.as_ref().unwrap_or(&self.node)
-    }
-}
-
-fn one() -> u32 {
-    1
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// When a write counts as durable: `always`, an interval such as `100ms`, or `never` in YAML.

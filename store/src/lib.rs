@@ -84,6 +84,7 @@ pub mod config;
 mod incoming;
 pub mod mark;
 pub mod metrics;
+pub mod net;
 pub mod node;
 pub mod peer;
 #[cfg(test)]

@@ -30,6 +30,8 @@ mod maps;
 mod mismatched;
 mod multi_read;
 mod open;
+mod ports;
+mod readiness;
 mod recovery;
 mod repair;
 mod settings;
@@ -39,7 +41,6 @@ pub use check::{ConfigError, check};
 pub use error::{EndError, StartError};
 pub use recovery::recover;
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
@@ -61,7 +62,7 @@ use crate::metrics::Requests;
 use crate::node::machine::Machine;
 use crate::node::maps::End;
 use crate::peer::gossip;
-use crate::peer::listen;
+use crate::peer::{Transport, listen_with};
 use crate::replication::anti_entropy::{AntiEntropy, Reaper};
 use crate::replication::coordinator::Coordinator;
 use crate::replication::handoff;
@@ -83,6 +84,9 @@ pub struct Node {
     front: Arc<front::ClientHandler>,
     engine: Arc<Lsm>,
     clients: TcpListener,
+    access: Arc<server::Access>,
+    /// Cancelled when the shutdown begins.
+    draining: CancellationToken,
     maps: Arc<maps::Maps>,
     loops: JoinSet<()>,
     stop: CancellationToken,
@@ -111,34 +115,40 @@ impl Node {
 
     async fn open_and_listen(machine: Machine, config: Config) -> Result<Node, StartError> {
         check(&config)?;
+        let invalid = |why| ConfigError(vec![why]);
+        let transport = Transport::load(&config).map_err(invalid)?;
+        let access = Arc::new(server::Access::load(&config).map_err(invalid)?);
         let me = settings::own_entry(&config);
         let unusable = |source| StartError::Data { path: config.data.clone(), source };
         let found = open::identity(&config, machine.disk.clone()).await.map_err(unusable)?;
         // Asks before it listens: otherwise, nodes that start together would wait for each other.
-        let mut settings = settings::Settings::resolve(&config, found).await?;
-        let clients = bind("clients", me.client).await?;
-        let nodes = bind("nodes", me.peer).await?;
-        let collectors = match config.metrics {
-            Some(address) => Some(bind("`metrics`", address).await?),
-            None => None,
-        };
+        let mut settings = settings::Settings::resolve(&config, &transport, found).await?;
+        let ports::Ports { clients, nodes, metrics: collectors } =
+            ports::Ports::bind(&config).await?;
         let mut random = ChaCha8Rng::try_from_rng(&mut SysRng)
             .map_err(|error| StartError::Random(error.to_string()))?;
         // A node that cannot use its directory must not become a member.
         let engine = open::engine(&config, machine.disk.clone()).await.map_err(unusable)?;
         let is_new = settings.found.as_ref().is_none_or(Identity::is_unproven);
         if config.join && is_new && settings.map.is_none() {
-            settings.map = Some(join::ask(&config).await?);
+            settings.map = Some(join::ask(&config, &transport).await?);
         }
         let active = settings.config(&config);
-        let opened =
-            open::coordinator(&active, settings, &engine, machine.clock.clone(), &mut random).await;
+        let opened = open::coordinator(
+            &active,
+            settings,
+            transport,
+            &engine,
+            machine.clock.clone(),
+            &mut random,
+        )
+        .await;
         let (coordinator, identity) = opened.map_err(unusable)?;
         identity.read(|identity| warnings::log(&config, identity));
         // The actual addresses: with port 0 the operating system chose the ports.
         let at = clients.local_addr().unwrap_or(me.client);
         let nodes_at = nodes.local_addr().unwrap_or(me.peer);
-        let stop = CancellationToken::new();
+        let (stop, draining) = (CancellationToken::new(), CancellationToken::new());
         let mut loops = JoinSet::new();
         let anti_entropy = anti_entropy(&coordinator, identity).map_err(StartError::Thread)?;
         let anti_entropy = Arc::new(anti_entropy);
@@ -161,7 +171,8 @@ impl Node {
         let figures = Arc::new(figures);
         let metrics_at = collectors.as_ref().and_then(|it| it.local_addr().ok());
         if let Some(collectors) = collectors {
-            loops.spawn(tell(collectors, figures.clone(), stop.clone()));
+            let readiness = readiness::check(coordinator.clone(), engine.clone(), draining.clone());
+            loops.spawn(serve_http(collectors, figures.clone(), readiness, stop.clone()));
         }
         let info = info::Info::new(&config, figures, maps.clone());
         let coordinates = coordinator.clone();
@@ -179,7 +190,19 @@ impl Node {
         let front = Arc::new(front);
         let metrics = metrics_at.map(tracing::field::display);
         tracing::info!(node = config.node, clients = %at, nodes = %nodes_at, metrics, "serving");
-        Ok(Node { machine, config, coordinator, front, engine, clients, maps, loops, stop })
+        Ok(Node {
+            machine,
+            config,
+            coordinator,
+            front,
+            engine,
+            clients,
+            access,
+            draining,
+            maps,
+            loops,
+            stop,
+        })
     }
 
     /// Serves until `shutdown`, then finishes the requests in progress and closes the engine.
@@ -221,8 +244,19 @@ impl Node {
         self,
         shutdown: &mut BoxFuture<'_, ()>,
     ) -> Result<Option<(Machine, Config)>, EndError> {
-        let Node { machine, config, coordinator, front, engine, clients, maps, mut loops, stop } =
-            self;
+        let Node {
+            machine,
+            config,
+            coordinator,
+            front,
+            engine,
+            clients,
+            access,
+            draining,
+            maps,
+            mut loops,
+            stop,
+        } = self;
         let (name, peers, mut outdated, mut end) =
             (&config.node, coordinator.peers.clone(), None, None);
         let shutdown = async {
@@ -232,9 +266,10 @@ impl Node {
                 why = peers.outdated() => outdated = Some(why).filter(|_| !maps.has_left()),
                 why = maps.ended() => end = Some(why),
             }
+            draining.cancel();
         };
         let (budget, limits) = (front.budget.clone(), front.limits);
-        server::serve_within(budget, clients, front, limits, shutdown).await;
+        server::serve_within(budget, access, clients, front, limits, shutdown).await;
         coordinator.late.close();
         if tokio::time::timeout(LATE, coordinator.late.wait()).await.is_err() {
             tracing::warn!(node = name, "closing although some writes have not finished");
@@ -260,15 +295,15 @@ impl Node {
     }
 }
 
-/// Serves the metrics of this node.
-async fn tell(listener: TcpListener, figures: Arc<figures::Figures>, stop: CancellationToken) {
+/// Serves the metrics and health checks of this node.
+async fn serve_http(
+    listener: TcpListener,
+    figures: Arc<figures::Figures>,
+    readiness: metrics::Readiness,
+    stop: CancellationToken,
+) {
     let text = move || metrics::text(figures.metrics(&figures.members()));
-    metrics::serve(listener, text, metrics::Bounds::default(), stop).await;
-}
-
-async fn bind(who: &'static str, address: SocketAddr) -> Result<TcpListener, StartError> {
-    let bound = TcpListener::bind(address).await;
-    bound.map_err(|source| StartError::Bind { who, address, source })
+    metrics::serve_with(listener, text, readiness, metrics::Bounds::default(), stop).await;
 }
 
 fn anti_entropy(
@@ -323,7 +358,7 @@ fn begin(
         maps: maps.clone(),
         deadline_ms: AtomicU64::new(limits.deadline_ms),
     });
-    loops.spawn(listen(nodes, asks, stop.clone()));
+    loops.spawn(listen_with(peers.transport().clone(), nodes, asks, stop.clone()));
     loops.spawn(maps.clone().run(ChaCha8Rng::from_rng(random), stop.clone()));
     loops.spawn(gossip::run(
         Duration::from_millis(limits.gossip_every_ms),

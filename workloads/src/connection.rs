@@ -14,6 +14,7 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::time::Duration;
 
+use store::client::Endpoint;
 use store::client::resp::Reply;
 use tokio::time::{Instant, Sleep};
 
@@ -33,7 +34,12 @@ pub struct Connection {
 impl Connection {
     /// Connects within `timeout`, which then also limits each request.
     pub async fn open(address: SocketAddr, timeout: Duration) -> std::io::Result<Connection> {
-        let stream = tokio::time::timeout(timeout, RespStream::connect(address)).await??;
+        Connection::open_to(&address.into(), timeout).await
+    }
+
+    /// [`Connection::open`] with the TLS settings and the password of `server`.
+    pub async fn open_to(server: &Endpoint, timeout: Duration) -> std::io::Result<Connection> {
+        let stream = tokio::time::timeout(timeout, RespStream::connect_to(server)).await??;
         Ok(Connection {
             stream,
             timeout,

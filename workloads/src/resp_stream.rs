@@ -6,9 +6,10 @@ use std::pin::pin;
 use std::task::{Context, Poll, ready};
 
 use bytes::BytesMut;
+use store::client::Endpoint;
 use store::client::resp::{Reply, ReplyDecoder, encode_request};
+use store::net::Stream;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
 use tokio_util::codec::Decoder as _;
 
 /// Room for each read from the socket.
@@ -16,7 +17,7 @@ const READ_BYTES: usize = 16 << 10;
 
 /// A pipelined RESP connection without timeouts. After an error it is unusable.
 pub struct RespStream {
-    stream: TcpStream,
+    stream: Stream,
     unsent: BytesMut,
     received: BytesMut,
     decoder: ReplyDecoder,
@@ -26,8 +27,12 @@ pub struct RespStream {
 impl RespStream {
     /// Connects to `server`.
     pub async fn connect(server: SocketAddr) -> io::Result<RespStream> {
-        let stream = TcpStream::connect(server).await?;
-        stream.set_nodelay(true)?;
+        RespStream::connect_to(&server.into()).await
+    }
+
+    /// Connects to `server`, with its TLS settings and password.
+    pub async fn connect_to(server: &Endpoint) -> io::Result<RespStream> {
+        let stream = server.connect().await?;
         let (unsent, received, decoder, unanswered) = Default::default();
         Ok(RespStream { stream, unsent, received, decoder, unanswered })
     }
@@ -59,6 +64,7 @@ impl RespStream {
             }
             // Reading goes on while the socket takes no more, because the server may wait for that.
             let _ = pin!(self.stream.write_all_buf(&mut self.unsent)).poll(context)?;
+            let _ = pin!(self.stream.flush()).poll(context)?;
             self.received.reserve(READ_BYTES);
             if ready!(pin!(self.stream.read_buf(&mut self.received)).poll(context))? == 0 {
                 let closed = "the server closed the connection";

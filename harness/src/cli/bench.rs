@@ -1,17 +1,19 @@
 //! `schism bench`: measures latencies and throughput of a cluster, and compares them with thresholds.
 
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, ToSocketAddrs as _};
+use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::mpsc;
+use std::sync::{Arc, mpsc};
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use checker::Verdict;
 use clap::Args;
 use results::bench::{Bench, Check, Recording, Step};
 use results::{RunDirectory, RunInfo};
+use store::net::Address;
 use workloads::bench::Protocol;
 
+use super::access::AccessArguments;
 use super::input::{seed, suite_text};
 use super::run::until_signal;
 use super::{Failure, command_line, exit_code, ground, print_error, say, style};
@@ -43,8 +45,10 @@ pub(crate) struct BenchArguments {
     #[arg(default_value = "bench")]
     suite: String,
     /// Measure running servers of the suite's kind instead of starting any; this overwrites keys of the keyspace
-    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', value_parser = address, conflicts_with = "tier")]
-    address: Vec<SocketAddr>,
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', conflicts_with = "tier")]
+    address: Vec<Address>,
+    #[command(flatten)]
+    access: AccessArguments,
     /// Random seed; generated if omitted
     #[arg(long)]
     seed: Option<u64>,
@@ -67,8 +71,9 @@ pub(crate) struct BenchArguments {
 /// Runs a benchmark, writes its reports, and prints the result.
 pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     let text = suite_text(&arguments.suite).map_err(Failure::usage)?;
-    let benchmark =
+    let mut benchmark =
         Benchmark::parse(&arguments.suite, &text, &arguments.options).map_err(Failure::usage)?;
+    let servers = resolve_servers(arguments, &mut benchmark.protocol).map_err(Failure::usage)?;
     let plan = Plan::resolve(benchmark.suite.clone(), seed(arguments.seed)?);
     ground::check(&plan.suite, arguments.tier)?;
     let (mut info, origin) = (info(arguments, &benchmark, &plan), tokio::time::Instant::now());
@@ -82,7 +87,7 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
         info.tier = ground::enter(&plan, arguments.tier)?;
         until_signal(session.on_cluster(&plan, &directory))
     } else {
-        until_signal(session.on_servers(arguments.address.clone()))
+        until_signal(session.on_servers(servers))
     };
     let recordings: Vec<Recording> = measured.try_iter().collect();
     let bench = result(info, checks.as_deref().ok(), &recordings);
@@ -147,9 +152,20 @@ fn load(benchmark: &Benchmark) -> BTreeMap<String, String> {
     described.map(|(name, text)| (name.to_owned(), text)).into()
 }
 
-/// Resolves `HOST:PORT`. Of several addresses it takes one of IPv4, where servers listen more often.
-fn address(text: &str) -> std::io::Result<SocketAddr> {
-    text.to_socket_addrs()?
-        .min_by_key(SocketAddr::is_ipv6)
-        .ok_or(std::io::ErrorKind::NotFound.into())
+/// Resolves `--address`, and makes `protocol` use any TLS settings and password.
+fn resolve_servers(arguments: &BenchArguments, protocol: &mut Protocol) -> Result<Vec<SocketAddr>> {
+    let BenchArguments { address: addresses, access, .. } = arguments;
+    let servers = addresses.iter().map(|it| Ok(it.resolve_blocking()?[0]));
+    let servers = servers.collect::<Result<Vec<_>>>()?;
+    if servers.is_empty() || !matches!(protocol, Protocol::Resp) {
+        ensure!(
+            *access == AccessArguments::default(),
+            "--tls-ca, --user and --password-file need the --address of the bundled store or Redis"
+        );
+    } else {
+        let options = access.options()?;
+        let endpoints = addresses.iter().map(|it| options.endpoint(it.clone()));
+        *protocol = Protocol::RespAt(Arc::new(servers.iter().copied().zip(endpoints).collect()));
+    }
+    Ok(servers)
 }

@@ -81,6 +81,7 @@ pub(crate) struct ExploreArguments {
 
 /// Explores until the time is up, and prints what was found.
 pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
+    super::bugs::check_available(arguments.bug.is_some())?;
     let (home, _lock, mut state) = match &arguments.resume {
         Some(home) => resume(home).map_err(Failure::usage)?,
         None => begin(arguments)?,

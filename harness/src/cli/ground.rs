@@ -14,8 +14,9 @@ use crate::plan::suite::Suite;
 use crate::plan::targets::TargetSpec;
 use crate::targets::registry;
 
-/// Refuses a tier for nodes that run on hosts.
+/// Refuses a tier for nodes that run on hosts, and a planted bug that this build lacks.
 pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
+    super::bugs::check_available(suite.bug.is_some())?;
     if tier == Tier::Auto || suite.cluster.hosts.is_empty() {
         return Ok(());
     }

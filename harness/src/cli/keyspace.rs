@@ -1,24 +1,24 @@
 //! `schism store keyspace`: lists, adds, alters and drops the keyspaces of a running cluster.
 
-use std::net::SocketAddr;
-
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
 use serde::Serialize;
 use store::Level;
+use store::client::Endpoint;
 use store::client::resp::Reply;
 use store::cluster::keyspaces::Keyspaces;
 use store::cluster::topology::DEFAULT_KEYSPACE;
 
 use super::Failure;
+use super::access::ServerArguments;
 use super::members::{Wait, ask, request_change, run};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum KeyspaceCommand {
     /// Print the keyspaces of the cluster as lines of a configuration file
     List {
-        /// Client address of any member
-        address: SocketAddr,
+        #[command(flatten)]
+        server: ServerArguments,
     },
     /// Add a keyspace; no key with its prefix may have a value yet
     #[command(mut_arg("policy", |it| it.required(true)), mut_arg("n", |it| it.required(true)))]
@@ -48,8 +48,8 @@ pub(super) enum KeyspaceCommand {
 
 #[derive(Debug, Args)]
 pub(super) struct Target {
-    /// Client address of any member
-    address: SocketAddr,
+    #[command(flatten)]
+    server: ServerArguments,
     /// Name of the keyspace: the part of its keys before the first colon, or `default`
     name: String,
     #[command(flatten)]
@@ -98,7 +98,9 @@ impl Settings {
 pub(super) fn keyspace(command: &KeyspaceCommand) -> Result<u8, Failure> {
     run(async {
         let (verb, target, last) = match command {
-            KeyspaceCommand::List { address } => return as_configuration(&fetch(*address).await?),
+            KeyspaceCommand::List { server } => {
+                return as_configuration(&fetch(&server.endpoint()?).await?);
+            }
             KeyspaceCommand::Add { target, settings } => {
                 ("ADD-KEYSPACE", target, Some(settings.to_yaml()?))
             }
@@ -109,20 +111,21 @@ pub(super) fn keyspace(command: &KeyspaceCommand) -> Result<u8, Failure> {
                 ("DROP-KEYSPACE", target, accept_loss.then(|| "ACCEPT-LOSS".to_owned()))
             }
         };
-        let Target { address, name, wait } = target;
-        let before = fetch(*address).await?;
+        let Target { server, name, wait } = target;
+        let server = &server.endpoint()?;
+        let before = fetch(server).await?;
         let request: Vec<&str> = [verb, name].into_iter().chain(last.as_deref()).collect();
-        let result = request_change(*address, &request, wait).await?;
+        let result = request_change(server, &request, wait).await?;
         ensure!(
-            wait.no_wait || fetch(*address).await?.get(name) != before.get(name),
+            wait.no_wait || fetch(server).await?.get(name) != before.get(name),
             "the change was cancelled"
         );
         Ok(result)
     })
 }
 
-async fn fetch(address: SocketAddr) -> Result<Keyspaces> {
-    let Reply::Bulk(text) = ask(address, &["KV.KEYSPACES"]).await? else {
+async fn fetch(server: &Endpoint) -> Result<Keyspaces> {
+    let Reply::Bulk(text) = ask(server, &["KV.KEYSPACES"]).await? else {
         bail!("KV.KEYSPACES did not return a string")
     };
     store::yaml::parse(&text).context("KV.KEYSPACES did not return keyspaces")

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
-use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
+use store::client::Endpoint;
 use store::client::resp::Reply;
 use store::cluster::map::{ClusterMap, KeyspaceChange};
 use tokio::time::sleep;
 use workloads::connection::Connection;
 
+use super::access::ServerArguments;
 use super::{Failure, say};
 
 /// Timeout for the answer to a change. The members must agree, and may first have to read a whole keyspace.
@@ -28,18 +29,16 @@ const LOOK: Duration = Duration::from_millis(100);
 /// Arguments of `schism store members`
 #[derive(Debug, Args)]
 pub(super) struct MembersArguments {
-    /// Client address of any member
-    #[arg(value_name = "ADDRESS")]
-    address: SocketAddr,
+    #[command(flatten)]
+    server: ServerArguments,
 }
 
 /// Arguments of `schism store leave`
 #[derive(Debug, Args)]
 pub(super) struct LeaveArguments {
-    /// Client address of a member that stays
-    #[arg(value_name = "ADDRESS")]
-    address: SocketAddr,
-    /// Name of the node to decommission
+    #[command(flatten)]
+    server: ServerArguments,
+    /// Name of the node to decommission; ADDRESS should be that of another member
     #[arg(value_name = "NODE")]
     node: String,
     #[command(flatten)]
@@ -49,9 +48,8 @@ pub(super) struct LeaveArguments {
 /// Arguments of `schism store remove`
 #[derive(Debug, Args)]
 pub(super) struct RemoveArguments {
-    /// Client address of a live member
-    #[arg(value_name = "ADDRESS")]
-    address: SocketAddr,
+    #[command(flatten)]
+    server: ServerArguments,
     /// Name of the dead member
     #[arg(value_name = "NODE")]
     node: String,
@@ -65,9 +63,8 @@ pub(super) struct RemoveArguments {
 /// Arguments of `schism store weight`
 #[derive(Debug, Args)]
 pub(super) struct WeightArguments {
-    /// Client address of any member
-    #[arg(value_name = "ADDRESS")]
-    address: SocketAddr,
+    #[command(flatten)]
+    server: ServerArguments,
     /// Name of the member
     #[arg(value_name = "NODE")]
     node: String,
@@ -81,9 +78,8 @@ pub(super) struct WeightArguments {
 /// Arguments of `schism store cancel`
 #[derive(Debug, Args)]
 pub(super) struct CancelArguments {
-    /// Client address of any member
-    #[arg(value_name = "ADDRESS")]
-    address: SocketAddr,
+    #[command(flatten)]
+    server: ServerArguments,
     #[command(flatten)]
     wait: Wait,
 }
@@ -98,33 +94,34 @@ pub(super) struct Wait {
 /// Prints the members of the cluster, and what the asked one believes of them.
 pub(super) fn members(arguments: &MembersArguments) -> Result<u8, Failure> {
     run(async {
-        let rows = ask(arguments.address, &["KV.MEMBERS"]).await?;
-        let map = map(arguments.address).await?;
+        let server = &arguments.server.endpoint()?;
+        let rows = ask(server, &["KV.MEMBERS"]).await?;
+        let map = map(server).await?;
         Ok(table(&rows)? + &state(&map) + &awaited(&rows))
     })
 }
 
 /// Takes out a member that works.
 pub(super) fn leave(arguments: &LeaveArguments) -> Result<u8, Failure> {
-    change(arguments.address, &["LEAVE", &arguments.node], &arguments.wait)
+    change(&arguments.server, &["LEAVE", &arguments.node], &arguments.wait)
 }
 
 /// Takes out a dead member.
 pub(super) fn remove(arguments: &RemoveArguments) -> Result<u8, Failure> {
     let mut request = vec!["REMOVE", &arguments.node];
     request.extend(arguments.accept_loss.then_some("ACCEPT-LOSS"));
-    change(arguments.address, &request, &arguments.wait)
+    change(&arguments.server, &request, &arguments.wait)
 }
 
 /// Changes the weight of a member.
 pub(super) fn weight(arguments: &WeightArguments) -> Result<u8, Failure> {
     let weight = arguments.weight.to_string();
-    change(arguments.address, &["WEIGHT", &arguments.node, &weight], &arguments.wait)
+    change(&arguments.server, &["WEIGHT", &arguments.node, &weight], &arguments.wait)
 }
 
 /// Undoes the change that is under way.
 pub(super) fn cancel(arguments: &CancelArguments) -> Result<u8, Failure> {
-    change(arguments.address, &["CANCEL"], &arguments.wait)
+    change(&arguments.server, &["CANCEL"], &arguments.wait)
 }
 
 pub(super) fn run(work: impl Future<Output = Result<String>>) -> Result<u8, Failure> {
@@ -135,34 +132,34 @@ pub(super) fn run(work: impl Future<Output = Result<String>>) -> Result<u8, Fail
     Ok(0)
 }
 
-fn change(address: SocketAddr, request: &[&str], wait: &Wait) -> Result<u8, Failure> {
-    run(request_change(address, request, wait))
+fn change(server: &ServerArguments, request: &[&str], wait: &Wait) -> Result<u8, Failure> {
+    run(async { request_change(&server.endpoint()?, request, wait).await })
 }
 
 /// Sends `KV.CHANGE`, and returns the text to print at the end.
 pub(super) async fn request_change(
-    address: SocketAddr,
+    server: &Endpoint,
     request: &[&str],
     wait: &Wait,
 ) -> Result<String> {
     // Fails soon if the member does not answer at all.
-    ask(address, &["PING"]).await?;
-    ask(address, &[&["KV.CHANGE"], request].concat()).await?;
+    ask(server, &["PING"]).await?;
+    ask(server, &[&["KV.CHANGE"], request].concat()).await?;
     if wait.no_wait {
-        return Ok(state(&map(address).await?));
+        return Ok(state(&map(server).await?));
     }
     // The removal of a joiner cancels its join.
-    until_complete(address, matches!(request[0], "CANCEL" | "REMOVE")).await
+    until_complete(server, matches!(request[0], "CANCEL" | "REMOVE")).await
 }
 
 /// Waits for the end of the change, and prints each step.
-async fn until_complete(address: SocketAddr, expects_cancel: bool) -> Result<String> {
+async fn until_complete(server: &Endpoint, expects_cancel: bool) -> Result<String> {
     let start = Instant::now();
     let (mut answered, mut reported) = (start, start);
     let (mut last_state, mut last_awaited) = (String::new(), String::new());
     loop {
         sleep(LOOK).await;
-        let map = match map(address).await {
+        let map = match map(server).await {
             Ok(map) => map,
             // The asked member may be paused or restarted meanwhile.
             Err(_) if answered.elapsed() < ABSENCE => continue,
@@ -171,7 +168,7 @@ async fn until_complete(address: SocketAddr, expects_cancel: bool) -> Result<Str
             ),
         };
         answered = Instant::now();
-        if map.is_complete() && has_settled(address).await.unwrap_or(false) {
+        if map.is_complete() && has_settled(server).await.unwrap_or(false) {
             let seconds = start.elapsed().as_secs_f64();
             return Ok(format!("complete after {seconds:.1} s, epoch {}\n", map.epoch));
         }
@@ -180,7 +177,7 @@ async fn until_complete(address: SocketAddr, expects_cancel: bool) -> Result<Str
         }
         print_if_new(state(&map), &mut last_state);
         if reported.elapsed() > REPORT_INTERVAL
-            && let Ok(rows) = ask(address, &["KV.MEMBERS"]).await
+            && let Ok(rows) = ask(server, &["KV.MEMBERS"]).await
         {
             reported = Instant::now();
             print_if_new(awaited(&rows), &mut last_awaited);
@@ -207,8 +204,8 @@ fn awaited(rows: &Reply) -> String {
 }
 
 /// Whether the asked member knows that all members have what they need for the next change.
-async fn has_settled(address: SocketAddr) -> Result<bool> {
-    let Reply::Bulk(info) = ask(address, &["INFO", "replication"]).await? else {
+async fn has_settled(server: &Endpoint) -> Result<bool> {
+    let Reply::Bulk(info) = ask(server, &["INFO", "replication"]).await? else {
         bail!("INFO did not return a string")
     };
     let info = String::from_utf8_lossy(&info);
@@ -216,21 +213,22 @@ async fn has_settled(address: SocketAddr) -> Result<bool> {
     Ok(is_zero("catching_up") && is_zero("misplaced_records"))
 }
 
-pub(super) async fn ask(address: SocketAddr, request: &[&str]) -> Result<Reply> {
+pub(super) async fn ask(server: &Endpoint, request: &[&str]) -> Result<Reply> {
     let connection =
-        Connection::open(address, if request[0] == "KV.CHANGE" { DECISION } else { ANSWER }).await;
-    let mut connection = connection.with_context(|| format!("failed to reach {address}"))?;
+        Connection::open_to(server, if request[0] == "KV.CHANGE" { DECISION } else { ANSWER })
+            .await;
+    let mut connection = connection.with_context(|| format!("failed to reach {server}"))?;
     match connection.request(request).await {
         Ok(reply) => Ok(reply),
         Err(trouble) => {
             let why = trouble.to_string();
-            Err(anyhow!("{address}: {}", why.strip_prefix("ERR ").unwrap_or(&why)))
+            Err(anyhow!("{server}: {}", why.strip_prefix("ERR ").unwrap_or(&why)))
         }
     }
 }
 
-async fn map(address: SocketAddr) -> Result<ClusterMap> {
-    let Reply::Bulk(text) = ask(address, &["KV.MAP"]).await? else {
+async fn map(server: &Endpoint) -> Result<ClusterMap> {
+    let Reply::Bulk(text) = ask(server, &["KV.MAP"]).await? else {
         bail!("KV.MAP did not return a string")
     };
     store::yaml::parse(&text).context("KV.MAP did not return a map")

@@ -3,6 +3,7 @@
 //! The exit codes are those of Jepsen: 0 valid, 1 invalid, 2 unknown, 254 wrong usage, 255 the
 //! harness failed. If several histories are judged, the worst verdict decides.
 
+mod access;
 mod adapter;
 mod agent;
 mod allocator;

@@ -36,7 +36,7 @@ pub(crate) struct NodeArguments {
     /// When a single node syncs writes: `always` before their acknowledgement, at an interval such as 100ms, or `never`
     #[arg(long, value_name = "SYNC", default_value = "always", conflicts_with = "config")]
     sync: store::Sync,
-    /// Address for `GET /metrics` (Prometheus) of a single node; off if omitted
+    /// Address for `GET /metrics` (Prometheus), `/health` and `/ready` of a single node; off if omitted
     #[arg(long, value_name = "ADDRESS", conflicts_with = "config")]
     metrics: Option<SocketAddr>,
     /// Threads that serve requests. One is fastest if nodes and clients share few cores, because it needs no handover
@@ -58,6 +58,7 @@ pub(crate) struct NodeArguments {
 /// Runs the node until SIGTERM or SIGINT.
 pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
     allocator::set();
+    super::bugs::check_available(arguments.bug.is_some())?;
     let config = match &arguments.config {
         Some(path) => read_config(path)?,
         None => single(arguments),
@@ -154,6 +155,9 @@ fn single(arguments: &NodeArguments) -> store::Config {
         join: false,
         replaces: None,
         accept_loss: false,
+        listen: store::config::Listen::default(),
+        auth: None,
+        tls: store::config::Tls::default(),
     }
 }
 

@@ -56,6 +56,7 @@ pub(crate) struct SelftestArguments {
 
 /// Runs the selected bugs with their healthy twins, and prints the table.
 pub(crate) fn selftest(arguments: &SelftestArguments) -> Result<u8, Failure> {
+    super::bugs::check_available(true)?;
     let begun = Instant::now();
     let is_asked = |bug: &Bug| arguments.bugs.is_empty() || arguments.bugs.contains(bug);
     let asked = Selftest {

@@ -13,7 +13,7 @@ use super::members::{
     CancelArguments, LeaveArguments, MembersArguments, RemoveArguments, WeightArguments,
 };
 use super::{Failure, HARNESS_FAILED, say};
-use super::{keyspace, members, recover};
+use super::{access, keyspace, members, recover};
 
 /// Exit code if damage was found.
 const DAMAGED: u8 = 1;
@@ -66,6 +66,8 @@ enum StoreCommand {
     Keyspace(keyspace::KeyspaceCommand),
     /// Recover a stopped node after the majority of its cluster was lost
     Recover(recover::RecoverArguments),
+    /// Read a password from standard input, and print its hash for a node's configuration
+    HashPassword(access::HashArguments),
 }
 
 const INSPECT: &str = "\
@@ -107,6 +109,7 @@ pub(crate) fn store(arguments: &StoreArguments) -> Result<u8, Failure> {
         StoreCommand::Cancel(arguments) => members::cancel(arguments),
         StoreCommand::Keyspace(command) => keyspace::keyspace(command),
         StoreCommand::Recover(arguments) => recover::recover(arguments),
+        StoreCommand::HashPassword(arguments) => access::hash_password(arguments),
     }
 }
 

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
+use store::client::Endpoint;
 use store::client::resp::Reply;
 use store::cluster::map::ClusterMap;
 use workloads::connection::Connection;
@@ -81,7 +82,7 @@ pub async fn tombstones_reaped(node: SocketAddr, timeout: Duration) -> Result<u6
 }
 
 /// Returns the map that a node uses.
-pub(crate) async fn map(node: SocketAddr, timeout: Duration) -> Result<ClusterMap> {
+pub(crate) async fn map(node: impl Into<Endpoint>, timeout: Duration) -> Result<ClusterMap> {
     match ask(node, &["KV.MAP"], timeout).await? {
         Reply::Bulk(text) => store::yaml::parse(&text).context("KV.MAP did not return a map"),
         other => bail!("KV.MAP returned {other:?}"),
@@ -89,7 +90,7 @@ pub(crate) async fn map(node: SocketAddr, timeout: Duration) -> Result<ClusterMa
 }
 
 /// Returns the reply of a node to `INFO`.
-pub(crate) async fn info(node: SocketAddr, timeout: Duration) -> Result<String> {
+pub(crate) async fn info(node: impl Into<Endpoint>, timeout: Duration) -> Result<String> {
     let Reply::Bulk(text) = ask(node, &["INFO"], timeout).await? else {
         bail!("INFO did not return a string")
     };
@@ -135,8 +136,12 @@ fn told_micros(reply: &Reply) -> Option<u64> {
 }
 
 /// Sends one request on a connection of its own. An error reply is an error.
-pub(crate) async fn ask(node: SocketAddr, request: &[&str], timeout: Duration) -> Result<Reply> {
-    let mut connection = Connection::open(node, timeout).await?;
+pub(crate) async fn ask(
+    node: impl Into<Endpoint>,
+    request: &[&str],
+    timeout: Duration,
+) -> Result<Reply> {
+    let mut connection = Connection::open_to(&node.into(), timeout).await?;
     connection.request(request).await.map_err(|trouble| anyhow!("{trouble}"))
 }
 

@@ -2,12 +2,13 @@
 //! store, whoever started it.
 
 use std::collections::BTreeSet;
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use futures_util::future::join_all;
+use store::client::ConnectOptions;
 use store::cluster::map::ClusterMap;
+use store::net::Address;
 
 use super::control;
 use crate::plan::scale::{Report, Survey};
@@ -15,12 +16,22 @@ use crate::plan::scale::{Report, Survey};
 /// How long a member may take for one answer.
 const ANSWER: Duration = Duration::from_secs(1);
 
+/// Surveys nodes that the harness has started. The result is empty if none of them answers.
+pub(crate) async fn of_run(nodes: BTreeSet<Address>) -> Survey {
+    ask(&nodes, &ConnectOptions::default()).await.map(|(_, survey)| survey).unwrap_or_default()
+}
+
 /// Returns the latest map that any node at these addresses uses, and the reports of its members.
 ///
 /// *Errors*: none of them answers.
-pub(crate) async fn ask(known: &BTreeSet<SocketAddr>) -> Result<(ClusterMap, Survey)> {
-    let asked = known.iter().map(async |&address| {
-        control::map(address, ANSWER).await.with_context(|| format!("{address} does not answer"))
+pub(crate) async fn ask(
+    known: &BTreeSet<Address>,
+    options: &ConnectOptions,
+) -> Result<(ClusterMap, Survey)> {
+    let asked = known.iter().map(async |address| {
+        control::map(options.endpoint(address.clone()), ANSWER)
+            .await
+            .with_context(|| format!("{address} does not answer"))
     });
     let (mut latest, mut silence) = (None::<ClusterMap>, None);
     for told in join_all(asked).await {
@@ -36,7 +47,9 @@ pub(crate) async fn ask(known: &BTreeSet<SocketAddr>) -> Result<(ClusterMap, Sur
         return Err(silence.unwrap_or_else(|| anyhow!("there are no addresses to ask")));
     };
     let reports = map.members.iter().map(async |member| {
-        let info = control::info(member.client, ANSWER).await.map_err(|why| format!("{why:#}"));
+        let info = control::info(options.endpoint(member.client_address()), ANSWER)
+            .await
+            .map_err(|why| format!("{why:#}"));
         (member.node.clone(), info.and_then(|info| Report::parse(&info)))
     });
     let survey =

@@ -73,10 +73,8 @@ impl Scaling {
     ) -> Result<()> {
         self.follow_change(now, cluster, nemesis).await?;
         if self.asked.is_none() && now >= self.next && self.phase.contains(&now) {
-            let known: BTreeSet<_> = cluster.addresses().into_values().collect();
-            let ask =
-                async move { survey::ask(&known).await.map(|(_, told)| told).unwrap_or_default() };
-            self.asked = Some(tokio::spawn(ask));
+            let known: BTreeSet<_> = cluster.addresses().into_values().map(Into::into).collect();
+            self.asked = Some(tokio::spawn(survey::of_run(known)));
             self.next = now + self.every;
         }
         let Some(asked) = self.asked.take_if(|asked| asked.is_finished()) else { return Ok(()) };

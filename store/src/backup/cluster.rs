@@ -7,34 +7,40 @@ use bytes::Bytes;
 use super::connection::Connection;
 use super::protocol::{Description, KeyspaceDescription, Operation, kind_of};
 use super::{BackupError, Result, quoted};
+use crate::client::Endpoint;
 use crate::cluster::topology::DEFAULT_KEYSPACE;
 use crate::replication::version::Kind;
 
 /// A running cluster.
 #[derive(Clone, Debug)]
 pub struct Cluster {
-    pub(super) address: SocketAddr,
+    pub(super) endpoint: Endpoint,
     pub(super) description: Description,
 }
 
 impl Cluster {
     /// Asks the node with this client address for its cluster.
     pub fn connect(address: SocketAddr) -> Result<Cluster> {
-        let description = Connection::to(address).call(Operation::Describe(()))?;
-        Ok(Cluster { address, description })
+        Cluster::connect_to(&address.into())
+    }
+
+    /// Asks a node for its cluster. The options of `endpoint` apply to all members.
+    pub fn connect_to(endpoint: &Endpoint) -> Result<Cluster> {
+        let description = Connection::to(endpoint).call(Operation::Describe(()))?;
+        Ok(Cluster { endpoint: endpoint.clone(), description })
     }
 
     /// Connects to a member, and makes sure that no other node has its address.
     pub(super) fn member(&self, node: &str) -> Result<(Connection, Description)> {
-        let address = match self.description.members.get(node).map(|it| it.parse()) {
-            _ if node == self.description.node => self.address,
-            Some(Ok(address)) => address,
+        let endpoint = match self.description.members.get(node).map(|it| it.parse()) {
+            _ if node == self.description.node => self.endpoint.clone(),
+            Some(Ok(address)) => self.endpoint.options.endpoint(address),
             _ => return Err(BackupError::Cluster(format!("{node} has no valid address"))),
         };
-        let mut connection = Connection::to(address);
+        let mut connection = Connection::to(&endpoint);
         let found: Description = connection.call(Operation::Describe(()))?;
         if found.node != node || found.cluster != self.description.cluster {
-            let problem = format!("{address} is {} of cluster `{}`", found.node, found.cluster);
+            let problem = format!("{endpoint} is {} of cluster `{}`", found.node, found.cluster);
             return Err(BackupError::Cluster(problem));
         }
         Ok((connection, found))

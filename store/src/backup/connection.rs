@@ -1,7 +1,6 @@
 //! A blocking connection to the client port of a node, which reconnects after an error.
 
 use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
@@ -11,6 +10,7 @@ use tokio_util::codec::Decoder;
 use super::protocol::{Operation, PAGE_BYTES, Request};
 use super::{BackupError, Result};
 use crate::client::resp::{Limits, Reply, ReplyDecoder, encode_request};
+use crate::client::{BlockingStream, Endpoint};
 
 /// Timeout for connecting, for each read or write, and for all retries of one step.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(20);
@@ -18,19 +18,19 @@ pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const READ_BYTES: usize = 64 << 10;
 
 pub(super) struct Connection {
-    address: SocketAddr,
-    stream: Option<TcpStream>,
+    endpoint: Endpoint,
+    stream: Option<Box<dyn BlockingStream>>,
     received: BytesMut,
 }
 
 impl Connection {
     /// Connects at the first request.
-    pub(super) fn to(address: SocketAddr) -> Connection {
-        Connection { address, stream: None, received: BytesMut::new() }
+    pub(super) fn to(endpoint: &Endpoint) -> Connection {
+        Connection { endpoint: endpoint.clone(), stream: None, received: BytesMut::new() }
     }
 
-    pub(super) fn address(&self) -> SocketAddr {
-        self.address
+    pub(super) fn endpoint(&self) -> &Endpoint {
+        &self.endpoint
     }
 
     pub(super) fn call<M: Message + Default>(&mut self, operation: Operation) -> Result<M> {
@@ -74,8 +74,8 @@ impl Connection {
 
     /// Disconnects, so that a late reply cannot pass for that of the next request.
     fn fail(&mut self, problem: impl std::fmt::Display) -> BackupError {
-        *self = Connection::to(self.address);
-        BackupError::Cluster(format!("{}: {problem}", self.address))
+        *self = Connection::to(&self.endpoint);
+        BackupError::Cluster(format!("{}: {problem}", self.endpoint))
     }
 
     fn write(&mut self, requests: &[Vec<impl AsRef<[u8]>>]) -> io::Result<()> {
@@ -83,8 +83,11 @@ impl Connection {
         for request in requests {
             encode_request(request, &mut bytes);
         }
-        let stream = self.stream.take().map_or_else(|| connect(self.address), Ok)?;
-        self.stream.insert(stream).write_all(&bytes)
+        let stream =
+            self.stream.take().map_or_else(|| self.endpoint.connect_blocking(TIMEOUT), Ok)?;
+        let stream = self.stream.insert(stream);
+        stream.write_all(&bytes)?;
+        stream.flush()
     }
 
     fn read(&mut self) -> io::Result<Reply> {
@@ -105,14 +108,6 @@ impl Connection {
             self.received.truncate(filled + count);
         }
     }
-}
-
-fn connect(address: SocketAddr) -> io::Result<TcpStream> {
-    let stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
-    stream.set_read_timeout(Some(TIMEOUT))?;
-    stream.set_write_timeout(Some(TIMEOUT))?;
-    stream.set_nodelay(true)?;
-    Ok(stream)
 }
 
 /// Repeats an idempotent step until it succeeds or the timeout has passed.

@@ -29,7 +29,7 @@ pub struct Import {
 impl Import {
     /// Begins an import.
     pub fn new(cluster: Cluster) -> Import {
-        let connection = Connection::to(cluster.address);
+        let connection = Connection::to(&cluster.endpoint);
         Import { cluster, connection, batch: BTreeMap::new(), batch_bytes: 0 }
     }
 

@@ -22,7 +22,7 @@ pub(super) struct Loader<'a> {
 
 impl Loader<'_> {
     pub(super) fn new(checked: &Cluster, template: Load) -> Loader<'_> {
-        let connection = Connection::to(checked.address);
+        let connection = Connection::to(&checked.endpoint);
         Loader { checked, latest: checked.clone(), connection, template, kept: 0, left_out: None }
     }
 
@@ -34,7 +34,7 @@ impl Loader<'_> {
             retry(|| {
                 let Err(error) = self.send(&batch[..count]) else { return Ok(()) };
                 count = count.div_ceil(2);
-                self.latest = Cluster::connect(self.checked.address)?;
+                self.latest = Cluster::connect_to(&self.checked.endpoint)?;
                 Err(error)
             })?;
             batch = &batch[count..];

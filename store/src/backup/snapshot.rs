@@ -41,7 +41,7 @@ impl ClusterSnapshot {
     pub fn take(cluster: &Cluster, without: &[String]) -> Result<ClusterSnapshot> {
         let start = Instant::now();
         loop {
-            let cluster = Cluster::connect(cluster.address)?;
+            let cluster = Cluster::connect_to(&cluster.endpoint)?;
             if let Some(sessions) = open_sessions(&cluster, without)? {
                 return ClusterSnapshot::read(&cluster.description, sessions);
             }
@@ -198,7 +198,7 @@ struct Stream {
 impl Stream {
     fn open(session: &Session, snapshot: u32, from: Bytes) -> Result<Stream> {
         let (node, page) = (session.node.node.clone(), Vec::new().into_iter());
-        let connection = Connection::to(session.connection.address());
+        let connection = Connection::to(session.connection.endpoint());
         let mut stream = Stream { node, connection, pending: None, page };
         stream.request(Scan { session: session.id, snapshot, from });
         stream.fill()?;

@@ -7,7 +7,7 @@
 //! connection finishes the requests it has read, answers them, and closes. All connections share
 //! one memory budget (see `budget`).
 //!
-//! Data flow: `accept -> permit -> (read -> (decode -> batch)* -> execute -> encode)* -> flush`.
+//! Data flow: `accept -> permit -> TLS -> login -> (read -> (decode -> batch)* -> execute -> encode)* -> flush`.
 
 use std::future::Future;
 use std::io;
@@ -18,7 +18,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::task::JoinSet;
 
 use crate::client::command::Command;
@@ -26,14 +26,18 @@ use crate::client::resp;
 use crate::client::resp::{Protocol, Reply};
 use crate::config;
 
+mod access;
 mod account;
 mod batch;
 mod budget;
 mod connection;
+mod rights;
 mod room;
 mod session;
 mod socket;
+mod users;
 
+pub(crate) use access::Access;
 pub(crate) use account::Reservation;
 pub(crate) use budget::Budget;
 
@@ -105,6 +109,8 @@ impl Default for Limits {
 
 /// The pause after `accept` has failed, as it does when file descriptors run out.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
+/// How long an evicted connection may take to close.
+const EVICTION_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Serves clients until `shutdown` is ready. Then returns when every connection has drained, or
 /// after `limits.drain`.
@@ -115,12 +121,13 @@ pub async fn serve<S: Service>(
     shutdown: impl Future<Output = ()> + Send,
 ) {
     let budget = Arc::new(Budget::new(limits.memory_bytes));
-    serve_within(budget, listener, service, limits, shutdown).await;
+    serve_within(budget, Arc::default(), listener, service, limits, shutdown).await;
 }
 
-/// [`serve`] with a budget whose metrics the caller can read.
+/// [`serve`] with TLS and users, and with a budget whose metrics the caller can read.
 pub(crate) async fn serve_within<S: Service>(
     budget: Arc<Budget>,
+    access: Arc<Access>,
     listener: TcpListener,
     service: Arc<S>,
     limits: Limits,
@@ -138,19 +145,26 @@ pub(crate) async fn serve_within<S: Service>(
             Some(_) = connections.join_next() => {}
             accepted = accept(&listener) => {
                 let Some((stream, peer)) = accepted else { continue };
-                let Ok(permit) = permits.clone().try_acquire_owned() else {
+                let Some(permit) = acquire(&permits, &access).await else {
                     connections.spawn(refuse(stream));
                     continue;
                 };
                 let account = Arc::new(Account::new(next_id, budget.clone()));
-                let connection = Connection {
-                    socket: Socket::new(stream, &limits, account.clone()),
-                    session: Session::new(next_id, peer),
-                    window: limits.window,
-                };
+                let session = Session::new(next_id, peer, access.anonymous);
                 next_id += 1;
-                let (service, stopped) = (service.clone(), stopped.clone());
+                let (service, access, mut stopped) = (service.clone(), access.clone(), stopped.clone());
                 connections.spawn(async move {
+                    let accepted = tokio::select! {
+                        biased;
+                        accepted = access.accept(stream, peer.ip()) => accepted,
+                        _ = stopped.wait_for(|stopped| *stopped) => return,
+                    };
+                    let (stream, ticket) = match accepted {
+                        Ok(accepted) => accepted,
+                        Err(error) => return tracing::debug!(%peer, %error, "a handshake failed"),
+                    };
+                    let socket = Socket::new(stream, &limits, account.clone());
+                    let connection = Connection { socket, session, limits, access, ticket };
                     ACCOUNT.scope(account, connection.run(service, stopped)).await;
                     drop(permit);
                 });
@@ -163,6 +177,16 @@ pub(crate) async fn serve_within<S: Service>(
     if tokio::time::timeout(limits.drain, drained).await.is_err() {
         tracing::warn!("closing connections that did not drain in time");
     }
+}
+
+/// Returns the permit for a new connection, if necessary that of one that has not logged in.
+async fn acquire(permits: &Arc<Semaphore>, access: &Access) -> Option<OwnedSemaphorePermit> {
+    let free = permits.clone().try_acquire_owned().ok();
+    if free.is_some() || !access.lobby.evict() {
+        return free;
+    }
+    // The evicted connection keeps its permit if it logs in at this moment.
+    tokio::time::timeout(EVICTION_TIMEOUT, permits.clone().acquire_owned()).await.ok()?.ok()
 }
 
 async fn accept(listener: &TcpListener) -> Option<(TcpStream, SocketAddr)> {
@@ -184,4 +208,22 @@ async fn refuse(mut stream: TcpStream) {
     full.encode(Protocol::Resp2, &mut out);
     let told: io::Result<()> = stream.write_all(&out).await;
     tracing::debug!(?told, "refused a connection over the limit");
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn at_the_limit_a_new_connection_displaces_only_one_that_has_not_logged_in() {
+        let (permits, access) = (Arc::new(Semaphore::new(1)), Access::default());
+        let permit = acquire(&permits, &access).await.unwrap();
+        let ticket = access.lobby.enter([10, 0, 0, 1].into());
+        tokio::spawn(async move {
+            ticket.limit(Box::pin(std::future::pending::<()>())).await.unwrap_err();
+            drop(permit);
+        });
+        let _logged_in = acquire(&permits, &access).await.unwrap();
+        assert!(acquire(&permits, &access).await.is_none());
+    }
 }

@@ -55,7 +55,7 @@ use crate::cluster::topology::{Loss, Topology};
 /// The latest format of data directories. Format 1 had no identity. A directory gets a higher format than
 /// 2 only when it needs one: earlier releases would ignore its map, sites, token seeds or keyspaces, and look for
 /// keys on other nodes.
-pub const FORMAT: u32 = 6;
+pub const FORMAT: u32 = 7;
 
 /// The format of directories without a map.
 const FORMAT_WITHOUT_MAP: u32 = 2;
@@ -65,6 +65,10 @@ const FORMAT_WITHOUT_SITES: u32 = 3;
 const FORMAT_WITHOUT_SEEDS: u32 = 4;
 /// The format of a directory with token seeds, whose map has had no keyspaces or pending members.
 const FORMAT_WITHOUT_KEYSPACES: u32 = 5;
+/// The format of a directory whose map has had keyspaces or pending members.
+const FORMAT_WITH_KEYSPACES: u32 = 6;
+/// The format of a directory whose map has had host names.
+pub(crate) const FORMAT_WITH_HOST_NAMES: u32 = 7;
 
 /// The lowest format whose releases place keys as `topology` says.
 fn format_of(topology: &Topology) -> u32 {
@@ -408,10 +412,10 @@ mod tests {
         }
         identity.format = FORMAT + 1;
         let why = identity.check("demo", &node("n1")).unwrap_err().to_string();
-        assert!(why.contains("format 7, and this release knows formats up to 6"), "{why}");
+        assert!(why.contains("format 8, and this release knows formats up to 7"), "{why}");
     }
 
-    /// The files were written by nodes: of format 2 to 5 by earlier releases, of format 6 by this one.
+    /// The files were written by nodes: of format 2 to 6 by earlier releases, of format 7 by this one.
     #[test]
     fn an_identity_of_each_format_is_read_and_written_unchanged() {
         for (text, members) in [
@@ -420,6 +424,7 @@ mod tests {
             (include_str!("../../testdata/identity/format-4.yaml"), 3),
             (include_str!("../../testdata/identity/format-5.yaml"), 5),
             (include_str!("../../testdata/identity/format-6.yaml"), 2),
+            (include_str!("../../testdata/identity/format-7.yaml"), 2),
         ] {
             let identity: Identity = serde_yaml::from_str(text).unwrap();
             assert_eq!(identity.check(&identity.cluster, &identity.node), Ok(()));

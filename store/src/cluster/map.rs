@@ -175,6 +175,11 @@ impl ClusterMap {
         self.keyspaces.is_some() || !self.pending.is_empty()
     }
 
+    /// Whether an address has a host name, which releases that know formats up to 6 cannot parse.
+    pub(crate) fn has_host_names(&self) -> bool {
+        self.members.iter().any(|it| it.client_host.is_some() || it.peer_host.is_some())
+    }
+
     /// The members with their current weights, without pending ones.
     fn weights(&self) -> Weights {
         let all = self.members.iter().map(|member| (name(member), member.weight));

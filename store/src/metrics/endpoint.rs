@@ -1,4 +1,4 @@
-//! The HTTP endpoint for Prometheus: `GET /metrics`, and nothing else.
+//! The HTTP endpoint for Prometheus and health checks: `GET /metrics`, `/health` and `/ready`.
 //!
 //! The endpoint must cost the node little. So a connection has one request and one deadline, from
 //! its first byte to the last byte of the reply; a client that sends or reads nothing is
@@ -48,10 +48,24 @@ impl Default for Bounds {
     }
 }
 
-/// Answers each request with the current result of `text`, until `shutdown`.
+/// Returns why the node should get no clients, if there is a reason.
+pub(crate) type Readiness = Arc<dyn Fn() -> Result<(), String> + Send + Sync>;
+
+/// Answers `GET /metrics` with the current result of `text`, until `shutdown`.
 pub async fn serve(
     listener: TcpListener,
     text: impl Fn() -> String + Send + Sync + 'static,
+    bounds: Bounds,
+    shutdown: CancellationToken,
+) {
+    serve_with(listener, text, Arc::new(|| Ok(())), bounds, shutdown).await;
+}
+
+/// [`serve`] with a check for `GET /ready`.
+pub(crate) async fn serve_with(
+    listener: TcpListener,
+    text: impl Fn() -> String + Send + Sync + 'static,
+    readiness: Readiness,
     bounds: Bounds,
     shutdown: CancellationToken,
 ) {
@@ -63,9 +77,9 @@ pub async fn serve(
             Some(_) = connections.join_next() => {}
             stream = accept(&listener) => {
                 let Ok(permit) = permits.clone().try_acquire_owned() else { continue };
-                let text = text.clone();
+                let (text, readiness) = (text.clone(), readiness.clone());
                 connections.spawn(async move {
-                    converse(stream, &*text, bounds).await;
+                    converse(stream, &*text, &readiness, bounds).await;
                     drop(permit);
                 });
             }
@@ -88,9 +102,14 @@ async fn accept(listener: &TcpListener) -> TcpStream {
 }
 
 /// Serves one request within the deadline.
-async fn converse(stream: TcpStream, text: &(impl Fn() -> String + Sync), bounds: Bounds) {
+async fn converse(
+    stream: TcpStream,
+    text: &(impl Fn() -> String + Sync),
+    readiness: &Readiness,
+    bounds: Bounds,
+) {
     let service = service_fn(async |request: Request<Incoming>| {
-        Ok::<_, Infallible>(answer(request.method(), request.uri().path(), text))
+        Ok::<_, Infallible>(answer(request.method(), request.uri().path(), text, readiness))
     });
     let connection = http1::Builder::new()
         .keep_alive(false)
@@ -104,9 +123,14 @@ async fn converse(stream: TcpStream, text: &(impl Fn() -> String + Sync), bounds
 }
 
 /// The response to a request.
-fn answer(method: &Method, path: &str, text: impl Fn() -> String) -> Response<Full<Bytes>> {
+fn answer(
+    method: &Method,
+    path: &str,
+    text: impl Fn() -> String,
+    readiness: &Readiness,
+) -> Response<Full<Bytes>> {
     let plain = HeaderValue::from_static("text/plain; charset=utf-8");
-    if path != PATH {
+    if ![PATH, "/health", "/ready"].contains(&path) {
         let body = format!("not found; metrics are at {PATH}\n");
         return response(StatusCode::NOT_FOUND, plain, body);
     }
@@ -115,6 +139,14 @@ fn answer(method: &Method, path: &str, text: impl Fn() -> String) -> Response<Fu
         let mut refusal = response(StatusCode::METHOD_NOT_ALLOWED, plain, body);
         refusal.headers_mut().insert(ALLOW, HeaderValue::from_static("GET"));
         return refusal;
+    }
+    if path == "/ready"
+        && let Err(why) = readiness()
+    {
+        return response(StatusCode::SERVICE_UNAVAILABLE, plain, why + "\n");
+    }
+    if path != PATH {
+        return response(StatusCode::OK, plain, "ok\n".to_owned());
     }
     response(StatusCode::OK, HeaderValue::from_static(super::CONTENT_TYPE), text())
 }

@@ -26,6 +26,7 @@ mod requests;
 pub mod stats;
 
 pub use endpoint::{Bounds, serve};
+pub(crate) use endpoint::{Readiness, serve_with};
 pub use histogram::{Histogram, Spread};
 pub use metric::{Field, Labels, Metric, Number, Readings, Section, Unit};
 pub use openmetrics::{CONTENT_TYPE, text};

@@ -13,9 +13,11 @@ use crate::cluster::topology::DEFAULT_KEYSPACE;
 
 /// The first words of errors, as the crate documentation explains them. The last one counts all
 /// errors that begin with another word.
-const WORDS: [&str; 11] = [
+const WORDS: [&str; 13] = [
     "ERR",
     "EXECABORT",
+    "NOAUTH",
+    "NOPERM",
     "NOPROTO",
     "NOTREPLICA",
     "OVERLOADED",

@@ -5,8 +5,6 @@ mod sessions;
 
 pub(super) use sessions::Sessions;
 
-use std::net::SocketAddr;
-
 use bytes::Bytes;
 use prost::Message;
 use xxhash_rust::xxh3::Xxh3;
@@ -60,7 +58,9 @@ impl ClientHandler {
             is_settled: map.is_complete()
                 && replica.catching_up_with() == 0
                 && replica.misplaced() == 0,
-            members: members.map(|it| (it.node.clone(), client_address(it).to_string())).collect(),
+            members: members
+                .map(|it| (it.node.clone(), it.reachable_client_address().to_string()))
+                .collect(),
             keyspaces: placement.homes_at(Token(0)).map(|it| keyspace(&placement, it)).collect(),
             pair_bytes: self.coordinator.limits.pair_bytes as u64,
             records: replica.live_keys() + replica.tombstones(),
@@ -68,14 +68,6 @@ impl ClientHandler {
             keyspaces_digest: Some(keyspaces_digest(&placement)),
         }
     }
-}
-
-/// A member that listens on all interfaces is reached where the other nodes reach it.
-fn client_address(Member { client, peer, .. }: &Member) -> SocketAddr {
-    SocketAddr::new(
-        if client.ip().is_unspecified() { peer.ip() } else { client.ip() },
-        client.port(),
-    )
 }
 
 fn keyspace(placement: &Placement, home: &Home) -> KeyspaceDescription {

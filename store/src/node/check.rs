@@ -37,6 +37,9 @@ pub fn check(config: &Config) -> Result<(), ConfigError> {
         let (least, most) = GOSSIP_EVERY_MS.into_inner();
         complaints.push(format!("limit `gossip-every-ms` must be {least} to {most}"));
     }
+    if config.auth.as_ref().is_some_and(|it| it.users.is_empty() && it.anonymous.is_empty()) {
+        complaints.push("`auth` has no `users`, so no client could log in".to_owned());
+    }
     if config.accept_loss && config.replaces.is_none() {
         let what =
             "`accept-loss` needs `replaces`; after a lost majority, run `schism store recover`";
@@ -104,16 +107,16 @@ fn members(config: &Config, complaints: &mut Vec<String>) {
                 member.node
             ));
         }
-        for address in [member.client, member.peer] {
+        for address in [member.client_address(), member.peer_address()] {
             // Port 0 stands for any free port, so it cannot be a duplicate.
-            if address.port() != 0 && !addresses.insert(address) {
+            if address.socket.port() != 0 && !addresses.insert(address.clone()) {
                 complaints.push(format!("address {address} is given twice"));
             }
         }
     }
     if let Some(address) = config.metrics
         && address.port() != 0
-        && addresses.contains(&address)
+        && addresses.contains(&address.into())
     {
         complaints.push(format!("address {address} is a member's, and cannot be `metrics` too"));
     }

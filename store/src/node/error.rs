@@ -43,6 +43,9 @@ pub enum StartError {
     /// A recovery found no identity in the data directory.
     #[error("there is nothing to recover in {0}: it has no identity.yaml")]
     NothingToRecover(PathBuf),
+    /// The node's own host name does not resolve.
+    #[error("{0}. If only other machines know this name, set `listen`")]
+    Resolve(std::io::Error),
 }
 
 /// Advice for an operator about damaged data.

@@ -1,6 +1,5 @@
 //! Talks to members before this node is connected with them: asks for the state of the cluster, or to join it.
 
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -12,6 +11,8 @@ use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::map::ClusterMap;
 use crate::cluster::topology::Topology;
 use crate::config::Config;
+use crate::net::Address;
+use crate::peer::Transport;
 use crate::peer::frame::{DUPLICATE, HandshakeError, Hello, OUTDATED, ask_to_join};
 use crate::peer::message::Introduction;
 
@@ -51,7 +52,8 @@ pub(super) struct ClusterState {
 /// If it knows that this node must not run.
 pub(super) async fn query(
     config: &Config,
-    (node, address): (&str, SocketAddr),
+    transport: &Transport,
+    (node, address): (&str, &Address),
     introduction: Introduction,
     limit: Duration,
 ) -> Result<Option<ClusterState>, StartError> {
@@ -60,7 +62,7 @@ pub(super) async fn query(
         introduction: Some(introduction),
         ..Hello::new(&config.cluster, &config.node, node)
     };
-    match request(address, &hello, limit).await {
+    match request(transport, address, &hello, limit).await {
         Ok(text) => Ok(crate::yaml::parse(&text).ok().or_else(|| {
             Some(ClusterState {
                 map: Some(crate::yaml::parse(&text).ok()?),
@@ -76,7 +78,7 @@ pub(super) async fn query(
 }
 
 /// Asks the members until they let this node join. Returns the map with it.
-pub(super) async fn ask(config: &Config) -> Result<ClusterMap, StartError> {
+pub(super) async fn ask(config: &Config, transport: &Transport) -> Result<ClusterMap, StartError> {
     let me = config.members.iter().find(|member| member.node == config.node);
     let me = me.expect("the configuration was validated");
     let joins = serde_yaml::to_string(me).expect("a member can be serialized");
@@ -98,7 +100,8 @@ pub(super) async fn ask(config: &Config) -> Result<ClusterMap, StartError> {
                 }),
                 ..Hello::new(&config.cluster, &config.node, &other.node)
             };
-            let why = match request(other.peer, &hello, ANSWER_TIMEOUT).await {
+            let why = match request(transport, &other.peer_address(), &hello, ANSWER_TIMEOUT).await
+            {
                 Ok(map) => {
                     return crate::yaml::parse(&map).map_err(|it| StartError::Join(it.to_string()));
                 }
@@ -119,11 +122,15 @@ pub(super) async fn ask(config: &Config) -> Result<ClusterMap, StartError> {
 }
 
 async fn request(
-    address: SocketAddr,
+    transport: &Transport,
+    address: &Address,
     hello: &Hello,
     limit: Duration,
 ) -> Result<String, HandshakeError> {
-    let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
+    let resolved =
+        timeout(ANSWER_TIMEOUT, address.resolve()).await.map_err(std::io::Error::from)??;
+    let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(&resolved[..])).await;
     let stream = stream.map_err(std::io::Error::from)??;
-    timeout(limit, ask_to_join(stream, hello)).await.map_err(std::io::Error::from)?
+    let answer = async { ask_to_join(transport.connect(stream, &hello.to).await?, hello).await };
+    timeout(limit * transport.timeout_factor(), answer).await.map_err(std::io::Error::from)?
 }

@@ -28,7 +28,6 @@ pub(super) use adoption::dialled_members;
 pub(super) use status::introduction;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -39,6 +38,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::settings::own_entry;
+use crate::cluster::identity::FORMAT_WITH_HOST_NAMES;
 use crate::cluster::identity::{IdentityFile, State};
 use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
@@ -46,6 +46,7 @@ use crate::cluster::roster::{Roster, is_routable};
 use crate::cluster::topology::name;
 use crate::config::{Config, Member};
 use crate::metrics::Requests;
+use crate::net::Address;
 use crate::peer::message::TellMap;
 use crate::replication::coordinator::Coordinator;
 use error::ChangeError;
@@ -93,7 +94,7 @@ struct Volatile {
     /// The last report of each member.
     reports: BTreeMap<NodeId, TellMap>,
     /// A node that has a later map, and is no member by this one.
-    stranger: Option<(String, SocketAddr)>,
+    stranger: Option<(String, Address)>,
     /// Whether a member remembers a start of this node that the directory does not.
     is_rolled_back: bool,
     /// Nodes that have run with this one, and that neither its directory nor its file knows.
@@ -168,7 +169,11 @@ impl Maps {
             if is_direct
                 && let Some(status) = volatile.reports.get(&node).and_then(|it| it.status.as_ref())
             {
-                set_addresses(member, status.client.parse().ok(), status.introduction.peer());
+                set_addresses(
+                    member,
+                    status.client.parse().ok(),
+                    status.introduction.peer().map(Address::from),
+                );
             }
         }
         members
@@ -283,8 +288,23 @@ impl Maps {
         let (mut next, own) =
             (ClusterMap { epoch: map.epoch + 1, ..map.clone() }, own_entry(&self.file));
         let entry = next.members.iter_mut().find(|it| it.node == own.node)?;
-        set_addresses(entry, Some(own.client), Some(own.peer));
-        (map.epoch > 0 && next.members != map.members).then_some(next)
+        set_addresses(entry, Some(own.client_address()), Some(own.peer_address()));
+        (map.epoch > 0 && next.members != map.members && self.too_old_for(&next).is_none())
+            .then_some(next)
+    }
+
+    /// A member that could not parse the host names in `map`, according to its last report.
+    fn too_old_for(&self, map: &ClusterMap) -> Option<NodeId> {
+        let peers = &self.coordinator.peers;
+        let is_old = |node: &NodeId| {
+            self.volatile().reports.get(node).is_some_and(|report| {
+                report.status.as_ref().is_none_or(|it| it.format < FORMAT_WITH_HOST_NAMES)
+            })
+        };
+        peers
+            .nodes()
+            .into_iter()
+            .find(|it| map.has_host_names() && !map.dead.contains(it) && is_old(it))
     }
 
     /// Whether this node should propose `next`, which could have been decided since `waited`. Only
@@ -313,9 +333,15 @@ impl Maps {
 }
 
 /// Gives `member` those of the addresses that others can dial.
-fn set_addresses(member: &mut Member, client: Option<SocketAddr>, peer: Option<SocketAddr>) {
-    member.client = client.filter(is_routable).unwrap_or(member.client);
-    member.peer = peer.filter(is_routable).unwrap_or(member.peer);
+fn set_addresses(member: &mut Member, client: Option<Address>, peer: Option<Address>) {
+    let can_dial =
+        |it: &Address| is_routable(&it.socket) || (it.host.is_some() && it.socket.port() != 0);
+    if let Some(Address { host, socket }) = client.filter(can_dial) {
+        (member.client_host, member.client) = (host, socket);
+    }
+    if let Some(Address { host, socket }) = peer.filter(can_dial) {
+        (member.peer_host, member.peer) = (host, socket);
+    }
 }
 
 /// Serializes cluster state as YAML.

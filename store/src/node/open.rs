@@ -10,7 +10,7 @@ use tokio_util::task::TaskTracker;
 use super::conversion::{Conversion, convert_from};
 use super::incarnation::Incarnation;
 use super::mismatched::Certainty;
-use super::settings::Settings;
+use super::settings::{Settings, own_entry};
 use super::{claim, directory, incarnation, leftovers, maps, mismatched};
 use crate::bug::Bug;
 use crate::clock::Clock;
@@ -23,7 +23,7 @@ use crate::config::{Config, Sync};
 use crate::metrics::stats::Stats;
 use crate::peer::frame::Hello;
 use crate::peer::gossip::View;
-use crate::peer::{Peers, Timing};
+use crate::peer::{Peers, Timing, Transport};
 use crate::replication::coordinator::{Coordinator, Nonces, PLACES};
 use crate::replication::handoff::Hints;
 use crate::replication::layout;
@@ -82,6 +82,7 @@ fn sync_mode(config: &Config) -> Sync {
 pub(super) async fn coordinator(
     config: &Config,
     mut settings: Settings,
+    transport: Transport,
     engine: &Arc<Lsm>,
     clock: Arc<dyn Clock>,
     random: &mut ChaCha8Rng,
@@ -105,7 +106,7 @@ pub(super) async fn coordinator(
     let (file, identity) = directory::enter(config, engine, topology, settings, life).await?;
     let stats = Arc::new(Stats::default());
     let file = Arc::new(file);
-    let peers = Arc::new(dial(config, &identity, &file));
+    let peers = Arc::new(dial(config, &identity, &file, transport));
     let others: Vec<NodeId> = peers.nodes();
     let has_met_members = identity.state != State::New || !identity.roster.members.is_empty();
     placement.set_confirmed(is_confirmed || has_met_members || others.is_empty());
@@ -175,7 +176,12 @@ async fn open_replica(
 }
 
 /// Begins to dial the other members.
-fn dial(config: &Config, identity: &Identity, file: &Arc<IdentityFile>) -> Peers {
+fn dial(
+    config: &Config,
+    identity: &Identity,
+    file: &Arc<IdentityFile>,
+    transport: Transport,
+) -> Peers {
     // Links end some time after their node, so they must not keep its directory open.
     let weak = Arc::downgrade(file);
     let is_outdated = move |node: &str, born| match (NodeId::new(node), weak.upgrade()) {
@@ -183,7 +189,11 @@ fn dial(config: &Config, identity: &Identity, file: &Arc<IdentityFile>) -> Peers
         _ => false,
     };
     let weak = Arc::downgrade(file);
+    let own = own_entry(config).peer_address();
     let introduce = move |hello: &mut Hello, listed| {
+        if own.host.is_some() {
+            hello.named_address = own.to_string();
+        }
         let Some(file) = weak.upgrade() else { return vec![listed] };
         file.read(|identity| {
             hello.introduction = Some(maps::introduction(identity, &hello.to));
@@ -198,6 +208,7 @@ fn dial(config: &Config, identity: &Identity, file: &Arc<IdentityFile>) -> Peers
         known,
         Arc::new(is_outdated),
         Arc::new(introduce),
+        transport,
     )
     .expect("the names were validated")
 }

@@ -4,7 +4,6 @@
 mod survivors;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
 
 use futures_util::future::try_join_all;
 
@@ -16,6 +15,8 @@ use crate::cluster::keyspaces::{self, Keyspaces, StoredKeyspaces};
 use crate::cluster::map::ClusterMap;
 use crate::cluster::topology::Topology;
 use crate::config::{Config, Member};
+use crate::net::Address;
+use crate::peer::Transport;
 use crate::peer::message::Introduction;
 
 /// What a node starts with.
@@ -35,11 +36,14 @@ impl Settings {
     /// Resolves the settings of a node whose directory has the identity `found`.
     pub(super) async fn resolve(
         file: &Config,
+        transport: &Transport,
         found: Option<Identity>,
     ) -> Result<Settings, StartError> {
         let settings = match found {
-            Some(identity) => Settings::for_known_directory(file, identity).await?,
-            None => Settings::for_new_directory(file, &query_members(file, None).await?)?,
+            Some(identity) => Settings::for_known_directory(file, transport, identity).await?,
+            None => {
+                Settings::for_new_directory(file, &query_members(file, transport, None).await?)?
+            }
         };
         if settings.map.as_ref().is_some_and(|map| !map.has_member(&file.node)) {
             let advice = "to add it, start it with an empty directory and `join: true`";
@@ -78,6 +82,7 @@ impl Settings {
 
     async fn for_known_directory(
         file: &Config,
+        transport: &Transport,
         mut identity: Identity,
     ) -> Result<Settings, StartError> {
         identity.previous_boot = Some(identity.boot).filter(|boot| *boot > 0);
@@ -92,8 +97,11 @@ impl Settings {
         }
         // An ordinary restart does not wait for members that may be unreachable.
         let must_ask = is_copy || identity.accept_loss || is_edited(file, &identity);
-        let running =
-            if must_ask { query_members(file, Some(&identity)).await? } else { Running::new() };
+        let running = if must_ask {
+            query_members(file, transport, Some(&identity)).await?
+        } else {
+            Running::new()
+        };
         let wanted = Keyspaces::of(file);
         if identity.accept_loss
             && let Some(settings) = survivors::settings(file, &identity, &running)?
@@ -198,21 +206,29 @@ fn certainty(identity: &Identity, chosen: &Keyspaces) -> Certainty {
 }
 
 /// Asks the members of the file and of the stored map for the state of the cluster.
-async fn query_members(file: &Config, identity: Option<&Identity>) -> Result<Running, StartError> {
+async fn query_members(
+    file: &Config,
+    transport: &Transport,
+    identity: Option<&Identity>,
+) -> Result<Running, StartError> {
     let known = identity.map(|identity| maps::dialled_members(file, identity)).unwrap_or_default();
     let others = file.members.iter().chain(&known).filter(|it| it.node != file.node);
     let roster = identity.map(|it| it.roster.clone()).unwrap_or_default();
-    let mut targets: BTreeSet<(&str, SocketAddr)> = BTreeSet::new();
-    for Member { node, peer, .. } in others {
-        targets.extend(roster.addresses_of(node, *peer).into_iter().map(|at| (node.as_str(), at)));
+    let mut targets: BTreeSet<(&str, Address)> = BTreeSet::new();
+    for Member { node, peer, peer_host, .. } in others {
+        let sockets =
+            if peer_host.is_some() { vec![*peer] } else { roster.addresses_of(node, *peer) };
+        for socket in sockets {
+            targets.insert((node, Address { host: peer_host.clone(), socket }));
+        }
     }
     let checkpoint = identity.filter(|it| !it.accept_loss).and_then(|it| it.checkpoint);
     // In a new cluster the others are starting too, and may be unable to answer yet.
     let limit = if identity.is_some() || file.join { ANSWER_TIMEOUT } else { CONNECT_TIMEOUT };
-    let queries = targets.into_iter().map(|member| async move {
+    let queries = targets.into_iter().map(|(node, address)| async move {
         let introduction = Introduction { checkpoint, ..Introduction::default() };
-        let state = join::query(file, member, introduction, limit).await?;
-        Ok::<_, StartError>(state.map(|state| (member.0.to_owned(), state)))
+        let state = join::query(file, transport, (node, &address), introduction, limit).await?;
+        Ok::<_, StartError>(state.map(|state| (node.to_owned(), state)))
     });
     Ok(try_join_all(queries.collect::<Vec<_>>()).await?.into_iter().flatten().collect())
 }

@@ -15,6 +15,7 @@ use std::io;
 use bytes::{BufMut, BytesMut};
 use futures_util::{SinkExt, StreamExt};
 use prost::Message;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_util::codec::{Decoder, Encoder, Framed, LengthDelimitedCodec};
 
@@ -38,6 +39,13 @@ pub type Frames = Framed<TcpStream, FrameCodec>;
 /// Decodes received bytes into frames, and encodes messages directly into the send buffer.
 #[derive(Debug)]
 pub struct FrameCodec(LengthDelimitedCodec);
+
+impl Default for FrameCodec {
+    /// The codec of a new connection, with the size limit of the handshake.
+    fn default() -> FrameCodec {
+        FrameCodec(LengthDelimitedCodec::builder().max_frame_length(HANDSHAKE_BYTES).new_codec())
+    }
+}
 
 impl Decoder for FrameCodec {
     type Item = BytesMut;
@@ -112,6 +120,9 @@ pub struct Hello {
     /// Whether it replaces a member even if that may hold the only copies of acknowledged writes.
     #[prost(bool, tag = "13")]
     pub accepts_loss: bool,
+    /// The dialler's address for other nodes if that has a host name, and otherwise empty.
+    #[prost(string, tag = "14")]
+    pub named_address: String,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -196,7 +207,16 @@ impl Hello {
 /// Opens a connection as the dialler. Also returns the number of the start that created the
 /// listener's data directory; 0 if its release does not send it.
 pub async fn greet(stream: TcpStream, hello: &Hello) -> Result<(Frames, u64), HandshakeError> {
-    let mut frames = start(stream)?;
+    stream.set_nodelay(true)?;
+    greet_on(stream, hello).await
+}
+
+/// [`greet`] on any stream.
+pub(super) async fn greet_on<S: AsyncRead + AsyncWrite + Unpin>(
+    stream: S,
+    hello: &Hello,
+) -> Result<(Framed<S, FrameCodec>, u64), HandshakeError> {
+    let mut frames = Framed::new(stream, FrameCodec::default());
     frames.send(hello.clone()).await?;
     let welcome = Welcome::decode(next(&mut frames).await?)?;
     if !welcome.refusal.is_empty() {
@@ -207,8 +227,11 @@ pub async fn greet(stream: TcpStream, hello: &Hello) -> Result<(Frames, u64), Ha
 }
 
 /// Asks a member to let this node join its cluster. Returns the map of the cluster with it, as YAML.
-pub async fn ask_to_join(stream: TcpStream, hello: &Hello) -> Result<String, HandshakeError> {
-    let mut frames = start(stream)?;
+pub async fn ask_to_join(
+    stream: impl AsyncRead + AsyncWrite + Unpin,
+    hello: &Hello,
+) -> Result<String, HandshakeError> {
+    let mut frames = Framed::new(stream, FrameCodec::default());
     frames.send(hello.clone()).await?;
     frames.codec_mut().0.set_max_frame_length(FRAME_BYTES);
     let Welcome { refusal, map, .. } = Welcome::decode(next(&mut frames).await?)?;
@@ -225,7 +248,18 @@ pub async fn welcome(
     judge: impl FnOnce(&Hello) -> Option<String>,
     join: impl AsyncFnOnce(&Hello) -> Result<String, String>,
 ) -> Result<Option<(Frames, String)>, HandshakeError> {
-    let mut frames = start(stream)?;
+    stream.set_nodelay(true)?;
+    welcome_on(stream, born, judge, join).await
+}
+
+/// [`welcome`] on any stream.
+pub(super) async fn welcome_on<S: AsyncRead + AsyncWrite + Unpin>(
+    stream: S,
+    born: u64,
+    judge: impl FnOnce(&Hello) -> Option<String>,
+    join: impl AsyncFnOnce(&Hello) -> Result<String, String>,
+) -> Result<Option<(Framed<S, FrameCodec>, String)>, HandshakeError> {
+    let mut frames = Framed::new(stream, FrameCodec::default());
     let hello = Hello::decode(next(&mut frames).await?)?;
     if hello.joins.is_some() {
         let joined = join(&hello).await;
@@ -244,13 +278,9 @@ pub async fn welcome(
     Ok(Some((frames, hello.from)))
 }
 
-fn start(stream: TcpStream) -> std::io::Result<Frames> {
-    stream.set_nodelay(true)?;
-    let codec = LengthDelimitedCodec::builder().max_frame_length(HANDSHAKE_BYTES).new_codec();
-    Ok(Framed::new(stream, FrameCodec(codec)))
-}
-
-async fn next(frames: &mut Frames) -> Result<BytesMut, HandshakeError> {
+async fn next(
+    frames: &mut Framed<impl AsyncRead + Unpin, FrameCodec>,
+) -> Result<BytesMut, HandshakeError> {
     Ok(frames.next().await.ok_or(HandshakeError::Closed)??)
 }
 

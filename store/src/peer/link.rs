@@ -10,22 +10,21 @@
 //! dial -> greet -> carry (send | read | watch) -> broken -> pause -> dial …
 //! ```
 
+use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
 use prost::Message;
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncReadExt, ReadHalf};
 use tokio::net::TcpStream;
-use tokio::net::tcp::ReadHalf;
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::{sleep, timeout, timeout_at};
-use tokio_util::codec::{Decoder, FramedParts};
+use tokio_util::codec::{Decoder, Framed, FramedParts};
 
-use super::frame::{
-    DUPLICATE, FrameCodec, Frames, HandshakeError, Hello, OUTDATED, greet, put_frame,
-};
+use super::CallError;
+use super::frame::{DUPLICATE, FrameCodec, HandshakeError, Hello, OUTDATED, greet_on, put_frame};
 use super::message::{Answer, Ask, Ping, Request, Response};
 use super::outbox::{Outbox, State, Urgency};
 use super::pending::{Pending, Waiter};
@@ -33,6 +32,7 @@ use super::vetting::Vetting;
 use crate::bug::Bug;
 use crate::incoming::make_room;
 use crate::mark::Mark;
+use crate::net::{Address, Stream};
 use crate::shield::catch_panic;
 
 /// The limit of bytes that wait to be sent on one connection; beyond it, requests are refused.
@@ -69,42 +69,6 @@ impl Default for Timing {
     }
 }
 
-/// Why a request has no answer.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum CallError {
-    /// There is no connection; nothing was sent.
-    #[error("not connected")]
-    NotConnected,
-    /// Too many bytes wait to be sent already; nothing was sent.
-    #[error("overloaded")]
-    Overloaded,
-    /// The connection broke after the request may have been sent.
-    #[error("connection lost")]
-    Lost,
-    /// There was no answer by the deadline.
-    #[error("no answer in time")]
-    Late,
-    /// The other node refused, with this message.
-    #[error("{0}")]
-    Refused(String),
-    /// The answer does not fit the request.
-    #[error("reply out of order")]
-    Confused,
-}
-
-impl CallError {
-    /// Whether the request certainly never left this node.
-    pub fn is_unsent(&self) -> bool {
-        matches!(self, CallError::NotConnected | CallError::Overloaded)
-    }
-
-    /// Whether the other node refused a read because it may lack data: see
-    /// [`CatchUp`](crate::replication::catch_up::CatchUp).
-    pub fn is_catching_up(&self) -> bool {
-        matches!(self, CallError::Refused(why) if why.starts_with("CATCHINGUP "))
-    }
-}
-
 /// The connection of this node to one other. Dropping it closes the connection.
 pub struct Link {
     outbox: Arc<Outbox<Asked>>,
@@ -125,13 +89,18 @@ impl Link {
     /// Dials `address`, and dials again whenever the connection breaks, until the link is dropped.
     pub fn dial(hello: Hello, address: SocketAddr, timing: Timing) -> Link {
         let end = watch::Sender::default();
-        Link::dial_vetted(hello, address, timing, Vetting::new(end, Arc::new(|_, _| false), 1))
+        Link::dial_vetted(
+            hello,
+            address.into(),
+            timing,
+            Vetting::new(end, Arc::new(|_, _| false), 1),
+        )
     }
 
     /// [`Link::dial`], with checks by which either node may refuse the data directory of the other.
     pub(super) fn dial_vetted(
         hello: Hello,
-        address: SocketAddr,
+        address: Address,
         timing: Timing,
         vetting: Vetting,
     ) -> Link {
@@ -214,7 +183,7 @@ fn put_ask(
 /// The state of the task that owns the socket.
 struct Line {
     hello: Hello,
-    address: SocketAddr,
+    address: Address,
     timing: Timing,
     vetting: Vetting,
     outbox: Arc<Outbox<Asked>>,
@@ -272,11 +241,16 @@ impl Line {
         self.outbox.lock().beside.is_closed
     }
 
-    /// Logs a refusal once, because the operator must act on it. Other errors are not logged,
+    /// Logs a refusal, or a failure of TLS or DNS, once, because the operator must act on it. Other errors are not logged,
     /// because nodes that are down are common.
     fn tell(&self, error: &HandshakeError, told: &mut String) {
         let said = error.to_string();
-        let is_refusal = matches!(error, HandshakeError::Refused(_) | HandshakeError::Outdated);
+        let is_refusal = match error {
+            HandshakeError::Io(it) => {
+                matches!(it.kind(), ErrorKind::InvalidData | ErrorKind::NotFound)
+            }
+            _ => matches!(error, HandshakeError::Refused(_) | HandshakeError::Outdated),
+        };
         if !is_refusal || *told == said {
             return;
         }
@@ -290,23 +264,26 @@ impl Line {
         *told = said;
     }
 
-    async fn open(&self, failures: usize) -> Result<Frames, HandshakeError> {
-        let opened = timeout(self.timing().dial, async {
+    async fn open(&self, failures: usize) -> Result<Framed<Stream, FrameCodec>, HandshakeError> {
+        // Outside the timeout, which a slow name server would always exceed.
+        let resolved = self.address.resolve().await?;
+        let transport = &self.vetting.transport;
+        let opened = timeout(self.timing().dial * transport.timeout_factor(), async {
             let mut hello = Hello { epoch: self.vetting.epoch(), ..self.hello.clone() };
-            let addresses = (self.vetting.introduce)(&mut hello, self.address);
+            let known = (self.vetting.introduce)(&mut hello, self.address.socket);
+            let addresses = if self.address.host.is_some() { resolved } else { known };
             let stream = TcpStream::connect(addresses[failures % addresses.len()]).await?;
-            let (frames, born) = greet(stream, &hello).await?;
+            let stream = transport.connect(stream, &hello.to).await?;
+            let (frames, born) = greet_on(stream, &hello).await?;
             let is_outdated = (self.vetting.is_outdated)(&self.hello.to, born);
             if is_outdated { Err(HandshakeError::Outdated) } else { Ok(frames) }
         });
-        opened
-            .await
-            .unwrap_or_else(|_| Err(std::io::Error::from(std::io::ErrorKind::TimedOut).into()))
+        opened.await.unwrap_or_else(|_| Err(std::io::Error::from(ErrorKind::TimedOut).into()))
     }
 
-    async fn carry(&self, frames: Frames) -> String {
-        let FramedParts { io: mut socket, codec, read_buf, .. } = frames.into_parts();
-        let (reader, writer) = socket.split();
+    async fn carry(&self, frames: Framed<Stream, FrameCodec>) -> String {
+        let FramedParts { io: socket, codec, read_buf, .. } = frames.into_parts();
+        let (reader, writer) = tokio::io::split(socket);
         {
             let state = &mut *self.outbox.lock();
             state.beside.pending = Pending::new(Instant::now());
@@ -331,7 +308,7 @@ impl Line {
 
     async fn read(
         &self,
-        mut socket: ReadHalf<'_>,
+        mut socket: ReadHalf<Stream>,
         mut codec: FrameCodec,
         mut come: BytesMut,
     ) -> Result<&'static str, HandshakeError> {

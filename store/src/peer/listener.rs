@@ -18,22 +18,23 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use prost::Message;
-use tokio::io::AsyncReadExt;
-use tokio::net::tcp::ReadHalf;
+use tokio::io::{AsyncReadExt, ReadHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tokio_util::codec::{Decoder, FramedParts};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::frame::{FrameCodec, HandshakeError, Hello, put_frame, welcome};
+use super::Transport;
+use super::frame::{FrameCodec, HandshakeError, Hello, put_frame, welcome_on};
 use super::message::{Answer, Ask, Request, Response, TOO_OLD};
 use super::outbox::{Outbox, State, Urgency};
 use super::turn::Turns;
 use crate::bug::Bug;
 use crate::incoming::make_room;
+use crate::net::{Lobby, Stream, Ticket};
 use crate::peer::grace::Entered;
 use crate::turn::yield_to_ready_tasks;
 
@@ -41,7 +42,9 @@ use crate::turn::yield_to_ready_tasks;
 const UNDER_WAY: usize = 1024;
 /// The maximum number of requests that are begun together.
 const TOGETHER: usize = 64;
-/// Timeout for the handshake.
+/// The number of connections that may be in the handshake.
+const HANDSHAKES: usize = 64;
+/// Timeout for the handshake, including TLS.
 const HELLO: Duration = Duration::from_secs(2);
 /// Timeout without any message. A dialler pings more than once in two seconds, so after this long it must
 /// be gone.
@@ -118,6 +121,17 @@ pub async fn listen<H: Handler>(
     handler: Arc<H>,
     shutdown: CancellationToken,
 ) {
+    listen_with(Transport::default(), listener, handler, shutdown).await;
+}
+
+/// [`listen`] with mutual TLS, if `transport` has it.
+pub(crate) async fn listen_with<H: Handler>(
+    transport: Transport,
+    listener: TcpListener,
+    handler: Arc<H>,
+    shutdown: CancellationToken,
+) {
+    let lobby = Lobby::new(HANDSHAKES, HELLO);
     let mut connections = JoinSet::new();
     let (asks, turns) = (TaskTracker::new(), Arc::new(Turns::default()));
     loop {
@@ -127,8 +141,15 @@ pub async fn listen<H: Handler>(
             accepted = listener.accept() => accepted,
         };
         match stream {
-            Ok((stream, _)) => {
-                connections.spawn(serve(stream, handler.clone(), asks.clone(), turns.clone()));
+            Ok((stream, source)) => {
+                let (ticket, transport) = (lobby.enter(source.ip()), transport.clone());
+                let served =
+                    serve(stream, ticket, transport, handler.clone(), asks.clone(), turns.clone());
+                connections.spawn(async move {
+                    if let Err(error) = served.await {
+                        tracing::debug!(%source, "a node's connection ended: {error}");
+                    }
+                });
             }
             // The process has probably run out of file descriptors; retry after some have been
             // closed.
@@ -149,31 +170,28 @@ pub async fn listen<H: Handler>(
 
 async fn serve<H: Handler>(
     stream: TcpStream,
+    ticket: Ticket,
+    transport: Transport,
     handler: Arc<H>,
     asks: TaskTracker,
     turns: Arc<Turns>,
-) {
-    if let Err(error) = exchange(stream, handler, asks, &turns).await {
-        tracing::debug!("a node's connection ended: {error}");
-    }
-}
-
-async fn exchange<H: Handler>(
-    stream: TcpStream,
-    handler: Arc<H>,
-    asks: TaskTracker,
-    turns: &Turns,
 ) -> Result<(), HandshakeError> {
-    let judge = |hello: &Hello| handler.judge(hello);
-    let join = async |hello: &Hello| handler.join(hello).await;
-    let greeted = timeout(HELLO, welcome(stream, handler.born(), judge, join));
-    let Some((frames, from)) = greeted.await.map_err(|_| HandshakeError::Closed)?? else {
-        return Ok(());
+    let stream = ticket.limit(Box::pin(transport.accept(stream))).await??;
+    let certificate = stream.certificate();
+    // Comes before the handler, which acts on a handshake even if it refuses it.
+    let authenticate = |hello: &Hello| transport.authenticate(certificate.as_ref(), &hello.from);
+    let judge = |hello: &Hello| authenticate(hello).err().or_else(|| handler.judge(hello));
+    let join = async |hello: &Hello| {
+        authenticate(hello)?;
+        handler.join(hello).await
     };
+    let greeted = ticket.limit(Box::pin(welcome_on(stream, handler.born(), judge, join))).await??;
+    drop(ticket);
+    let Some((frames, from)) = greeted else { return Ok(()) };
     let from = from.into();
     let turn = turns.take(&from).await;
-    let FramedParts { io: mut socket, codec, read_buf, .. } = frames.into_parts();
-    let (reader, writer) = socket.split();
+    let FramedParts { io: socket, codec, read_buf, .. } = frames.into_parts();
+    let (reader, writer) = tokio::io::split(socket);
     let answers = Arc::new(Answers::new(None));
     let incoming = Incoming { socket: reader, codec, come: read_buf };
     // Whether the dialler has sent anything since the last check.
@@ -197,13 +215,13 @@ async fn abandoned(is_heard: &AtomicBool) {
 }
 
 /// The receiving side of a connection.
-struct Incoming<'a> {
-    socket: ReadHalf<'a>,
+struct Incoming {
+    socket: ReadHalf<Stream>,
     codec: FrameCodec,
     come: BytesMut,
 }
 
-impl Incoming<'_> {
+impl Incoming {
     /// Decodes the requests that have arrived, up to the number that may be begun together.
     fn take_here(&mut self, together: &mut Vec<Request>) -> Result<(), HandshakeError> {
         while together.len() < TOGETHER
@@ -222,7 +240,7 @@ impl Incoming<'_> {
 }
 
 async fn read<H: Handler>(
-    mut incoming: Incoming<'_>,
+    mut incoming: Incoming,
     is_heard: &AtomicBool,
     handler: Arc<H>,
     from: Arc<str>,

@@ -19,6 +19,7 @@
 //! proportion to the cluster size; otherwise the connections of 50 nodes would keep two cores busy.
 
 mod ballots;
+mod call_error;
 mod copies;
 pub mod frame;
 pub mod gossip;
@@ -31,13 +32,17 @@ mod outbox;
 mod peers;
 mod pending;
 mod status;
+mod transport;
 mod turn;
 mod update;
 mod vetting;
 
 pub use crate::compat::in_peer::*;
-pub use link::{CallError, Link, Timing};
+pub use call_error::CallError;
+pub use link::{Link, Timing};
+pub(crate) use listener::listen_with;
 pub use listener::{Asker, Handler, listen};
 pub use outbox::Urgency;
 pub use peers::Peers;
 pub use pending::Waiter;
+pub(crate) use transport::Transport;

@@ -109,6 +109,9 @@ impl<T> Outbox<T> {
             if let Err(error) = socket.write_all(&leaving).await {
                 return error;
             }
+            if let Err(error) = socket.flush().await {
+                return error;
+            }
             drop(with_them);
             leaving.clear();
             if leaving.capacity() > KEPT_BYTES {

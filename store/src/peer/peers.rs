@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use super::frame::Hello;
 use super::message::{Answer, Ask};
 use super::vetting::{Introduce, IsOutdated, Vetting};
-use super::{CallError, Link, Timing, Urgency, Waiter};
+use super::{CallError, Link, Timing, Transport, Urgency, Waiter};
 use crate::cluster::ring::{NameError, NodeId};
 use crate::config::{Config, Member};
 
@@ -37,7 +37,7 @@ struct Connected {
 }
 
 impl Peers {
-    /// Begins to dial every other member of `config`.
+    /// Begins to dial every other member of `config`, without TLS.
     pub fn dial(config: &Config, timing: Timing) -> Result<Peers, NameError> {
         Peers::dial_from(config, timing, (0, 0), Arc::new(|_, _| false))
     }
@@ -56,6 +56,7 @@ impl Peers {
             (born, epoch),
             is_outdated,
             Arc::new(|_, listed| vec![listed]),
+            Transport::default(),
         )
     }
 
@@ -66,10 +67,12 @@ impl Peers {
         (born, epoch): (u64, u64),
         is_outdated: IsOutdated,
         introduce: Introduce,
+        transport: Transport,
     ) -> Result<Peers, NameError> {
         let end = watch::Sender::default();
         let mut vetting = Vetting::new(end.clone(), is_outdated, 0);
         vetting.introduce = introduce;
+        vetting.transport = transport;
         let peers = Peers {
             links: ArcSwap::default(),
             cluster: config.cluster.clone(),
@@ -100,7 +103,9 @@ impl Peers {
         let mut links = BTreeMap::new();
         for member in members.iter().filter(|member| member.node != self.node) {
             let name = NodeId::new(&member.node)?;
-            let known = before.get(&name).filter(|known| known.member.peer == member.peer);
+            let known = before
+                .get(&name)
+                .filter(|known| known.member.peer_address() == member.peer_address());
             let is_far = here.is_some_and(|here| *here != member.datacentre);
             let connected = known.cloned();
             let connected = connected.unwrap_or_else(|| Arc::new(self.connect(member, is_far)));
@@ -118,8 +123,13 @@ impl Peers {
             ..Hello::new(&self.cluster, &self.node, &member.node)
         };
         let timing = Timing { dial, ..self.timing };
-        let link = Link::dial_vetted(hello, member.peer, timing, self.vetting.clone());
+        let link = Link::dial_vetted(hello, member.peer_address(), timing, self.vetting.clone());
         Connected { member: member.clone(), link }
+    }
+
+    /// How connections with other nodes are secured.
+    pub(crate) fn transport(&self) -> &Transport {
+        &self.vetting.transport
     }
 
     /// The other nodes, in ascending order.

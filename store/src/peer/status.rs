@@ -78,6 +78,9 @@ pub struct Status {
     /// What it remembers of the other members, for a receiver that has a new disk or cannot reach them.
     #[prost(message, repeated, tag = "9")]
     pub roster: Vec<RosterEntry>,
+    /// The latest directory format that its release knows; 0 if that is below 7.
+    #[prost(uint32, tag = "10")]
+    pub format: u32,
 }
 
 /// A [`MemberHistory`](crate::cluster::roster::MemberHistory) on the wire.

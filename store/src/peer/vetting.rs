@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::watch;
 
+use super::Transport;
 use super::frame::{HandshakeError, Hello, NOT_A_MEMBER};
 
 /// Adds the current state of this node to a handshake. Returns the addresses at which to look for the
@@ -25,6 +26,8 @@ pub(super) struct Vetting {
     /// Whether the directory of the other node is outdated.
     pub(super) is_outdated: IsOutdated,
     pub(super) introduce: Introduce,
+    /// Checks the certificate of the other node.
+    pub(super) transport: Transport,
     /// The members that have refused this node's directory.
     refused_by: Arc<Mutex<BTreeSet<String>>>,
     /// The listed nodes whose last answer was that this node is not a member.
@@ -46,6 +49,7 @@ impl Vetting {
             end,
             is_outdated,
             introduce: Arc::new(|_, listed| vec![listed]),
+            transport: Transport::default(),
             refused_by: Arc::default(),
             denied_by: watch::Sender::default(),
             others,

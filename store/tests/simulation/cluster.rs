@@ -81,6 +81,9 @@ fn config(members: &[Member]) -> Config {
         join: false,
         replaces: None,
         accept_loss: false,
+        listen: store::config::Listen::default(),
+        auth: None,
+        tls: store::config::Tls::default(),
     }
 }
 

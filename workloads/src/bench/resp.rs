@@ -2,10 +2,10 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::net::SocketAddr;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
+use store::client::Endpoint;
 use store::client::resp::Reply;
 
 use super::{Pipeline, Records, Request, Response};
@@ -18,8 +18,8 @@ pub(super) struct RespPipeline {
 }
 
 impl RespPipeline {
-    pub(super) async fn open(server: SocketAddr) -> io::Result<RespPipeline> {
-        Ok(RespPipeline { stream: RespStream::connect(server).await?, tickets: VecDeque::new() })
+    pub(super) async fn open(server: &Endpoint) -> io::Result<RespPipeline> {
+        Ok(RespPipeline { stream: RespStream::connect_to(server).await?, tickets: VecDeque::new() })
     }
 }
 

@@ -7,6 +7,7 @@
 //! | PostgreSQL | prepared statements on the table `schism_bench` | range of the primary key |
 //! | any other with registers | its client for runs: one request at a time, numbers as values | none |
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -14,6 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checker::{Function, Value};
+use store::client::Endpoint;
 use tokio::sync::Mutex;
 use tokio_postgres::Statement;
 
@@ -42,6 +44,8 @@ pub enum Protocol {
     Postgres,
     /// The clients that runs use for registers.
     Registers(Arc<dyn Connector>),
+    /// RESP, with a host name, TLS or a password for the servers at these addresses.
+    RespAt(Arc<BTreeMap<SocketAddr, Endpoint>>),
 }
 
 impl Protocol {
@@ -69,7 +73,11 @@ impl Protocol {
         timeout: Duration,
     ) -> io::Result<Box<dyn Pipeline>> {
         Ok(match self {
-            Protocol::Resp => Box::new(RespPipeline::open(server).await?),
+            Protocol::Resp => Box::new(RespPipeline::open(&server.into()).await?),
+            Protocol::RespAt(endpoints) => {
+                let endpoint = endpoints.get(&server).ok_or(io::ErrorKind::NotFound)?;
+                Box::new(RespPipeline::open(endpoint).await?)
+            }
             Protocol::Etcd(reads) => {
                 let client = EtcdClient::connect(server).await.map_err(io::Error::other)?;
                 calls(move |call| call_etcd(client.clone(), reads, call))

@@ -69,6 +69,9 @@ fn configurations(
         join: false,
         replaces: None,
         accept_loss: false,
+        listen: store::config::Listen::default(),
+        auth: None,
+        tls: store::config::Tls::default(),
     };
     members.iter().map(config).collect()
 }

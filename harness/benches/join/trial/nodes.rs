@@ -104,6 +104,9 @@ impl Nodes {
             join: joins.is_some(),
             replaces: None,
             accept_loss: false,
+            listen: store::config::Listen::default(),
+            auth: None,
+            tls: store::config::Tls::default(),
         }
     }
 

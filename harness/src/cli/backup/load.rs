@@ -1,6 +1,5 @@
 //! `schism store restore` and `import`: check a whole file, then write its keys to a cluster.
 
-use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
@@ -9,6 +8,7 @@ use store::backup::{ArchiveReader, Cluster, Import, Restore, RestoreOptions};
 
 use super::files::Input;
 use super::{count_keys, json_lines, warn_if_incomplete};
+use crate::cli::access::ServerArguments;
 use crate::cli::print_error;
 
 const UNCHANGED: &str = "nothing was written";
@@ -43,9 +43,8 @@ pub(in crate::cli) struct ImportArguments {
 
 #[derive(Debug, Args)]
 struct LoadArguments {
-    /// Client address of any member
-    #[arg(value_name = "ADDRESS")]
-    address: SocketAddr,
+    #[command(flatten)]
+    server: ServerArguments,
     /// File to read; `-` for standard input
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -55,14 +54,15 @@ struct LoadArguments {
 }
 
 pub(super) fn restore(arguments: &RestoreArguments) -> Result<()> {
-    let LoadArguments { address, file, dry_run } = &arguments.load;
+    let LoadArguments { server, file, dry_run } = &arguments.load;
     let mut options = RestoreOptions::default();
     (options.merge, options.convert) = (arguments.merge, arguments.convert);
     options.keyspaces.clone_from(&arguments.keyspace);
     let input = Input::open(file)?;
     let archive = ArchiveReader::new(input.read("checking")?).context(UNCHANGED)?;
     let header = archive.header().clone();
-    let restore = Cluster::connect(*address).and_then(|it| Restore::check(it, archive, options));
+    let restore = Cluster::connect_to(&server.endpoint()?)
+        .and_then(|it| Restore::check(it, archive, options));
     let restore = restore.context(UNCHANGED)?;
     let created = jiff::Timestamp::from_second(header.created_seconds.cast_signed())?;
     print_error(&format!("{} of {}, from {created}", count_keys(restore.keys()), header.source));
@@ -80,9 +80,9 @@ pub(super) fn restore(arguments: &RestoreArguments) -> Result<()> {
 }
 
 pub(super) fn import(arguments: &ImportArguments) -> Result<()> {
-    let LoadArguments { address, file, dry_run } = &arguments.load;
+    let LoadArguments { server, file, dry_run } = &arguments.load;
     let input = Input::open(file)?;
-    let mut import = Import::new(Cluster::connect(*address).context(UNCHANGED)?);
+    let mut import = Import::new(Cluster::connect_to(&server.endpoint()?).context(UNCHANGED)?);
     let keys = json_lines::read(input.read("checking")?, |key, values| import.check(&key, &values));
     let keys = count_keys(keys.context(UNCHANGED)?);
     if *dry_run {

@@ -1,15 +1,16 @@
 //! `schism store backup` and `export`: copy all keys to a file.
 
 use std::io::{self, IsTerminal};
-use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, anyhow};
 use clap::Args;
 use store::backup::{ArchiveReader, ArchiveWriter, BackupError, Cluster, ClusterSnapshot, Entry};
+use store::client::Endpoint;
 
 use super::files::{Input, Output, is_standard};
 use super::{count_keys, json_lines, progress_bar, refused, warn_if_incomplete};
+use crate::cli::access::{AccessArguments, ServerArguments};
 use crate::cli::print_error;
 
 #[derive(Debug, Args)]
@@ -20,9 +21,8 @@ working. FILE appears only when it is complete.
 Example:
   schism store backup 127.0.0.1:7001 monday.backup")]
 pub(in crate::cli) struct BackupArguments {
-    /// Client address of any member
-    #[arg(value_name = "ADDRESS")]
-    address: SocketAddr,
+    #[command(flatten)]
+    server: ServerArguments,
     /// Archive to write; `-` for standard output
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -36,6 +36,8 @@ pub(in crate::cli) struct ExportArguments {
     /// Client address of any member, or an archive
     #[arg(value_name = "SOURCE")]
     source: PathBuf,
+    #[command(flatten)]
+    access: AccessArguments,
     /// File to write; `-` for standard output
     #[arg(value_name = "FILE", default_value = "-")]
     file: PathBuf,
@@ -53,13 +55,13 @@ struct SaveOptions {
     force: bool,
 }
 
-pub(super) fn backup(BackupArguments { address, file, options }: &BackupArguments) -> Result<()> {
+pub(super) fn backup(BackupArguments { server, file, options }: &BackupArguments) -> Result<()> {
     if is_standard(file) && io::stdout().is_terminal() {
         return Err(refused("an archive is binary: redirect standard output, or name a file"));
     }
     let mut output = Output::create(file, options.force)?;
     let write = || {
-        let snapshot = take_snapshot(*address, &options.without)?;
+        let snapshot = take_snapshot(&server.endpoint()?, &options.without)?;
         let mut archive = ArchiveWriter::new(&mut output.writer, snapshot.header())?;
         let keys = copy(snapshot, |entry| Ok(archive.add(entry)?))?;
         archive.finish()?;
@@ -82,15 +84,17 @@ pub(super) fn export(arguments: &ExportArguments) -> Result<()> {
     Ok(())
 }
 
-fn write_lines(ExportArguments { source, file, options }: &ExportArguments) -> Result<u64> {
+fn write_lines(ExportArguments { source, access, file, options }: &ExportArguments) -> Result<u64> {
     let mut output = Output::create(file, options.force)?;
     let mut write =
         |entry: Entry| Ok(json_lines::write(&mut output.writer, &entry.key, &entry.values)?);
     let mut keys = 0;
-    if let Some(address) = source.to_str().and_then(|it| it.parse().ok()) {
-        keys = copy(take_snapshot(address, &options.without)?, write)?;
+    if let Some(address) =
+        source.to_str().filter(|_| !source.exists()).and_then(|it| it.parse().ok())
+    {
+        keys = copy(take_snapshot(&access.options()?.endpoint(address), &options.without)?, write)?;
     } else {
-        let input = Input::open(source).context("SOURCE must be IP:PORT or an archive")?;
+        let input = Input::open(source).context("SOURCE must be HOST:PORT or an archive")?;
         if !options.without.is_empty() {
             return Err(refused("--without applies only to a cluster"));
         }
@@ -108,8 +112,8 @@ fn write_lines(ExportArguments { source, file, options }: &ExportArguments) -> R
     Ok(keys)
 }
 
-fn take_snapshot(address: SocketAddr, without: &[String]) -> Result<ClusterSnapshot> {
-    let snapshot = ClusterSnapshot::take(&Cluster::connect(address)?, without).map_err(advise)?;
+fn take_snapshot(server: &Endpoint, without: &[String]) -> Result<ClusterSnapshot> {
+    let snapshot = ClusterSnapshot::take(&Cluster::connect_to(server)?, without).map_err(advise)?;
     warn_if_incomplete(snapshot.header());
     Ok(snapshot)
 }

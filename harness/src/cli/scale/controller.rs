@@ -7,7 +7,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use store::client::ConnectOptions;
 use store::cluster::map::ClusterMap;
+use store::net::Address;
 use tokio::time::{Instant, sleep_until};
 
 use super::journal::Journal;
@@ -26,10 +28,11 @@ const DECISION: Duration = Duration::from_secs(8);
 /// Watches one cluster.
 pub(super) struct Controller {
     /// Where the policy says that members are reached.
-    given: BTreeSet<SocketAddr>,
+    given: BTreeSet<Address>,
     /// Where members were reached last. An address of a former member may be that of another cluster now.
-    known: BTreeSet<SocketAddr>,
+    known: BTreeSet<Address>,
     nodes: BTreeMap<String, SocketAddr>,
+    options: ConnectOptions,
     definition: Definition,
     directory: PathBuf,
     every: Duration,
@@ -45,6 +48,7 @@ impl Controller {
     /// Prepares to follow `policy`, and to write decisions to `log`.
     pub(super) fn new(
         policy: PolicyFile,
+        options: ConnectOptions,
         log: &Path,
         is_dry_run: bool,
     ) -> Result<Controller, Failure> {
@@ -55,6 +59,7 @@ impl Controller {
         Ok(Controller {
             given: cluster.into_iter().collect(),
             known: BTreeSet::new(),
+            options,
             definition,
             directory,
             every: scale.every,
@@ -69,7 +74,8 @@ impl Controller {
 
     /// Looks at the cluster again and again. Returns an error if no member is reached at the first look.
     pub(super) async fn run(&mut self) -> Result<Infallible> {
-        let (map, _) = survey::ask(&self.given).await.context("failed to reach the cluster")?;
+        let (map, _) =
+            survey::ask(&self.given, &self.options).await.context("failed to reach the cluster")?;
         self.check_names(&map)?;
         let start = Instant::now();
         let mut next = start;
@@ -84,7 +90,7 @@ impl Controller {
     fn check_names(&self, map: &ClusterMap) -> Result<()> {
         for member in &map.members {
             if let Some(client) = self.nodes.get(&member.node).filter(|it| **it != member.client) {
-                let (node, real) = (&member.node, member.client);
+                let (node, real) = (&member.node, member.client_address());
                 bail!("the policy has {node} at {client}, but the member {node} is at {real}");
             }
         }
@@ -93,12 +99,12 @@ impl Controller {
 
     async fn look(&mut self, start: Instant) -> Result<()> {
         let addresses = &self.given | &self.known;
-        let (map, mut survey) = match survey::ask(&addresses).await {
+        let (map, mut survey) = match survey::ask(&addresses, &self.options).await {
             Ok((map, survey)) => (Some(map), survey),
             Err(_) => (None, Survey::default()),
         };
         if let Some(map) = &map {
-            self.known = map.members.iter().map(|member| member.client).collect();
+            self.known = map.members.iter().map(store::Member::client_address).collect();
             self.follow_started(map, &mut survey)?;
         }
         let observation = self.meter.add(start.elapsed(), &survey);
@@ -156,7 +162,7 @@ impl Controller {
         let (mut refusal, mut doubt) = ("no other member is known".to_owned(), None);
         for member in map.members.iter().filter(|member| member.node != node) {
             match membership::request(
-                member.client,
+                self.options.endpoint(member.client_address()),
                 &Change::Leave { node: node.clone() },
                 DECISION,
             )

@@ -14,6 +14,7 @@ use clap::Args;
 
 use self::controller::Controller;
 use self::policy_file::PolicyFile;
+use super::access::AccessArguments;
 use super::run::until_signal;
 use super::{Failure, say};
 use crate::run::signals::Interrupted;
@@ -59,13 +60,16 @@ pub(crate) struct ScaleArguments {
     /// nodes
     #[arg(long, value_name = "FILE")]
     log: Option<PathBuf>,
+    #[command(flatten)]
+    access: AccessArguments,
 }
 
 /// Runs the controller until a signal arrives.
 pub(crate) fn scale(arguments: &ScaleArguments) -> Result<u8, Failure> {
     let policy = PolicyFile::read(&arguments.policy)?;
     let log = arguments.log.clone().unwrap_or_else(|| policy.directory.join("decisions.jsonl"));
-    let mut controller = Controller::new(policy, &log, arguments.dry_run)?;
+    let options = arguments.access.options().map_err(Failure::usage)?;
+    let mut controller = Controller::new(policy, options, &log, arguments.dry_run)?;
     let ended = until_signal(async { controller.run().await.map(|never| match never {}) });
     match ended {
         Err(error) if error.is::<Interrupted>() => {

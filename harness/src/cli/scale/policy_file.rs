@@ -22,7 +22,7 @@ const CONFIGURATION: &str = "node.yaml";
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct PolicyFile {
     /// Where clients reach some members.
-    pub(super) cluster: Vec<SocketAddr>,
+    pub(super) cluster: Vec<store::net::Address>,
     /// When members are added and removed.
     pub(super) scale: Policy,
     /// The nodes that are added and removed, with their addresses for clients.
@@ -79,8 +79,10 @@ impl PolicyFile {
 fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), Mistake> {
     let mistake = |message: String| Mistake::at(steps!["target", "files", CONFIGURATION], message);
     let ip = client.ip();
-    let addresses =
-        Some(Addresses { client: SocketAddr::new(ip, 1), peer: SocketAddr::new(ip, 2) });
+    let addresses = Some(Addresses {
+        client: SocketAddr::new(ip, 1).into(),
+        peer: SocketAddr::new(ip, 2).into(),
+    });
     let member = Member { node: "member".to_owned(), ip, addresses };
     let variables = variables(node, 1, client, Path::new("/nodes"), vec![member]);
     let launch = definition.templates(variables).launch()?;

@@ -17,6 +17,7 @@ use store::cluster::map::ClusterMap;
 use tokio::process::{Child, Command};
 
 use super::policy_file::variables;
+use crate::cli::access::PASSWORD_VARIABLE;
 use crate::targets::Launch;
 use crate::targets::yaml::{Addresses, Definition, Member};
 
@@ -60,6 +61,7 @@ pub(super) fn start(
     let [program, arguments @ ..] = &command[..] else { bail!("`start` has no program") };
     let child = Command::new(program)
         .args(arguments)
+        .env_remove(PASSWORD_VARIABLE)
         .envs(environment)
         .stdin(Stdio::null())
         .stdout(output.try_clone().context("failed to share the log")?)
@@ -101,7 +103,7 @@ fn members(map: &ClusterMap) -> Vec<Member> {
     let members = map.members.iter().map(|member| Member {
         node: member.node.clone(),
         ip: member.client.ip(),
-        addresses: Some(Addresses { client: member.client, peer: member.peer }),
+        addresses: Some(Addresses { client: member.client_address(), peer: member.peer_address() }),
     });
     members.collect()
 }

@@ -1,9 +1,9 @@
 //! Membership changes of the bundled store, through `KV.MAP`, `KV.MEMBERS` and `KV.CHANGE`.
 
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use store::client::Endpoint;
 use store::client::command::ChangeOfMembers;
 use store::client::resp::Reply;
 use store::cluster::map::ClusterMap;
@@ -39,7 +39,7 @@ impl MembershipApi for Bundled {
         change: &'a Change,
         timeout: Duration,
     ) -> BoxFuture<'a, Result<(), ChangeError>> {
-        Box::pin(request(via.address, change, timeout))
+        Box::pin(request(via.address.into(), change, timeout))
     }
 
     fn exits_when_removed(&self) -> bool {
@@ -49,7 +49,7 @@ impl MembershipApi for Bundled {
 
 /// Asks the member at `address` to begin `change`.
 pub(crate) async fn request(
-    address: SocketAddr,
+    address: Endpoint,
     change: &Change,
     timeout: Duration,
 ) -> Result<(), ChangeError> {
@@ -62,7 +62,7 @@ pub(crate) async fn request(
         Change::Reweigh { node, weight } => format!("WEIGHT {node} {weight}"),
     };
     let request: Vec<&str> = ["KV.CHANGE"].into_iter().chain(arguments.split(' ')).collect();
-    let opened = Connection::open(address, timeout).await;
+    let opened = Connection::open_to(&address, timeout).await;
     let mut connection = opened.map_err(|error| ChangeError::Refused(error.to_string()))?;
     connection.request(&request).await.map(drop).map_err(|error| classify(&error))
 }

@@ -50,8 +50,8 @@ impl Description {
             description: self.over(base),
             by_role: Vec::new(),
         };
-        let address = ([10, 0, 0, 1], DEFAULT_PORT).into();
-        let addresses = Some(Addresses { client: address, peer: address });
+        let address: std::net::SocketAddr = ([10, 0, 0, 1], DEFAULT_PORT).into();
+        let addresses = Some(&Addresses { client: address.into(), peer: address.into() });
         definition.templates(Variables::example("n1", DEFAULT_PORT, addresses)).launch()?;
         Ok(definition)
     }

@@ -1,7 +1,7 @@
 //! Fills the templates of a target for one node.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::path::PathBuf;
 
 use minijinja::{Environment, UndefinedBehavior, Value, context};
@@ -44,10 +44,10 @@ pub(crate) struct Member {
 }
 
 /// Where a member of a cluster of the bundled store is reached.
-#[derive(Clone, Copy, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 pub(crate) struct Addresses {
-    pub(crate) client: SocketAddr,
-    pub(crate) peer: SocketAddr,
+    pub(crate) client: store::net::Address,
+    pub(crate) peer: store::net::Address,
 }
 
 impl From<&NodeContext> for Variables {
@@ -81,12 +81,13 @@ pub(crate) struct Templates<'d> {
 
 impl Variables {
     /// Returns made-up values for `node`, to find mistakes before anything is started.
-    pub(crate) fn example(node: &str, port: u16, addresses: Option<Addresses>) -> Variables {
+    pub(crate) fn example(node: &str, port: u16, addresses: Option<&Addresses>) -> Variables {
         let (node, ip, home) =
             (node.to_owned(), IpAddr::from([10, 0, 0, 1]), PathBuf::from("nodes/n1"));
         // A template may name a node that only larger clusters have.
-        let members: Vec<_> =
-            (1..=NODES_MAX).map(|it| Member { node: format!("n{it}"), ip, addresses }).collect();
+        let members: Vec<_> = (1..=NODES_MAX)
+            .map(|it| Member { node: format!("n{it}"), ip, addresses: addresses.cloned() })
+            .collect();
         let number = members.iter().position(|it| it.node == node).unwrap_or_default() + 1;
         Variables {
             node,

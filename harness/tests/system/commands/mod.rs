@@ -14,4 +14,5 @@ mod printable;
 mod profile;
 mod redis;
 mod scale;
+mod security;
 mod store;

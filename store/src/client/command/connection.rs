@@ -20,7 +20,7 @@ pub enum ConnectionCommand {
         /// The connection's new name.
         name: Option<Bytes>,
     },
-    /// `AUTH default password`: always accepted, because the store has no passwords.
+    /// `AUTH default password`. A server with users takes the credentials out before parsing, and checks them.
     Auth,
     /// `SELECT 0`.
     Select,
@@ -111,7 +111,7 @@ fn auth(arguments: &[Bytes]) -> Result<ConnectionCommand, Refused> {
     }
 }
 
-/// The only user is `default`, with any password, as in a Redis without a configured one.
+/// Without `auth` the only user is `default`, with any password, as in a Redis without a configured one.
 fn authenticate(user: &Bytes) -> Result<(), Refused> {
     if user == "default" { Ok(()) } else { Err(Refused::WrongPassword) }
 }

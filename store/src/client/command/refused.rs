@@ -55,7 +55,7 @@ pub enum Refused {
          Are you sure your configuration is correct?"
     )]
     NoPassword,
-    /// There is no user except `default`.
+    /// The user does not exist, or the password is wrong.
     #[error("WRONGPASS invalid username-password pair or user is disabled.")]
     WrongPassword,
     /// `WATCH`, or a command between `MULTI` and `EXEC`.
@@ -88,6 +88,12 @@ pub enum Refused {
     /// The cursor of `SCAN` is not an unsigned 64-bit number.
     #[error("ERR invalid cursor")]
     Cursor,
+    /// The client must log in first.
+    #[error("NOAUTH Authentication required.")]
+    NotAuthenticated,
+    /// The user lacks this right.
+    #[error("NOPERM this user has no permissions to run this command: it needs the right '{0}'")]
+    NoPermission(&'static str),
 }
 
 /// The number of bytes of the arguments that an error shows.

@@ -1,17 +1,21 @@
 //! The connection of one client.
 
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 
 use tokio::sync::watch;
 
-use super::Service;
+use super::access::{Access, LOGIN_LIMITS, LOGIN_REQUESTS};
 use super::batch::Batch;
 use super::budget::OverBudget;
+use super::rights::authorize;
 use super::session::{Next, Session};
 use super::socket::{Socket, SocketError};
+use super::users::Credentials;
+use super::{Limits, Service};
 use crate::client::command::{Command, ConnectionCommand, Parsed, Refused, parse};
 use crate::client::resp::{Arguments, ProtocolError, Reply};
+use crate::net::Ticket;
 
 /// An estimate of the memory that a command needs for each argument: its handle and its result.
 const ARGUMENT_BYTES: usize = 128;
@@ -22,8 +26,10 @@ const FREE_ARGUMENTS: usize = 128;
 pub(super) struct Connection {
     pub(super) socket: Socket,
     pub(super) session: Session,
-    /// See [`Limits::window`](super::Limits::window).
-    pub(super) window: usize,
+    pub(super) limits: Limits,
+    pub(super) access: Arc<Access>,
+    /// The place in the lobby from the TLS handshake, until the login begins.
+    pub(super) ticket: Option<Ticket>,
 }
 
 impl Connection {
@@ -55,17 +61,61 @@ impl Connection {
         // One future for all reads, because registering and removing a waiter costs more than a
         // read.
         let mut stop = pin!(stopped.wait_for(|stopped| *stopped));
-        while self.socket.read(stop.as_mut()).await? {
+        loop {
+            let has_input = if self.session.rights.is_some() {
+                self.socket.read(stop.as_mut()).await?
+            } else {
+                let enter = || self.access.lobby.enter(self.session.peer().ip());
+                let ticket = self.ticket.take().unwrap_or_else(enter);
+                ticket.limit(Box::pin(self.log_in(service, stop.as_mut()))).await??
+            };
+            if !has_input {
+                return Ok(());
+            }
             let next = self.answer_all(service, &is_stopped).await?;
             self.socket.flush().await?;
             if next == Next::Close {
                 return Ok(self.socket.shutdown().await?);
             }
         }
-        Ok(())
     }
 
-    /// Answers every request that has arrived completely.
+    /// Answers a few small requests until the client has logged in; returns false if it does not.
+    async fn log_in<S: Service>(
+        &mut self,
+        service: &S,
+        mut stop: Pin<&mut impl Future>,
+    ) -> Result<bool, SocketError> {
+        self.socket.set_limits(&Limits { request: LOGIN_LIMITS, memory_bytes: 0, ..self.limits });
+        let (mut requests, mut next) = (0, Next::Continue);
+        while next == Next::Continue && requests < LOGIN_REQUESTS {
+            match self.socket.decode() {
+                Ok(Some(request)) => {
+                    requests += 1;
+                    next = self.answer(service, &mut Batch::default(), request).await?;
+                }
+                // The decoder's limits do not cover inline commands.
+                Ok(None) if self.socket.undecoded_bytes() <= LOGIN_LIMITS.total_bytes => {
+                    if !self.socket.read(stop.as_mut()).await? {
+                        break;
+                    }
+                }
+                _ => {
+                    self.reply(self.refuse(service, &Refused::NotAuthenticated).0).await?;
+                    next = Next::Close;
+                }
+            }
+            if self.session.rights.is_some() {
+                self.socket.set_limits(&self.limits);
+                return Ok(true);
+            }
+            self.socket.flush().await?;
+        }
+        self.socket.shutdown().await?;
+        Ok(false)
+    }
+
+    /// Answers every request that has arrived completely, or those up to a `RESET` that logs out.
     async fn answer_all<S: Service>(
         &mut self,
         service: &S,
@@ -91,6 +141,9 @@ impl Connection {
             if next == Next::Close || *stopped.borrow() {
                 return Ok(Next::Close);
             }
+            if self.session.rights.is_none() {
+                return Ok(Next::Continue);
+            }
             if self.socket.needs_flush() {
                 self.socket.flush().await?;
             }
@@ -110,7 +163,25 @@ impl Connection {
             self.carry_out(service, batch).await?;
             self.socket.charge(request.len() * ARGUMENT_BYTES).await?;
         }
-        let parsed = parse(&mut request).and_then(|request| self.session.admit(request));
+        let login = self
+            .access
+            .users
+            .as_ref()
+            .and_then(|users| Some((users, Credentials::take(&mut request)?)));
+        let mut parsed = parse(&mut request).and_then(|request| self.session.admit(request));
+        if let Some((users, credentials)) = login
+            && parsed.is_ok()
+        {
+            match Box::pin(users.log_in(self.session.peer().ip(), credentials)).await {
+                Ok(rights) => self.session.rights = Some(rights),
+                Err(refused) => parsed = Err(refused),
+            }
+        }
+        if let Ok(request) = &parsed
+            && let Err(refused) = authorize(self.session.rights, request)
+        {
+            parsed = Err(refused);
+        }
         if let Some(error) = service.outage()
             && parsed.as_ref().is_ok_and(needs_service)
         {
@@ -126,7 +197,7 @@ impl Connection {
                     let refused = batch.offer(command);
                     assert!(refused.is_none(), "an empty batch must accept any command");
                 }
-                if is_long || batch.len() >= self.window {
+                if is_long || batch.len() >= self.limits.window {
                     self.carry_out(service, batch).await?;
                 }
                 return Ok(Next::Continue);

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use bytes::Bytes;
 
+use super::rights::Rights;
 use crate::client::command::{ConnectionCommand, Parsed, Refused, names};
 use crate::client::resp::{Protocol, Reply};
 
@@ -18,6 +19,10 @@ pub(super) struct Session {
     /// send one request at a time take an error for "not in a transaction", and would then fail on
     /// every command.
     is_in_transaction: bool,
+    /// `None` while the client must log in.
+    pub(super) rights: Option<Rights>,
+    /// The rights after `RESET`.
+    anonymous: Option<Rights>,
 }
 
 /// What the connection does after a reply.
@@ -30,9 +35,9 @@ pub(super) enum Next {
 }
 
 impl Session {
-    pub(super) fn new(id: i64, peer: SocketAddr) -> Session {
+    pub(super) fn new(id: i64, peer: SocketAddr, anonymous: Option<Rights>) -> Session {
         let (name, protocol) = (Bytes::new(), Protocol::default());
-        Session { id, peer, name, protocol, is_in_transaction: false }
+        Session { id, peer, name, protocol, is_in_transaction: false, rights: anonymous, anonymous }
     }
 
     /// The address of the client.
@@ -102,7 +107,7 @@ impl Session {
                 Reply::OK
             }
             ConnectionCommand::Reset => {
-                *self = Session::new(self.id, self.peer);
+                *self = Session::new(self.id, self.peer, self.anonymous);
                 Reply::Simple("RESET".into())
             }
             ConnectionCommand::Auth

@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::time::sleep;
 use tokio_util::codec::Decoder;
 
@@ -21,6 +20,7 @@ use super::account::Account;
 use super::budget::OverBudget;
 use crate::client::resp::{Arguments, Protocol, ProtocolError, Reply, RequestDecoder};
 use crate::incoming::{ROOM_BYTES, make_room};
+use crate::net::Stream;
 
 /// Replies are sent when they reach this size, so that a long pipeline does not accumulate them.
 const FLUSH_BYTES: usize = 64 << 10;
@@ -46,7 +46,7 @@ pub(super) enum SocketError {
 
 /// A client's socket with its buffers.
 pub(super) struct Socket {
-    stream: TcpStream,
+    stream: Stream,
     decoder: RequestDecoder,
     incoming: BytesMut,
     /// The size of the allocation behind `incoming`, whose capacity omits the decoded requests.
@@ -63,9 +63,7 @@ pub(super) struct Socket {
 }
 
 impl Socket {
-    pub(super) fn new(stream: TcpStream, limits: &Limits, account: Arc<Account>) -> Socket {
-        // Fails only if the client has disconnected, which the first read reports.
-        let _ = stream.set_nodelay(true);
+    pub(super) fn new(stream: Stream, limits: &Limits, account: Arc<Account>) -> Socket {
         Socket {
             stream,
             decoder: RequestDecoder::new(limits.request),
@@ -78,6 +76,17 @@ impl Socket {
             session_bytes: 0,
             account,
         }
+    }
+
+    /// Replaces the limits. *Requires* that no request is partly decoded.
+    pub(super) fn set_limits(&mut self, limits: &Limits) {
+        self.decoder = RequestDecoder::new(limits.request);
+        self.backlog_bytes_max = limits.memory_bytes / 2;
+    }
+
+    /// The number of bytes that were read and not yet decoded to a request.
+    pub(super) fn undecoded_bytes(&self) -> usize {
+        self.incoming.len()
     }
 
     /// Waits for data; returns false if the client has disconnected or `stop` is ready.
@@ -151,7 +160,7 @@ impl Socket {
     pub(super) async fn flush(&mut self) -> Result<(), SocketError> {
         self.is_out_of_step = true;
         let mut sent = 0;
-        while sent < self.outgoing.len() {
+        while sent < self.outgoing.len() || self.stream.needs_flush() {
             match self.stream.try_write(&self.outgoing[sent..]) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                     Box::pin(self.read_ahead_until_writable()).await?;
@@ -177,10 +186,10 @@ impl Socket {
             tokio::select! {
                 biased;
                 error = self.account.evicted() => return Err(error.into()),
-                ready = self.stream.writable() => return Ok(ready?),
+                ready = self.stream.tcp().writable() => return Ok(ready?),
                 () = sleep(READ_AHEAD_DELAY), if !is_stalled => is_stalled = true,
                 () = sleep(DEADLOCK_TIMEOUT), if is_full => return Err(SocketError::Deadlock),
-                ready = self.stream.readable(), if is_stalled && is_open && !is_full => {
+                ready = self.stream.tcp().readable(), if is_stalled && is_open && !is_full => {
                     ready?;
                     is_open = self.read_ahead()?;
                     tokio::task::consume_budget().await;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{FORMAT, FORMAT_WITHOUT_SITES, Identity};
+use super::{FORMAT_WITH_HOST_NAMES, FORMAT_WITH_KEYSPACES, FORMAT_WITHOUT_SITES, Identity};
 use crate::cluster::agreement::Votes;
 use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::map::ClusterMap;
@@ -40,7 +40,13 @@ impl Identity {
 
     /// Records the map that is used from now on.
     pub fn use_map(&mut self, map: ClusterMap) {
-        let format = if map.needs_format_6() { FORMAT } else { FORMAT_WITHOUT_SITES };
+        let format = if map.has_host_names() {
+            FORMAT_WITH_HOST_NAMES
+        } else if map.needs_format_6() {
+            FORMAT_WITH_KEYSPACES
+        } else {
+            FORMAT_WITHOUT_SITES
+        };
         self.format = self.format.max(format);
         if let (Some(agreed), Some(stored)) = (self.keyspaces_with(&map), &mut self.keyspaces)
             && stored.current != agreed

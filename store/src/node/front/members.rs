@@ -13,8 +13,8 @@ impl ClientHandler {
             });
             let fields = [
                 ("node", text(member.member.node.clone())),
-                ("client", text(member.member.client.to_string())),
-                ("peer", text(member.member.peer.to_string())),
+                ("client", text(member.member.client_address().to_string())),
+                ("peer", text(member.member.peer_address().to_string())),
                 ("weight", text(member.member.weight.to_string())),
                 ("datacentre", text(member.member.datacentre.clone())),
                 ("rack", text(member.member.rack.clone())),

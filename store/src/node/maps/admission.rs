@@ -120,6 +120,10 @@ impl Maps {
         let entry = hello.joins.as_deref().unwrap_or_default();
         let member: Member = crate::yaml::parse(entry).map_err(|error| error.to_string())?;
         NodeId::new(&member.node).map_err(|error| error.to_string())?;
+        // A certificate proves only the name in the handshake.
+        if member.node != hello.from {
+            return Err(format!("`{}` cannot join as `{}`", hello.from, member.node));
+        }
         let current = self.current();
         let has_same_keyspaces = match &hello.introduction {
             Some(introduction) => introduction.keyspaces == self.keyspaces().digest(),
@@ -156,8 +160,11 @@ impl Maps {
 
 /// Whether `map` has a live member with the name and the addresses of `member`.
 pub(in crate::node) fn has_joined(map: &ClusterMap, member: &Member) -> bool {
-    let is_same =
-        |it: &Member| (&it.node, it.client, it.peer) == (&member.node, member.client, member.peer);
+    let is_same = |it: &Member| {
+        it.node == member.node
+            && it.client_address() == member.client_address()
+            && it.peer_address() == member.peer_address()
+    };
     map.members.iter().any(is_same) && !map.dead.contains(&name(member))
 }
 

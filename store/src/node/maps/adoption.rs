@@ -96,7 +96,7 @@ pub(in crate::node) fn dialled_members(file: &Config, identity: &Identity) -> Ve
     let live = map.members.iter().filter(|member| !map.dead.contains(&name(member)));
     let with_address = |member: &Member| {
         let listed = file.members.iter().find(|it| it.node == member.node).unwrap_or(member);
-        Member { peer: listed.peer, ..member.clone() }
+        Member { peer: listed.peer, peer_host: listed.peer_host.clone(), ..member.clone() }
     };
     live.map(with_address).collect()
 }

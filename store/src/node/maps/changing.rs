@@ -149,8 +149,15 @@ impl Maps {
         }
         for member in &mut next.members {
             if let Some(status) = statuses.get(&name(member)) {
-                set_addresses(member, status.client.parse().ok(), status.introduction.peer());
+                set_addresses(
+                    member,
+                    status.client.parse().ok(),
+                    status.introduction.peer().map(Into::into),
+                );
             }
+        }
+        if let Some(node) = self.too_old_for(&next) {
+            return Err(ChangeError::TooOld(node));
         }
         self.propose(next).await
     }

@@ -147,7 +147,8 @@ impl Maps {
         self.identity.read(|identity| {
             let status = Status {
                 introduction: introduction(identity, to.as_str()),
-                client: own_entry(&self.file).client.to_string(),
+                client: own_entry(&self.file).client_address().to_string(),
+                format: crate::cluster::identity::FORMAT,
                 used,
                 pending_edit: identity
                     .keyspaces
@@ -230,7 +231,7 @@ impl Maps {
         let history = volatile.roster.members.entry(from.clone()).or_default();
         history.record(introduction.boot, introduction.checkpoint.unwrap_or_default());
         if introduction.peer().is_none() {
-            // It listens on all interfaces, so only files and the map say where it is.
+            // It has a host name or listens on all interfaces, so only files and the map say where it is.
             return history.addresses.clear();
         }
         for address in

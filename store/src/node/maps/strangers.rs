@@ -35,8 +35,8 @@ impl Maps {
             return;
         }
         if hello.epoch > self.identity.read(Identity::epoch) {
-            self.volatile().stranger =
-                introduction.peer().map(|address| (hello.from.clone(), address));
+            let address = hello.named_address.parse().ok().or(introduction.peer().map(Into::into));
+            self.volatile().stranger = address.map(|address| (hello.from.clone(), address));
         }
         if self.has_forgotten(&node, introduction) && self.volatile().forgotten.insert(node) {
             tracing::warn!(
@@ -71,7 +71,10 @@ impl Maps {
         let Some((node, address)) = self.volatile().stranger.clone() else { return };
         let introduction =
             Introduction { boot: self.coordinator.nonces.boot(), ..Introduction::default() };
-        let answer = join::query(&self.file, (&node, address), introduction, ANSWER_TIMEOUT).await;
+        let transport = self.coordinator.peers.transport();
+        let answer =
+            join::query(&self.file, transport, (&node, &address), introduction, ANSWER_TIMEOUT)
+                .await;
         if let Ok(Some(ClusterState { map: Some(map), .. })) = answer {
             self.adopt(map).await;
         }

@@ -116,9 +116,11 @@ fn same(metrics: &Exposition) -> BTreeMap<String, f64> {
 }
 
 /// First words of errors; the last one stands for all others.
-const WORDS_OF_ERRORS: [&str; 11] = [
+const WORDS_OF_ERRORS: [&str; 13] = [
     "ERR",
     "EXECABORT",
+    "NOAUTH",
+    "NOPERM",
     "NOPROTO",
     "NOTREPLICA",
     "OVERLOADED",

@@ -38,7 +38,7 @@ fn complaint(from: &str, to: &str) -> String {
 fn the_configuration_of_a_node_lists_it_beside_the_members() {
     let policy = PolicyFile::parse("policy.yaml", POLICY).expect("a policy");
     let address = |port| SocketAddr::from(([127, 0, 0, 1], port));
-    let addresses = Some(Addresses { client: address(7000), peer: address(7001) });
+    let addresses = Some(Addresses { client: address(7000).into(), peer: address(7001).into() });
     let member = Member { node: "n1".to_owned(), ip: address(0).ip(), addresses };
     let variables = variables("n4", 1, address(7030), Path::new("/nodes"), vec![member]);
     let definition = policy.definition().expect("no mistake");
