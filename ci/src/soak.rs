@@ -19,6 +19,7 @@ const FUZZ_SEEDS: &[(&str, &str)] = &[
     ("history", "checker/tests/histories"),
     ("history", "checker/testdata"),
     ("history", "ci/fuzz/seeds"),
+    ("resp", "ci/fuzz/seeds"),
     ("suite", "ci/suites"),
     ("suite", "harness/tests/compat"),
 ];
