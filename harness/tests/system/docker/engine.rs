@@ -10,6 +10,12 @@ use crate::workspace::{expect, project};
 /// Names a local image with a shell, and a glibc that can run the binaries of this machine.
 const IMAGE: &str = "SCHISM_TEST_IMAGE";
 
+/// Returns the image for containers, or skips the test.
+pub(super) fn base_image() -> String {
+    require::programs(&["docker"]);
+    env::var(IMAGE).unwrap_or_else(|_| skip(format!("{IMAGE} names no Docker image")))
+}
+
 pub(super) struct Containers {
     network: String,
     pub(super) names: Vec<String>,
@@ -18,8 +24,7 @@ pub(super) struct Containers {
 impl Containers {
     /// Starts `count` idle containers, with the options in the row `purpose` of the manual.
     pub(super) fn start(count: usize, purpose: &str) -> Containers {
-        require::programs(&["docker"]);
-        let Ok(image) = env::var(IMAGE) else { skip(format!("{IMAGE} names no Docker image")) };
+        let image = base_image();
         let network = format!("schism-test-{}", process::id());
         expect(docker("network create").arg(&network), 0);
         let names = (1..=count).map(|number| format!("{network}-n{number}")).collect();

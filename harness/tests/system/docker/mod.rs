@@ -2,6 +2,7 @@
 //!
 //! The options of `docker run` are read from `docs/guides/containers.md`, so the manual is what is tested.
 
+mod compose;
 mod engine;
 mod hosts;
 mod inside;
