@@ -386,6 +386,7 @@ mod tests {
     use super::super::message::{Done, ReplicaRead};
     use super::super::{Handler, listen};
     use super::*;
+    use crate::peer::frame::Frames;
 
     /// Refuses each read with the key it asked for, so that answers can be told apart.
     struct Echo;

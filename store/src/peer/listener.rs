@@ -363,7 +363,7 @@ mod tests {
         let mut answered = Vec::new();
         let deadline = Duration::from_secs(20);
         while answered.len() < count as usize {
-            let next = timeout(deadline, frames.next()).await;
+            let next = tokio::time::timeout(deadline, frames.next()).await;
             let next =
                 next.unwrap_or_else(|_| panic!("only {} of {count} answers", answered.len()));
             answered.push(Response::decode(next.unwrap().unwrap().freeze()).unwrap().id);
