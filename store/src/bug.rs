@@ -274,6 +274,20 @@ bugs! {
     FlushFreesLaterLogs "flush-frees-later-logs"
         "A flush removes the log segments of all frozen memtables, not only of the one that it wrote: a crash before the next flush loses acknowledged writes."
         "Pebble issue 247"
+
+    // Consensus and expiry.
+    PromiseForgotten "promise-forgotten"
+        "A replica accepts a ballot although it has promised a higher one: two conditional writes succeed on the same value."
+        "Lamport, \"Paxos Made Simple\", 2001, §2.2"
+    BallotReused "ballot-reused"
+        "Ballots are compared without the proposer's name, so two nodes can use the same one: both succeed, and one write is lost."
+        "Lamport, \"Paxos Made Simple\", 2001, §2.5"
+    RetryAppliedTwice "retry-applied-twice"
+        "A proposer repeats its operations after a conflict, although a rival has adopted its first attempt: an increment counts twice."
+        "CASSANDRA-6013"
+    ExpiryUncoversValue "expiry-uncovers-value"
+        "A replica answers reads as if an expired record did not exist: an older value from another replica returns."
+        "Cassandra's documentation on tombstones and TTL"
 }
 
 impl Bug {

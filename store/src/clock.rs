@@ -1,7 +1,7 @@
 //! The wall clock: the only place where the store reads the time of day.
 //!
-//! Only the policy `lww` relies on wall-clock time, which shows what can go wrong with it. Deadlines and timeouts use the monotonic clock instead. The command `TIME` returns this
-//! clock's time to clients.
+//! Only expiry and the policy `lww` rely on it. Deadlines and timeouts use the monotonic clock. The
+//! command `TIME` returns this clock's time to clients.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

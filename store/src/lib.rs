@@ -9,6 +9,8 @@
 //! - `GET key`, `MGET key…`: the value, or nil; of several siblings the greatest
 //! - `SET key value`, `MSET …`: `+OK`
 //! - `DEL key…`, `EXISTS key…`: the number of keys that existed
+//! - `SET` with options, `EXPIRE`, `INCR` and their relatives: see [`operation`]
+//! - `SCAN cursor [MATCH pattern] [COUNT n]`: the keys of the whole cluster
 //! - `KV.GET key [R r]`: `[context, [value…]]`, with every sibling in ascending order; an empty
 //!   list if the key has no record
 //! - `KV.PUT key value [CONTEXT c] [R r] [W w]`: a context for the client's next write; it does not
@@ -81,11 +83,13 @@ pub mod clock;
 pub mod cluster;
 mod compat;
 pub mod config;
+mod glob;
 mod incoming;
 pub mod mark;
 pub mod metrics;
 pub mod net;
 pub mod node;
+pub mod operation;
 pub mod peer;
 #[cfg(test)]
 mod random;

@@ -110,6 +110,13 @@ marks! {
     OrphanRemoved "orphan-removed" "Recovery removes a file that the manifest does not name."
     DamagedTable "damaged-table" "Recovery finds a corrupt table."
     EngineFailed "engine-failed" "The engine stops taking writes after a disk error."
+
+    // Consensus and expiry.
+    BallotRejected "ballot-rejected" "A replica rejects a ballot, and the proposer retries with a higher one."
+    BallotBelowFloor "ballot-below-floor" "A ballot is not above those of reaped tombstones."
+    AttemptAdopted "attempt-adopted" "A proposer finds that its rejected attempt has taken effect."
+    ProposalBatched "proposal-batched" "Several operations on one key share a ballot."
+    ExpiredReaped "expired-reaped" "A replica removes an expired value."
 }
 
 impl Mark {

@@ -379,5 +379,8 @@ fn begin(
         move || maps.keeps_tombstones()
     };
     let checkpoint = move || maps.clone().checkpoint_all().boxed();
-    loops.spawn(async move { reaper.run_with(&checkpoint, is_paused, every, stop).await });
+    let coordinator = coordinator.clone();
+    loops.spawn(async move {
+        reaper.run_with(&checkpoint, Some(&coordinator), is_paused, every, stop).await
+    });
 }

@@ -65,6 +65,8 @@ pub struct Operations {
 pub struct ClientOptions {
     /// Whether values are padded to some kilobytes.
     pub long_values: bool,
+    /// Whether values have an expiry time, and deletes make them expire.
+    pub expiry: bool,
     /// Where an add takes its causal context from.
     pub adds: Adds,
     /// The isolation level of transactions. `None`: the strongest.

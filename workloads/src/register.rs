@@ -61,6 +61,9 @@ pub struct RegisterOptions {
     /// verifies them. Most of the data on disk then comes from clients, so disk corruption is
     /// detected.
     pub long_values: bool,
+    /// For the bundled store: whether values have a distant expiry time, and deletes make them expire.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub expiry: bool,
     /// The properties to check. Replaces the default list.
     pub checkers: Vec<Promise>,
 }
@@ -77,6 +80,7 @@ impl Default for RegisterOptions {
             delete_ratio: 0.0,
             lives: 1,
             long_values: false,
+            expiry: false,
             checkers: vec![Linearizability, StaleReads, LostWrites, Convergence],
         }
     }
@@ -172,7 +176,11 @@ impl Workload for Register {
     }
 
     fn client_options(&self) -> ClientOptions {
-        ClientOptions { long_values: self.0.long_values, ..ClientOptions::default() }
+        ClientOptions {
+            long_values: self.0.long_values,
+            expiry: self.0.expiry,
+            ..ClientOptions::default()
+        }
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {

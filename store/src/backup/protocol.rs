@@ -155,11 +155,12 @@ pub(crate) fn kind_number(kind: Kind) -> u32 {
         Kind::Siblings => 2,
         Kind::Lww => 3,
         Kind::Branches => 4,
+        Kind::Consensus => 5,
     }
 }
 
 /// The inverse of [`kind_number`].
 pub(super) fn kind_of(number: u32) -> Option<Kind> {
-    let kinds = [Kind::Register, Kind::Siblings, Kind::Lww, Kind::Branches];
+    let kinds = [Kind::Register, Kind::Siblings, Kind::Lww, Kind::Branches, Kind::Consensus];
     kinds.into_iter().find(|kind| kind_number(*kind) == number)
 }

@@ -24,7 +24,8 @@ fn actor(archive: u64, sibling: usize) -> Actor {
     Actor::new(writer(), archive.wrapping_add(sibling as u64))
 }
 
-/// Returns the record for `values` of an archive, or `None` if `kind` cannot hold that many.
+/// Returns the record for `values` of an archive, or `None` if `kind` cannot hold that many or needs
+/// a proposal.
 pub(crate) fn restored(
     archive: u64,
     kind: Kind,
@@ -36,6 +37,7 @@ pub(crate) fn restored(
     let writes = values.iter().enumerate().map(|(at, it)| (actor(archive, at), Some(it.clone())));
     Some(match kind {
         Kind::Register | Kind::Lww if values.len() > 1 => return None,
+        Kind::Consensus => return None,
         Kind::Register => {
             let counter = tombstone.and_then(Record::tag).map_or(0, |tag| tag.counter);
             Record::Register { tag: Tag::above(counter, node, nonce), value }
@@ -69,6 +71,8 @@ pub(crate) fn is_restored(archive: u64, record: &Record) -> bool {
     match record {
         Record::Register { tag, .. } => tag.nonce == nonce(archive),
         Record::Lww { stamp, .. } => stamp.nonce == nonce(archive),
+        Record::Expiring(it) => is_restored(archive, &it.record),
+        Record::Consensus(_) => false,
         Record::Siblings(siblings) => {
             siblings.live().all(|(dot, _)| dot.actor == actor(archive, 0))
         }

@@ -8,14 +8,17 @@ use bytes::Bytes;
 use smallvec::{SmallVec, smallvec};
 
 use crate::config::Level;
+use crate::operation::Operation;
 
 mod connection;
+mod key;
 mod options;
 mod parse;
 mod refused;
 mod table;
 
 pub use connection::ConnectionCommand;
+pub use key::{KeyCommand, ReplyFormat};
 pub use parse::{Parsed, parse};
 pub use refused::Refused;
 pub(crate) use table::names;
@@ -114,6 +117,26 @@ pub enum Command {
     },
     /// `KV.BACKUP`: an encoded request of the backup tools.
     KvBackup(Bytes),
+    /// A command with an expiry or a condition, or another [`Operation`].
+    Key(Box<KeyCommand>),
+    /// `KV.RESTOREAT`.
+    KvRestoreAt {
+        /// The key, including the prefix of its keyspace.
+        key: Bytes,
+        /// When the value expires, in milliseconds since 1970.
+        expires_ms: u64,
+        /// The value that the key gets if it has none.
+        value: Bytes,
+    },
+    /// `SCAN`.
+    Scan {
+        /// Where the page begins; 0 for the first.
+        cursor: u16,
+        /// The glob pattern of `MATCH`; `None` if `TYPE` rules out all keys.
+        pattern: Option<Bytes>,
+        /// About how many records of each keyspace a node examines.
+        count: u64,
+    },
 }
 
 /// A change of the members or keyspaces of a working cluster.
@@ -185,10 +208,15 @@ impl Command {
                 Touched::Written(pairs.iter().map(|(key, _)| &key[..]).collect())
             }
             Command::Delete { keys } => Touched::Written(keys.iter().map(|key| &key[..]).collect()),
-            Command::KvPut { key, .. } | Command::KvRestore { key, .. } => {
-                Touched::Written(smallvec![&key[..]])
+            Command::KvPut { key, .. }
+            | Command::KvRestore { key, .. }
+            | Command::KvRestoreAt { key, .. } => Touched::Written(smallvec![&key[..]]),
+            Command::Key(it) if it.operation == Operation::Read => {
+                Touched::Read(smallvec![&it.key[..]])
             }
+            Command::Key(it) => Touched::Written(smallvec![&it.key[..]]),
             Command::KvRoots
+            | Command::Scan { .. }
             | Command::KvBackup(_)
             | Command::KvMembers
             | Command::KvMap

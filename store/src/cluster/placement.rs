@@ -7,70 +7,23 @@
 //!
 //! Invariant: nodes with the same configuration place every key alike and name their trees alike.
 
+mod home;
+
+pub use home::Home;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::cluster::owners::Owners;
 use crate::cluster::ring::{KeyNodes, NameError, NodeId, ReplicaSet, Rings, Sites, Token};
 use crate::cluster::topology::{DEFAULT_KEYSPACE, Fence, Topology};
-use crate::config::{Config, Keyspace, Level, Policy, Quorum};
+use crate::config::{Config, Keyspace, Policy, Quorum};
 
 /// Identifies a tree of the cluster. Each [placement](Placement::after) of a node has others.
 pub type TreeId = usize;
 
 /// Identifies a keyspace. It has the same number in each placement of a node.
 pub type KeyspaceId = u16;
-
-/// The replicas and settings of keys that have the same keyspace and preference list.
-#[derive(Debug)]
-pub struct Home {
-    /// The name of the keyspace.
-    pub keyspace: Arc<str>,
-    /// The number of the keyspace.
-    pub keyspace_id: KeyspaceId,
-    /// The settings of the keyspace.
-    pub settings: Keyspace,
-    /// The nodes that reads ask, in the order of the ring.
-    pub primaries: Owners,
-    /// The nodes that store writes: the primaries and, while the key moves, those it moves to or
-    /// comes from.
-    pub owners: Owners,
-    /// The other primaries, in the order in which a read asks them if none is down: first those in
-    /// this node's data centre, and there those whose names follow its own, for the reasons given in
-    /// the [read phase](crate::replication::request).
-    pub readers: Arc<[NodeId]>,
-    /// How many of the readers are in this node's data centre.
-    pub near: usize,
-    /// The nodes that may replace a primary in this node's data centre, in order; empty if quorums are
-    /// strict.
-    pub stand_ins: Arc<[NodeId]>,
-    /// Whether this node is one of the owners.
-    pub is_mine: bool,
-    /// Whether this node is the only primary and keeps one value of each key, so that it need not
-    /// ask other nodes.
-    pub is_only_replica: bool,
-    /// The tree that covers these keys.
-    pub tree: TreeId,
-}
-
-impl Home {
-    /// How many readers, from the first, complete a quorum together with this node, which must be a
-    /// primary; `None` if that depends on more than their number.
-    pub fn readers_needed(&self, level: Level) -> Option<usize> {
-        let is_spread = self.near < self.readers.len();
-        match level {
-            Level::EachQuorum if is_spread => None,
-            level if level.is_local() => Some(level.of(self.near + 1)? - 1),
-            level => Some(level.of(self.readers.len() + 1)? - 1),
-        }
-    }
-
-    /// Whether the readers alone are a quorum.
-    pub fn is_met_by_readers(&self, level: Level) -> bool {
-        let group = if level.knows_centres() { self.near } else { self.readers.len() };
-        level.of(group + 1).is_some_and(|needed| needed <= group)
-    }
-}
 
 /// The placement of one key.
 #[derive(Clone, Copy, Debug)]
@@ -262,6 +215,13 @@ impl Placement {
         shares
     }
 
+    /// Splits the positions from `first` to `last` into ranges that each lie in one arc.
+    pub(crate) fn arcs(&self, first: Token, last: Token) -> impl Iterator<Item = (Token, Token)> {
+        let ends = move || self.tokens().filter(move |token| (first..last).contains(token));
+        let starts = [first].into_iter().chain(ends().map(|end| Token(end.0 + 1)));
+        starts.zip(ends().chain([last]))
+    }
+
     /// The index of the arc that contains `token`.
     fn arc(&self, token: Token) -> usize {
         let arc = self.tokens.partition_point(|start| *start < token);
@@ -381,7 +341,7 @@ impl Survey<'_> {
             near: readers.iter().filter(is_near).count(),
             readers: readers.into(),
             is_mine: owners.all().contains(&self.me),
-            is_only_replica: settings.policy != Policy::Siblings
+            is_only_replica: matches!(settings.policy, Policy::Register | Policy::Lww)
                 && owners.all()[..] == [self.me.clone()]
                 && list.fallbacks.is_empty(),
             primaries: Owners::primaries(nodes, me, sites),

@@ -9,7 +9,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Keyspace, Policy};
+use super::{Keyspace, Level, Policy, Quorum};
 
 /// The default for `max-siblings`: far more than clients that merge ever leave, and few enough for
 /// one reply.
@@ -73,6 +73,25 @@ impl Keyspace {
             if *value == Some(0) {
                 found.push((setting, format!("{setting} must be at least 1")));
             }
+        }
+        if *policy == Policy::Consensus {
+            found.extend(self.consensus_contradictions());
+        }
+        found
+    }
+
+    fn consensus_contradictions(&self) -> Vec<(&'static str, String)> {
+        let (majority, mut found) = (self.n / 2 + 1, Vec::new());
+        for (setting, level) in [("r", self.r), ("w", self.w)] {
+            if ![Level::Quorum, Level::Count(majority)].contains(&level) {
+                let why = format!(
+                    "policy `consensus` uses majorities, so {setting} must be QUORUM or {majority}"
+                );
+                found.push((setting, why));
+            }
+        }
+        if self.quorum == Quorum::Sloppy {
+            found.push(("quorum", "policy `consensus` needs strict quorums".to_owned()));
         }
         found
     }

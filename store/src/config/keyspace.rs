@@ -101,6 +101,9 @@ pub enum Policy {
     /// The write with the latest wall-clock time of its coordinator wins: fast, and wrong under
     /// clock skew.
     Lww,
+    /// Paxos for each key: linearizable, also for conditional writes and increments. `r` and `w` must
+    /// be a majority.
+    Consensus,
 }
 
 impl std::fmt::Display for Policy {
@@ -109,6 +112,7 @@ impl std::fmt::Display for Policy {
             Policy::Register => "register",
             Policy::Siblings => "siblings",
             Policy::Lww => "lww",
+            Policy::Consensus => "consensus",
         })
     }
 }

@@ -73,6 +73,8 @@ counts! {
     hedges: "schism_hedges", Stats "hedges";
     /// Reads and writes that ended without their quorum.
     quorum_failures: "schism_quorum_failures", Stats "quorum_failures";
+    /// Proposals that had to wait, because another node was proposing on the same key.
+    consensus_conflicts: "schism_consensus_conflicts", Stats "consensus_conflicts";
     /// Hints taken for nodes that did not acknowledge a write.
     hints_taken: "schism_hints_taken", Stats "hints_taken";
     /// Hints that their owners have acknowledged.

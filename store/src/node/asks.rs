@@ -96,7 +96,7 @@ impl Handler for Asks {
     fn expect(&self, asks: &[Request]) {
         let keys = asks.iter().filter_map(|request| match &request.ask {
             Some(Ask::Read(read)) => Some(&read.key[..]),
-            Some(Ask::Write(write)) => Some(&write.key[..]),
+            Some(Ask::Write(write) | Ask::Propose(write)) => Some(&write.key[..]),
             _ => None,
         });
         self.coordinator.replica.expect(keys);
@@ -109,6 +109,7 @@ impl Handler for Asks {
             Ask::Write(write) if write.held_for.is_none() => {
                 replica.begin_answer_write(&write, |answer| asker.tell(answer));
             }
+            Ask::Propose(proposal) => replica.begin_vote(&proposal, |answer| asker.tell(answer)),
             other => return Some((other, asker)),
         }
         None
@@ -128,6 +129,9 @@ impl Handler for Asks {
         let replica = &self.coordinator.replica;
         match ask {
             Ask::Ping(_) => Answer::Done(Done {}),
+            Ask::Propose(_) => unreachable!("`begin` answers all proposals"),
+            Ask::Scan(request) => replica.answer_scan(&request),
+            Ask::Time(()) => Answer::Time(replica.now_ms()),
             Ask::Read(read) => match &read.held_for {
                 Some(owner) => self.read_held(owner, &read.key),
                 None => replica.answer_read(&read),

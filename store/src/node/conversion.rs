@@ -27,8 +27,8 @@ const PAGE: usize = 32;
 /// Writes alone never count this far, so a higher counter was derived from the time.
 const COUNTED_MAX: u64 = 1 << 40;
 
-/// Converts the records and hints `from` a storage key on. Siblings whose new policy keeps one value stay as
-/// they are, and are then [set aside](super::mismatched).
+/// Converts the records and hints `from` a storage key on. Records that would lose a value or an expiry time
+/// stay as they are, and are then [set aside](super::mismatched).
 pub(super) async fn convert_from(
     mut from: Bytes,
     engine: &Lsm,
@@ -86,8 +86,9 @@ impl Conversion<'_> {
         let Some((key, encoded)) = parts else { return Ok(()) };
         let (record, home) = (Record::decode_shared(&encoded)?, self.placement.home(&key));
         let (kind, target) = (Kind::of(&home.settings), layout::data(&home.keyspace, &key));
-        let converted = self.convert(&record, kind);
-        let loses_values = converted.as_ref().is_some_and(|it| it.values() != record.values());
+        let converted = self.convert(&record, kind).map(|it| it.with_lifetime(record.lifetime()));
+        let content = |it: &Record| (it.values(), it.lifetime().expires_ms);
+        let loses_values = converted.as_ref().map(content).unwrap_or_default() != content(&record);
         let is_unchanged = converted.as_ref() == Some(&record) && (is_hint || place == target);
         if is_unchanged || loses_values {
             return Ok(());
@@ -103,7 +104,7 @@ impl Conversion<'_> {
         Ok(())
     }
 
-    /// Returns `None` for a tombstone that would supersede nothing.
+    /// Returns `None` for a tombstone that would supersede nothing, or if no conversion is safe.
     fn convert(&self, record: &Record, kind: Kind) -> Option<Record> {
         if record.kind() == kind {
             return Some(record.clone());
@@ -116,6 +117,8 @@ impl Conversion<'_> {
                 let tag = Tag { counter: Tag::counter_at(wall_micros), node, nonce };
                 Some(Record::Register { tag, value })
             }
+            // Only a proposal may write there.
+            Kind::Consensus => None,
             // Replicas with the same record create the same siblings.
             Kind::Siblings | Kind::Branches => {
                 restored(record.digest(), kind, &record.values(), None)
@@ -125,7 +128,7 @@ impl Conversion<'_> {
 
     /// The time of a write, or else an earlier time that keeps the order of its versions.
     fn stamp(&self, record: &Record) -> Stamp {
-        let (node, nonce) = match record {
+        let (node, nonce) = match record.without_lifetime() {
             Record::Lww { stamp, .. } => return stamp.clone(),
             Record::Register { tag, .. } => (tag.node.clone(), tag.nonce),
             _ => (self.placement.me().clone(), Nonce { epoch: 0, sequence: record.digest() }),

@@ -5,6 +5,7 @@
 //! failures are.
 
 mod members;
+mod operations;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -156,9 +157,9 @@ impl ClientHandler {
 
     fn reply(&self, told: Result<Outcome, Failure>) -> Reply {
         match told {
-            Ok(Outcome::Read(record)) => {
-                record.and_then(|record| record.greatest()).map_or(Reply::Nil, Reply::Bulk)
-            }
+            Ok(Outcome::Read(record)) => record
+                .and_then(|record| record.visible(|| self.coordinator.replica.now_ms()))
+                .map_or(Reply::Nil, Reply::Bulk),
             Ok(Outcome::Written(_)) => Reply::OK,
             Err(failure) => self.failed(&failure),
         }
@@ -186,15 +187,24 @@ impl ClientHandler {
             Command::KvGet { key, r } => self.kv_get(key, r).await?,
             Command::KvPut { key, value, context, r, w } => {
                 let context = context.unwrap_or_default();
-                let change = Change { value, context, r, w };
+                let change = Change { value, context, r, w, expires_ms: None };
                 let context = self.write(key.clone(), change).await?;
                 text(context.to_text(&key))
             }
-            Command::KvRestore { key, values } => integer(self.restore(key, values).await?.into()),
+            Command::KvRestore { key, values } => self.restore(key, values, None).await?,
+            Command::KvRestoreAt { key, expires_ms, value } => {
+                self.restore(key, vec![value], Some(expires_ms)).await?
+            }
+            Command::Key(command) => self.apply(*command).await?,
+            Command::Scan { cursor, pattern, count } => {
+                Box::pin(self.scan(cursor, pattern, count)).await?
+            }
             Command::KvReplica { key } => {
                 let own = self.coordinator.own_copy(&key)?;
                 let version = own.as_ref().map(Record::version).unwrap_or_default();
-                Reply::Array(vec![text(version), values(own.as_ref())])
+                let now_ms = self.coordinator.replica.now_ms();
+                let live = own.filter(|it| it.item().is_some_and(|item| item.is_live(now_ms)));
+                Reply::Array(vec![text(version), values(live.as_ref())])
             }
             Command::KvBackup(request) => Box::pin(self.backup(request)).await?,
             Command::KvRoots => self.roots(),
@@ -253,20 +263,6 @@ impl ClientHandler {
         let calls = stream::iter(keys).map(|key| self.delete_one(key));
         let deleted = all_or_uncertain(calls.buffered(WINDOW).collect().await)?;
         Ok(integer(deleted.into_iter().filter(|&deleted| deleted).count()))
-    }
-
-    /// Writes `values` to a key that has none. *Returns* whether it had none. Another client that
-    /// writes the key at the same time is not noticed.
-    async fn restore(&self, key: Bytes, values: Vec<Bytes>) -> Result<bool, Failure> {
-        let held = self.read(key.clone(), None).await?;
-        if held.is_some_and(|record| !record.values().is_empty()) {
-            return Ok(false);
-        }
-        let mut results = Vec::new();
-        for value in values {
-            results.push(self.put(key.clone(), value).await);
-        }
-        all_or_uncertain(results).map(|_| true)
     }
 
     async fn kv_get(&self, key: Bytes, r: Option<Level>) -> Result<Reply, Failure> {

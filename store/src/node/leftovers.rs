@@ -58,7 +58,11 @@ pub(super) fn write_commands(
                 let values = record.values();
                 if !values.is_empty() {
                     // A key that has a value by then keeps it.
-                    let words = [vec!["KV.RESTORE".into(), key.clone()], values].concat();
+                    let command = match record.lifetime().expires_ms {
+                        Some(ms) => vec!["KV.RESTOREAT".into(), key.clone(), ms.to_string().into()],
+                        None => vec!["KV.RESTORE".into(), key.clone()],
+                    };
+                    let words = [command, values].concat();
                     encode_request(&words, &mut buffer);
                     records += 1;
                 }

@@ -5,7 +5,14 @@
 //! never reused. Records are sent in the encoding in which they are stored, so that a copy has the
 //! same bytes on all nodes.
 
+mod gossip;
+mod scan;
+
 use bytes::Bytes;
+
+pub use gossip::{Beat, Gossip, WireRumour};
+pub(crate) use scan::{ScanGap, ScannedKey};
+pub use scan::{ScanPage, ScanRequest};
 
 pub use super::ballots::{AskVote, TellMap, TellVote};
 pub use super::copies::{AskCopies, Copies};
@@ -23,7 +30,10 @@ pub struct Request {
     #[prost(uint64, tag = "1")]
     pub id: u64,
     /// The request; absent if it is of a newer release and unknown here.
-    #[prost(oneof = "Ask", tags = "2, 3, 4, 5, 6, 7, 8, 9, 20, 21, 22, 23, 24, 25, 26, 27")]
+    #[prost(
+        oneof = "Ask",
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30"
+    )]
     pub ask: Option<Ask>,
 }
 
@@ -34,7 +44,7 @@ pub struct Response {
     #[prost(uint64, tag = "1")]
     pub id: u64,
     /// The answer.
-    #[prost(oneof = "Answer", tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14")]
+    #[prost(oneof = "Answer", tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16")]
     pub answer: Option<Answer>,
 }
 
@@ -94,6 +104,15 @@ pub enum Ask {
     /// Returns the records below a node of a tree, a page at a time. Answered by `Copies`.
     #[prost(message, tag = "27")]
     Copies(AskCopies),
+    /// Votes on a prepare or an accept. Answered by `Record` or `Done` when the vote is durable.
+    #[prost(message, tag = "28")]
+    Propose(ReplicaWrite),
+    /// Lists the keys of some buckets. Answered by `Scan`.
+    #[prost(message, tag = "29")]
+    Scan(ScanRequest),
+    /// Reads the wall clock. Answered by `Time`.
+    #[prost(message, tag = "30")]
+    Time(()),
 }
 
 /// The answers between nodes.
@@ -138,6 +157,12 @@ pub enum Answer {
     /// A page of records.
     #[prost(message, tag = "14")]
     Copies(Copies),
+    /// A page of keys.
+    #[prost(message, tag = "15")]
+    Scan(ScanPage),
+    /// Milliseconds since 1970.
+    #[prost(uint64, tag = "16")]
+    Time(u64),
 }
 
 /// See [`Ask::Ping`].
@@ -172,42 +197,6 @@ pub struct ReplicaWrite {
     /// its own copy.
     #[prost(string, optional, tag = "3")]
     pub held_for: Option<String>,
-}
-
-/// See [`Ask::Gossip`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct Gossip {
-    /// The heartbeats that the sender knows; empty in an answer.
-    #[prost(message, repeated, tag = "1")]
-    pub digest: Vec<Beat>,
-    /// Rumours that the receiver may lack.
-    #[prost(message, repeated, tag = "2")]
-    pub rumours: Vec<WireRumour>,
-}
-
-/// A heartbeat of a node.
-#[derive(Clone, PartialEq, Eq, prost::Message)]
-pub struct Beat {
-    /// The node.
-    #[prost(string, tag = "1")]
-    pub node: String,
-    /// Identifies the start of the node.
-    #[prost(uint64, tag = "2")]
-    pub epoch: u64,
-    /// Ticks since that start.
-    #[prost(uint64, tag = "3")]
-    pub counter: u64,
-}
-
-/// A rumour of the membership.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct WireRumour {
-    /// The node that made the statement, with its heartbeat at that time.
-    #[prost(message, required, tag = "1")]
-    pub of: Beat,
-    /// The members it suspects, each with the last heartbeat it knew.
-    #[prost(message, repeated, tag = "2")]
-    pub suspects: Vec<Beat>,
 }
 
 /// See [`Ask::Roots`].

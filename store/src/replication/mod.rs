@@ -1,10 +1,11 @@
 //! How the replicas of a key agree: versions, quorums, requests, hints, anti-entropy and tombstones.
 //!
-//! The decisions are pure values: [`quorum`], [`request`], [`shortcut`], [`version`], [`merkle`]. The [`coordinator`] carries requests
+//! The decisions are pure values: [`quorum`], [`request`], [`consensus`], [`shortcut`], [`version`], [`merkle`]. The [`coordinator`] carries requests
 //! out for clients, a [`replica`] holds this node's copies.
 
 pub mod anti_entropy;
 pub mod catch_up;
+pub mod consensus;
 pub mod coordinator;
 pub mod handoff;
 pub mod hint;
@@ -13,6 +14,7 @@ pub mod merkle;
 pub mod quorum;
 pub mod replica;
 pub mod request;
+pub(crate) mod scan;
 pub mod settle;
 pub mod shortcut;
 pub mod version;

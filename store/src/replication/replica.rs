@@ -22,6 +22,7 @@
 //! Invariants: a dot is durable here before any other node sees it, so it is never assigned twice;
 //! each of the [`Trees`] covers exactly the records that are durable here.
 
+mod atomic;
 mod error;
 mod extent;
 mod forgetting;
@@ -32,6 +33,7 @@ mod overwriting;
 mod plant;
 mod purging;
 mod replacing;
+mod scanning;
 mod serving;
 mod shared;
 mod standing;
@@ -60,6 +62,7 @@ use crate::cluster::current::CurrentPlacement;
 use crate::cluster::placement::{Home, KeyLocation};
 use crate::cluster::ring::Token;
 use crate::replication::catch_up::CatchUp;
+use crate::replication::consensus::Queues;
 use crate::replication::layout;
 use crate::replication::layout::Place;
 use crate::replication::version::{Actor, Context, Encoded, Kind, Record, Write, Written};
@@ -83,6 +86,7 @@ pub struct Replica {
     /// For the times in server vectors; dots need no clock.
     clock: Arc<dyn Clock>,
     standing: CatchUpState,
+    pub(super) proposals: Queues,
     shared: Arc<Shared>,
 }
 
@@ -103,13 +107,16 @@ impl Replica {
             trees: ArcSwap::from_pointee(Trees::new(placement.now())),
             live: AtomicI64::new(0),
             tombstones: AtomicI64::new(0),
+            expiring: AtomicI64::new(0),
             misplaced: AtomicI64::new(0),
             tickets: AtomicU64::new(0),
             removals: AtomicU64::new(0),
         });
         let clock = Arc::new(WallClock);
         let standing = CatchUpState::new(CatchUp::default());
-        let replica = Replica { actor, record_bytes, placement, clock, standing, shared };
+        let proposals = Queues::default();
+        let replica =
+            Replica { actor, record_bytes, placement, clock, standing, proposals, shared };
         if !Bug::MerkleStale.is_planted() {
             replica.plant()?;
         }
@@ -124,7 +131,11 @@ impl Replica {
 
     /// The stored record of `key`, in encoded form.
     pub fn get_encoded(&self, home: &Home, key: &[u8]) -> Result<Option<Bytes>, ReplicaError> {
-        Ok(self.shared.engine.get(&layout::place(&home.keyspace, Token::of(key), key))?)
+        let stored = self.shared.engine.get(&layout::place(&home.keyspace, Token::of(key), key))?;
+        let is_expired = |stored: &Bytes| {
+            Record::decode(stored).is_ok_and(|it| it.has_value() && it.is_reapable(self.now_ms()))
+        };
+        Ok(stored.filter(|it| !(Bug::ExpiryUncoversValue.is_planted() && is_expired(it))))
     }
 
     /// The stored record of `key`, decoded.
@@ -237,6 +248,16 @@ impl Replica {
     /// The wall-clock time in microseconds.
     pub fn wall_micros(&self) -> u64 {
         self.clock.micros()
+    }
+
+    /// The wall-clock time in milliseconds, by which values expire.
+    pub(crate) fn now_ms(&self) -> u64 {
+        self.clock.micros() / 1000
+    }
+
+    /// The number of values with an expiry time, which may have passed.
+    pub(crate) fn expiring(&self) -> u64 {
+        self.shared.expiring.load(Ordering::Relaxed).try_into().unwrap_or(0)
     }
 
     /// The Merkle trees of the records, by the current placement.

@@ -213,20 +213,32 @@ impl LocalWrite<'_> {
             None => None,
         };
         let LocalWrite { me, value, nonce, wall_micros } = *self;
-        let next = match kind {
-            Kind::Register => {
-                let highest = own.map_or(floor, |own| own.time);
-                let highest = counter_to_exceed(highest, nonce, wall_micros);
-                Plain::register(highest + 1, me, nonce, Some(value))
-            }
-            _ => Plain::lww(wall_micros, me, nonce, Some(value)),
-        };
+        let next = next_local(kind, own, floor, (me, nonce), wall_micros);
+        let next = Plain { value: Some(value), ..next };
         match own {
             Some(own) => own.put_join(&next, out),
             None => next.put(out),
         }
         Some(())
     }
+}
+
+/// A tombstone with the version that the only replica of a key gives to the write after `own`.
+#[inline]
+pub(super) fn next_local<'a>(
+    kind: Kind,
+    own: Option<Plain<'_>>,
+    floor: u64,
+    (me, nonce): (&'a [u8], Nonce),
+    wall_micros: u64,
+) -> Plain<'a> {
+    if kind == Kind::Register {
+        let highest = counter_to_exceed(own.map_or(floor, |own| own.time), nonce, wall_micros);
+        return Plain::register(highest + 1, me, nonce, None);
+    }
+    // The later write must win even if the clock was set back, or increments would be lost.
+    let earliest = own.map_or(0, |own| own.time.saturating_add(1));
+    Plain::lww(wall_micros.max(earliest), me, nonce, None)
 }
 
 /// Whether a record can be sent to all replicas at once: this node has a copy, all others are up and

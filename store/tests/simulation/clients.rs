@@ -110,7 +110,7 @@ impl World {
         let random = &mut self.clients.random;
         let (place, key) =
             (random.random_range(0..nodes.len()), random.random_range(0..KEYS.len()));
-        let node = nodes[place];
+        let (node, key) = (nodes[place], if self.plan.has_consensus { key % 2 } else { key });
         if self.nodes[node].is_up {
             let asked = self.clients.ask(client, key);
             self.ask(client, node, key, asked);

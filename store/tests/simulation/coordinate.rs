@@ -18,7 +18,7 @@ use crate::disk::Then;
 use crate::flaw::Flaw;
 use crate::letter::{Answer, Ask, Key, Return};
 use crate::node::{Asker, Errand, Node, Running, Task, Work};
-use crate::operation::Asked;
+use crate::operation::{Asked, Operation};
 use crate::plan::{DEADLINE, KEYS};
 use crate::world::World;
 
@@ -32,6 +32,9 @@ impl World {
     pub(crate) fn begin_asked(&mut self, operation: usize) {
         let asked = self.clients.operations[operation].clone();
         let node = asked.node;
+        if self.plan.is_under_consensus(asked.key) {
+            return self.enqueue(operation);
+        }
         let goal = match &asked.asked {
             Asked::Read => Goal::Read,
             Asked::Write { context, .. } => {
@@ -43,9 +46,26 @@ impl World {
                 Goal::Write(write)
             }
         };
+        let goal = self.with_expiry(goal, &asked);
         let deadline = self.agenda.now() + DEADLINE;
         let w = self.nodes[node].cluster.levels(asked.key).w;
         self.begin(node, Asker::Client(operation), asked.key, goal, w, deadline);
+    }
+
+    /// Gives an expiry time to a third of the operations on one register. Its reads return the record
+    /// even if it has expired, so the checks notice if an older one is ever uncovered.
+    fn with_expiry(&self, goal: Goal, operation: &Operation) -> Goal {
+        let is_plain_run = self.plan.flaw.is_none() && !self.plan.is_careless();
+        let is_chosen = is_plain_run && operation.key == 1 && operation.number.is_multiple_of(3);
+        let now_ms = self.clock_ms(operation.node);
+        let expires_ms = now_ms + operation.number * 37 % 300 + 1;
+        match goal {
+            Goal::Write(write) if is_chosen => Goal::WriteUntil(write, expires_ms),
+            Goal::Read if is_chosen => {
+                Goal::Expire { expires_ms: Some(expires_ms).filter(|ms| ms % 4 > 0), now_ms }
+            }
+            goal => goal,
+        }
     }
 
     /// Begins an update that another node forwarded.

@@ -74,6 +74,10 @@ pub(crate) enum Flaw {
     CancelUndoesCancel,
     /// There is no command for a cluster that has lost its majority.
     NoOfflineRecovery,
+    /// An acceptor does not store its promises.
+    PromiseForgotten,
+    /// An acceptor does not store whose writes have led to a value.
+    WritersForgotten,
 }
 
 impl Flaw {

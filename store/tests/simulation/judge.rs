@@ -50,7 +50,8 @@ impl World {
 
     /// Violations found in the answers to clients; `last` are the last reads of all keys.
     pub(crate) fn judge_answers(&self, last: &[usize]) -> Vec<String> {
-        let mut violations = self.judge_registers();
+        let mut violations =
+            if self.plan.has_consensus { self.check_consensus() } else { self.judge_registers() };
         for key in siblings() {
             let read = &self.clients.operations[last[key]];
             let Outcome::Ok(Reply::Read(read)) = &read.outcome else {

@@ -19,6 +19,7 @@
 //!           relocation
 //! changes   restarts with other settings              reshape         changes of members in a working cluster
 //! clients   requests                                  operation       their results
+//! consensus runs in which proposals serve the registers
 //! run       from the first event to the verdict       judge, witness  checks of the guarantees
 //! ```
 //!
@@ -42,6 +43,7 @@ mod catch_up;
 mod changes;
 mod clients;
 mod cluster;
+mod consensus;
 mod coordinate;
 mod disk;
 mod flaw;

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use store::cluster::identity::{Identity, State};
 use store::cluster::keyspaces::Keyspaces;
+use store::cluster::owners::Owners;
 use store::cluster::ring::NodeId;
 use store::cluster::topology::Topology;
 use store::replication::handoff::readdress;
@@ -22,6 +23,7 @@ use store::replication::version::{Actor, Encoded, Nonce};
 use crate::agenda::Micros;
 use crate::catch_up::Fetches;
 use crate::cluster::{Cluster, NODES};
+use crate::consensus::Proposer;
 use crate::disk::Disk;
 use crate::letter::{CallNumber, Key, Return};
 
@@ -43,6 +45,8 @@ pub(crate) enum Asker {
 pub(crate) enum Work {
     /// By a request, which handles every case.
     Request(Box<Request>),
+    /// By a proposal to these replicas.
+    Proposal(Box<Proposer>, Owners),
     /// This node is the only replica, and waits for its disk.
     Alone,
     /// Other replicas are asked whether they have the same copy as this node.
@@ -73,6 +77,10 @@ pub(crate) struct Running {
 pub(crate) enum Errand {
     /// A call of a request.
     Request(u64, CallId),
+    /// A call of a proposal, and its round.
+    Vote(u64, u64),
+    /// The timer of a proposal that backs off, and its round.
+    BackOff(u64, u64),
     /// Store a record on this node, the only replica.
     Alone(u64),
     /// A question of a request to a replica whether it has the same copy.

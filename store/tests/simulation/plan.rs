@@ -59,6 +59,7 @@ pub(crate) enum Stream {
 
 /// The parameters of a run.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the options are independent")]
 pub(crate) struct Plan {
     pub(crate) seed: u64,
     pub(crate) flaw: Option<Flaw>,
@@ -93,6 +94,8 @@ pub(crate) struct Plan {
     /// Whether nodes crash and disks are lost. If not, there is no anti-entropy, and hints alone
     /// must make replicas equal.
     pub(crate) has_crashes: bool,
+    /// Whether the registers are under consensus, and clients use only them.
+    pub(crate) has_consensus: bool,
 }
 
 impl Plan {
@@ -107,6 +110,7 @@ impl Plan {
             mistakes: Vec::new(),
             clients_in: None,
             is_reshaped: false,
+            has_consensus: false,
             is_safe: true,
             idle_ticks: 8,
             handover_ticks: 1,

@@ -47,7 +47,7 @@ impl World {
     }
 
     fn send(&mut self, letter: Letter) {
-        if let Ask::Call(Call::Store(_) | Call::Hold { .. }) = letter.ask
+        if let Ask::Call(Call::Store(_) | Call::Hold { .. } | Call::Propose(_)) = letter.ask
             && self.network.doubles()
             && let Some(delay) = self.network.delay()
         {
@@ -113,6 +113,12 @@ impl World {
         };
         match errand {
             Errand::Request(request, id) => self.request_hears(back.node, request, &id, heard),
+            Errand::Vote(request, round) => {
+                self.resume_proposal((back.node, request, round), Some((to, heard)))
+            }
+            Errand::BackOff(request, round) => {
+                self.resume_proposal((back.node, request, round), None)
+            }
             Errand::Alone(request) => self.has_written_alone(back.node, request, heard),
             Errand::Agree(request, from) => self.hears_copy(back.node, request, &from, &heard),
             Errand::Acknowledge(request, from) => {

@@ -59,7 +59,9 @@ impl World {
     fn begin_round(&mut self, key: Key) {
         let leader = self.cluster.owners(key)[0];
         let node = &self.nodes[leader];
-        let Some(tombstone) = node.disk.copies.get(&key).filter(|copy| copy.is_tombstone()) else {
+        let Some(tombstone) =
+            node.disk.copies.get(&key).filter(|it| it.is_reapable(self.clock_ms(0)))
+        else {
             return;
         };
         if !node.is_up {
@@ -206,7 +208,7 @@ impl World {
     pub(crate) fn forget(&mut self, me: usize, key: Key, digest: u64) {
         let node = &mut self.nodes[me];
         let newest = node.disk.newest(key).filter(|own| own.digest() == digest);
-        if let Some(tombstone) = newest.filter(|own| own.is_tombstone()).cloned() {
+        if let Some(tombstone) = newest.filter(|own| own.is_reapable(u64::MAX)).cloned() {
             let counter = tombstone.counter().expect("the simulation has no server vectors");
             if self.plan.flaw != Some(Flaw::FloorForgotten) {
                 node.floor = node.floor.max(counter);

@@ -39,6 +39,7 @@ impl World {
                 let reply = self.read(me, key, known);
                 self.answer(me, back, reply.map(Answer::Reply));
             }
+            Ask::Call(Call::Propose(message)) => self.serve_vote(me, back, key, message),
             Ask::Call(Call::ReadHeld { owner }) => {
                 let held = self.nodes[me].hints.held(&owner, &self.keys[key]);
                 self.answer(me, back, Ok(Answer::Reply(Reply::Copy(held.map(Encoded::of)))));
@@ -81,6 +82,9 @@ impl World {
     /// What a node answers to a read of its own copy.
     pub(crate) fn read(&self, me: usize, key: Key, known: Option<u64>) -> Result<Reply, CallError> {
         let node = &self.nodes[me];
+        if self.plan.is_under_consensus(key) && !node.cluster.is_owner(me, key) {
+            return Err(CallError::Refused("NOTREPLICA of this key".into()));
+        }
         let is_hasty = self.has(Flaw::WipedAnswersAtOnce) || self.has(Flaw::MovedServedEarly);
         if !node.catch_up.answers(node.cluster.home(key)) && !is_hasty {
             return Err(CallError::Refused("CATCHINGUP this node may lack data".into()));

@@ -42,7 +42,7 @@ impl World {
                 return true;
             }
             Goal::Write(write) => self.overwritten(node, key, write),
-            Goal::Again(..) => None,
+            _ => None,
         };
         let Some(record) = record else { return false };
         self.shortcuts.written_alone += 1;
@@ -100,10 +100,10 @@ impl World {
         let are_up = |nodes: &[NodeId]| !nodes.iter().any(|it| target.down.contains(it));
         let agreement = match goal {
             Goal::Read => Agreement::for_read(&home, target.r, are_up),
-            Goal::Write(_) if KEYS[key].policy == Policy::Register => {
+            Goal::Write(_) | Goal::WriteUntil(..) if KEYS[key].policy == Policy::Register => {
                 Agreement::for_write(&home, (target.r, target.w), are_up)
             }
-            Goal::Write(_) | Goal::Again(..) => None,
+            _ => None,
         };
         let Some(agreement) = agreement else { return false };
         let Ok(Reply::Copy(Some(own))) = self.read(node, key, None) else { return false };
@@ -148,9 +148,9 @@ impl World {
             (Goal::Read, Asker::Client(operation)) if is_agreed => {
                 return self.client_hears(operation, Ok(Outcome::Read(Some(own))));
             }
-            (Goal::Write(write), _) if is_agreed => {
+            (Goal::Write(write) | Goal::WriteUntil(write, _), _) if is_agreed => {
                 let highest = own.tag_counter().expect("a register has a tag");
-                let record = write.tagged(&target.me, highest);
+                let record = goal.add_expiry(write.tagged(&target.me, highest));
                 if self.send_to_all(node, request, task, &record, &target) {
                     return;
                 }

@@ -141,12 +141,11 @@ impl Witness {
                     }
                 }
             }
-            Record::Register { tag, .. } => {
+            _ if let Some(tag) = record.tag() => {
                 let number = self.write_of(tag);
                 self.tag_of.entry(number).or_insert_with(|| tag.clone());
             }
-            // No simulated keyspace has these kinds.
-            Record::Lww { .. } | Record::Branches(_) => {}
+            _ => {}
         }
     }
 

@@ -18,6 +18,7 @@ use crate::careless::Careless;
 use crate::changes::Changes;
 use crate::clients::Clients;
 use crate::cluster::{Cluster, NODES};
+use crate::consensus::Consensus;
 use crate::flaw::Flaw;
 use crate::journal::Journal;
 use crate::letter::Key;
@@ -41,6 +42,7 @@ pub(crate) struct World {
     pub(crate) cluster: Arc<Cluster>,
     pub(crate) changes: Changes,
     pub(crate) careless: Careless,
+    pub(crate) consensus: Consensus,
     pub(crate) network: Network,
     pub(crate) clients: Clients,
     pub(crate) nemesis: Nemesis,
@@ -71,6 +73,7 @@ impl World {
             cluster,
             changes: Changes::default(),
             careless: Careless::default(),
+            consensus: Consensus::default(),
             network: Network::new(&plan),
             clients: Clients::new(&plan),
             nemesis: Nemesis::new(&plan),

@@ -1,5 +1,6 @@
 //! The clients of the bundled store, one for each datatype.
 
+mod objects;
 mod pipeline;
 mod register;
 mod set;
@@ -8,14 +9,16 @@ mod siblings;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use checker::Function::{self, Add, Delete, Read, ReadReplica, Write};
+use checker::Function::{self, Acquire, Add, Cas, Delete, Read, ReadReplica, Release, Write};
 
 use crate::resp_client::RespConnector;
 use crate::{ClientOptions, Connector, Datatype, Operations};
 
 pub(crate) fn supports(datatype: Datatype, f: &Function) -> bool {
     match datatype {
-        Datatype::Register if is_pipeline(f) => true,
+        Datatype::Register if is_pipeline(f) || *f == Cas => true,
+        Datatype::Counter => matches!(f, Read | Add),
+        Datatype::Lock => matches!(f, Acquire | Release) || f.name() == "renew",
         Datatype::Register | Datatype::Siblings => matches!(f, Read | Write | Delete | ReadReplica),
         Datatype::Set => matches!(f, Read | Add | ReadReplica),
         _ => false,
@@ -23,7 +26,7 @@ pub(crate) fn supports(datatype: Datatype, f: &Function) -> bool {
 }
 
 pub(crate) fn connector(operations: &Operations) -> Arc<dyn Connector> {
-    let ClientOptions { adds, long_values, .. } = operations.options;
+    let options @ ClientOptions { adds, .. } = operations.options;
     match operations.datatype {
         Datatype::Set => {
             Arc::new(RespConnector(set::SetProtocol { adds, written: BTreeMap::new() }))
@@ -32,8 +35,8 @@ pub(crate) fn connector(operations: &Operations) -> Arc<dyn Connector> {
         _ if operations.functions.iter().any(is_pipeline) => {
             Arc::new(RespConnector(pipeline::PipelineProtocol))
         }
-        _ if long_values => Arc::new(RespConnector(register::RegisterProtocol::<true>)),
-        _ => Arc::new(RespConnector(register::RegisterProtocol::<false>)),
+        Datatype::Counter | Datatype::Lock => Arc::new(RespConnector(objects::ObjectProtocol)),
+        _ => Arc::new(RespConnector(register::RegisterProtocol { options, deletes: 0 })),
     }
 }
 

@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | `write` | `SET key value` | the integer |
 //! | `delete` | `DEL key` | nil |
+//! | `cas` | `SET key new IFEQ old` | the pair, or `false` |
 //! | `read` | `GET key` | the integer, or nil |
 //! | `read-replica` | `KV.REPLICA key` | the integer or nil; several integers if the node keeps siblings |
 
@@ -15,25 +16,32 @@ use store::client::resp::Reply;
 
 use crate::connection::Connection;
 use crate::elements::integer;
-use crate::filler;
 use crate::generator::Invocation;
 use crate::resp_client::{Answer, Protocol, Step, garbled, read_replica, unknown};
+use crate::trouble::Trouble;
+use crate::{ClientOptions, filler};
 
-/// The requests for registers; `LONG` selects long values.
+/// A time to live in seconds that outlasts every run, even with skewed clocks.
+const CENTURY: &str = "3155760000";
+
+/// The requests for registers.
 #[derive(Clone)]
-pub(super) struct RegisterProtocol<const LONG: bool>;
+pub(super) struct RegisterProtocol {
+    pub(super) options: ClientOptions,
+    pub(super) deletes: u64,
+}
 
-impl<const LONG: bool> RegisterProtocol<LONG> {
-    fn text(number: i64) -> String {
-        if LONG { filler::fill(number) } else { number.to_string() }
+impl RegisterProtocol {
+    fn text(&self, number: i64) -> String {
+        if self.options.long_values { filler::fill(number) } else { number.to_string() }
     }
 
-    fn number(text: &[u8]) -> i64 {
-        if LONG { filler::number(text) } else { integer(text) }
+    fn number(&self, text: &[u8]) -> i64 {
+        if self.options.long_values { filler::number(text) } else { integer(text) }
     }
 }
 
-impl<const LONG: bool> Protocol for RegisterProtocol<LONG> {
+impl Protocol for RegisterProtocol {
     async fn speak(
         &mut self,
         connection: &mut Connection,
@@ -43,24 +51,34 @@ impl<const LONG: bool> Protocol for RegisterProtocol<LONG> {
         match (f, value) {
             (Function::Read, _) => {
                 let text = read(connection, key).await?;
-                Ok((text.map_or(Value::Nil, |text| Value::Int(Self::number(&text))), None))
+                Ok((text.map_or(Value::Nil, |text| Value::Int(self.number(&text))), None))
             }
             (Function::Write, Value::Int(number)) => {
-                write(connection, key, &Self::text(*number)).await?;
+                let request = ["SET", key, &self.text(*number), "EX", CENTURY];
+                set(connection, if self.options.expiry { &request } else { &request[..3] }).await?;
                 Ok((value.clone(), None))
             }
+            (Function::Cas, _) if let Some([from, to]) = invocation.cas() => {
+                let request = ["SET", key, &self.text(to), "IFEQ", &self.text(from)];
+                Ok((invocation.cas_result(set_if(connection, &request).await?), None))
+            }
             (Function::Delete, _) => {
-                delete(connection, key).await?;
+                self.deletes += 1;
+                match (self.options.expiry, self.deletes % 2) {
+                    (true, 0) => delete(connection, &["PEXPIRE", key, "0"]).await?,
+                    (true, _) => set(connection, &["SET", key, "expired", "PXAT", "1"]).await?,
+                    (false, _) => delete(connection, &["DEL", key]).await?,
+                }
                 Ok((Value::Nil, None))
             }
             (Function::ReadReplica, _) => {
                 let (values, version) = read_replica(connection, key).await?;
                 let value = match values.as_slice() {
                     [] => Value::Nil,
-                    [one] => Value::Int(Self::number(one)),
+                    [one] => Value::Int(self.number(one)),
                     several => {
                         let integers: BTreeSet<i64> =
-                            several.iter().map(|it| Self::number(it)).collect();
+                            several.iter().map(|it| self.number(it)).collect();
                         Value::Set(integers.into_iter().collect())
                     }
                 };
@@ -71,24 +89,30 @@ impl<const LONG: bool> Protocol for RegisterProtocol<LONG> {
     }
 }
 
-async fn read(connection: &mut Connection, key: &str) -> Result<Option<Bytes>, Step> {
+pub(super) async fn read(connection: &mut Connection, key: &str) -> Result<Option<Bytes>, Trouble> {
     match connection.request(&["GET", key]).await? {
         Reply::Nil => Ok(None),
         Reply::Bulk(text) => Ok(Some(text)),
-        other => Err(garbled(&other).into()),
+        other => Err(garbled(&other)),
     }
 }
 
-async fn write(connection: &mut Connection, key: &str, text: &str) -> Result<(), Step> {
-    match connection.request(&["SET", key, text]).await? {
-        Reply::Simple(text) if text == "OK" => Ok(()),
-        other => Err(garbled(&other).into()),
+/// Sends a `SET`, and returns whether its condition held.
+pub(super) async fn set_if(connection: &mut Connection, request: &[&str]) -> Result<bool, Trouble> {
+    match connection.request(request).await? {
+        Reply::Simple(text) if text == "OK" => Ok(true),
+        Reply::Nil => Ok(false),
+        other => Err(garbled(&other)),
     }
 }
 
-async fn delete(connection: &mut Connection, key: &str) -> Result<(), Step> {
-    match connection.request(&["DEL", key]).await? {
+async fn set(connection: &mut Connection, request: &[&str]) -> Result<(), Trouble> {
+    if set_if(connection, request).await? { Ok(()) } else { Err(garbled(&Reply::Nil)) }
+}
+
+async fn delete(connection: &mut Connection, request: &[&str]) -> Result<(), Trouble> {
+    match connection.request(request).await? {
         Reply::Integer(0 | 1) => Ok(()),
-        other => Err(garbled(&other).into()),
+        other => Err(garbled(&other)),
     }
 }

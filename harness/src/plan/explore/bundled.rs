@@ -1,13 +1,14 @@
 //! Draws a cluster of the bundled store, the faults that it must survive, and what it promises under them.
 
+mod usage;
+
 use std::time::Duration;
 
 use itertools::Itertools as _;
 use serde_json::{Value, json};
-use workloads::Promise::{
-    self, Convergence, FalseSiblings, Linearizability, LostWrites, Resurrection, StaleReads,
-};
+use workloads::Promise::{Convergence, LostWrites};
 
+use self::usage::add_workloads;
 use super::faults::{self, Offer};
 use super::{Choices, Space, chain, clients, conditions, parsed, scenarios};
 use crate::plan::fault::{FaultSpec, Tag};
@@ -18,14 +19,6 @@ use crate::plan::suite::store_options::{ConflictPolicy, Level, Sync};
 const NODES: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
 /// How long a cluster may take to recover. Nearly all need less than a tenth of it.
 const QUIESCE: Duration = Duration::from_secs(30);
-/// How often tombstones are reaped. At 10 ms, rounds of reaping meet the next writes of their keys.
-const REAPING: [(&str, Option<Duration>); 4] = [
-    ("10ms", Some(Duration::from_millis(10))),
-    ("100ms", Some(Duration::from_millis(100))),
-    ("100ms", Some(Duration::from_millis(100))),
-    ("none", None),
-];
-
 /// The replication of all keyspaces of a run.
 #[derive(Clone, Copy)]
 struct Quorums {
@@ -205,117 +198,6 @@ fn two_datacentres(suite: &mut Suite, choices: &mut Choices) -> Quorums {
     Quorums { n: 2, r: level, w: level, is_sloppy: false, overlap: level != Level::LocalQuorum }
 }
 
-/// A workload on a keyspace of its own.
-#[derive(Clone, Copy)]
-struct Usage {
-    workload: &'static str,
-    policies: &'static [&'static str],
-    deletes: bool,
-    /// What it promises with any quorums.
-    always: &'static [Promise],
-    /// What it promises besides, if quorums overlap.
-    with_overlap: &'static [Promise],
-}
-
-const REGISTER: Usage = Usage {
-    workload: "register",
-    policies: &["register"],
-    deletes: false,
-    always: &[Convergence],
-    with_overlap: &[Linearizability, StaleReads, LostWrites],
-};
-
-/// All usages, by the name of their keyspace.
-const USAGES: [(&str, Usage); 6] = [
-    ("register", REGISTER),
-    (
-        "register-with-deletes",
-        Usage {
-            deletes: true,
-            with_overlap: &[Linearizability, StaleReads, LostWrites, Resurrection],
-            ..REGISTER
-        },
-    ),
-    (
-        "lww",
-        Usage {
-            policies: &["lww"],
-            always: &[LostWrites, Convergence],
-            with_overlap: &[StaleReads],
-            ..REGISTER
-        },
-    ),
-    (
-        "set",
-        Usage {
-            workload: "set",
-            policies: &["siblings"],
-            deletes: false,
-            always: &[LostWrites, Convergence],
-            with_overlap: &[StaleReads],
-        },
-    ),
-    (
-        "mv-register",
-        Usage {
-            workload: "mv-register",
-            policies: &["siblings"],
-            deletes: true,
-            always: &[FalseSiblings, Convergence],
-            with_overlap: &[LostWrites, StaleReads, Resurrection],
-        },
-    ),
-    // A key of a pipeline has one client and one coordinator, so `lww` must keep the order of its commands too.
-    (
-        "pipeline",
-        Usage { workload: "pipeline", policies: &["register", "lww"], deletes: true, ..REGISTER },
-    ),
-];
-
-fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
-    let Quorums { n, r, w, is_sloppy, overlap } = quorums;
-    let quorum = if is_sloppy { "sloppy" } else { "strict" };
-    let mut deletes = false;
-    for slot in 0..choices.one_of("number of workloads", [1, 2, 3]) {
-        let fits = |(name, usage): &(&str, Usage)| match (overlap, slot) {
-            _ if suite.cluster.keyspaces.contains_key(*name) => false,
-            (true, _) => true,
-            // The others would promise little more than convergence.
-            (false, 0) => usage.always.contains(&LostWrites),
-            (false, _) => usage.workload != "pipeline",
-        };
-        let offered = USAGES.into_iter().filter(fits).map(|it| (it.0, it));
-        let (name, usage) = choices.labelled(&format!("workload#{slot}"), offered);
-        deletes |= usage.deletes;
-        let policy = match usage.policies {
-            [only] => only,
-            several => choices.one_of(&format!("policy of {name}"), several),
-        };
-        let keyspace = json!({ "policy": policy, "n": n, "r": r, "w": w, "quorum": quorum });
-        suite.cluster.keyspaces.insert(name.to_owned(), parsed(keyspace));
-        let workload = json!({ usage.workload: usage.options(name, overlap) });
-        suite.workloads.push(parsed(json!({ "workload": workload, "clients": 1 })));
-    }
-    if deletes {
-        suite.cluster.reap_every = choices.labelled("reaping", REAPING);
-    }
-}
-
-impl Usage {
-    fn options(self, keyspace: &str, overlap: bool) -> Value {
-        let mut options = json!({ "keyspace": keyspace });
-        if self.workload == "pipeline" {
-            return options;
-        }
-        options["checkers"] =
-            json!([if overlap { self.with_overlap } else { &[] }, self.always].concat());
-        if self.deletes {
-            options["delete-ratio"] = json!(0.1);
-        }
-        options
-    }
-}
-
 /// Returns a restart with one replica more or less. Only majorities are sure to overlap across such a change.
 fn other_n(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option<Offer> {
     let (majority, cluster) = (|n: usize| Level::from(n / 2 + 1), &suite.cluster);
@@ -343,8 +225,12 @@ fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
     // An isolated member answers reads with R=1 from a copy that gets no more writes.
     let reads_stale_copy =
         fault.has(Tag::CutsLinks) && quorums.overlap && quorums.r == Level::from(1);
+    let uses_clocks = cluster
+        .keyspaces
+        .iter()
+        .any(|(name, it)| it.policy == ConflictPolicy::Lww || name == "lock");
     let conditions = [
-        (Tag::SkewsClock, cluster.keyspaces.values().all(|it| it.policy != ConflictPolicy::Lww)),
+        (Tag::SkewsClock, !uses_clocks),
         (Tag::InterceptsDisk, is_synced),
         (Tag::LosesDisk, has_two_copies),
         (Tag::CorruptsFiles, cluster.memtable_bytes.is_some()),

@@ -27,6 +27,7 @@ pub const EMBEDDED: &[Embedded] = embedded!("":
     "sloppy-handoff"
     "minority-majority"
     "tombstones"
+    "consensus"
     "permanent-loss"
     "sloppy-two-disks"
     "restarts"
@@ -170,6 +171,10 @@ pub const OF_BUGS: &[Embedded] = embedded!("bugs/":
     "bottom-one-early"
     "frozen-oldest-first"
     "flush-frees-later-logs"
+    "promise-forgotten"
+    "ballot-reused"
+    "retry-applied-twice"
+    "expiry-uncovers-value"
 );
 
 impl Embedded {

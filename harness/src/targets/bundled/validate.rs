@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
+use checker::Function;
+use store::Policy;
 use store::peer::gossip::GOSSIP_EVERY_MS;
+use workloads::Datatype;
 
 use crate::plan::configuration::{Configuration, validate_weights};
 use crate::plan::suite::{DURATION_MAX, Mistake, Suite, steps};
@@ -46,6 +49,30 @@ pub(super) fn options(suite: &Suite) -> Result<(), Mistake> {
             return Err(Mistake::at(&at(field), why));
         }
     }
+    atomic_workloads(suite)?;
     let possible = Configuration::initial(suite).check();
     possible.map_err(|why| why.below(steps!["cluster", "keyspaces"]))
+}
+
+/// Refuses a workload with conditional writes that its keyspace would all reject.
+fn atomic_workloads(suite: &Suite) -> Result<(), Mistake> {
+    for load in &suite.workloads {
+        let workload = load.workload.build();
+        let needs_atomicity = match workload.datatype() {
+            Datatype::Register => workload.operations().contains(&Function::Cas),
+            other => matches!(other, Datatype::Counter | Datatype::Lock),
+        };
+        let is_atomic = suite.cluster.keyspaces.get(workload.keyspace()).is_none_or(|it| {
+            it.policy == Policy::Consensus
+                || (suite.cluster.nodes == 1 && it.policy != Policy::Siblings)
+        });
+        if needs_atomicity && !is_atomic {
+            let message = format!("`{}` needs policy `consensus`", workload.name());
+            return Err(Mistake::at(
+                steps!["cluster", "keyspaces", workload.keyspace(), "policy"],
+                message,
+            ));
+        }
+    }
+    Ok(())
 }

@@ -73,7 +73,7 @@ pub(super) fn expected(
 impl Case {
     fn linearizability(&self) -> Expected {
         match self.stale_reads() {
-            Holds if self.policy != Policy::Register => {
+            Holds if !matches!(self.policy, Policy::Register | Policy::Consensus) => {
                 MayBreak("one read can see a write in progress that the next one misses".into())
             }
             expected => expected,

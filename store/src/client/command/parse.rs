@@ -8,7 +8,7 @@ use smallvec::smallvec;
 use super::connection::{self, ConnectionCommand};
 use super::options::{Allowed, Options};
 use super::refused::shown;
-use super::{ChangeOfMembers, Command, Keys, Refused, table};
+use super::{ChangeOfMembers, Command, Keys, Refused, key, table};
 
 /// A parsed request.
 #[derive(Clone, Debug, PartialEq)]
@@ -39,9 +39,12 @@ fn node_command(name: &'static str, arguments: &mut [Bytes]) -> Result<Command, 
     Ok(match name {
         "get" => Command::Get { keys: taken(arguments), many: false },
         "mget" => Command::Get { keys: taken(arguments), many: true },
-        "set" => set(arguments)?,
+        "set" if let [key, value] = arguments => {
+            Command::Set { pairs: smallvec![(take(key), take(value))] }
+        }
+        "scan" => scan(arguments)?,
         "mset" => mset(arguments)?,
-        "del" => Command::Delete { keys: taken(arguments) },
+        "del" | "unlink" => Command::Delete { keys: taken(arguments) },
         "exists" => Command::Exists { keys: taken(arguments) },
         "kv.get" => kv_get(arguments)?,
         "kv.put" => kv_put(&arguments[0], Some(&arguments[1]), &arguments[2..])?,
@@ -49,6 +52,11 @@ fn node_command(name: &'static str, arguments: &mut [Bytes]) -> Result<Command, 
         "kv.restore" => {
             Command::KvRestore { key: take(&mut arguments[0]), values: arguments[1..].to_vec() }
         }
+        "kv.restoreat" => Command::KvRestoreAt {
+            expires_ms: positive(&arguments[1])?.ok_or(Refused::ExpireTime(name))?,
+            key: take(&mut arguments[0]),
+            value: take(&mut arguments[2]),
+        },
         "kv.replica" => Command::KvReplica { key: arguments[0].clone() },
         "kv.repair" => Command::KvRepair { node: arguments.first().map(text) },
         "kv.backup" => Command::KvBackup(arguments.concat().into()),
@@ -61,7 +69,7 @@ fn node_command(name: &'static str, arguments: &mut [Bytes]) -> Result<Command, 
         "dbsize" => Command::DbSize,
         "time" => Command::Time,
         "config" => config(arguments)?,
-        other => unreachable!("`{other}` is in the table, but has no parser"),
+        _ => Command::Key(Box::new(key::parse(name, arguments)?)),
     })
 }
 
@@ -70,20 +78,23 @@ fn taken(arguments: &mut [Bytes]) -> Keys {
     arguments.iter_mut().map(take).collect()
 }
 
-/// `SET key value`. Options of Redis are refused by name, so that no client relies on them.
-fn set(arguments: &mut [Bytes]) -> Result<Command, Refused> {
-    const OPTIONS_OF_REDIS: [&str; 8] = ["EX", "PX", "EXAT", "PXAT", "NX", "XX", "KEEPTTL", "GET"];
-    match arguments {
-        [key, value] => Ok(Command::Set { pairs: smallvec![(take(key), take(value))] }),
-        [_, _, option, ..] => {
-            let option = shown(option, 32).to_ascii_uppercase();
-            if OPTIONS_OF_REDIS.contains(&option.as_str()) {
-                return Err(Refused::UnsupportedOption(option));
-            }
-            Err(Refused::Syntax)
+fn scan(arguments: &[Bytes]) -> Result<Command, Refused> {
+    let cursor = text(&arguments[0]).parse().map_err(|_| Refused::Cursor)?;
+    let (mut pattern, mut count, mut wants_strings) = (Bytes::from_static(b"*"), 10, true);
+    for option in arguments[1..].chunks(2) {
+        match (&option[0].to_ascii_uppercase()[..], option.get(1).ok_or(Refused::Syntax)?) {
+            (b"MATCH", glob) => pattern = glob.clone(),
+            (b"COUNT", number) => count = positive(number)?.ok_or(Refused::Syntax)?,
+            (b"TYPE", name) => wants_strings = name.eq_ignore_ascii_case(b"string"),
+            _ => return Err(Refused::Syntax),
         }
-        _ => Err(Refused::Arity("set".to_owned())),
     }
+    Ok(Command::Scan { cursor, pattern: wants_strings.then_some(pattern), count })
+}
+
+/// Parses an integer, and returns `None` unless it is positive.
+fn positive(number: &[u8]) -> Result<Option<u64>, Refused> {
+    Ok(u64::try_from(key::integer(number)?).ok().filter(|number| *number > 0))
 }
 
 fn mset(arguments: &[Bytes]) -> Result<Command, Refused> {

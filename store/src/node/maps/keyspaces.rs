@@ -12,6 +12,7 @@ use crate::cluster::map::{ClusterMap, KeyspaceChange, Phase, Wish};
 use crate::cluster::topology::{DEFAULT_KEYSPACE, Fence, Replication};
 use crate::config::Keyspace;
 use crate::node::check;
+use crate::operation::has_expired;
 use crate::peer::message::TellMap;
 use crate::replication::coordinator::Coordinator;
 use crate::replication::replica::ReplicaError;
@@ -154,7 +155,10 @@ impl Maps {
         for name in names {
             self.purge().await?;
             let replica = self.coordinator.replica.clone();
-            let found = blocking(move || replica.find_key(&name, Encoded::has_value)).await;
+            let now_ms = replica.now_ms();
+            let is_live =
+                move |it: &Encoded| it.has_value() && !has_expired(it.expires_ms(), now_ms);
+            let found = blocking(move || replica.find_key(&name, is_live)).await;
             if let Some(key) = found.map_err(ChangeError::Storage)? {
                 return Ok(Some(key[..key.len().min(KEY_BYTES_SHOWN)].escape_ascii().to_string()));
             }

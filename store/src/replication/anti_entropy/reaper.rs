@@ -24,6 +24,7 @@ use crate::cluster::ring::NodeId;
 use crate::mark::Mark;
 use crate::peer::CallError;
 use crate::peer::message::{Answer, Ask, Calm, Forget, KeyHash, Settle};
+use crate::replication::coordinator::Coordinator;
 use crate::replication::replica::{Listed, ReplicaError};
 use crate::replication::settle::{Settling, Undelivered};
 
@@ -33,6 +34,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 const ROUND_PAGES: usize = 64;
 /// The pages that are forgotten concurrently, and so share round trips and fsyncs.
 const CONCURRENT_PAGES: usize = 4;
+const CONCURRENT_PROPOSALS: usize = 256;
 
 /// Reaps tombstones.
 pub struct Reaper {
@@ -67,13 +69,14 @@ enum RoundError {
 impl Reaper {
     /// Goes through the trees at this interval until `shutdown`.
     pub async fn run(self, every: Duration, shutdown: CancellationToken) {
-        self.run_with(&|| Box::pin(async { Ok(()) }), || false, every, shutdown).await;
+        self.run_with(&|| Box::pin(async { Ok(()) }), None, || false, every, shutdown).await;
     }
 
     /// [`Reaper::run`] in a cluster whose members keep checkpoints. Skips passes while `is_paused`.
     pub(crate) async fn run_with(
         self,
         checkpoint: &Checkpointer,
+        coordinator: Option<&Arc<Coordinator>>,
         is_paused: impl Fn() -> bool,
         every: Duration,
         shutdown: CancellationToken,
@@ -91,7 +94,7 @@ impl Reaper {
                     continue;
                 }
                 for trees in self.led() {
-                    if let Err(error) = self.reap(&trees, checkpoint).await {
+                    if let Err(error) = self.reap(&trees, checkpoint, coordinator).await {
                         self.postpone(&error);
                     }
                 }
@@ -126,12 +129,24 @@ impl Reaper {
         &self,
         trees: &BTreeSet<TreeId>,
         checkpoint: &Checkpointer,
+        coordinator: Option<&Arc<Coordinator>>,
     ) -> Result<(), RoundError> {
         let replica = &self.anti_entropy.replica;
         let mut after = None;
-        while replica.tombstones() > 0 {
+        while replica.tombstones() + replica.expiring() > 0 {
             self.can_succeed()?;
-            let found = replica.find_tombstones(trees, after.as_ref(), ROUND_PAGES).await?;
+            let now_ms = if replica.expiring() > 0 { self.slowest_clock_ms().await? } else { 0 };
+            let found = replica.find_tombstones(trees, after.as_ref(), ROUND_PAGES, now_ms).await?;
+            if let Some(coordinator) = coordinator {
+                // A read decides them. The next pass reaps the tombstones, or tries again.
+                for keys in found.undecided.chunks(CONCURRENT_PROPOSALS) {
+                    let reads =
+                        join_all(keys.iter().map(|key| coordinator.read(key.clone(), None)));
+                    if reads.await.iter().all(Result::is_err) {
+                        break;
+                    }
+                }
+            }
             self.round(found.pages, checkpoint).await?;
             after = found.resume_after;
             if after.is_none() {
@@ -139,6 +154,18 @@ impl Reaper {
             }
         }
         Ok(())
+    }
+
+    /// Values are reaped by the slowest clock of all members, so that one fast clock destroys nothing.
+    async fn slowest_clock_ms(&self) -> Result<u64, RoundError> {
+        let mut slowest = self.anti_entropy.replica.now_ms();
+        for node in self.anti_entropy.peers.nodes() {
+            match self.ask(&node, Ask::Time(())).await? {
+                Answer::Time(now_ms) => slowest = slowest.min(now_ms),
+                _ => return Err(RoundError::Call(node, CallError::Confused)),
+            }
+        }
+        Ok(slowest)
     }
 
     /// Implements [`Bug::ReapedOnTimer`]: forgets this node's tombstones after `grace`, without

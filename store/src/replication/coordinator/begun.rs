@@ -10,6 +10,7 @@ use std::time::Instant;
 use futures_util::future::BoxFuture;
 use tokio::time::sleep_until;
 
+use super::atomic::Atomic;
 use super::broadcast::Broadcast;
 use super::digest_read::DigestRead;
 use super::mailbox::Mailbox;
@@ -27,6 +28,8 @@ pub enum Begun {
     DigestRead(DigestRead),
     /// The request waits for all replicas to store the record.
     Broadcast(Broadcast),
+    /// The request is an atomic operation.
+    Atomic(Atomic),
 }
 
 /// A request whose client waits. If this is dropped, the request continues without a client.
@@ -64,7 +67,7 @@ impl Begun {
     pub async fn end(self) -> Told {
         match self {
             Begun::Over(told) => told,
-            Begun::UnderWay(_) => self.end_apart().await,
+            Begun::UnderWay(_) | Begun::Atomic(_) => self.end_apart().await,
             Begun::DigestRead(digest_read) => digest_read.end().await,
             Begun::Broadcast(broadcast) => broadcast.end().await,
         }
@@ -76,6 +79,7 @@ impl Begun {
     pub(super) fn end_apart(self) -> BoxFuture<'static, Told> {
         match self {
             Begun::UnderWay(under_way) => Box::pin(under_way.end()),
+            Begun::Atomic(atomic) => Box::pin(atomic.end()),
             begun => Box::pin(begun.end()),
         }
     }
@@ -86,7 +90,7 @@ impl Begun {
         match self {
             Begun::UnderWay(under_way) => under_way.has_queued_writes(),
             Begun::Broadcast(broadcast) => broadcast.has_queued_write(),
-            Begun::Over(_) | Begun::DigestRead(_) => false,
+            Begun::Over(_) | Begun::DigestRead(_) | Begun::Atomic(_) => false,
         }
     }
 
@@ -95,7 +99,7 @@ impl Begun {
         match self {
             Begun::UnderWay(under_way) => under_way.answer_after_commit(),
             Begun::Broadcast(broadcast) => broadcast.answer_after_commit(),
-            Begun::Over(_) | Begun::DigestRead(_) => None,
+            Begun::Over(_) | Begun::DigestRead(_) | Begun::Atomic(_) => None,
         }
     }
 }

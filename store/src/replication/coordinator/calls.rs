@@ -100,6 +100,7 @@ impl RequestDriver {
                 let held_for = Some(owner.to_string());
                 Ask::Write(ReplicaWrite { key, record: record.bytes().clone(), held_for })
             }
+            Call::Propose(_) => unreachable!("only proposals ask for votes"),
             Call::Forward { context, value, w } => Ask::Update(self.update(&context, value, w)),
             Call::Update { context, value } => {
                 Ask::Update(self.update(&context, value, Level::One))
@@ -124,7 +125,7 @@ impl RequestDriver {
 
 /// Converts the answer of another node. `is_held`: the answer is about a hint, not about the node's
 /// own copy.
-fn understood(answer: Answer, key: &[u8], is_held: bool) -> Result<Reply, CallError> {
+pub(super) fn understood(answer: Answer, key: &[u8], is_held: bool) -> Result<Reply, CallError> {
     match answer {
         Answer::Done(_) => Ok(Reply::Done),
         Answer::Record(OwnCopy { same: true, .. }) => Ok(Reply::Same),
@@ -135,6 +136,7 @@ fn understood(answer: Answer, key: &[u8], is_held: bool) -> Result<Reply, CallEr
         Answer::Updated(Updated { context }) => {
             parse(&context, key).map(Reply::Forwarded).map_err(|_| CallError::Confused)
         }
+        Answer::Refused(refused) => Err(CallError::Refused(refused.error)),
         _ => Err(CallError::Confused),
     }
 }

@@ -29,7 +29,7 @@ use crate::cluster::ring::NodeId;
 use crate::config::Level;
 use crate::peer::message::{Answer, Ask, OwnCopy, ReplicaRead};
 use crate::peer::{CallError, Urgency};
-use crate::replication::request::{Goal, Outcome, Write};
+use crate::replication::request::{Goal, Outcome};
 use crate::replication::shortcut::Agreement;
 use crate::replication::version::Encoded;
 
@@ -77,14 +77,14 @@ impl DigestRead {
             .map(Begun::DigestRead)
     }
 
-    /// Begins to find the highest tag of `key`, which that of `write` must exceed. Returns `None`
+    /// Begins to find the highest tag of `key`, which the write of `goal` must exceed. Returns `None`
     /// under the same conditions as [`DigestRead::begin_read`], or if the write could not use a
     /// broadcast.
     pub(super) fn begin_write(
         coordinator: &Arc<Coordinator>,
         key: &Bytes,
         home: &Arc<Home>,
-        write: &Write,
+        goal: &Goal,
         (r, w): (Level, Level),
     ) -> Option<Begun> {
         let agreement = Agreement::for_write(home, (r, w), |nodes| coordinator.view.are_up(nodes))?;
@@ -92,14 +92,15 @@ impl DigestRead {
         let heard = Heard::new(agreement, Some(coordinator.admit()?));
         let own = DigestRead::own_copy(coordinator, key, home)?;
         own.tag_counter()?;
-        let goal = Goal::Write(write.clone());
+        let goal = goal.clone();
         DigestRead::begin(coordinator, key, home, own, goal, (r, w), heard).map(Begun::DigestRead)
     }
 
     /// The local copy, unless this node may lack data and must not count in a quorum.
     fn own_copy(coordinator: &Coordinator, key: &Bytes, home: &Home) -> Option<Encoded> {
         coordinator.replica.answers(home).ok()?;
-        coordinator.replica.copy(home, key).ok()?
+        let own = coordinator.replica.copy(home, key).ok()?;
+        own.filter(|own| own.is_readable(|| coordinator.replica.now_ms()))
     }
 
     /// Asks as many replicas as are missing in the quorum whether their copy is the same.
@@ -164,11 +165,11 @@ impl Question {
     /// Begins the write with the next tag above the local copy's, if the operation is a write.
     fn write_above(&self) -> Option<Begun> {
         let Question { coordinator, key, home, own, goal, w, deadline, .. } = self;
-        let Goal::Write(write) = goal else { return None };
+        let write = goal.write()?;
         let highest = own.tag_counter().expect("a write begins only if the own copy has a tag");
         let admission =
             self.heard().admission.take().expect("a write keeps its admission until it begins");
-        let record = write.tagged(coordinator.me(), highest);
+        let record = goal.add_expiry(write.tagged(coordinator.me(), highest));
         let begun = Broadcast::begin(coordinator, key, home, *w, record, *deadline, admission);
         Some(begun.map_or_else(|| self.start_over(), Begun::Broadcast))
     }

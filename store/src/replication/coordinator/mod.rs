@@ -14,13 +14,18 @@
 //! ([`Begun`]).
 
 mod admission;
+mod atomic;
 mod begun;
 mod broadcast;
 mod calls;
 mod digest_read;
 mod mailbox;
+mod proposer;
 mod request_driver;
+mod scanning;
+mod writing;
 
+pub use atomic::Atomic;
 pub use begun::{Begun, UnderWay};
 pub use broadcast::Broadcast;
 pub use digest_read::DigestRead;
@@ -41,14 +46,14 @@ use crate::cluster::placement::Home;
 use crate::cluster::ring::NodeId;
 use crate::config::{Level, Limits, Policy};
 use crate::metrics::stats::Stats;
+use crate::operation::Operation;
 use crate::peer::Peers;
 use crate::peer::gossip::View;
 use crate::peer::grace::Grace;
-use crate::peer::message::ReplicaUpdate;
 use crate::replication::handoff::Hints;
 use crate::replication::replica::{Replica, ReplicaError};
 use crate::replication::request::{Failure, Goal, Outcome, Request, Target, Write};
-use crate::replication::version::{Context, ContextError, Encoded, Nonce, Record, Tag};
+use crate::replication::version::{Context, Encoded, Nonce, Record};
 
 use admission::Admission;
 use request_driver::RequestDriver;
@@ -120,16 +125,19 @@ pub struct Change {
     pub r: Option<Level>,
     /// Acknowledgements to wait for; `None` for the keyspace's default.
     pub w: Option<Level>,
+    /// When the value expires, in milliseconds since 1970.
+    pub expires_ms: Option<u64>,
 }
 
 impl Coordinator {
-    /// Reads `key` from a quorum of `r` replicas.
+    /// Reads `key` from a quorum of `r` replicas. An expired value is returned as a tombstone.
     pub async fn read(
         self: &Arc<Self>,
         key: Bytes,
         r: Option<Level>,
     ) -> Result<Option<Record>, Failure> {
-        found(self.begin_read(key, r).end().await)
+        let record = found(self.begin_read(key, r).end().await)?;
+        Ok(record.map(|record| record.seen_at(self.replica.now_ms())))
     }
 
     /// Writes to `key`; returns the context for the client's next write.
@@ -144,6 +152,8 @@ impl Coordinator {
             Err(failure) => return Begun::refused(failure),
         };
         let r = match level(r, home.settings.r, &home) {
+            // A linearizable read satisfies every level.
+            Ok(_) if home.settings.policy == Policy::Consensus => Level::Quorum,
             Ok(r) => r,
             Err(failure) => return Begun::refused(failure),
         };
@@ -153,38 +163,6 @@ impl Coordinator {
         }
         let target = self.target(&home, r, home.settings.w);
         self.begin(key, home, target, Goal::Read, self.deadline())
-    }
-
-    /// Begins to write to `key`; the outcome is an [`Outcome::Written`].
-    pub fn begin_write(self: &Arc<Self>, key: Bytes, change: Change) -> Begun {
-        let home = match self.open_home(&key) {
-            Ok(home) => home,
-            Err(failure) => return Begun::refused(failure),
-        };
-        let (write, r, w) = match self.meant(&key, &home, change) {
-            Ok(meant) => meant,
-            Err(failure) => return Begun::refused(failure),
-        };
-        if let Some(why) = self.placement.write_refusal() {
-            return Begun::refused(Failure::Relayed(why.to_owned()));
-        }
-        self.stats.writes.add();
-        let deadline = self.deadline();
-        let begun = match home.settings.policy {
-            Policy::Lww => {
-                let admission = self.admit();
-                let record = write.stamped(self.me());
-                let begin = |it| Broadcast::begin(self, &key, &home, w, record, deadline, it);
-                admission.and_then(begin).map(Begun::Broadcast)
-            }
-            Policy::Register => DigestRead::begin_write(self, &key, &home, &write, (r, w)),
-            Policy::Siblings => None,
-        };
-        if let Some(begun) = begun {
-            return begun;
-        }
-        let target = self.target(&home, r, w);
-        self.begin(key, home, target, Goal::Write(write), deadline)
     }
 
     /// The replicas and settings of `key`, unless its keyspace is out of service.
@@ -199,69 +177,6 @@ impl Coordinator {
                 Err(Failure::Relayed(ReplicaError::Fenced(name.clone()).to_string()))
             }
         }
-    }
-
-    /// Validates a change, and returns the write with its read and write quorums.
-    fn meant(
-        &self,
-        key: &Bytes,
-        home: &Home,
-        change: Change,
-    ) -> Result<(Write, Level, Level), Failure> {
-        self.fits(key, change.value.as_ref())?;
-        let r = level(change.r, home.settings.r, home)?;
-        let w = level(change.w, home.settings.w, home)?;
-        let context = parse(&change.context, key)?;
-        self.check_context(&context, home)?;
-        if home.settings.policy != Policy::Siblings && !context.vector().is_empty() {
-            let why = "only keys of a siblings keyspace take a context";
-            return Err(Failure::Refused(why.into()));
-        }
-        Ok((self.write_of(change.value, context), r, w))
-    }
-
-    /// Deletes `key`; returns whether it had a value.
-    pub async fn delete(self: &Arc<Self>, key: Bytes) -> Result<bool, Failure> {
-        let Some(record) = self.read(key.clone(), None).await? else { return Ok(false) };
-        let existed = record.has_value();
-        // For registers, a quorum holds the tombstone that was read. For other policies it may be
-        // on one replica alone, and a client that was told the key is gone must not see it again.
-        // So those write a tombstone anyway.
-        if !existed && matches!(record, Record::Register { .. }) {
-            return Ok(false);
-        }
-        let context = match &record {
-            Record::Siblings(_) | Record::Branches(_) => record.context().to_text(&key).into(),
-            Record::Register { .. } | Record::Lww { .. } => Bytes::new(),
-        };
-        self.write(key, Change { context, ..Change::default() }).await?;
-        Ok(existed)
-    }
-
-    /// Executes an update that another node forwarded.
-    pub(crate) async fn serve_update(
-        self: &Arc<Self>,
-        update: ReplicaUpdate,
-    ) -> Result<Context, Failure> {
-        let home = self.placement.home(&update.key);
-        let left = Duration::from_millis(update.left_ms);
-        let deadline = self.deadline().min(Instant::now() + left);
-        let context = parse(&update.context, &update.key)?;
-        self.check_context(&context, &home)?;
-        let target = self.target(&home, home.settings.r, update.level());
-        let goal = Goal::Write(self.write_of(update.value, context));
-        written(self.begin(update.key, home, target, goal, deadline).end().await)
-    }
-
-    /// Refuses a context that no node can have issued. A replica of the key checks strictly,
-    /// because it knows the floor of its counters; another node checks only to protect writes that
-    /// it may have to number itself.
-    fn check_context(&self, context: &Context, home: &Home) -> Result<(), Failure> {
-        // Another replica may have reaped a register, whose counter is derived from the time.
-        let floor = self.replica.floor().max(Tag::counter_at(u64::MAX));
-        let is_plausible = context.is_plausible(home.is_mine.then_some(floor));
-        let forged = || Failure::Refused(ContextError::Forged.to_string());
-        if is_plausible { Ok(()) } else { Err(forged()) }
     }
 
     /// This node's own copy of `key`.
@@ -283,6 +198,9 @@ impl Coordinator {
         goal: Goal,
         deadline: Instant,
     ) -> Begun {
+        if home.settings.policy == Policy::Consensus && matches!(goal, Goal::Read) {
+            return self.begin_atomic(key, &home, Operation::Read);
+        }
         match self.admit() {
             Some(admission) => self.begin_admitted(key, home, target, goal, deadline, admission),
             None => Begun::refused(Failure::Overloaded(PLACES)),

@@ -185,7 +185,7 @@ impl RequestDriver {
                 let held = self.coordinator.hints.held(&owner, &self.key);
                 return Some((id, Ok(Reply::Copy(held.map(Encoded::of)))));
             }
-            Call::Forward { .. } => return Some((id, Err(CallError::Confused))),
+            Call::Forward { .. } | Call::Propose(_) => return Some((id, Err(CallError::Confused))),
             Call::Store(record) => {
                 let number = self.number(id);
                 self.begin_store(number, record);

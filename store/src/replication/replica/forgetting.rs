@@ -18,6 +18,7 @@ use tokio::sync::oneshot;
 use super::{Listed, Replica, ReplicaError};
 use crate::bug::Bug;
 use crate::cluster::placement::TreeId;
+use crate::mark::Mark;
 use crate::replication::layout;
 use crate::replication::version::Encoded;
 use crate::storage::engine::{Batch, Engine, EngineError};
@@ -103,10 +104,12 @@ impl Replica {
                 let is_listed = |own: &Encoded| {
                     own.digest() == *digest || Bug::LaterTombstoneReaped.is_planted()
                 };
-                let is_it = |own: &Encoded| is_listed(own) && !own.has_value();
-                let is_kept = |own: &Encoded| !is_it(own) || own.counter().is_none();
-                let is_gone = own.as_ref().is_some_and(|own| !is_kept(own));
-                Ok((own.filter(is_kept), is_gone))
+                // The node that has listed an expired value has checked all clocks.
+                let gone =
+                    own.as_ref().filter(|it| is_listed(it) && it.record().is_reapable(u64::MAX));
+                Mark::ExpiredReaped.hit_if(|| gone.is_some_and(Encoded::has_value));
+                let is_gone = gone.is_some();
+                Ok((own.filter(|_| !is_gone), is_gone))
             };
             self.change(&home, key, next, |result| drop(tell.send(result)));
             flights.push(told);

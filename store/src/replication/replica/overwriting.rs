@@ -6,8 +6,7 @@
 //! under the locks of the keys, and all writes that a client sent together are one batch with one
 //! completion.
 //!
-//! [`LocalWrite`] decides which record is stored: the one that a join with the existing record would
-//! have produced.
+//! [`LocalWrite`] decides which record is stored.
 
 use std::sync::MutexGuard;
 use std::sync::atomic::Ordering;
@@ -53,7 +52,7 @@ impl Replica {
     /// The greatest value of the key stored at `place`, if any. *Requires* that this node
     /// [answers](Replica::answers) reads of the key.
     pub(crate) fn greatest_at(&self, place: &Place) -> Result<Option<Bytes>, ReplicaError> {
-        Ok(self.shared.durable_copy(place)?.and_then(|own| own.greatest()))
+        Ok(self.shared.durable_copy(place)?.and_then(|own| own.visible(|| self.now_ms())))
     }
 
     /// Begins to write all of these, or none. The receiver gets the result when they are durable or

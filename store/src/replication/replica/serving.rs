@@ -95,7 +95,7 @@ impl Replica {
         (!self.placement.home(key).is_mine).then(|| self.not_replica())
     }
 
-    fn not_replica(&self) -> Answer {
+    pub(super) fn not_replica(&self) -> Answer {
         let me = self.placement.me();
         Answer::refused(format!("NOTREPLICA {me} is not a primary of this key"))
     }

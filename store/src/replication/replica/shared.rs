@@ -26,6 +26,7 @@ pub(super) struct Shared {
     pub(super) trees: ArcSwap<Trees>,
     pub(super) live: AtomicI64,
     pub(super) tombstones: AtomicI64,
+    pub(super) expiring: AtomicI64,
     /// The number of records whose keys this node is no replica of.
     pub(super) misplaced: AtomicI64,
     pub(super) floor: Floor,
@@ -104,6 +105,7 @@ impl Shared {
         let is_mine = self.trees.load().note(step);
         self.live.fetch_add(step.live, Ordering::Relaxed);
         self.tombstones.fetch_add(step.tombstones, Ordering::Relaxed);
+        self.expiring.fetch_add(step.expiring, Ordering::Relaxed);
         if step.after.is_none() {
             self.removals.fetch_add(1, Ordering::Relaxed);
         }

@@ -14,6 +14,7 @@ pub(super) struct Step {
     pub(super) after: Option<u64>,
     pub(super) live: i64,
     pub(super) tombstones: i64,
+    pub(super) expiring: i64,
 }
 
 impl Step {
@@ -29,6 +30,7 @@ impl Step {
             Some(held) if held.has_value() => (1, 0),
             Some(held) => (0, i64::from(held.counter().is_some())),
         };
+        let expiring = |it: Option<&Encoded>| i64::from(it.and_then(Encoded::expires_ms).is_some());
         let (before, now) = (counts(own), counts(held));
         Step {
             tree: home.tree,
@@ -38,6 +40,7 @@ impl Step {
             after: held.map(Encoded::digest),
             live: now.0 - before.0,
             tombstones: now.1 - before.1,
+            expiring: expiring(held) - expiring(own),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Finds the tombstones that may be reaped, for all trees of a keyspace in one scan.
+//! Finds the tombstones and expired values that may be reaped, for all trees of a keyspace in one scan.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,13 +8,15 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::walk::Walk;
 use super::{Listed, Page, Replica, ReplicaError};
 use crate::cluster::placement::TreeId;
-use crate::replication::version::Record;
+use crate::replication::version::{Acceptor, Record};
 
 /// The tombstones in a part of a keyspace.
 #[derive(Default)]
 pub(crate) struct Tombstones {
     /// Keys of one tree each, few enough for one message.
     pub(crate) pages: Vec<(TreeId, Vec<Listed>)>,
+    /// Keys under consensus that a proposal must first turn into undisputed tombstones.
+    pub(crate) undecided: Vec<Bytes>,
     /// The key after which the scan continues; `None` at the end of the keyspace.
     pub(crate) resume_after: Option<Bytes>,
 }
@@ -31,7 +33,7 @@ impl Replica {
         tree: TreeId,
         after: Option<&Bytes>,
     ) -> Result<Page, ReplicaError> {
-        let mut found = self.find_tombstones(&[tree].into(), after, 1).await?;
+        let mut found = self.find_tombstones(&[tree].into(), after, 1, 0).await?;
         let keys = found.pages.pop().map(|(_, keys)| keys).unwrap_or_default();
         Ok(Page { keys, more: found.resume_after.is_some() })
     }
@@ -43,6 +45,7 @@ impl Replica {
         trees: &BTreeSet<TreeId>,
         after: Option<&Bytes>,
         full_pages: usize,
+        slowest_clock_ms: u64,
     ) -> Result<Tombstones, ReplicaError> {
         let placement = self.placement.now();
         let Some(first) = trees.first().filter(|tree| placement.has_tree(**tree)) else {
@@ -52,12 +55,14 @@ impl Replica {
         let mut pages: Vec<(TreeId, Vec<Listed>)> = Vec::new();
         // The index and the fill of each tree's last page.
         let mut open: BTreeMap<TreeId, (usize, Fill)> = BTreeMap::new();
-        let (mut total, mut last) = (Fill::default(), None);
+        let (mut total, mut last, mut undecided) = (Fill::default(), None, Vec::new());
         let mut walk = Walk::everywhere(&*self.shared.engine, &keyspace, after);
         while let Some(records) = walk.next()? {
             for (key, encoded) in records {
-                let record = Record::decode(&encoded)?;
-                if !record.is_tombstone() || record.counter().is_none() {
+                let record = Record::decode_shared(&encoded)?;
+                let is_reapable = record.is_reapable(slowest_clock_ms);
+                let is_dead = |it: Acceptor| it.item.is_none_or(|it| !it.is_live(slowest_clock_ms));
+                if !is_reapable && !record.into_acceptor().is_some_and(is_dead) {
                     continue;
                 }
                 let tree = placement.home(&key).tree;
@@ -66,7 +71,13 @@ impl Replica {
                     continue;
                 }
                 if total.reaches(full_pages) {
-                    return Ok(Tombstones { pages, resume_after: last });
+                    return Ok(Tombstones { pages, undecided, resume_after: last });
+                }
+                total.add(&key);
+                last = Some(key.clone());
+                if !is_reapable {
+                    undecided.push(key);
+                    continue;
                 }
                 let (index, fill) = open.entry(tree).or_insert_with(|| {
                     pages.push((tree, Vec::new()));
@@ -77,12 +88,10 @@ impl Replica {
                 if fill.reaches(1) {
                     open.remove(&tree);
                 }
-                total.add(&key);
-                last = Some(key);
             }
             tokio::task::yield_now().await;
         }
-        Ok(Tombstones { pages, resume_after: None })
+        Ok(Tombstones { pages, undecided, resume_after: None })
     }
 }
 

@@ -47,6 +47,8 @@ pub enum Call {
         /// The acknowledgements to wait for.
         w: Level,
     },
+    /// [Vote](crate::replication::consensus::vote) on this prepare or accept.
+    Propose(Encoded),
 }
 
 /// The reply of a node.

@@ -53,24 +53,24 @@
 mod call;
 mod failure;
 mod forwarding;
+mod goal;
 mod reading;
 mod stand_ins;
 mod storing;
 
 pub use call::{Action, Actions, Call, CallId, Event, Outcome, Patience, Purpose, Reply};
 pub use failure::{Failure, Shortfall};
+pub(super) use goal::counter_to_exceed;
+pub use goal::{Goal, Write};
 
 use std::sync::Arc;
-
-use bytes::Bytes;
 
 use crate::bug::Bug;
 use crate::cluster::owners::Owners;
 use crate::cluster::ring::NodeId;
 use crate::config::{Causality, Level, Policy};
 use crate::peer::CallError;
-use crate::replication::quorum::WriteQuorum;
-use crate::replication::version::{Context, Encoded, Nonce, Record, Stamp, Tag};
+use crate::replication::version::{Context, Encoded};
 
 use forwarding::Forwarding;
 use reading::Reading;
@@ -98,59 +98,6 @@ pub struct Target {
     pub r: Level,
     /// The acknowledgements a write phase waits for.
     pub w: Level,
-}
-
-/// The operation that the client requests.
-#[derive(Clone, Debug)]
-pub enum Goal {
-    /// Read the join of a quorum.
-    Read,
-    /// A write.
-    Write(Write),
-    /// Continue a write that has its version already: other nodes may have received the record, and
-    /// those counted in the quorum have acknowledged it. See
-    /// [`Broadcast`](crate::replication::coordinator::Broadcast).
-    Again(Encoded, WriteQuorum),
-}
-
-/// A write, with everything that its version may need.
-#[derive(Clone, Debug)]
-pub struct Write {
-    /// The new value; `None` deletes.
-    pub value: Option<Bytes>,
-    /// The causal history that the client has read; only for `siblings` keyspaces.
-    pub context: Context,
-    /// Tells this write from all others of the node.
-    pub nonce: Nonce,
-    /// Microseconds since 1970 by this node's wall clock.
-    pub wall_micros: u64,
-}
-
-impl Write {
-    /// The record of an `lww` keyspace, with the time of this node's clock.
-    pub fn stamped(&self, me: &NodeId) -> Encoded {
-        let stamp = Stamp { wall_micros: self.wall_micros, node: me.clone(), nonce: self.nonce };
-        Encoded::of(Record::Lww { stamp, value: self.value.clone() })
-    }
-
-    /// The record of a register whose read phase found `highest` as the highest counter.
-    pub fn tagged(&self, me: &NodeId, highest: u64) -> Encoded {
-        let highest = counter_to_exceed(highest, self.nonce, self.wall_micros);
-        let tag = Tag::above(highest, me.clone(), self.nonce);
-        Encoded::of(Record::Register { tag, value: self.value.clone() })
-    }
-}
-
-/// The counter that the tag of a new write must exceed: the `highest` one found or the start of the
-/// node (see [`Tag`]), unless a bug is planted.
-pub(super) fn counter_to_exceed(highest: u64, nonce: Nonce, wall_micros: u64) -> u64 {
-    if Bug::TagByWallClock.is_planted() {
-        wall_micros
-    } else if Bug::TagFromMemory.is_planted() {
-        nonce.sequence
-    } else {
-        highest.max(Tag::counter_at(nonce.epoch))
-    }
 }
 
 /// One request at its coordinator.
@@ -227,12 +174,12 @@ impl Request {
 
     fn start(&mut self) {
         let write = match &self.goal {
-            Goal::Read => return self.ask_copies(),
+            Goal::Read | Goal::Expire { .. } => return self.ask_copies(),
             Goal::Again(record, quorum) => {
                 let (record, quorum) = (record.clone(), quorum.clone());
                 return self.store(record, quorum, Outcome::Written(Context::default()));
             }
-            Goal::Write(write) => write,
+            Goal::Write(write) | Goal::WriteUntil(write, _) => write,
         };
         match self.target.policy {
             Policy::Register => self.ask_copies(),
@@ -242,6 +189,9 @@ impl Request {
                 self.call(id, Call::Update { context, value });
             }
             Policy::Siblings => self.forward(),
+            Policy::Consensus => {
+                self.answer(Err(Failure::Refused("this write needs a proposal".into())))
+            }
             Policy::Lww => self.write_everywhere(write.stamped(&self.target.me)),
         }
     }
@@ -250,11 +200,24 @@ impl Request {
     fn read_is_met(&mut self) {
         let reading = self.reading.as_ref().expect("only a read phase can meet its quorum");
         match &self.goal {
-            Goal::Write(write) => {
+            Goal::Write(write) | Goal::WriteUntil(write, _) => {
                 let highest = reading.quorum.highest_counter();
                 self.write_everywhere(write.tagged(&self.target.me, highest));
             }
             Goal::Again(..) => unreachable!("a write with a version has no read phase"),
+            &Goal::Expire { expires_ms, now_ms } => {
+                let joined = reading.quorum.joined().cloned();
+                let live = joined.as_ref().filter(|it| it.visible(|| now_ms).is_some());
+                let Some(record) = live.map(|it| it.record().into_owned()) else {
+                    self.goal = Goal::Read;
+                    return self.read_is_met();
+                };
+                let lifetime = record.lifetime().revised(expires_ms);
+                self.store_everywhere(
+                    Encoded::of(record.with_lifetime(lifetime)),
+                    Outcome::Read(joined),
+                );
+            }
             Goal::Read => {
                 let joined = reading.quorum.joined().cloned();
                 let must_last = self.target.policy == Policy::Register
@@ -280,13 +243,13 @@ impl Request {
         self.is_settled = true;
         match self.goal {
             Goal::Read => self.repair(),
-            Goal::Write(_) | Goal::Again(..) => self.hint(),
+            _ => self.hint(),
         }
     }
 
     /// Begins the write phase of a record whose client needs no context.
     fn write_everywhere(&mut self, record: Encoded) {
-        self.store_everywhere(record, Outcome::Written(Context::default()));
+        self.store_everywhere(self.goal.add_expiry(record), Outcome::Written(Context::default()));
     }
 
     /// Uses a stand-in for each silent replica.

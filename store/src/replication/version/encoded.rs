@@ -18,12 +18,13 @@ use super::format::DecodeError;
 use super::plain::Plain;
 use super::record::{Kind, Record};
 use crate::bug::Bug;
+use crate::operation::has_expired;
 
 /// A record in its encoded form; clones share the bytes.
 #[derive(Clone, Debug)]
 pub struct Encoded {
     bytes: Bytes,
-    /// The decoded record, if it has several values.
+    /// The decoded record, unless it is a [`Plain`].
     several: Option<Arc<Record>>,
 }
 
@@ -124,6 +125,34 @@ impl Encoded {
         match self.view() {
             View::One(plain) => plain.value.map(|value| self.bytes.slice_ref(value)),
             View::Several(record) => record.greatest(),
+        }
+    }
+
+    /// The greatest value, unless it has expired. Reads the clock only if the value can expire.
+    pub(crate) fn visible(&self, now_ms: impl FnOnce() -> u64) -> Option<Bytes> {
+        match self.view() {
+            View::One(plain) => {
+                let expires_ms = plain.lifetime.expires_ms;
+                let is_live = expires_ms.is_none() || !has_expired(expires_ms, now_ms());
+                plain.value.filter(|_| is_live).map(|value| self.bytes.slice_ref(value))
+            }
+            View::Several(record) => record.greatest(),
+        }
+    }
+
+    /// The expiry time of its value.
+    pub(crate) fn expires_ms(&self) -> Option<u64> {
+        match self.view() {
+            View::One(plain) => plain.lifetime.expires_ms,
+            View::Several(record) => record.lifetime().expires_ms,
+        }
+    }
+
+    /// Whether a read may return this record as it is, once a quorum is known to have it.
+    pub fn is_readable(&self, now_ms: impl FnOnce() -> u64) -> bool {
+        match self.several.as_deref() {
+            Some(Record::Consensus(acceptor)) => acceptor.is_readable(now_ms()),
+            _ => true,
         }
     }
 

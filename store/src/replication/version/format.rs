@@ -1,7 +1,7 @@
 //! The binary format of records and contexts, shared by reader and writer.
 //!
 //! ```text
-//! record    1 byte   format, 1
+//! record    1 byte   format, 1; for format 2 see `format/extended.rs`
 //!           1 byte   kind: 1 register, 2 siblings, 3 lww, 4 branches
 //!           …        register | siblings | lww | branches
 //! register  tag      counter 8, nonce, node
@@ -37,6 +37,8 @@
 //! Bytes may come from a damaged disk or a faulty peer. The decoder checks every rule above, and
 //! allocates nothing for a length that the input is too short for. One invariant is not checked,
 //! that no branch covers another: this would take quadratic time on every read.
+
+pub(super) mod extended;
 
 use std::collections::BTreeMap;
 
@@ -97,6 +99,8 @@ pub(super) fn encode_record(record: &Record) -> Bytes {
         Record::Lww { stamp: Stamp { wall_micros, node, nonce }, value } => {
             plain(&Plain::lww(*wall_micros, node.as_bytes(), *nonce, value.as_deref()))
         }
+        Record::Expiring(expiring) => extended::encode_expiring(expiring),
+        Record::Consensus(acceptor) => extended::encode_acceptor(acceptor),
         Record::Siblings(siblings) => {
             let mut out = vec![FORMAT, SIBLINGS];
             put_siblings(&mut out, siblings);
@@ -128,20 +132,10 @@ pub(super) fn decode_shared(bytes: &Bytes) -> Result<Record, DecodeError> {
 }
 
 fn decode(mut reader: Reader<'_>) -> Result<Record, DecodeError> {
-    reader.format()?;
     let record = match reader.u8()? {
-        REGISTER => {
-            let (counter, nonce, node) = reader.moment()?;
-            require((1..=COUNTER_MAX).contains(&counter), "a tag's counter is out of range")?;
-            Record::Register { tag: Tag { counter, node, nonce }, value: reader.value()? }
-        }
-        SIBLINGS => Record::Siblings(reader.siblings()?),
-        LWW => {
-            let (wall_micros, nonce, node) = reader.moment()?;
-            Record::Lww { stamp: Stamp { wall_micros, node, nonce }, value: reader.value()? }
-        }
-        BRANCHES => Record::Branches(reader.branches()?),
-        _ => return Err(DecodeError::Field("its kind is unknown")),
+        FORMAT => reader.record()?,
+        extended::FORMAT => reader.extended_record()?,
+        other => return Err(DecodeError::Format(other)),
     };
     reader.end()?;
     Ok(record)
@@ -271,11 +265,23 @@ impl<'a> Reader<'a> {
         self.array().map(u64::from_le_bytes)
     }
 
-    fn format(&mut self) -> Result<(), DecodeError> {
-        match self.u8()? {
-            FORMAT => Ok(()),
-            other => Err(DecodeError::Format(other)),
-        }
+    fn record(&mut self) -> Result<Record, DecodeError> {
+        Ok(match self.u8()? {
+            REGISTER => Record::Register { tag: self.tag()?, value: self.value()? },
+            SIBLINGS => Record::Siblings(self.siblings()?),
+            LWW => {
+                let (wall_micros, nonce, node) = self.moment()?;
+                Record::Lww { stamp: Stamp { wall_micros, node, nonce }, value: self.value()? }
+            }
+            BRANCHES => Record::Branches(self.branches()?),
+            _ => return Err(DecodeError::Field("its kind is unknown")),
+        })
+    }
+
+    fn tag(&mut self) -> Result<Tag, DecodeError> {
+        let (counter, nonce, node) = self.moment()?;
+        require((1..=COUNTER_MAX).contains(&counter), "a tag's counter is out of range")?;
+        Ok(Tag { counter, node, nonce })
     }
 
     fn node(&mut self) -> Result<NodeId, DecodeError> {

@@ -7,11 +7,13 @@
 //! Records of any kind [join](Record::join), and replication, read repair and anti-entropy need no
 //! other operation. The primary that receives a client's [`Write`] to siblings numbers it.
 
+mod acceptor;
 mod branches;
 mod context;
 mod dot;
 mod encoded;
 mod format;
+mod lifetime;
 mod plain;
 mod record;
 mod siblings;
@@ -25,11 +27,13 @@ mod vector;
 mod vector_clock;
 mod write;
 
+pub use acceptor::Acceptor;
 pub use branches::{Branch, Branches};
 pub use context::{Context, ContextError};
 pub use dot::{Actor, Dot};
 pub use encoded::Encoded;
 pub use format::DecodeError;
+pub use lifetime::{Expiring, Lifetime};
 pub use plain::Plain;
 pub use record::{Kind, Record};
 pub use siblings::Siblings;

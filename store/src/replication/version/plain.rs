@@ -8,7 +8,8 @@
 
 use bytes::BufMut;
 
-use super::format;
+use super::Lifetime;
+use super::format::{self, extended};
 use super::record::{self, Kind};
 use super::tag::Nonce;
 use crate::bug::Bug;
@@ -29,17 +30,33 @@ pub struct Plain<'a> {
     pub nonce: Nonce,
     /// The value; `None` is a tombstone.
     pub value: Option<&'a [u8]>,
+    /// The expiry time; the default for a tombstone.
+    pub lifetime: Lifetime,
 }
 
 impl<'a> Plain<'a> {
     /// A write to a register, with the counter of its tag.
     pub fn register(counter: u64, node: &'a [u8], nonce: Nonce, value: Option<&'a [u8]>) -> Self {
-        Plain { kind: Kind::Register, time: counter, node, nonce, value }
+        Plain {
+            kind: Kind::Register,
+            time: counter,
+            node,
+            nonce,
+            value,
+            lifetime: Lifetime::default(),
+        }
     }
 
     /// A write to a last-writer-wins key, with the time of its coordinator's clock.
     pub fn lww(wall_micros: u64, node: &'a [u8], nonce: Nonce, value: Option<&'a [u8]>) -> Self {
-        Plain { kind: Kind::Lww, time: wall_micros, node, nonce, value }
+        Plain {
+            kind: Kind::Lww,
+            time: wall_micros,
+            node,
+            nonce,
+            value,
+            lifetime: Lifetime::default(),
+        }
     }
 
     /// Reads the record encoded in `bytes`. Returns `None` if the record has several values, or if
@@ -90,18 +107,26 @@ impl<'a> Plain<'a> {
 
     /// The length of the encoding in bytes.
     pub fn encoded_bytes(&self) -> usize {
-        2 + 24 + 1 + self.node.len() + 1 + self.value.map_or(0, |value| 4 + value.len())
+        let lifetime = if self.has_lifetime() { extended::LIFETIME_BYTES } else { 0 };
+        2 + 24 + 1 + self.node.len() + 1 + self.value.map_or(0, |value| 4 + value.len()) + lifetime
+    }
+
+    fn has_lifetime(&self) -> bool {
+        self.value.is_some() && self.lifetime != Lifetime::default()
     }
 
     /// Appends the encoding to `out`.
     pub fn put(&self, out: &mut impl BufMut) {
-        out.put_u8(format::FORMAT);
+        out.put_u8(if self.has_lifetime() { extended::FORMAT } else { format::FORMAT });
         out.put_u8(if self.kind == Kind::Register { format::REGISTER } else { format::LWW });
         out.put_u64_le(self.time);
         out.put_u64_le(self.nonce.epoch);
         out.put_u64_le(self.nonce.sequence);
         format::put_name(out, self.node);
         format::put_value(out, self.value);
+        if self.has_lifetime() {
+            extended::put_lifetime(out, self.lifetime);
+        }
     }
 }
 
@@ -109,9 +134,16 @@ impl<'a> Plain<'a> {
 /// request does this several times.
 fn read(bytes: &[u8]) -> Option<Plain<'_>> {
     let ([format, kind, numbers @ .., name_bytes], rest) = bytes.split_first_chunk::<27>()?;
-    let kind = match (*format, *kind) {
-        (format::FORMAT, format::REGISTER) => Kind::Register,
-        (format::FORMAT, format::LWW) => Kind::Lww,
+    let kind = match *kind {
+        format::REGISTER => Kind::Register,
+        format::LWW => Kind::Lww,
+        _ => return None,
+    };
+    let (rest, lifetime) = match *format {
+        format::FORMAT => (rest, Lifetime::default()),
+        extended::FORMAT => {
+            rest.split_last_chunk().map(|(rest, it)| (rest, extended::read_lifetime(it)))?
+        }
         _ => return None,
     };
     let number = |at: usize| {
@@ -131,7 +163,9 @@ fn read(bytes: &[u8]) -> Option<Plain<'_>> {
     let time = number(0);
     let is_in_range = kind == Kind::Lww || (1..=format::COUNTER_MAX).contains(&time);
     let nonce = Nonce { epoch: number(8), sequence: number(16) };
-    (is_in_range && NodeId::is_name(node)).then_some(Plain { kind, time, node, nonce, value })
+    let plain = Plain { kind, time, node, nonce, value, lifetime };
+    let is_canonical = *format == format::FORMAT || plain.has_lifetime();
+    (is_in_range && is_canonical && NodeId::is_name(node)).then_some(plain)
 }
 
 #[cfg(test)]

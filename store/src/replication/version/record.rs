@@ -23,6 +23,7 @@ use super::format::{self, DecodeError};
 use super::siblings::Siblings;
 use super::stamp::Stamp;
 use super::tag::Tag;
+use super::{Acceptor, Expiring};
 use crate::bug::Bug;
 use crate::config::{Causality, Keyspace, Policy};
 
@@ -48,6 +49,10 @@ pub enum Record {
         /// The value written.
         value: Option<Bytes>,
     },
+    /// A `Register` or `Lww` whose value has or has had an expiry time.
+    Expiring(Box<Expiring>),
+    /// In a `consensus` keyspace.
+    Consensus(Box<Acceptor>),
 }
 
 /// What orders the versions of a record; ascending by the strength of its guarantees.
@@ -61,6 +66,8 @@ pub enum Kind {
     Branches,
     /// Dots.
     Siblings,
+    /// Ballots.
+    Consensus,
 }
 
 impl Kind {
@@ -68,6 +75,7 @@ impl Kind {
     pub fn of(settings: &Keyspace) -> Kind {
         match (settings.policy, settings.causality) {
             (Policy::Lww, _) => Kind::Lww,
+            (Policy::Consensus, _) => Kind::Consensus,
             (Policy::Register, _) => Kind::Register,
             (Policy::Siblings, Causality::ServerVector) => Kind::Branches,
             (Policy::Siblings, Causality::Dotted) => Kind::Siblings,
@@ -83,6 +91,7 @@ impl fmt::Display for Kind {
             Kind::Register => "register",
             Kind::Branches => "siblings with causality server-vector",
             Kind::Siblings => "siblings",
+            Kind::Consensus => "consensus",
         })
     }
 }
@@ -95,6 +104,8 @@ impl Record {
             Record::Siblings(_) => Kind::Siblings,
             Record::Branches(_) => Kind::Branches,
             Record::Lww { .. } => Kind::Lww,
+            Record::Expiring(it) => it.record.kind(),
+            Record::Consensus(_) => Kind::Consensus,
         }
     }
 
@@ -112,6 +123,7 @@ impl Record {
             (Record::Branches(mine), Record::Branches(theirs)) => {
                 Record::Branches(mine.join(theirs))
             }
+            (Record::Consensus(mine), Record::Consensus(theirs)) => mine.join(*theirs).into(),
             (mine, theirs) if mine.order(&theirs) == Ordering::Less => theirs,
             (mine, _) => mine,
         }
@@ -128,7 +140,7 @@ impl Record {
     /// Decides which of two records a join keeps. Equal tags mean equal values, because no nonce is
     /// used twice; should that invariant be broken, all replicas keep the greater value.
     pub(super) fn order(&self, other: &Record) -> Ordering {
-        match (self, other) {
+        let writes = match (self.without_lifetime(), other.without_lifetime()) {
             (
                 Record::Register { tag: mine, value: my_value },
                 Record::Register { tag: theirs, value: their_value },
@@ -138,7 +150,8 @@ impl Record {
                 Record::Lww { stamp: theirs, value: their_value },
             ) => (mine, my_value).cmp(&(theirs, their_value)),
             _ => self.kind().cmp(&other.kind()),
-        }
+        };
+        writes.then(self.lifetime().cmp(&other.lifetime()))
     }
 
     /// Encodes the record for disk and network; the format is drawn in `format.rs`.
@@ -164,6 +177,12 @@ impl Record {
             Record::Siblings(siblings) => format!("dots={siblings}"),
             Record::Branches(branches) => format!("vectors={branches}"),
             Record::Lww { stamp, .. } => format!("stamp={stamp}"),
+            Record::Expiring(it) => {
+                let (write, expires_ms) =
+                    (it.record.version(), it.lifetime.expires_ms.unwrap_or(0));
+                format!("{write},expires={expires_ms}/{}", it.lifetime.revision)
+            }
+            Record::Consensus(acceptor) => acceptor.to_string(),
         }
     }
 
@@ -171,11 +190,9 @@ impl Record {
     /// siblings.
     pub fn values(&self) -> Vec<Bytes> {
         match self {
-            Record::Register { value, .. } | Record::Lww { value, .. } => {
-                value.iter().cloned().collect()
-            }
             Record::Siblings(siblings) => siblings.values(),
             Record::Branches(branches) => branches.values(),
+            single => single.greatest().into_iter().collect(),
         }
     }
 
@@ -196,6 +213,8 @@ impl Record {
             // The next write has a later stamp by its coordinator's clock.
             Record::Lww { .. } => 0,
             Record::Branches(_) => return None,
+            Record::Expiring(it) => it.record.counter()?,
+            Record::Consensus(acceptor) => acceptor.counter(),
         };
         honest(counter)
     }
@@ -205,10 +224,12 @@ impl Record {
         match self {
             Record::Register { value, .. } | Record::Lww { value, .. } => value.clone(),
             Record::Siblings(_) | Record::Branches(_) => self.values().pop(),
+            Record::Expiring(it) => it.record.greatest(),
+            Record::Consensus(acceptor) => acceptor.item.as_ref().map(|it| it.value.clone()),
         }
     }
 
-    /// Whether a reader sees any value.
+    /// Whether it has any value, which may have expired.
     pub fn has_value(&self) -> bool {
         match self {
             Record::Register { value, .. } | Record::Lww { value, .. } => value.is_some(),
@@ -216,15 +237,17 @@ impl Record {
                 !siblings.is_empty() && siblings.live().all(|(_, value)| value.is_some())
             }
             Record::Siblings(_) | Record::Branches(_) => !self.values().is_empty(),
+            Record::Expiring(_) => true,
+            Record::Consensus(acceptor) => acceptor.item.is_some(),
         }
     }
 
     /// The number of concurrent values, tombstones included.
     pub fn siblings(&self) -> usize {
         match self {
-            Record::Register { .. } | Record::Lww { .. } => 1,
             Record::Siblings(siblings) => siblings.len(),
             Record::Branches(branches) => branches.len(),
+            _ => 1,
         }
     }
 
@@ -233,15 +256,15 @@ impl Record {
         match self {
             Record::Siblings(siblings) => siblings.context(),
             Record::Branches(branches) => branches.context(),
-            Record::Register { .. } | Record::Lww { .. } => Context::default(),
+            _ => Context::default(),
         }
     }
 
     /// The tag of a register's write; `None` for other kinds.
     pub fn tag(&self) -> Option<&Tag> {
-        match self {
+        match self.without_lifetime() {
             Record::Register { tag, .. } => Some(tag),
-            Record::Siblings(_) | Record::Branches(_) | Record::Lww { .. } => None,
+            _ => None,
         }
     }
 

@@ -4,8 +4,9 @@
 use bytes::Bytes;
 use proptest::prelude::*;
 
-use super::{Actor, Branches, Context, Nonce, Record, Siblings, Stamp, Tag};
+use super::{Acceptor, Actor, Branches, Context, Lifetime, Nonce, Record, Siblings, Stamp, Tag};
 use crate::cluster::ring::NodeId;
+use crate::operation::Item;
 
 pub(crate) fn node(name: &str) -> NodeId {
     name.parse().unwrap()
@@ -64,16 +65,35 @@ fn branches() -> impl Strategy<Value = Record> {
 /// Records of any kind. Siblings of two such records share no history, so use them for encoding
 /// only; `test_histories` tests their joins.
 pub(crate) fn records() -> impl Strategy<Value = Record> {
-    prop_oneof![whole(), siblings(), branches()]
+    prop_oneof![whole(), siblings(), branches(), acceptors()]
 }
 
 /// Records of which a join keeps one unchanged. Tags and stamps often collide, also with different
 /// values: correct nodes never create such records, but a join must handle them.
 pub(crate) fn whole() -> impl Strategy<Value = Record> {
-    (any::<bool>(), 1..4u64, 0..2usize, 0..2u64, values()).prop_map(
-        |(is_register, time, writer, sequence, value)| {
+    (any::<bool>(), 1..4u64, 0..2usize, 0..2u64, values(), 0..2u64, expiries()).prop_map(
+        |(is_register, time, writer, sequence, value, revision, expires_ms)| {
             let make = if is_register { register } else { lww };
             make(time, ["n1", "n2"][writer], sequence, value.as_deref())
+                .with_lifetime(Lifetime { revision, expires_ms })
+        },
+    )
+}
+
+fn expiries() -> impl Strategy<Value = Option<u64>> {
+    prop::option::of(1..3u64)
+}
+
+fn acceptors() -> impl Strategy<Value = Record> {
+    let ballot =
+        |counter| Tag { counter, node: node("n1"), nonce: Nonce { epoch: 1, sequence: 2 } };
+    let ballots = move || prop::option::of((1..4u64).prop_map(ballot));
+    (ballots(), ballots(), values(), expiries()).prop_map(
+        |(promised, accepted, value, expires_ms)| {
+            let item = value.map(|value| Item::new(value.into(), expires_ms));
+            let (promised, writers) =
+                (promised.max(accepted.clone()), Vec::from_iter(accepted.clone()));
+            Acceptor { promised, accepted, item, writers }.into()
         },
     )
 }

@@ -3,6 +3,7 @@
 
 mod absence;
 mod alone;
+mod applications;
 mod backup;
 mod changes;
 mod client_memory;

@@ -1,0 +1,69 @@
+//! The replicas and settings of a key.
+
+use std::sync::Arc;
+
+use super::{KeyspaceId, TreeId};
+use crate::cluster::owners::Owners;
+use crate::cluster::ring::{NodeId, Sites};
+use crate::config::{Keyspace, Level, overlap};
+
+/// The replicas and settings of keys that have the same keyspace and preference list.
+#[derive(Debug)]
+pub struct Home {
+    /// The name of the keyspace.
+    pub keyspace: Arc<str>,
+    /// The number of the keyspace.
+    pub keyspace_id: KeyspaceId,
+    /// The settings of the keyspace.
+    pub settings: Keyspace,
+    /// The nodes that reads ask, in the order of the ring.
+    pub primaries: Owners,
+    /// The nodes that store writes: the primaries and, while the key moves, those it moves to or
+    /// comes from.
+    pub owners: Owners,
+    /// The other primaries, in the order in which a read asks them if none is down: first those in
+    /// this node's data centre, and there those whose names follow its own, for the reasons given in
+    /// the [read phase](crate::replication::request).
+    pub readers: Arc<[NodeId]>,
+    /// How many of the readers are in this node's data centre.
+    pub near: usize,
+    /// The nodes that may replace a primary in this node's data centre, in order; empty if quorums are
+    /// strict.
+    pub stand_ins: Arc<[NodeId]>,
+    /// Whether this node is one of the owners.
+    pub is_mine: bool,
+    /// Whether this node is the only primary and keeps one value of each key, so that it need not
+    /// ask other nodes.
+    pub is_only_replica: bool,
+    /// The tree that covers these keys.
+    pub tree: TreeId,
+}
+
+impl Home {
+    /// How many readers, from the first, complete a quorum together with this node, which must be a
+    /// primary; `None` if that depends on more than their number.
+    pub fn readers_needed(&self, level: Level) -> Option<usize> {
+        let is_spread = self.near < self.readers.len();
+        match level {
+            Level::EachQuorum if is_spread => None,
+            level if level.is_local() => Some(level.of(self.near + 1)? - 1),
+            level => Some(level.of(self.readers.len() + 1)? - 1),
+        }
+    }
+
+    /// A level at which a read finds every write that a strict quorum has acknowledged anywhere.
+    pub(crate) fn overlapping_read(&self, sites: &Sites) -> Level {
+        let centres: Vec<_> = sites.by_centre(&*self.primaries).values().map(Vec::len).collect();
+        let Keyspace { r, w, .. } = self.settings;
+        if !w.is_local() && overlap((r, &centres), (w, &centres)) {
+            return r;
+        }
+        Level::Count(self.primaries.len() + 1 - w.fewest(&centres).unwrap_or(1))
+    }
+
+    /// Whether the readers alone are a quorum.
+    pub fn is_met_by_readers(&self, level: Level) -> bool {
+        let group = if level.knows_centres() { self.near } else { self.readers.len() };
+        level.of(group + 1).is_some_and(|needed| needed <= group)
+    }
+}

@@ -1,0 +1,47 @@
+//! Consensus on the value of each key, without a leader or a log: a [`Proposal`] at the coordinator,
+//! and a [`vote`] at each replica. Both are pure, and also run in the simulation.
+//!
+//! ```text
+//! read      only for reads: done if a majority has the same undisputed state
+//! prepare   a majority promises the ballot, and reports what it has accepted
+//!           the operations are applied to the state with the highest accepted ballot
+//! accept    a majority stores the new state
+//! ```
+//!
+//! While a key moves, each phase needs a majority of its old replicas and one of its new replicas. A
+//! replica that is [catching up](super::catch_up) does not vote, because it may lack a promise.
+//!
+//! Source: Rystsov, "CASPaxos: Replicated State Machines without logs", 2018. Departures: reads
+//! without a ballot, and [retries](Acceptor::writers) that apply an operation at most once.
+
+mod proposal;
+mod queues;
+
+pub use proposal::{Proposal, ProposalStep, Results};
+pub(super) use queues::{Queued, Queues};
+
+use crate::bug::Bug;
+use crate::mark::Mark;
+use crate::replication::request::Reply;
+use crate::replication::version::{Acceptor, Encoded};
+
+/// Votes on a prepare or an accept. Returns the replica's next record, and the reply to send once
+/// that is durable: [`Reply::Done`] for a successful accept, and otherwise the replica's state.
+///
+/// The `floor` stands for the promises that were reaped with tombstones.
+pub fn vote(own: Option<Encoded>, floor: u64, message: Acceptor) -> (Option<Encoded>, Reply) {
+    let mut state = own.clone().and_then(|it| it.into_record().into_acceptor()).unwrap_or_default();
+    if state.accepted.is_none() && message.counter() <= floor {
+        Mark::BallotBelowFloor.hit();
+        return (own, Reply::Nothing { floor });
+    }
+    let is_accept = message.accepted.is_some();
+    if is_accept && Bug::PromiseForgotten.is_planted() {
+        state.promised.clone_from(&state.accepted);
+    }
+    if state.compare_promise(message.promised.as_ref()).is_gt() {
+        return (own.clone(), Reply::Copy(own));
+    }
+    let next = Some(Encoded::of(state.join(message).into()));
+    (next.clone(), if is_accept { Reply::Done } else { Reply::Copy(next) })
+}

@@ -1,0 +1,88 @@
+//! One step of `SCAN`: merges the key listings of the members into a page.
+//!
+//! The cursor is a [`Bucket`], and a page has whole buckets of all keyspaces. Buckets depend only on
+//! the key, so a cursor is valid on every node and across restarts and membership changes.
+//!
+//! Each arc of a page needs enough replicas to overlap every write quorum. A key on which they
+//! disagree is left to an ordinary read.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use crate::cluster::placement::{Home, Placement};
+use crate::cluster::ring::{NodeId, Token};
+use crate::config::{Level, Quorum};
+use crate::peer::message::{ScanGap, ScanPage, ScanRequest, ScannedKey};
+use crate::replication::merkle::Bucket;
+use crate::replication::quorum::{Progress, ReadQuorum};
+
+/// The listings that have arrived for one request.
+pub(crate) struct Scan<'a> {
+    pub(crate) placement: &'a Placement,
+    pub(crate) request: &'a ScanRequest,
+    pub(crate) pages: Vec<(NodeId, ScanPage)>,
+}
+
+impl Scan<'_> {
+    /// The last bucket that all listings include.
+    pub(crate) fn last_bucket(&self) -> Bucket {
+        Bucket(self.pages.iter().map(|(_, it)| it.last_bucket as u16).min().unwrap_or(u16::MAX))
+    }
+
+    /// The level at which a read finds every acknowledged write, if no hint holds one.
+    pub(crate) fn level(&self, home: &Home) -> Level {
+        match home.settings.quorum {
+            Quorum::Strict => home.overlapping_read(self.placement.sites()),
+            Quorum::Sloppy => Level::All,
+        }
+    }
+
+    /// Describes a quorum that is not met yet, if there is one.
+    pub(crate) fn missing_quorum(&self) -> Option<String> {
+        let first = Bucket(self.request.first_bucket as u16);
+        for (first, last) in self.placement.arcs(first.start(), self.last_bucket().end()) {
+            let homes = self.placement.homes_at(last);
+            for home in
+                homes.filter(|it| self.request.keyspaces.iter().any(|name| **name == *it.keyspace))
+            {
+                let mut quorum = ReadQuorum::of(home.primaries.clone(), self.level(home));
+                for node in self.replicas(home, first, last) {
+                    quorum.add(node, None);
+                }
+                if quorum.progress() != Progress::Met {
+                    return Some(format!("scan of keyspace `{}`: {quorum}", home.keyspace));
+                }
+            }
+        }
+        None
+    }
+
+    /// Each listed key, and whether it exists; `None` if a read must decide.
+    pub(crate) fn keys(&self) -> Vec<(Bytes, Option<bool>)> {
+        let mut listed: BTreeMap<&Bytes, Vec<(&NodeId, &ScannedKey)>> = BTreeMap::new();
+        let last = self.last_bucket();
+        for (node, page) in &self.pages {
+            for entry in page.keys.iter().filter(|it| Bucket::of(&it.key) <= last) {
+                listed.entry(&entry.key).or_default().push((node, entry));
+            }
+        }
+        let keys = listed.into_iter().filter(|(key, _)| self.placement.fence(key).is_none());
+        let decided = keys.map(|(key, copies)| {
+            let (location, (_, first)) = (self.placement.locate(key), copies[0]);
+            let mut replicas = self.replicas(location.home, location.token, location.token);
+            let agree = replicas.all(|node| copies.contains(&(node, first)));
+            (key.clone(), first.exists.filter(|_| agree))
+        });
+        decided.collect()
+    }
+
+    /// The primaries whose listings count for all tokens from `first` to `last`.
+    fn replicas(&self, home: &Home, first: Token, last: Token) -> impl Iterator<Item = &NodeId> {
+        let overlaps = move |gap: &ScanGap| {
+            gap.first <= last.0 && first.0 <= gap.last && *gap.keyspace == *home.keyspace
+        };
+        let pages = self.pages.iter().filter(|(node, _)| home.primaries.contains(node));
+        pages.filter(move |(_, page)| !page.gaps.iter().any(overlaps)).map(|(node, _)| node)
+    }
+}

@@ -1,0 +1,82 @@
+//! Counters and locks on the bundled store.
+//!
+//! | operation | request |
+//! |---|---|
+//! | `add`, `read` | `INCRBY key amount`, `GET key` |
+//! | `acquire` | `SET key owner NX PX lease`, `INCR key/token`, `GET key` |
+//! | `renew` | `SET key owner IFEQ owner PX lease` |
+//! | `release` | `DELEX key IFEQ owner` |
+
+use checker::{Function, Value};
+use store::client::resp::Reply;
+
+use super::register::{read, set_if};
+use crate::connection::Connection;
+use crate::elements::integer;
+use crate::generator::Invocation;
+use crate::objects::fields;
+use crate::resp_client::{Answer, Protocol, Step, garbled, unknown};
+use crate::trouble::Trouble;
+
+#[derive(Clone)]
+pub(super) struct ObjectProtocol;
+
+impl Protocol for ObjectProtocol {
+    async fn speak(
+        &mut self,
+        connection: &mut Connection,
+        invocation: &Invocation,
+    ) -> Result<Answer, Step> {
+        let Invocation { f, key, value } = invocation;
+        let [owner, lease] =
+            &["owner", "lease_ms"].map(|name| fields::number(value, name).unwrap_or(0).to_string());
+        let result = match (f, value) {
+            (Function::Read, _) => {
+                Value::Int(read(connection, key).await?.map_or(0, |it| integer(&it)))
+            }
+            (Function::Add, Value::Int(amount)) => {
+                request_integer(connection, &["INCRBY", key, &amount.to_string()]).await?;
+                value.clone()
+            }
+            (Function::Acquire, _) => {
+                if !set_if(connection, &["SET", key, owner, "NX", "PX", lease]).await? {
+                    return Ok((Value::Bool(false), None));
+                }
+                let uncertain = |error| {
+                    Trouble::Refused(format!("UNCERTAIN acquired, but without a token: {error}"))
+                };
+                fencing_token(connection, key, owner).await.map_err(uncertain)?
+            }
+            (Function::Release, _) => {
+                Value::Bool(request_integer(connection, &["DELEX", key, "IFEQ", owner]).await? == 1)
+            }
+            _ if f.name() == "renew" => Value::Bool(
+                set_if(connection, &["SET", key, owner, "IFEQ", owner, "PX", lease]).await?,
+            ),
+            _ => return Err(unknown(f)),
+        };
+        Ok((result, None))
+    }
+}
+
+/// Tokens have the order of their owners only if each was drawn while its owner held the lock.
+async fn fencing_token(
+    connection: &mut Connection,
+    key: &str,
+    owner: &str,
+) -> Result<Value, Trouble> {
+    let token = request_integer(connection, &["INCR", &format!("{key}/token")]).await?;
+    let is_held = read(connection, key).await?.is_some_and(|holder| holder == owner);
+    if is_held {
+        Ok(Value::Int(token))
+    } else {
+        Err(Trouble::Refused("the lock was lost".to_owned()))
+    }
+}
+
+async fn request_integer(connection: &mut Connection, words: &[&str]) -> Result<i64, Trouble> {
+    match connection.request(words).await? {
+        Reply::Integer(number) => Ok(number),
+        other => Err(garbled(&other)),
+    }
+}
