@@ -5,7 +5,7 @@
 use bytes::Bytes;
 
 /// An expiry time that has passed on every clock.
-const LONG_AGO_MS: u64 = 1;
+pub(crate) const LONG_AGO_MS: u64 = 1;
 
 /// A value with its expiry time.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -61,6 +61,8 @@ pub struct Placement {
     /// The name of each [`KeyspaceId`] since the node started, dropped keyspaces included.
     names: Vec<String>,
     fences: BTreeMap<String, Fence>,
+    /// The keyspaces whose `n` or quorums are changing.
+    altered: BTreeSet<String>,
     /// The number of the first tree.
     first_tree: TreeId,
     trees: Vec<Tree>,
@@ -129,6 +131,7 @@ impl Placement {
             default,
             names,
             fences,
+            altered: topology.other_n.keys().cloned().collect(),
             first_tree,
             trees,
             mine,

@@ -41,7 +41,11 @@ struct Simple<'a> {
 impl ClientHandler {
     /// Executes `commands`, which must be independent of each other. Returns `None`, without any
     /// effect, if one of them cannot use the fast path.
-    pub(super) async fn execute_locally(&self, commands: &[Command]) -> Option<Vec<Reply>> {
+    pub(super) async fn execute_locally(
+        &self,
+        commands: &[Command],
+        now_ms: u64,
+    ) -> Option<Vec<Reply>> {
         if self.coordinator.placement.write_refusal().is_some() {
             return None;
         }
@@ -59,7 +63,8 @@ impl ClientHandler {
         for Simple { value, spot, place, .. } in &simple {
             let (home, token) = (&**spot.home, spot.token);
             let Some(value) = value else {
-                replies.push(replica.greatest_at(place).ok()?.map_or(Reply::Nil, Reply::Bulk));
+                replies
+                    .push(replica.greatest_at(place, now_ms).ok()?.map_or(Reply::Nil, Reply::Bulk));
                 continue;
             };
             let nonce = nonces.next();

@@ -62,7 +62,8 @@ impl Service for ClientHandler {
     /// not finished.
     async fn execute(&self, commands: Vec<Command>) -> Vec<Reply> {
         self.coordinator.stats.commands.add_all(commands.len() as u64);
-        if let Some(replies) = self.execute_locally(&commands).await {
+        let now_ms = self.coordinator.replica.now_ms();
+        if let Some(replies) = self.execute_locally(&commands, now_ms).await {
             return replies;
         }
         let start = Instant::now();
@@ -82,13 +83,13 @@ impl Service for ClientHandler {
         if begun.iter().all(|it| matches!(it, Begun::Told(..))) {
             // The clock is read once, because all commands finished together.
             let took = start.elapsed();
-            return begun.into_iter().filter_map(|it| self.said(it, took)).collect();
+            return begun.into_iter().filter_map(|it| self.said(it, took, now_ms)).collect();
         }
         if begun.len() == 1 {
             let alone = begun.pop().expect("the length was checked");
-            return vec![self.end(alone, start).await];
+            return vec![self.end(alone, start, now_ms).await];
         }
-        join_all(begun.into_iter().map(|it| self.end(it, start))).await
+        join_all(begun.into_iter().map(|it| self.end(it, start, now_ms))).await
     }
 
     fn outage(&self) -> Option<String> {
@@ -139,27 +140,27 @@ impl ClientHandler {
     }
 
     /// The reply to a `GET` or `SET` of one key whose result is known.
-    fn said(&self, begun: Begun<'_>, took: Duration) -> Option<Reply> {
+    fn said(&self, begun: Begun<'_>, took: Duration, now_ms: u64) -> Option<Reply> {
         let Begun::Told(told, latency) = begun else { return None };
         latency.record(took);
-        Some(self.reply(told))
+        Some(self.reply(told, now_ms))
     }
 
-    async fn end(&self, begun: Begun<'_>, start: Instant) -> Reply {
+    async fn end(&self, begun: Begun<'_>, start: Instant, now_ms: u64) -> Reply {
         let (told, latency) = match begun {
             Begun::Told(told, latency) => (told, latency),
             Begun::Waits(begun, latency) => (begun.end().await, latency),
             Begun::Other(reply) => return reply.await,
         };
         latency.record(start.elapsed());
-        self.reply(told)
+        self.reply(told, now_ms)
     }
 
-    fn reply(&self, told: Result<Outcome, Failure>) -> Reply {
+    fn reply(&self, told: Result<Outcome, Failure>, now_ms: u64) -> Reply {
         match told {
-            Ok(Outcome::Read(record)) => record
-                .and_then(|record| record.visible(|| self.coordinator.replica.now_ms()))
-                .map_or(Reply::Nil, Reply::Bulk),
+            Ok(Outcome::Read(record)) => {
+                record.and_then(|record| record.visible(now_ms)).map_or(Reply::Nil, Reply::Bulk)
+            }
             Ok(Outcome::Written(_)) => Reply::OK,
             Err(failure) => self.failed(&failure),
         }

@@ -12,7 +12,7 @@ use bytes::Bytes;
 
 use crate::cluster::placement::{Home, Placement};
 use crate::cluster::ring::{NodeId, Token};
-use crate::config::{Level, Quorum};
+use crate::cluster::topology::Fence;
 use crate::peer::message::{ScanGap, ScanPage, ScanRequest, ScannedKey};
 use crate::replication::merkle::Bucket;
 use crate::replication::quorum::{Progress, ReadQuorum};
@@ -30,14 +30,6 @@ impl Scan<'_> {
         Bucket(self.pages.iter().map(|(_, it)| it.last_bucket as u16).min().unwrap_or(u16::MAX))
     }
 
-    /// The level at which a read finds every acknowledged write, if no hint holds one.
-    pub(crate) fn level(&self, home: &Home) -> Level {
-        match home.settings.quorum {
-            Quorum::Strict => home.overlapping_read(self.placement.sites()),
-            Quorum::Sloppy => Level::All,
-        }
-    }
-
     /// Describes a quorum that is not met yet, if there is one.
     pub(crate) fn missing_quorum(&self) -> Option<String> {
         let first = Bucket(self.request.first_bucket as u16);
@@ -46,7 +38,8 @@ impl Scan<'_> {
             for home in
                 homes.filter(|it| self.request.keyspaces.iter().any(|name| **name == *it.keyspace))
             {
-                let mut quorum = ReadQuorum::of(home.primaries.clone(), self.level(home));
+                let mut quorum =
+                    ReadQuorum::of(home.primaries.clone(), self.placement.overlapping_read(home));
                 for node in self.replicas(home, first, last) {
                     quorum.add(node, None);
                 }
@@ -67,7 +60,8 @@ impl Scan<'_> {
                 listed.entry(&entry.key).or_default().push((node, entry));
             }
         }
-        let keys = listed.into_iter().filter(|(key, _)| self.placement.fence(key).is_none());
+        let is_purged = |key| matches!(self.placement.fence(key), Some((_, Fence::Purging)));
+        let keys = listed.into_iter().filter(|(key, _)| !is_purged(*key));
         let decided = keys.map(|(key, copies)| {
             let (location, (_, first)) = (self.placement.locate(key), copies[0]);
             let mut replicas = self.replicas(location.home, location.token, location.token);

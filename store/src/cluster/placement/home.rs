@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use super::{KeyspaceId, TreeId};
+use super::{KeyspaceId, Placement, TreeId};
 use crate::cluster::owners::Owners;
-use crate::cluster::ring::{NodeId, Sites};
-use crate::config::{Keyspace, Level, overlap};
+use crate::cluster::ring::NodeId;
+use crate::config::{Keyspace, Level, Policy, Quorum, overlap};
 
 /// The replicas and settings of keys that have the same keyspace and preference list.
 #[derive(Debug)]
@@ -51,19 +51,33 @@ impl Home {
         }
     }
 
-    /// A level at which a read finds every write that a strict quorum has acknowledged anywhere.
-    pub(crate) fn overlapping_read(&self, sites: &Sites) -> Level {
-        let centres: Vec<_> = sites.by_centre(&*self.primaries).values().map(Vec::len).collect();
-        let Keyspace { r, w, .. } = self.settings;
-        if !w.is_local() && overlap((r, &centres), (w, &centres)) {
-            return r;
-        }
-        Level::Count(self.primaries.len() + 1 - w.fewest(&centres).unwrap_or(1))
-    }
-
     /// Whether the readers alone are a quorum.
     pub fn is_met_by_readers(&self, level: Level) -> bool {
         let group = if level.knows_centres() { self.near } else { self.readers.len() };
         level.of(group + 1).is_some_and(|needed| needed <= group)
+    }
+}
+
+impl Placement {
+    /// Whether acknowledged writes may be on fewer than `w` replicas, because quorums are sloppy or the
+    /// keyspace is being altered.
+    pub(crate) fn may_have_weak_writes(&self, home: &Home) -> bool {
+        let Keyspace { quorum, policy, .. } = home.settings;
+        quorum == Quorum::Sloppy
+            || (policy != Policy::Consensus && self.altered.contains(&*home.keyspace))
+    }
+
+    /// A level at which a read finds every acknowledged write, unless only a hint holds it.
+    pub(crate) fn overlapping_read(&self, home: &Home) -> Level {
+        let centres: Vec<_> =
+            self.sites.by_centre(&*home.primaries).values().map(Vec::len).collect();
+        let Keyspace { r, w, .. } = home.settings;
+        if self.may_have_weak_writes(home) {
+            Level::All
+        } else if !w.is_local() && overlap((r, &centres), (w, &centres)) {
+            r
+        } else {
+            Level::Count(home.primaries.len() + 1 - w.fewest(&centres).unwrap_or(1))
+        }
     }
 }

@@ -8,8 +8,7 @@
 //! accept    a majority stores the new state
 //! ```
 //!
-//! While a key moves, each phase needs a majority of its old replicas and one of its new replicas. A
-//! replica that is [catching up](super::catch_up) does not vote, because it may lack a promise.
+//! While a key moves, each phase needs a majority of its old replicas and one of its new replicas.
 //!
 //! Source: Rystsov, "CASPaxos: Replicated State Machines without logs", 2018. Departures: reads
 //! without a ballot, and [retries](Acceptor::writers) that apply an operation at most once.
@@ -21,9 +20,19 @@ pub use proposal::{Proposal, ProposalStep, Results};
 pub(super) use queues::{Queued, Queues};
 
 use crate::bug::Bug;
+use crate::cluster::placement::Home;
+use crate::cluster::ring::NodeId;
 use crate::mark::Mark;
 use crate::replication::request::Reply;
 use crate::replication::version::{Acceptor, Encoded};
+
+/// Whether the owner `me` abstains while it [catches up](super::catch_up), because it may lack a promise.
+///
+/// A replica to which the key is being copied votes at once. Every proposal that counts its vote also
+/// needs a majority of the primaries, and these are caught up.
+pub fn must_be_caught_up(home: &Home, me: &NodeId) -> bool {
+    home.primaries.contains(me)
+}
 
 /// Votes on a prepare or an accept. Returns the replica's next record, and the reply to send once
 /// that is durable: [`Reply::Done`] for a successful accept, and otherwise the replica's state.

@@ -14,8 +14,9 @@ use crate::replication::quorum::{Progress, WriteQuorum};
 use crate::replication::request::{Call, Failure, Reply, Shortfall};
 use crate::replication::version::{Acceptor, Encoded, Nonce, Tag};
 
-/// The random part of a backoff doubles with each conflict, from 2 ms to 2^this.
-const BACKOFF_DOUBLINGS: u32 = 5;
+/// The random part of a backoff grows with each conflict, up to the duration of this many calls.
+const JITTER_CALLS_MAX: u32 = 8;
+const CALL_MIN: Duration = Duration::from_millis(1);
 /// How far a retry counts ahead for each conflict so far, so that a busy rival does not outrun it.
 const BALLOT_STRIDE: u64 = 64;
 
@@ -28,8 +29,8 @@ pub type Results = Vec<Result<Applied, Failure>>;
 pub enum ProposalStep {
     /// Send this call to all owners, and pass only its results to [`Proposal::receive`].
     Send(Call),
-    /// Wait for this long plus the duration of the last call, and then call [`Proposal::prepare`].
-    BackOff(Duration),
+    /// Wait for [`Proposal::backoff`], and then call [`Proposal::prepare`].
+    BackOff,
     /// Answer the clients.
     Finish(Results),
 }
@@ -81,7 +82,9 @@ impl Proposal {
         };
         let only_reads = proposal.operations.iter().all(|it| *it == Operation::Read);
         let read = ProposalStep::Send(Call::Read { known: None });
-        let step = if only_reads { read } else { proposal.prepare() };
+        // New replicas vote before they answer reads.
+        let step =
+            if only_reads && !proposal.owners.are_changing() { read } else { proposal.prepare() };
         (proposal, step)
     }
 
@@ -162,9 +165,15 @@ impl Proposal {
         if self.conflicts == 1 && rival.is_undisputed() {
             return self.prepare();
         }
-        let jitter = xxhash_rust::xxh3::xxh3_64(self.ballot.to_string().as_bytes());
-        let limit_micros = 1000 << self.conflicts.min(BACKOFF_DOUBLINGS);
-        ProposalStep::BackOff(Duration::from_micros(jitter % limit_micros))
+        ProposalStep::BackOff
+    }
+
+    /// A random pause in which a rival can finish, and which leaves half of the time for retries.
+    pub fn backoff(&self, longest_call: Duration, time_left: Duration) -> Duration {
+        let hash = xxhash_rust::xxh3::xxh3_64(self.ballot.to_string().as_bytes());
+        let calls = (2 * self.conflicts).min(JITTER_CALLS_MAX);
+        let jitter = f64::from(calls) * (hash as f64 / u64::MAX as f64);
+        longest_call.max(CALL_MIN).mul_f64(1.0 + jitter).min(time_left / 2)
     }
 
     fn complete_phase(&mut self, now_ms: u64) -> ProposalStep {

@@ -113,7 +113,7 @@ impl Coordinator {
             return Err(unsupported(&home, why));
         }
         self.stats.writes.add();
-        let r = home.overlapping_read(self.placement.get().sites());
+        let r = self.placement.get().overlapping_read(&home);
         let target = self.target(&home, r, home.settings.w);
         Ok(self.begin(key, home, target, goal, self.deadline()))
     }

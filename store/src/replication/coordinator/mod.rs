@@ -136,8 +136,9 @@ impl Coordinator {
         key: Bytes,
         r: Option<Level>,
     ) -> Result<Option<Record>, Failure> {
+        let now_ms = self.replica.now_ms();
         let record = found(self.begin_read(key, r).end().await)?;
-        Ok(record.map(|record| record.seen_at(self.replica.now_ms())))
+        Ok(record.map(|record| record.seen_at(now_ms)))
     }
 
     /// Writes to `key`; returns the context for the client's next write.

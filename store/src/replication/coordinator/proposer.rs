@@ -1,7 +1,7 @@
 //! Drives the [`Proposal`]s of one key, one batch after the other.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use tokio::sync::mpsc;
@@ -73,17 +73,17 @@ impl Coordinator {
         (key, home): (&Bytes, &Home),
         deadline: Instant,
     ) -> Option<Results> {
-        let mut sent = Instant::now();
+        let mut longest_call = Duration::ZERO;
         loop {
             step = match step {
                 ProposalStep::Finish(results) => return Some(results),
-                ProposalStep::BackOff(pause) => {
+                ProposalStep::BackOff => {
                     self.stats.consensus_conflicts.add();
-                    sleep(pause + sent.elapsed()).await;
+                    sleep(proposal.backoff(longest_call, deadline - Instant::now())).await;
                     proposal.prepare()
                 }
                 ProposalStep::Send(call) => {
-                    sent = Some(Instant::now()).filter(|now| *now < deadline)?;
+                    let sent = Some(Instant::now()).filter(|now| *now < deadline)?;
                     let mut answers = self.send_to_owners(key, home, &call, deadline);
                     // Yields first, so that other tasks can add their votes to the same commit.
                     yield_to_ready_tasks().await;
@@ -94,6 +94,7 @@ impl Coordinator {
                         if let Some(step) =
                             proposal.receive(&home.owners[index], reply, self.replica.now_ms())
                         {
+                            longest_call = longest_call.max(sent.elapsed());
                             break step;
                         }
                     }

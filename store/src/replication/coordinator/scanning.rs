@@ -12,7 +12,6 @@ use super::{Coordinator, PLACES};
 use crate::cluster::placement::{Home, Placement};
 use crate::cluster::ring::{NodeId, Token};
 use crate::cluster::topology::DEFAULT_KEYSPACE;
-use crate::config::Quorum;
 use crate::glob;
 use crate::peer::CallError;
 use crate::peer::message::{Answer, Ask, ScanPage, ScanRequest, TellHoldings};
@@ -38,7 +37,7 @@ impl Coordinator {
         let _admission = self.admit().ok_or(Failure::Overloaded(PLACES))?;
         let (placement, deadline) = (self.placement.now(), self.deadline());
         let keyspaces = matching_keyspaces(&placement, &pattern);
-        if keyspaces.iter().any(|home| home.settings.quorum == Quorum::Sloppy) {
+        if keyspaces.iter().any(|home| placement.may_have_weak_writes(home)) {
             self.require_no_hinted_copies(deadline).await?;
         }
         let request = ScanRequest {
@@ -68,7 +67,7 @@ impl Coordinator {
         mut exists: Option<bool>,
     ) -> Result<Option<Bytes>, Failure> {
         if exists.is_none() {
-            let level = scan.level(scan.placement.home(key));
+            let level = scan.placement.overlapping_read(scan.placement.home(key));
             exists = self.read(key.clone(), Some(level)).await?.map(|it| it.has_value());
         }
         Ok((exists == Some(true)).then(|| Bytes::copy_from_slice(key)))
@@ -118,7 +117,7 @@ impl Coordinator {
         if self.hints.oldest_copy().is_none() && answers.into_iter().all(has_none) {
             return Ok(());
         }
-        let why = "a scan of a sloppy keyspace needs all members up and their hints delivered";
+        let why = "a scan of a sloppy or changing keyspace needs all members up and no hints";
         Err(Failure::Unavailable(Shortfall::new(&why, &[])))
     }
 }

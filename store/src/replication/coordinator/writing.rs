@@ -90,10 +90,11 @@ impl Coordinator {
                 .await?
                 .has_written);
         }
+        let now_ms = self.replica.now_ms();
         let Some(record) = found(self.begin_read(key.clone(), None).end().await)? else {
             return Ok(false);
         };
-        let existed = record.clone().seen_at(self.replica.now_ms()).has_value();
+        let existed = record.clone().seen_at(now_ms).has_value();
         // For registers, a quorum holds the tombstone that was read. For other policies it may be
         // on one replica alone, and a client that was told the key is gone must not see it again.
         // So those write a tombstone anyway, as does a value that has expired only by some clocks.

@@ -6,7 +6,7 @@ use super::{Replica, ReplicaError};
 use crate::cluster::placement::Home;
 use crate::operation::{Applied, Condition, Operation};
 use crate::peer::message::{Answer, Done, OwnCopy, ReplicaWrite};
-use crate::replication::consensus::vote;
+use crate::replication::consensus::{must_be_caught_up, vote};
 use crate::replication::request::Reply;
 use crate::replication::shortcut::next_local;
 use crate::replication::version::{Encoded, Kind, Lifetime, Nonce, Plain, Record};
@@ -26,7 +26,12 @@ impl Replica {
         else {
             return done(Answer::refused("ERR the proposal cannot be read"));
         };
-        let next = |own| self.answers(&home).map(|()| vote(own, self.floor(), message));
+        let next = |own| {
+            if must_be_caught_up(&home, self.placement.me()) {
+                self.answers(&home)?;
+            }
+            Ok(vote(own, self.floor(), message))
+        };
         self.change(&home, key, next, |result| done(answer(result)));
     }
 
@@ -42,8 +47,9 @@ impl Replica {
         let next = |own: Option<Encoded>| {
             let mut item = own.as_ref().and_then(|own| own.record().item());
             let applied = operation.apply(&mut item, self.now_ms());
-            // `KV.DEL` leaves a tombstone even if it finds no value.
-            let deletes = *operation == Operation::Delete(Condition::Always);
+            // `KV.DEL` always leaves a tombstone, and an expired value returns if the clock goes back.
+            let deletes = *operation == Operation::Delete(Condition::Always)
+                || (item.is_none() && own.as_ref().is_some_and(Encoded::has_value));
             if !applied.has_written && !deletes {
                 return Ok((own, applied));
             }

@@ -51,8 +51,12 @@ type Stripe<'a> = (usize, MutexGuard<'a, Vec<Flight>>);
 impl Replica {
     /// The greatest value of the key stored at `place`, if any. *Requires* that this node
     /// [answers](Replica::answers) reads of the key.
-    pub(crate) fn greatest_at(&self, place: &Place) -> Result<Option<Bytes>, ReplicaError> {
-        Ok(self.shared.durable_copy(place)?.and_then(|own| own.visible(|| self.now_ms())))
+    pub(crate) fn greatest_at(
+        &self,
+        place: &Place,
+        now_ms: u64,
+    ) -> Result<Option<Bytes>, ReplicaError> {
+        Ok(self.shared.durable_copy(place)?.and_then(|own| own.visible(now_ms)))
     }
 
     /// Begins to write all of these, or none. The receiver gets the result when they are durable or

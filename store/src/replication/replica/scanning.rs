@@ -4,6 +4,7 @@ use super::walk::Walk;
 use super::{Replica, ReplicaError};
 use crate::cluster::placement::Placement;
 use crate::glob;
+use crate::operation::has_expired;
 use crate::peer::message::{Answer, ScanGap, ScanPage, ScanRequest, ScannedKey};
 use crate::replication::merkle::Bucket;
 use crate::replication::version::Encoded;
@@ -39,7 +40,7 @@ impl Replica {
         keys: &mut Vec<ScannedKey>,
     ) -> Result<Bucket, ReplicaError> {
         let mut walk = Walk::over(&*self.shared.engine, keyspace, &(first..=last), None);
-        let (mut count, mut bytes, now_ms) = (0, 0, || request.now_ms);
+        let (mut count, mut bytes) = (0, 0);
         while let Some(records) = walk.next()? {
             for (key, record) in records {
                 let bucket = Bucket::of(&key);
@@ -52,8 +53,10 @@ impl Replica {
                 }
                 if glob::matches(&request.pattern, &key) {
                     let record = Encoded::read(record)?;
-                    let exists =
-                        record.is_readable(now_ms).then(|| record.visible(now_ms).is_some());
+                    let is_live =
+                        record.has_value() && !has_expired(record.expires_ms(), request.now_ms);
+                    // A read would delete an expired value under consensus, and a scan must not.
+                    let exists = record.is_readable(|| 0).then_some(is_live);
                     keys.push(ScannedKey { key, digest: record.digest(), exists });
                 }
             }

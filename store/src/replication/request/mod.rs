@@ -207,8 +207,9 @@ impl Request {
             Goal::Again(..) => unreachable!("a write with a version has no read phase"),
             &Goal::Expire { expires_ms, now_ms } => {
                 let joined = reading.quorum.joined().cloned();
-                let live = joined.as_ref().filter(|it| it.visible(|| now_ms).is_some());
-                let Some(record) = live.map(|it| it.record().into_owned()) else {
+                let live = joined.as_ref().filter(|it| it.visible(now_ms).is_some());
+                let changed = live.filter(|it| it.expires_ms().or(expires_ms).is_some());
+                let Some(record) = changed.map(|it| it.record().into_owned()) else {
                     self.goal = Goal::Read;
                     return self.read_is_met();
                 };

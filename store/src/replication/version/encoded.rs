@@ -128,12 +128,12 @@ impl Encoded {
         }
     }
 
-    /// The greatest value, unless it has expired. Reads the clock only if the value can expire.
-    pub(crate) fn visible(&self, now_ms: impl FnOnce() -> u64) -> Option<Bytes> {
+    /// The greatest value, unless it has expired. `now_ms` must be from before the record was read,
+    /// because the key may have been written again since.
+    pub(crate) fn visible(&self, now_ms: u64) -> Option<Bytes> {
         match self.view() {
             View::One(plain) => {
-                let expires_ms = plain.lifetime.expires_ms;
-                let is_live = expires_ms.is_none() || !has_expired(expires_ms, now_ms());
+                let is_live = !has_expired(plain.lifetime.expires_ms, now_ms);
                 plain.value.filter(|_| is_live).map(|value| self.bytes.slice_ref(value))
             }
             View::Several(record) => record.greatest(),

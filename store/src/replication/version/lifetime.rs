@@ -5,7 +5,7 @@
 //! ordered directly after the write that it has read, and cannot undo a concurrent write or delete.
 
 use super::Record;
-use crate::operation::{Item, has_expired};
+use crate::operation::{Item, LONG_AGO_MS, has_expired};
 
 /// The expiry time of a value. Of two lifetimes of one write, the greater wins.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,9 +23,13 @@ impl Lifetime {
         Lifetime { revision: 0, expires_ms }
     }
 
-    /// The lifetime that supersedes this one.
+    /// The lifetime that supersedes this one. One in the past is a delete, and beats all revisions.
     pub(crate) fn revised(self, expires_ms: Option<u64>) -> Lifetime {
-        Lifetime { revision: self.revision.saturating_add(1), expires_ms }
+        let is_delete = expires_ms == Some(LONG_AGO_MS);
+        Lifetime {
+            revision: if is_delete { u64::MAX } else { self.revision.saturating_add(1) },
+            expires_ms,
+        }
     }
 }
 
@@ -94,5 +98,21 @@ impl Record {
             other => other.is_tombstone(),
         };
         is_dead && self.counter().is_some()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replication::version::test_records::register;
+
+    #[test]
+    fn an_extension_undoes_no_concurrent_write_or_delete() {
+        let (read, first) = (register(1, "n1", 0, Some("a")), Lifetime::default());
+        let extended = read.clone().with_lifetime(first.revised(Some(8000)).revised(Some(9000)));
+        let expired = read.with_lifetime(first.revised(Some(LONG_AGO_MS)));
+        for rival in [expired, register(2, "n1", 1, Some("b")), register(2, "n1", 1, None)] {
+            assert_eq!(extended.clone().join(rival.clone()), rival);
+        }
     }
 }

@@ -5,12 +5,13 @@ mod history;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use bytes::Bytes;
 use rand::RngExt;
 use store::operation::{Applied, Condition, Expiry, Operation};
 use store::peer::CallError;
-use store::replication::consensus::{Proposal, ProposalStep, Results, vote};
+use store::replication::consensus::{Proposal, ProposalStep, Results, must_be_caught_up, vote};
 use store::replication::request::{Outcome, Reply};
 use store::replication::version::{Encoded, Record};
 use store::{Level, Policy};
@@ -43,6 +44,7 @@ pub(crate) struct Proposer {
     proposal: Proposal,
     round: u64,
     sent: Micros,
+    longest_call: Micros,
 }
 
 impl Plan {
@@ -107,7 +109,10 @@ impl World {
         let me = (at.id.clone(), at.nonce());
         let (proposal, step) =
             Proposal::begin(operations, owners.clone(), me, own.as_ref(), at.floor);
-        let work = Work::Proposal(Box::new(Proposer { proposal, round: 0, sent }), owners);
+        let work = Work::Proposal(
+            Box::new(Proposer { proposal, round: 0, sent, longest_call: 0 }),
+            owners,
+        );
         let task =
             Task { asker: Asker::Nobody, key, deadline: sent + DEADLINE, is_answered: false };
         at.running.insert(request, Running { work, task, is_read: false });
@@ -129,9 +134,11 @@ impl World {
                     self.call((node, errand), to, (key, Ask::Call(call.clone())), deadline);
                 }
             }
-            ProposalStep::BackOff(pause) => {
+            ProposalStep::BackOff => {
                 self.consensus.conflicts += 1;
-                let pause = (pause.as_micros() as u64 + now - proposer.sent).min(deadline - now);
+                let [call, left] =
+                    [proposer.longest_call, deadline - now].map(Duration::from_micros);
+                let pause = proposer.proposal.backoff(call, left).as_micros() as Micros + 1;
                 let back = self.expect(node, Errand::BackOff(request, round), node);
                 self.agenda.enter(pause, Event::Heard(back, Err(CallError::Late)));
             }
@@ -155,7 +162,10 @@ impl World {
         let step = match reply {
             _ if it.round != round => None,
             _ if now >= task.deadline => Some(ProposalStep::Finish(it.proposal.give_up())),
-            Some((from, reply)) => it.proposal.receive(&Node::name(from), reply, clock_ms),
+            Some((from, reply)) => {
+                it.longest_call = it.longest_call.max(now - it.sent);
+                it.proposal.receive(&Node::name(from), reply, clock_ms)
+            }
             None => Some(it.proposal.prepare()),
         };
         if let Some(step) = step {
@@ -194,7 +204,10 @@ impl World {
 
     /// Answers a prepare or an accept.
     pub(crate) fn serve_vote(&mut self, me: usize, back: Return, key: Key, message: Encoded) {
-        if let Err(refusal) = self.read(me, key, None) {
+        let home = self.home_seen_by(me, key);
+        if let Err(refusal) = self.read(me, key, None)
+            && (!home.is_mine || must_be_caught_up(&home, &self.nodes[me].id))
+        {
             return self.answer(me, back, Err(refusal));
         }
         let mut message = message.into_record().into_acceptor().expect("it is a proposal");
