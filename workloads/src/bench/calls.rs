@@ -14,6 +14,7 @@ use super::{Pipeline, Records, Request, Response};
 pub(super) enum Call {
     Get { key: Bytes },
     Put { key: Bytes, value: Bytes },
+    CompareAndSet { key: Bytes, value: Bytes },
     Scan { first: Bytes, end: Bytes, count: usize },
 }
 
@@ -40,6 +41,9 @@ where
             Request::Get(record) => Call::Get { key: records.owned_key(record) },
             Request::Put(record) => {
                 Call::Put { key: records.owned_key(record), value: records.value() }
+            }
+            Request::CompareAndSet(record) => {
+                Call::CompareAndSet { key: records.owned_key(record), value: records.value() }
             }
             Request::Scan { first, end } => Call::Scan {
                 first: records.owned_key(first),

@@ -31,11 +31,13 @@ pub enum Kind {
     Scan,
     /// Reads a record and then overwrites it, without a transaction.
     ReadModifyWrite,
+    /// Reads a record, and overwrites it if it still has that value.
+    CompareAndSet,
 }
 
 /// The weight of each kind of operation. At least one is not zero.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Mix([u16; Kind::ALL.len()]);
+pub struct Mix([u16; Kind::SUPPORTED.len()]);
 
 /// How often each record is chosen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,12 +53,26 @@ pub enum KeyDistribution {
 
 impl Kind {
     /// All kinds, in the order of their discriminants.
+    pub const SUPPORTED: &[Kind] = &[
+        Kind::Read,
+        Kind::Update,
+        Kind::Insert,
+        Kind::Scan,
+        Kind::ReadModifyWrite,
+        Kind::CompareAndSet,
+    ];
+    /// The kinds of YCSB.
     pub const ALL: [Kind; 5] =
         [Kind::Read, Kind::Update, Kind::Insert, Kind::Scan, Kind::ReadModifyWrite];
 
     /// Returns the name in mixes and reports.
     pub fn name(self) -> &'static str {
-        ["read", "update", "insert", "scan", "read-modify-write"][self as usize]
+        ["read", "update", "insert", "scan", "read-modify-write", "cas"][self as usize]
+    }
+
+    /// Returns the names of [`Kind::SUPPORTED`].
+    pub fn names() -> Vec<&'static str> {
+        Kind::SUPPORTED.iter().map(|kind| kind.name()).collect()
     }
 }
 
@@ -73,7 +89,7 @@ impl Mix {
 
     pub(super) fn draw(self, random: &mut impl Rng) -> Kind {
         let mut left = random.random_range(0..self.0.iter().map(|it| i32::from(*it)).sum::<i32>());
-        let drawn = Kind::ALL.into_iter().find(|kind| {
+        let drawn = Kind::SUPPORTED.iter().copied().find(|kind| {
             left -= i32::from(self.0[*kind as usize]);
             left < 0
         });
@@ -92,25 +108,32 @@ impl FromStr for Mix {
 
     fn from_str(text: &str) -> Result<Mix, String> {
         let wrong = || {
-            let kinds = Kind::ALL.map(Kind::name).join(", ");
+            let kinds = Kind::names().join(", ");
             format!(
                 "a mix is a letter of YCSB, a to f, or whole weights such as read=90,update=10 of {kinds}"
             )
         };
         let letter = YCSB.iter().find(|(letter, _)| text.eq_ignore_ascii_case(letter));
-        let mut mix = Mix([0; Kind::ALL.len()]);
+        let mut mix = Mix([0; Kind::SUPPORTED.len()]);
         for part in letter.map_or(text, |(_, weights)| weights).split(',') {
             let (name, weight) = part.split_once('=').ok_or_else(wrong)?;
-            let kind = Kind::ALL.into_iter().find(|it| it.name() == name.trim() && !mix.has(*it));
+            let kind = Kind::SUPPORTED
+                .iter()
+                .copied()
+                .find(|it| it.name() == name.trim() && !mix.has(*it));
             mix.0[kind.ok_or_else(wrong)? as usize] = weight.trim().parse().map_err(|_| wrong())?;
         }
-        if Kind::ALL.into_iter().any(|kind| mix.has(kind)) { Ok(mix) } else { Err(wrong()) }
+        if Kind::SUPPORTED.iter().copied().any(|kind| mix.has(kind)) {
+            Ok(mix)
+        } else {
+            Err(wrong())
+        }
     }
 }
 
 impl fmt::Display for Mix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let kinds = Kind::ALL.into_iter().filter(|kind| self.has(*kind));
+        let kinds = Kind::SUPPORTED.iter().copied().filter(|kind| self.has(*kind));
         let parts = kinds.map(|kind| format!("{}={}", kind.name(), self.0[kind as usize]));
         f.write_str(&parts.collect::<Vec<_>>().join(","))
     }

@@ -91,6 +91,7 @@ impl Operations {
             Kind::Insert => return self.insert(),
             Kind::Read | Kind::ReadModifyWrite => Request::Get(self.record()),
             Kind::Update => Request::Put(self.record()),
+            Kind::CompareAndSet => Request::CompareAndSet(self.record()),
             Kind::Scan => {
                 let first = self.record();
                 let end = self.stored.min(first + self.random.random_range(1..=SCAN_MAX));

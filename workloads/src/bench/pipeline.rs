@@ -19,6 +19,8 @@ pub enum Request {
         /// The record after the last.
         end: u64,
     },
+    /// Reads a record, and writes a new value if it still has that one. A mismatch is an answer too.
+    CompareAndSet(u64),
 }
 
 /// How a request ended.

@@ -14,38 +14,107 @@ use crate::RespStream;
 pub(super) struct RespPipeline {
     stream: RespStream,
     /// Replies have the order of their requests.
-    tickets: VecDeque<usize>,
+    tickets: VecDeque<(usize, Expected)>,
+    /// Whether each write waits for a replica.
+    waits: bool,
+    /// The error of the write whose `WAIT` is answered next.
+    write_error: Option<String>,
+}
+
+/// The meaning of a reply.
+enum Expected {
+    Response,
+    /// The value that a compare-and-set replaces.
+    OldValue {
+        key: Bytes,
+        new: Bytes,
+    },
+    /// The result of a conditional write, or of a `WAIT`.
+    Confirmation,
+    /// The result of a write that is followed by `WAIT`.
+    Unconfirmed,
 }
 
 impl RespPipeline {
     pub(super) async fn open(server: &Endpoint) -> io::Result<RespPipeline> {
-        Ok(RespPipeline { stream: RespStream::connect_to(server).await?, tickets: VecDeque::new() })
+        Ok(RespPipeline {
+            stream: RespStream::connect_to(server).await?,
+            tickets: VecDeque::new(),
+            waits: false,
+            write_error: None,
+        })
+    }
+
+    pub(super) fn waiting(self) -> RespPipeline {
+        RespPipeline { waits: true, ..self }
+    }
+
+    fn queue(&mut self, ticket: usize, words: &[&[u8]], expected: Expected) {
+        self.stream.queue(words);
+        self.tickets.push_back((ticket, expected));
+    }
+
+    fn queue_write(&mut self, ticket: usize, words: &[&[u8]], expected: Expected) {
+        if !self.waits {
+            return self.queue(ticket, words, expected);
+        }
+        self.queue(ticket, words, Expected::Unconfirmed);
+        self.queue(ticket, &[b"WAIT", b"1", b"0"], Expected::Confirmation);
     }
 }
 
 impl Pipeline for RespPipeline {
     fn send(&mut self, ticket: usize, request: Request, records: &mut Records) {
-        self.tickets.push_back(ticket);
         match request {
             Request::Get(record) => {
-                self.stream.queue(&[b"GET", records.key(record)]);
+                self.queue(ticket, &[b"GET", records.key(record)], Expected::Response);
+            }
+            Request::CompareAndSet(record) => {
+                let expected =
+                    Expected::OldValue { key: records.owned_key(record), new: records.value() };
+                self.queue(ticket, &[b"GET", records.key(record)], expected);
             }
             Request::Put(record) => {
                 let value = records.value();
-                self.stream.queue(&[b"SET", records.key(record), &value]);
+                self.queue_write(
+                    ticket,
+                    &[b"SET", records.key(record), &value],
+                    Expected::Response,
+                );
             }
             Request::Scan { first, end } => {
                 let mut words = vec![Bytes::from_static(b"MGET")];
                 words.extend((first..end).map(|record| records.owned_key(record)));
                 self.stream.queue(&words);
+                self.tickets.push_back((ticket, Expected::Response));
             }
         }
     }
 
     fn poll_response(&mut self, context: &mut Context<'_>) -> Poll<io::Result<(usize, Response)>> {
-        let reply = ready!(self.stream.poll_reply(context))?;
-        let ticket = self.tickets.pop_front().expect("a request has no response yet");
-        Poll::Ready(Ok((ticket, response(reply))))
+        loop {
+            let reply = ready!(self.stream.poll_reply(context))?;
+            let (ticket, expected) =
+                self.tickets.pop_front().expect("a request has no response yet");
+            match (expected, reply) {
+                (Expected::OldValue { key, new }, Reply::Bulk(old)) => {
+                    self.queue_write(
+                        ticket,
+                        &[b"SET", &key, &new, b"IFEQ", &old],
+                        Expected::Confirmation,
+                    );
+                }
+                (Expected::Unconfirmed, Reply::Error(error)) => self.write_error = Some(error),
+                (Expected::Unconfirmed, _) => {}
+                (Expected::Confirmation, Reply::Nil) => {
+                    return Poll::Ready(Ok((ticket, Response::Done)));
+                }
+                (_, reply) => {
+                    let reply = self.write_error.take().map_or(reply, Reply::Error);
+                    return Poll::Ready(Ok((ticket, response(reply))));
+                }
+            }
+        }
     }
 }
 

@@ -46,6 +46,8 @@ pub enum Protocol {
     Registers(Arc<dyn Connector>),
     /// RESP, with a host name, TLS or a password for the servers at these addresses.
     RespAt(Arc<BTreeMap<SocketAddr, Endpoint>>),
+    /// RESP with `WAIT 1` in the same packet as each write.
+    RespWait,
 }
 
 impl Protocol {
@@ -53,6 +55,7 @@ impl Protocol {
     pub fn of(speaks: &Speaks) -> Option<Protocol> {
         Some(match speaks {
             Speaks::Schism | Speaks::Redis => Protocol::Resp,
+            Speaks::RedisWait => Protocol::RespWait,
             Speaks::Etcd => Protocol::Etcd(Reads::Linearizable),
             Speaks::EtcdSerializable => Protocol::Etcd(Reads::Serializable),
             Speaks::Postgres => Protocol::Postgres,
@@ -74,6 +77,7 @@ impl Protocol {
     ) -> io::Result<Box<dyn Pipeline>> {
         Ok(match self {
             Protocol::Resp => Box::new(RespPipeline::open(&server.into()).await?),
+            Protocol::RespWait => Box::new(RespPipeline::open(&server.into()).await?.waiting()),
             Protocol::RespAt(endpoints) => {
                 let endpoint = endpoints.get(&server).ok_or(io::ErrorKind::NotFound)?;
                 Box::new(RespPipeline::open(endpoint).await?)
@@ -104,6 +108,10 @@ async fn call_etcd(mut client: EtcdClient, reads: Reads, call: Call) -> io::Resu
     let is_complete = match call {
         Call::Get { key } => client.get(&key, reads).await.map(|found| found.is_some()),
         Call::Put { key, value } => client.set(&key, &value).await.map(|()| true),
+        Call::CompareAndSet { key, value } => match client.get(&key, reads).await {
+            Ok(Some(old)) => client.compare_and_set(key, [old.value, value]).await.map(|_| true),
+            other => other.map(|_| false),
+        },
         Call::Scan { first, end, count } => {
             client.range(&first, &end, reads).await.map(|found| found.len() >= count)
         }
@@ -123,6 +131,7 @@ async fn call_postgres(
     let (rows, count) = match call {
         Call::Get { key } => (client.query(get, &[&&key[..]]).await, 1),
         Call::Put { key, value } => (client.query(put, &[&&key[..], &&value[..]]).await, 0),
+        Call::CompareAndSet { .. } => return Err(io::ErrorKind::Unsupported.into()),
         Call::Scan { first, end, count } => {
             (client.query(scan, &[&&first[..], &&end[..]]).await, count)
         }
@@ -138,7 +147,9 @@ async fn call_register(client: Rc<Mutex<Box<dyn Client>>>, call: Call) -> io::Re
     let (f, key, value) = match call {
         Call::Get { key } => (Function::Read, key, Value::Nil),
         Call::Put { key, value } => (Function::Write, key, Value::Int(value[0].into())),
-        Call::Scan { .. } => return Err(io::Error::other("these clients cannot scan")),
+        Call::Scan { .. } | Call::CompareAndSet { .. } => {
+            return Err(io::ErrorKind::Unsupported.into());
+        }
     };
     let invocation = Invocation { f, key: String::from_utf8_lossy(&key).into_owned(), value };
     let mut client = client.lock().await;

@@ -112,7 +112,7 @@ impl Benchmark {
             (
                 has_siblings,
                 "keyspace",
-                "needs the policy register or lww: updates would pile up as siblings",
+                "needs the policy register, lww or consensus: updates would pile up as siblings",
             ),
             (
                 is_simple && self.pipeline > 1,
@@ -123,6 +123,12 @@ impl Benchmark {
                 is_simple && self.mix.has(Kind::Scan),
                 "mix",
                 "the clients of this target cannot scan",
+            ),
+            (
+                self.mix.has(Kind::CompareAndSet)
+                    && (is_simple || matches!(self.protocol, Protocol::Postgres)),
+                "mix",
+                "`cas` needs the bundled store, Redis or etcd",
             ),
             (
                 is_simple && self.value_bytes != ValueBytes::default(),

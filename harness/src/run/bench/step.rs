@@ -52,9 +52,9 @@ impl<'s> Measurement<'s> {
         let (interval, first) = (duration / count, session.origin.elapsed() + warm_up);
         let intervals = (0..count).map(|at| Interval {
             span: first + interval * at..first + interval * (at + 1),
-            latencies: vec![Latencies::default(); Kind::ALL.len()],
+            latencies: vec![Latencies::default(); Kind::SUPPORTED.len()],
         });
-        let (kinds, intervals) = (Kind::ALL.map(Kind::name).into(), intervals.collect());
+        let (kinds, intervals) = (Kind::names(), intervals.collect());
         let random =
             (arrivals == Intervals::Poisson).then(|| session.seed.stream("bench/arrivals"));
         let start = Instant::now();
