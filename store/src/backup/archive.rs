@@ -1,7 +1,7 @@
 //! The archive format, with its writer and reader.
 //!
 //! ```text
-//! archive   magic 8 "schbak" 0 1 | header frame | block frame* | end frame
+//! archive   magic 8 "schbak" 0 2 | header frame | block frame* | end frame
 //! frame     length u32 | payload | checksum u64
 //! payload   a protobuf message, compressed with zstd; the end frame has none
 //! checksum  XXH3 of the payload, seeded with the checksum of the frame before, or 0
@@ -11,8 +11,8 @@
 //! also detect frames that are missing, repeated or out of order. The last one identifies the archive.
 //!
 //! The protobuf fields of the header are 1 source, 2 seconds since 1970, and 3 a warning if writes may be
-//! missing. Those of a block are 1 keyspace, 2 record kind, and 3 repeated entries of 1 key and 2 repeated
-//! values. A block holds about 256 KiB before compression.
+//! missing. Those of a block are 1 keyspace, 2 record kind, and 3 repeated entries of 1 key, 2 repeated
+//! values and 3 expiry time. A block holds about 256 KiB before compression. Version 1 has no expiry times.
 
 use std::io::{Read, Write};
 use std::time::SystemTime;
@@ -26,7 +26,7 @@ use super::protocol::{KeyValues, PAGE_BYTES, kind_number, kind_of};
 use super::{BackupError, Entry, Result};
 
 const NAME: &[u8; 7] = b"schbak\0";
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
 /// The limit of a payload, compressed or not: far more than a block with the largest record.
 const PAYLOAD_BYTES_MAX: u64 = 128 << 20;
 const ZSTD_LEVEL: i32 = 1;
@@ -85,13 +85,14 @@ impl<W: Write> ArchiveWriter<W> {
     }
 
     /// Adds a key. *Requires* that it was not added before.
-    pub fn add(&mut self, Entry { key, values, keyspace, kind }: Entry) -> Result<()> {
+    pub fn add(&mut self, Entry { key, values, expires_ms, keyspace, kind }: Entry) -> Result<()> {
         let keyspace = (keyspace, kind_number(kind));
         if !self.block.is_empty() && (self.keyspace != keyspace || self.block.len() >= PAGE_BYTES) {
             self.write_block()?;
         }
         // Concatenated protobuf messages decode as one.
-        let mut part = Block { keys: vec![KeyValues { key, values }], ..Block::default() };
+        let mut part =
+            Block { keys: vec![KeyValues { key, values, expires_ms }], ..Block::default() };
         if self.block.is_empty() {
             (part.keyspace, part.kind) = (keyspace.0.to_string(), keyspace.1);
             self.keyspace = keyspace;
@@ -142,9 +143,9 @@ impl<R: Read> ArchiveReader<R> {
         let mut magic = Vec::new();
         let offset = input.by_ref().take(NAME.len() as u64 + 1).read_to_end(&mut magic)? as u64;
         let problem = match magic.strip_prefix(NAME) {
-            Some([VERSION]) => None,
+            Some([1..=VERSION]) => None,
             Some([version]) => Some(format!(
-                "the archive has version {version}, and this release reads only version {VERSION}"
+                "the archive has version {version}, and this release reads only versions 1 to {VERSION}"
             )),
             _ if magic.is_empty() => Some("the file is empty".to_owned()),
             _ => Some(
@@ -195,8 +196,13 @@ impl<R: Read> ArchiveReader<R> {
         let kind = kind_of(kind).filter(|_| keys.iter().all(|it| !it.values.is_empty()));
         let kind = kind.ok_or_else(|| damaged(offset, "the block is invalid"))?;
         let keyspace = SmolStr::from(keyspace);
-        let entry =
-            |KeyValues { key, values }| Entry { key, values, keyspace: keyspace.clone(), kind };
+        let entry = |KeyValues { key, values, expires_ms }| Entry {
+            key,
+            values,
+            expires_ms,
+            keyspace: keyspace.clone(),
+            kind,
+        };
         Ok(Some(keys.into_iter().map(entry).collect()))
     }
 

@@ -64,7 +64,12 @@ impl Cluster {
     }
 
     /// Fails if the cluster cannot hold these values.
-    pub(super) fn check_fits(&self, key: &[u8], values: &[Bytes]) -> Result<()> {
+    pub(super) fn check_fits(
+        &self,
+        key: &[u8],
+        values: &[Bytes],
+        expires_ms: Option<u64>,
+    ) -> Result<()> {
         let (KeyspaceDescription { name, .. }, kind) = self.keyspace(key)?;
         let is_affected = |it: &&String| *it == name || prefix(key) == Some(it.as_bytes());
         if let Some(closed) = self.description.closed_keyspaces.iter().find(is_affected) {
@@ -75,7 +80,17 @@ impl Cluster {
             ));
         }
         let count = values.len();
-        if count > 1 && matches!(kind, Kind::Register | Kind::Lww) {
+        let has_siblings = matches!(kind, Kind::Siblings | Kind::Branches);
+        if expires_ms.is_some() && has_siblings {
+            return Err(refuse(
+                key,
+                &format!("expires, which values of keyspace `{name}` ({kind}) cannot"),
+            ));
+        }
+        if expires_ms.is_some() && self.description.now_ms.is_none() {
+            return Err(refuse(key, "expires, which needs a later release: upgrade the cluster"));
+        }
+        if count > 1 && !has_siblings {
             let problem = format!("has {count} values, but keyspace `{name}` ({kind}) keeps one");
             return Err(refuse(key, &problem));
         }

@@ -22,7 +22,7 @@ const READ_WINDOW: usize = 16;
 pub struct Import {
     cluster: Cluster,
     connection: Connection,
-    batch: BTreeMap<Bytes, Vec<Bytes>>,
+    batch: BTreeMap<Bytes, (Vec<Bytes>, Option<u64>)>,
     batch_bytes: usize,
 }
 
@@ -35,11 +35,24 @@ impl Import {
 
     /// Fails if the cluster would refuse these values, or keep only some of them.
     pub fn check(&self, key: &[u8], values: &[Bytes]) -> Result<()> {
-        self.cluster.check_fits(key, values)?;
+        self.check_expiring(key, values, None)
+    }
+
+    /// [`Import::check`] with an expiry time, in milliseconds since 1970.
+    pub fn check_expiring(
+        &self,
+        key: &[u8],
+        values: &[Bytes],
+        expires_ms: Option<u64>,
+    ) -> Result<()> {
+        self.cluster.check_fits(key, values, expires_ms)?;
         let (keyspace, kind) = self.cluster.keyspace(key)?;
         let problem = match kind {
             _ if values.is_empty() => "has no value",
-            Kind::Register | Kind::Lww => return Ok(()),
+            _ if expires_ms.is_some_and(|ms| ms.cast_signed() <= 0) => {
+                "has an expiry time that is out of range"
+            }
+            Kind::Register | Kind::Lww | Kind::Consensus => return Ok(()),
             _ if values.len() as u64 > keyspace.max_siblings => {
                 "has more values than `max-siblings`"
             }
@@ -51,9 +64,19 @@ impl Import {
 
     /// Gives `key` exactly these values, at the latest with the next flush.
     pub fn add(&mut self, key: Bytes, values: Vec<Bytes>) -> Result<()> {
-        self.check(&key, &values)?;
+        self.add_expiring(key, values, None)
+    }
+
+    /// [`Import::add`] with an expiry time, in milliseconds since 1970.
+    pub fn add_expiring(
+        &mut self,
+        key: Bytes,
+        values: Vec<Bytes>,
+        expires_ms: Option<u64>,
+    ) -> Result<()> {
+        self.check_expiring(&key, &values, expires_ms)?;
         self.batch_bytes += size(&key, &values);
-        self.batch.insert(key, values);
+        self.batch.insert(key, (values, expires_ms));
         if self.batch.len() >= BATCH_KEYS || self.batch_bytes >= PAGE_BYTES {
             self.flush()?;
         }
@@ -72,9 +95,13 @@ impl Import {
     /// Loads the siblings with server vectors, and takes them out of the batch.
     fn load_branches(&mut self) -> Result<()> {
         let mut keys = Vec::new();
-        for (key, values) in &self.batch {
+        for (key, (values, expires_ms)) in &self.batch {
             if values.len() > 1 && self.cluster.keyspace(key)?.1 == Kind::Branches {
-                keys.push(KeyValues { key: key.clone(), values: values.clone() });
+                keys.push(KeyValues {
+                    key: key.clone(),
+                    values: values.clone(),
+                    expires_ms: *expires_ms,
+                });
             }
         }
         let template = Load { reads_first: true, replaces: true, ..Load::default() };
@@ -89,12 +116,19 @@ impl Import {
 
     fn write_batch(&mut self) -> Result<()> {
         // Round `n` writes sibling `n` of each key, because a node runs only distinct keys concurrently.
-        let mut rounds = vec![Vec::new(); self.batch.values().map(Vec::len).max().unwrap_or(0)];
+        let mut rounds =
+            vec![Vec::new(); self.batch.values().map(|it| it.0.len()).max().unwrap_or(0)];
         let mut siblings = Vec::new();
-        for (key, values) in &self.batch {
+        for (key, (values, expires_ms)) in &self.batch {
             match self.cluster.keyspace(key)?.1 {
                 Kind::Siblings | Kind::Branches => siblings.push((key, values)),
-                _ => rounds[0].push(vec!["SET".into(), key.clone(), values[0].clone()]),
+                _ => {
+                    let mut request = vec!["SET".into(), key.clone(), values[0].clone()];
+                    request.extend(
+                        expires_ms.iter().flat_map(|ms| ["PXAT".into(), ms.to_string().into()]),
+                    );
+                    rounds[0].push(request);
+                }
             }
         }
         for window in siblings.chunks(READ_WINDOW) {

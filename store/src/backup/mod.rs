@@ -40,16 +40,25 @@ pub struct Entry {
     pub key: Bytes,
     /// At least one value, in ascending order.
     pub values: Vec<Bytes>,
+    /// When the value expires, in milliseconds since 1970. This may be in the past.
+    pub expires_ms: Option<u64>,
     /// Empty if unknown, as for a salvaged hint.
     keyspace: SmolStr,
     kind: Kind,
 }
 
 impl Entry {
-    /// Returns `None` for a tombstone.
+    /// Returns `None` for a tombstone. No clock is trusted to drop a value, so expired ones stay.
     fn of(keyspace: &str, key: Bytes, record: &Encoded) -> Option<Entry> {
         let (values, kind) = (record.record().values(), record.kind());
-        (!values.is_empty()).then(|| Entry { key, values, keyspace: keyspace.into(), kind })
+        let expires_ms = record.expires_ms();
+        (!values.is_empty() && expires_ms != Some(crate::operation::LONG_AGO_MS)).then(|| Entry {
+            key,
+            values,
+            expires_ms,
+            keyspace: keyspace.into(),
+            kind,
+        })
     }
 }
 

@@ -74,6 +74,9 @@ pub(crate) struct Description {
     /// A hash of the names and kinds of the keyspaces.
     #[prost(uint64, optional, tag = "10")]
     pub(crate) keyspaces_digest: Option<u64>,
+    /// The node's wall clock in milliseconds since 1970. Absent if its release would ignore expiry times.
+    #[prost(uint64, optional, tag = "11")]
+    pub(crate) now_ms: Option<u64>,
 }
 
 #[derive(Clone, Message)]
@@ -146,6 +149,8 @@ pub(crate) struct KeyValues {
     pub(crate) key: Bytes,
     #[prost(bytes = "bytes", repeated, tag = "2")]
     pub(crate) values: Vec<Bytes>,
+    #[prost(uint64, optional, tag = "3")]
+    pub(crate) expires_ms: Option<u64>,
 }
 
 /// The number of a kind in messages and archives.

@@ -8,6 +8,7 @@ use super::protocol::{BATCH_KEYS, KeyValues, Load, PAGE_BYTES};
 use super::snapshot::split;
 use super::version::is_restored;
 use super::{ArchiveReader, BackupError, Cluster, ClusterSnapshot, Entry, Result, quoted, size};
+use crate::operation::has_expired;
 
 /// What a restore accepts.
 #[derive(Clone, Debug, Default)]
@@ -68,10 +69,10 @@ impl Restore {
         let (mut keys, mut bytes) = (Vec::new(), 0);
         while keys.len() < BATCH_KEYS
             && bytes < PAGE_BYTES
-            && let Some(Entry { key, values, .. }) = self.next_selected(archive)?
+            && let Some(Entry { key, values, expires_ms, .. }) = self.next_selected(archive)?
         {
             bytes += size(&key, &values);
-            keys.push(KeyValues { key, values });
+            keys.push(KeyValues { key, values, expires_ms });
         }
         Ok((!keys.is_empty()).then_some(keys))
     }
@@ -92,12 +93,14 @@ impl Restore {
     /// Returns the keyspaces of the cluster that will get keys.
     fn check_archive(&mut self, mut archive: ArchiveReader<impl Read>) -> Result<BTreeSet<String>> {
         let mut moves = BTreeSet::new();
-        while let Some(Entry { key, values, keyspace, kind }) = self.next_selected(&mut archive)? {
+        while let Some(Entry { key, values, expires_ms, keyspace, kind }) =
+            self.next_selected(&mut archive)?
+        {
             let (target, target_kind) = self.cluster.keyspace(&key)?;
             let is_allowed =
                 self.options.convert || (target.name == keyspace && target_kind == kind);
             if is_allowed {
-                self.cluster.check_fits(&key, &values)?;
+                self.cluster.check_fits(&key, &values, expires_ms)?;
             }
             moves.insert((is_allowed, (keyspace, kind), (&target.name, target_kind)));
             self.keys += 1;
@@ -133,7 +136,11 @@ impl Restore {
                 continue;
             }
             self.reads_first = true;
-            if record.has_value() && !is_restored(self.archive, &record.record()) {
+            let now_ms = self.cluster.description.now_ms.unwrap_or(0);
+            if record.has_value()
+                && !has_expired(record.expires_ms(), now_ms)
+                && !is_restored(self.archive, &record.record())
+            {
                 return Err(BackupError::Refused(format!(
                     "the cluster is not empty: it has key {}. Add --merge to restore only the keys \
                      that have no value",

@@ -43,7 +43,7 @@ pub(crate) fn restored(
             Record::Register { tag: Tag::above(counter, node, nonce), value }
         }
         Kind::Lww => {
-            let wall_micros = match tombstone {
+            let wall_micros = match tombstone.map(Record::without_lifetime) {
                 Some(Record::Lww { stamp, .. }) => stamp.wall_micros.saturating_add(1),
                 _ => 0,
             };

@@ -65,6 +65,7 @@ impl ClientHandler {
             pair_bytes: self.coordinator.limits.pair_bytes as u64,
             records: replica.live_keys() + replica.tombstones(),
             closed_keyspaces: placement.fences().keys().cloned().collect(),
+            now_ms: Some(replica.now_ms()),
             keyspaces_digest: Some(keyspaces_digest(&placement)),
         }
     }

@@ -17,10 +17,13 @@ pub(super) const HELP: &str = r#"Each line has a key and all its values. Bytes t
   {"key":"carts:eve","values":["milk","tea"]}
   {"key":"photo","values":[{"base64":"/9j/4A=="}]}
 
+  {"key":"token","values":["x"],"expires_at_ms":1893456000000}
 `import` also accepts {"key":"k","value":"v"}. It checks all lines before it writes any, and
 replaces the values of keys that exist."#;
 
 const EXPECTED: &str = r#"each line must be one object, such as {"key":"k","value":"v"}"#;
+/// A time in 1973. A smaller number is in another unit, and would delete its key.
+const EARLIEST_EXPIRY_MS: u64 = 100_000_000_000;
 const LINE_BYTES_MAX: u64 = 128 << 20;
 
 #[derive(Serialize, Deserialize)]
@@ -30,7 +33,12 @@ struct Line {
     #[serde(skip_serializing)]
     value: Option<Data>,
     values: Option<Vec<Data>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expires_at_ms: Option<u64>,
 }
+
+/// A key, its values and their expiry time.
+type Parsed = (Bytes, Vec<Bytes>, Option<u64>);
 
 #[derive(Serialize, Deserialize)]
 #[serde(untagged, deny_unknown_fields)]
@@ -59,16 +67,24 @@ impl Data {
     }
 }
 
-pub(super) fn write(output: &mut impl Write, key: &Bytes, values: &[Bytes]) -> io::Result<()> {
+pub(super) fn write(
+    output: &mut impl Write,
+    key: &Bytes,
+    values: &[Bytes],
+    expires_at_ms: Option<u64>,
+) -> io::Result<()> {
     let values = Some(values.iter().map(Data::of).collect());
-    serde_json::to_writer(&mut *output, &Line { key: Data::of(key), value: None, values })?;
+    serde_json::to_writer(
+        &mut *output,
+        &Line { key: Data::of(key), value: None, values, expires_at_ms },
+    )?;
     output.write_all(b"\n")
 }
 
 /// Calls `each` with the key and values of every line that is not blank, and returns their number.
 pub(super) fn read(
     input: impl Read,
-    mut each: impl FnMut(Bytes, Vec<Bytes>) -> Result<(), BackupError>,
+    mut each: impl FnMut(Parsed) -> Result<(), BackupError>,
 ) -> Result<u64> {
     let (mut input, mut line, mut keys) = (decode(input)?, Vec::new(), 0);
     for number in 1_u64.. {
@@ -77,8 +93,8 @@ pub(super) fn read(
             break;
         }
         let place = || format!("line {number}");
-        if let Some((key, values)) = parse(&line).with_context(place)? {
-            each(key, values).with_context(place)?;
+        if let Some(parsed) = parse(&line).with_context(place)? {
+            each(parsed).with_context(place)?;
             keys += 1;
         }
     }
@@ -103,7 +119,7 @@ fn decode(input: impl Read) -> Result<impl BufRead> {
     Ok(BufReader::new(decoder.encoding(encoding).utf8_passthru(true).build(input)))
 }
 
-fn parse(line: &[u8]) -> Result<Option<(Bytes, Vec<Bytes>)>> {
+fn parse(line: &[u8]) -> Result<Option<Parsed>> {
     if line.len() as u64 >= LINE_BYTES_MAX {
         return Err(refused(format!("it is too long; {EXPECTED}")));
     }
@@ -117,13 +133,20 @@ fn parse(line: &[u8]) -> Result<Option<(Bytes, Vec<Bytes>)>> {
     if !line.starts_with('{') {
         return Err(refused(EXPECTED));
     }
-    let Line { key, value, values } = serde_json::from_str(line).map_err(|error| {
-        refused(format!("{}; {EXPECTED}", error.to_string().replace(" at line 1 ", " at ")))
-    })?;
+    let Line { key, value, values, expires_at_ms } =
+        serde_json::from_str(line).map_err(|error| {
+            refused(format!("{}; {EXPECTED}", error.to_string().replace(" at line 1 ", " at ")))
+        })?;
     let values = match (value, values) {
         (Some(value), None) => vec![value],
         (None, Some(values)) => values,
         _ => return Err(refused("it needs either `value` or `values`")),
     };
-    Ok(Some((key.into_bytes()?, values.into_iter().map(Data::into_bytes).collect::<Result<_>>()?)))
+    if expires_at_ms.is_some_and(|ms| ms < EARLIEST_EXPIRY_MS) {
+        return Err(refused(
+            "`expires_at_ms` must be in milliseconds since 1970, not seconds or a duration",
+        ));
+    }
+    let values = values.into_iter().map(Data::into_bytes).collect::<Result<_>>()?;
+    Ok(Some((key.into_bytes()?, values, expires_at_ms)))
 }

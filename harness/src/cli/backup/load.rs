@@ -83,14 +83,18 @@ pub(super) fn import(arguments: &ImportArguments) -> Result<()> {
     let LoadArguments { server, file, dry_run } = &arguments.load;
     let input = Input::open(file)?;
     let mut import = Import::new(Cluster::connect_to(&server.endpoint()?).context(UNCHANGED)?);
-    let keys = json_lines::read(input.read("checking")?, |key, values| import.check(&key, &values));
+    let keys = json_lines::read(input.read("checking")?, |(key, values, ms)| {
+        import.check_expiring(&key, &values, ms)
+    });
     let keys = count_keys(keys.context(UNCHANGED)?);
     if *dry_run {
         print_error(&format!("{keys} can be imported; {UNCHANGED}"));
         return Ok(());
     }
-    json_lines::read(input.read("importing")?, |key, values| import.add(key, values))
-        .context(INCOMPLETE)?;
+    json_lines::read(input.read("importing")?, |(key, values, ms)| {
+        import.add_expiring(key, values, ms)
+    })
+    .context(INCOMPLETE)?;
     import.flush().context(INCOMPLETE)?;
     print_error(&format!("imported {keys}"));
     Ok(())

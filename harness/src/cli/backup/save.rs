@@ -86,8 +86,9 @@ pub(super) fn export(arguments: &ExportArguments) -> Result<()> {
 
 fn write_lines(ExportArguments { source, access, file, options }: &ExportArguments) -> Result<u64> {
     let mut output = Output::create(file, options.force)?;
-    let mut write =
-        |entry: Entry| Ok(json_lines::write(&mut output.writer, &entry.key, &entry.values)?);
+    let mut write = |entry: Entry| {
+        Ok(json_lines::write(&mut output.writer, &entry.key, &entry.values, entry.expires_ms)?)
+    };
     let mut keys = 0;
     if let Some(address) =
         source.to_str().filter(|_| !source.exists()).and_then(|it| it.parse().ok())

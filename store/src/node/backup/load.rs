@@ -13,14 +13,16 @@ use tokio::time::timeout_at;
 use super::{keyspaces_digest, refused};
 use crate::backup::protocol::{BATCH_KEYS, KeyValues, Load};
 use crate::backup::version::{is_restored, restored};
-use crate::config::Level;
+use crate::config::{Level, Policy};
+use crate::operation::{Condition, Operation};
 use crate::peer::message::{Answer, Ask, ReplicaWrite};
 use crate::replication::coordinator::Coordinator;
 use crate::replication::request::Failure;
-use crate::replication::version::{Encoded, Kind};
+use crate::replication::version::{Encoded, Kind, Lifetime};
 
 /// The number of keys that are read at once.
 const READ_WINDOW: usize = 64;
+const WRONG_COUNT: &str = "the keyspace cannot hold this number of values";
 
 /// Returns the number of keys that kept another value.
 pub(super) async fn load(coordinator: &Arc<Coordinator>, load: Load) -> Result<u64, Failure> {
@@ -28,24 +30,41 @@ pub(super) async fn load(coordinator: &Arc<Coordinator>, load: Load) -> Result<u
         return Err(refused(format!("a batch has at most {BATCH_KEYS} keys")));
     }
     let _in_progress = coordinator.grace.enter();
+    let needs_proposal =
+        |it: &&KeyValues| coordinator.placement.home(&it.key).settings.policy == Policy::Consensus;
+    let (proposed, stored): (Vec<_>, Vec<_>) = load.keys.iter().partition(needs_proposal);
     let mut records = Vec::new();
-    for window in load.keys.chunks(READ_WINDOW) {
+    for window in stored.chunks(READ_WINDOW) {
         for record in join_all(window.iter().map(|it| record_for(coordinator, &load, it))).await {
             records.extend(record?);
         }
     }
     let uncertain = |problem| Failure::Relayed(format!("UNCERTAIN {problem}"));
     store(coordinator, &load, &records).await.map_err(uncertain)?;
-    Ok((load.keys.len() - records.len()) as u64)
+    let mut kept = (stored.len() - records.len()) as u64;
+    for is_restored in join_all(proposed.into_iter().map(|it| propose(coordinator, it))).await {
+        kept += u64::from(!is_restored?);
+    }
+    Ok(kept)
+}
+
+/// Writes a key under consensus unless it has a value. Returns whether it has the restored one now.
+async fn propose(coordinator: &Arc<Coordinator>, entry: &KeyValues) -> Result<bool, Failure> {
+    let [value] = &entry.values[..] else { return Err(refused(WRONG_COUNT)) };
+    let operation = Operation::Set(value.clone(), entry.expires_ms.into(), Condition::Absent);
+    let applied = coordinator.apply(entry.key.clone(), operation, true).await?;
+    Ok(applied.before.is_none_or(|item| item.value == value))
 }
 
 /// The record to store; `None` if the key has another value.
 async fn record_for(
     coordinator: &Arc<Coordinator>,
     load: &Load,
-    KeyValues { key, values }: &KeyValues,
+    KeyValues { key, values, expires_ms }: &KeyValues,
 ) -> Result<Option<(Bytes, Encoded)>, Failure> {
     values.iter().try_for_each(|value| coordinator.fits(key, Some(value)))?;
+    expires_ms.map_or(Ok(()), |_| coordinator.check_expiry(&coordinator.placement.home(key)))?;
+    let lifetime = Lifetime::until(expires_ms.map(|ms| ms.max(1)));
     let held = if load.reads_first {
         coordinator.read(key.clone(), Some(Level::All)).await?
     } else {
@@ -59,7 +78,7 @@ async fn record_for(
         replaced => {
             let kind = Kind::of(&coordinator.placement.home(key).settings);
             let record = restored(load.archive, kind, values, replaced.as_ref());
-            Some(record.ok_or_else(|| refused("the keyspace cannot hold this number of values"))?)
+            Some(record.ok_or_else(|| refused(WRONG_COUNT))?.with_lifetime(lifetime))
         }
     };
     Ok(record.map(|record| (key.clone(), Encoded::of(record))))

@@ -15,9 +15,11 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::spawn_blocking;
 
+use super::applications::play;
 use super::fleet::{Fleet, eventually, version_and_values};
 
 const VERSION_1: &[u8] = include_bytes!("../../../testdata/archive/version-1.backup");
+const VERSION_2: &[u8] = include_bytes!("../../../testdata/archive/version-2.backup");
 /// How the requests for the first and the second snapshot begin, after the length of their argument.
 const BEGIN: &[u8] = b"\r\n\x12";
 const FREEZE: &[u8] = b"\r\n\x18";
@@ -346,5 +348,26 @@ async fn imported_siblings_replace_the_values_of_a_key_with_server_vectors() {
         };
         spawn_blocking(import).await.unwrap().unwrap();
         assert_eq!(stored(&fleet).await, expected(&[("v:k", values)]));
+    }
+}
+
+#[tokio::test]
+async fn expiry_times_survive_a_restore_and_a_backup() {
+    let keyspaces = "keyspaces: { r: { policy: register, n: 2, r: 2, w: 2 }, c: { policy: consensus, n: 2, r: 2, w: 2 } }";
+    let fleet = Fleet::start(2, keyspaces).await;
+    let keys = ["k", "r:k", "c:k"];
+    let mut archive = VERSION_2.to_vec();
+    for _ in 0..2 {
+        let address = fleet.client(1);
+        let restore = move || {
+            let (cluster, options) = (Cluster::connect(address)?, RestoreOptions::default());
+            Restore::check(cluster, ArchiveReader::new(&archive[..])?, options)?
+                .run(ArchiveReader::new(&archive[..])?)
+        };
+        assert_eq!(spawn_blocking(restore).await.unwrap().unwrap(), 0);
+        archive = backup(address, &[]).await.unwrap();
+        for key in keys {
+            play(&fleet, 2, key, "GET k -> v\nEXPIRETIME k -> 4000000000\nEXPIRE k 0 -> 1").await;
+        }
     }
 }
