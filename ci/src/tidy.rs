@@ -36,7 +36,17 @@ const TEST_EDGES: &[(&str, &str)] = &[("store", "checker"), ("harness", "ci")];
 const LAYERS: &[(&str, &[&str])] = &[
     (
         "store",
-        &["storage", "cluster", "metrics", "peer", "client", "replication", "backup", "node"],
+        &[
+            "net",
+            "storage",
+            "cluster",
+            "metrics",
+            "peer",
+            "client",
+            "replication",
+            "backup",
+            "node",
+        ],
     ),
     ("harness", &["plan", "cluster", "run", "targets", "faults", "trials", "cli"]),
 ];

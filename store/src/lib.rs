@@ -27,7 +27,6 @@
 //! - `TIME`: `[seconds, microseconds]` since 1970, by the clock that stamps this node's `lww`
 //!   writes
 //! - `PING ECHO HELLO AUTH SELECT INFO DBSIZE CONFIG COMMAND CLIENT RESET QUIT`: as in Redis
-//!   without a password
 //! - `MULTI … EXEC`, `MULTI … DISCARD`: there are no transactions. `MULTI` returns `+OK`, each
 //!   command after it an error without being executed, and `EXEC` returns `-EXECABORT`
 //!
@@ -42,7 +41,7 @@
 //!
 //! The first word of an error says what may have happened:
 //!
-//! - `ERR`, `NOPROTO`, `WRONGPASS`, `EXECABORT`: definite; the request was refused before it had
+//! - `ERR`, `NOPROTO`, `NOAUTH`, `NOPERM`, `WRONGPASS`, `EXECABORT`: definite; the request was refused before it had
 //!   any effect
 //! - `TOOBIG`: definite; the pair exceeds the size limit, or the key already has the maximum number
 //!   of siblings: read, merge, and write back with the context
@@ -62,6 +61,7 @@
 //!
 //! | module | holds |
 //! |---|---|
+//! | [`net`] | addresses and TLS |
 //! | [`storage`] | the log-structured storage engine |
 //! | [`cluster`] | ring, members, topologies, and what a data directory knows of them |
 //! | [`peer`] | messages between nodes, gossip |

@@ -31,6 +31,7 @@ pub struct CurrentPlacement {
     is_outvoted: Arc<AtomicBool>,
     is_denied: Arc<AtomicBool>,
     is_split: Arc<AtomicBool>,
+    old_member: Arc<ArcSwapOption<NodeId>>,
 }
 
 impl From<Arc<Placement>> for CurrentPlacement {
@@ -44,6 +45,7 @@ impl From<Arc<Placement>> for CurrentPlacement {
             is_outvoted: Arc::default(),
             is_denied: Arc::default(),
             is_split: Arc::default(),
+            old_member: Arc::default(),
         }
     }
 }
@@ -111,6 +113,15 @@ impl CurrentPlacement {
     /// A node with a new directory has only its file, which may be outdated, until it reaches a member.
     pub(crate) fn set_confirmed(&self, is_confirmed: bool) {
         self.is_confirmed.store(is_confirmed, Ordering::Relaxed);
+    }
+
+    /// A member whose release cannot read records with expiry or consensus.
+    pub(crate) fn old_member(&self) -> Option<NodeId> {
+        self.old_member.load().as_deref().cloned()
+    }
+
+    pub(crate) fn set_old_member(&self, member: Option<NodeId>) {
+        self.old_member.store(member.map(Arc::new));
     }
 
     /// Replaces the placement.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::client::server;
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::DEFAULT_KEYSPACE;
-use crate::config::{Config, Keyspace, Limits, Member};
+use crate::config::{Config, Keyspace, Level, Limits, Member, Policy};
 use crate::peer::gossip::GOSSIP_EVERY_MS;
 
 /// The limit of a member's shares of the ring: each has many virtual nodes, which are processed at
@@ -147,6 +147,12 @@ fn quorums(
     let replicas =
         members.map_or(usize::MAX, |it| it.iter().map(|members| n.min(*members)).sum::<usize>());
     for (letter, quorum) in [('r', r), ('w', w)] {
+        let is_spread = members.is_some() && replicas > n;
+        if keyspace.policy == Policy::Consensus && is_spread && quorum != Level::Quorum {
+            complaints.push(format!(
+                "keyspace `{name}`: consensus in several data centres needs {letter}: QUORUM"
+            ));
+        }
         if quorum.of(replicas.max(n)).is_none() {
             let all = if replicas > n {
                 format!("{replicas}, the replicas in all data centres")

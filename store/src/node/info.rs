@@ -79,7 +79,9 @@ impl Info {
     /// The settings whose names match one of `patterns`, in ascending order.
     pub(super) fn settings(&self, patterns: &[String]) -> Vec<(String, String)> {
         let is_asked = |name: &str| {
-            patterns.iter().any(|p| glob(p.to_ascii_lowercase().as_bytes(), name.as_bytes()))
+            patterns
+                .iter()
+                .any(|p| crate::glob::matches(p.to_ascii_lowercase().as_bytes(), name.as_bytes()))
         };
         let asked = self.settings.iter().filter(|(name, _)| is_asked(name));
         asked.map(|(name, value)| ((*name).to_owned(), value.clone())).collect()
@@ -142,56 +144,11 @@ fn numbers(section: Section, metrics: &[Metric]) -> impl Iterator<Item = (&str, 
     fields.map(|field| (field.name.as_str(), field.text.as_str()))
 }
 
-/// Whether `text` matches `pattern`, in which `*` stands for any text and `?` for any one byte.
-/// Backtracks to the last star only, so that a pattern with many stars takes no exponential time.
-fn glob(pattern: &[u8], text: &[u8]) -> bool {
-    let (mut p, mut t, mut star) = (0, 0, None);
-    while t < text.len() {
-        match pattern.get(p) {
-            Some(b'*') => {
-                star = Some((p, t));
-                p += 1;
-            }
-            Some(&byte) if byte == b'?' || byte == text[t] => (p, t) = (p + 1, t + 1),
-            _ => {
-                let Some((at, taken)) = star else { return false };
-                star = Some((at, taken + 1));
-                (p, t) = (at + 1, taken + 1);
-            }
-        }
-    }
-    pattern[p..].iter().all(|&byte| byte == b'*')
-}
-
 /// The nearest equivalent among the values of Redis.
 fn appendfsync(sync: Sync) -> &'static str {
     match sync {
         Sync::Always => "always",
         Sync::Every(_) => "everysec",
         Sync::Never => "no",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::glob;
-
-    #[test]
-    fn globs_match_as_in_redis() {
-        for (pattern, text) in [
-            ("*", ""),
-            ("save", "save"),
-            ("app*o*y", "appendonly"),
-            ("s?ve", "save"),
-            ("*a*e", "save"),
-            ("**", "x"),
-        ] {
-            assert!(glob(pattern.as_bytes(), text.as_bytes()), "{pattern} {text}");
-        }
-        for (pattern, text) in
-            [("", "save"), ("sav", "save"), ("?", ""), ("*x", "save"), ("*a?", "save")]
-        {
-            assert!(!glob(pattern.as_bytes(), text.as_bytes()), "{pattern} {text}");
-        }
     }
 }

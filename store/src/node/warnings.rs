@@ -3,7 +3,7 @@
 use crate::cluster::identity::Identity;
 use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::topology::Replication;
-use crate::config::{Causality, Config};
+use crate::config::{Causality, Config, Policy, Sync};
 
 /// Logs the warnings for a node that has entered `identity`, and whose file says `file`.
 pub(super) fn log(file: &Config, identity: &Identity) {
@@ -22,6 +22,12 @@ pub(super) fn log(file: &Config, identity: &Identity) {
         let replicas = centres.iter().sum::<usize>();
         if settings.causality == Causality::ServerVector {
             tracing::warn!(keyspace, "server vectors lose writes of clients that share a server");
+        }
+        if settings.policy == Policy::Consensus && file.sync != Sync::Always {
+            tracing::warn!(
+                keyspace,
+                "without `sync: always`, a power loss can undo conditional writes"
+            );
         }
         if replicas == 1 && topology.members.len() > 1 {
             tracing::warn!(

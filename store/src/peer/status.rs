@@ -32,6 +32,9 @@ pub struct Introduction {
     /// Whether its directory is new, and its keyspaces may be those of an outdated file.
     #[prost(bool, tag = "8")]
     pub is_unproven: bool,
+    /// The latest format of records that it can read; 0 means 1.
+    #[prost(uint32, tag = "9")]
+    pub record_format: u32,
 }
 
 impl Introduction {

@@ -23,6 +23,20 @@ pub struct KeyCommand {
     pub format: ReplyFormat,
 }
 
+impl KeyCommand {
+    /// Whether the reply depends on the stored value, and not only on its existence.
+    pub(crate) fn reveals_value(&self) -> bool {
+        match &self.operation {
+            _ if self.format == ReplyFormat::OldValue => true,
+            Operation::Set(_, _, it) | Operation::Delete(it) => {
+                matches!(it, Condition::Equals(_) | Condition::Differs(_))
+            }
+            Operation::Read | Operation::Increment(_) => true,
+            Operation::Expire(..) => false,
+        }
+    }
+}
+
 /// The part of an operation's result that a command returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]

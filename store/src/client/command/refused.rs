@@ -85,7 +85,7 @@ pub enum Refused {
     /// The expiry time of this command is out of range.
     #[error("ERR invalid expire time in '{0}' command")]
     ExpireTime(&'static str),
-    /// The cursor of `SCAN` is not an unsigned 64-bit number.
+    /// The cursor of `SCAN` is not one that a node has returned.
     #[error("ERR invalid cursor")]
     Cursor,
     /// The client must log in first.

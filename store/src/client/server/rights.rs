@@ -2,12 +2,18 @@
 
 use crate::client::command::{Command, ConnectionCommand, Parsed, Refused, Touched};
 use crate::config::Right;
+use crate::operation::Operation;
 
 /// The rights that `command` needs, all of them. A command without keys needs `admin` unless it is listed.
 fn required_rights(command: &Command) -> &'static [Right] {
     match command {
-        Command::Info { .. } | Command::Time | Command::DbSize | Command::ConfigGet { .. } => {
-            &[Right::Read]
+        Command::Info { .. }
+        | Command::Time
+        | Command::DbSize
+        | Command::ConfigGet { .. }
+        | Command::Scan { .. } => &[Right::Read],
+        Command::Key(it) if it.reveals_value() && it.operation != Operation::Read => {
+            &[Right::Read, Right::Write]
         }
         _ => match command.touched() {
             Touched::Read(_) => &[Right::Read],

@@ -52,7 +52,11 @@ impl Maps {
         let other_keyspaces = differs.then_some(introduction.keyspaces);
         self.record_opinion(
             &from,
-            Opinion { other_keyspaces, is_unproven: introduction.is_unproven },
+            Opinion {
+                other_keyspaces,
+                is_unproven: introduction.is_unproven,
+                record_format: introduction.record_format,
+            },
         );
         if differs {
             return Some(format!(

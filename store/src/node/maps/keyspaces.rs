@@ -10,7 +10,7 @@ use super::{ChangeError, Maps, blocking, text};
 use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::map::{ClusterMap, KeyspaceChange, Phase, Wish};
 use crate::cluster::topology::{DEFAULT_KEYSPACE, Fence, Replication};
-use crate::config::Keyspace;
+use crate::config::{Keyspace, Policy};
 use crate::node::check;
 use crate::operation::has_expired;
 use crate::peer::message::TellMap;
@@ -106,6 +106,10 @@ impl Maps {
     ) -> Result<(), ChangeError> {
         if change.from != self.keyspaces() {
             return Err(ChangeError::Overtaken);
+        }
+        let has_consensus = change.to.iter().any(|(_, it)| it.policy == Policy::Consensus);
+        if let Some(node) = self.coordinator.placement.old_member().filter(|_| has_consensus) {
+            return Err(ChangeError::TooOld(node));
         }
         check::keyspaces_of(&change.to.applied_to(&self.file), self.current().members)
             .or_else(|error| invalid(error.0.join("; ")))?;

@@ -41,6 +41,7 @@ pub(in crate::node) fn introduction(identity: &Identity, to: &str) -> Introducti
         your_boots: history.boots,
         previous_boot: identity.previous_boot,
         is_unproven: identity.is_unproven(),
+        record_format: crate::replication::version::LATEST_RECORD_FORMAT.into(),
     }
 }
 
@@ -198,8 +199,11 @@ impl Maps {
     async fn receive(self: &Arc<Self>, from: &NodeId, report: &TellMap) -> Result<(), String> {
         if let Some(status) = &report.status {
             self.record_introduction(from, &status.introduction);
-            let is_unproven = status.introduction.is_unproven;
-            self.record_opinion(from, Opinion { other_keyspaces: None, is_unproven });
+            let Introduction { is_unproven, record_format, .. } = status.introduction;
+            self.record_opinion(
+                from,
+                Opinion { other_keyspaces: None, is_unproven, record_format },
+            );
             let roster = &mut self.volatile().roster;
             roster.used.extend(status.used.iter().cloned());
             for entry in &status.roster {

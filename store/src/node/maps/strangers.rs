@@ -95,7 +95,8 @@ impl Maps {
         let has_grace = is_recent
             && self.is_alone_and_reachable()
             && self.file.limits.reap_every_ms >= Limits::default().reap_every_ms
-            && self.coordinator.replica.tombstones() <= GRACE_TOMBSTONES;
+            && self.coordinator.replica.tombstones() + self.coordinator.replica.expiring()
+                <= GRACE_TOMBSTONES;
         has_grace || self.coordinator.placement.read_refusal().is_some()
     }
 

@@ -123,7 +123,12 @@ impl Coordinator {
         if home.settings.policy == Policy::Siblings {
             return Err(unsupported(home, "has several values for a key, which cannot expire"));
         }
-        Ok(())
+        match self.placement.old_member().filter(|node| self.peers.has(node.as_str())) {
+            Some(node) => {
+                Err(Failure::Refused(format!("values cannot expire until `{node}` is upgraded")))
+            }
+            None => Ok(()),
+        }
     }
 
     /// Whether all writes to the keys of `home` are atomic operations.

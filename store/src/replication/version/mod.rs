@@ -33,6 +33,7 @@ pub use context::{Context, ContextError};
 pub use dot::{Actor, Dot};
 pub use encoded::Encoded;
 pub use format::DecodeError;
+pub(crate) use format::extended::FORMAT as LATEST_RECORD_FORMAT;
 pub use lifetime::{Expiring, Lifetime};
 pub use plain::Plain;
 pub use record::{Kind, Record};

@@ -38,6 +38,11 @@ async fn a_client_has_exactly_the_rights_of_its_last_successful_login() {
         ("PING; SET a 1; HELLO 3; INFO; MULTI", "-NOAUTH -NOAUTH -NOAUTH -NOAUTH -NOAUTH"),
         ("AUTH wrong; GET a; AUTH default; GET a", "-WRONGPASS -NOAUTH +OK $-1"),
         ("AUTH nobody old; GET a", "-WRONGPASS -NOAUTH"),
+        ("AUTH old; TYPE a; SCAN 0; EXPIRE a 1; INCR a", "+OK +none -NOPERM -NOPERM"),
+        (
+            "AUTH writer old; SETEX b 9 1; GETDEL b; INCR b; SET b 2 IFEQ 1; SCAN 0",
+            "+OK +OK -NOPERM -NOPERM -NOPERM -NOPERM",
+        ),
         ("AUTH old; SET a 1; DEL a; KV.BACKUP x; GET a", "+OK -NOPERM -NOPERM -NOPERM $-1"),
         (
             "AUTH writer old; SET b 1; GET a; INFO; KV.CHANGE CANCEL",
