@@ -18,7 +18,7 @@ const SKIP_FILE: &str = "SCHISM_TEST_SKIP_FILE";
 const STRICT: &str = "SCHISM_TEST_STRICT";
 
 /// Optimized nodes leave more of a CPU to others.
-const TESTS_PER_CPU: usize = if cfg!(debug_assertions) { 2 } else { 3 };
+const TESTS_PER_CPU: usize = if test_size::IS_FULL { 3 } else { 2 };
 /// More clusters than this contend for the disk and for the kernel's network lock.
 const MAX_CONCURRENT_TESTS: usize = 16;
 /// A test that hangs is ended by SIGALRM.
