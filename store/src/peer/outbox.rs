@@ -100,6 +100,8 @@ impl<T> Outbox<T> {
                 // The result does not matter: there is an urgent frame, or the time is over.
                 let _ = timeout(MOMENT, self.filled.notified()).await;
             }
+            // Polls the other sockets once, so that requests which have just arrived share this packet.
+            tokio::task::yield_now().await;
             let with_them = {
                 let state = &mut *self.lock();
                 state.is_urgent = false;

@@ -148,7 +148,8 @@ impl Tree {
     /// Commits all queued batches and then the leader's `own`, and returns the result of the latter.
     fn commit_waiting(&self, writer: &mut Writer, own: Option<Batch>) -> Result<(), EngineError> {
         self.apply_backpressure();
-        if self.options.sync == Sync::Always {
+        // Writers behind a completion handler wait for the network, so yielding would only burn CPU time.
+        if self.options.sync == Sync::Always && self.handler.get().is_none() {
             self.gather(writer.last_group.saturating_sub(usize::from(own.is_some())));
         }
         if mem::take(&mut writer.is_full)

@@ -37,6 +37,8 @@ struct State {
     bytes: usize,
     /// Wakes the commit thread although no batch is queued, for example to rotate the log.
     is_nudged: bool,
+    /// Whether the commit thread waits for a signal. Each signal costs a system call.
+    is_asleep: bool,
     /// Why no more batches are accepted; `None` while they are.
     ended: Option<String>,
 }
@@ -78,10 +80,13 @@ impl Queue {
     /// Wakes a thread that can commit the queued batches, if there are any. A leader must call this when it
     /// is done, or batches queued meanwhile would wait for ever.
     pub(super) fn hand_over(&self) {
-        match self.lock().waiting.first() {
-            Some(Waiting { owner: Some(owner), .. }) => owner.unpark(),
-            Some(Waiting { owner: None, .. }) => self.arrived.notify_one(),
-            None => {}
+        let mut state = self.lock();
+        let Some(first) = state.waiting.first() else { return };
+        if let Some(owner) = &first.owner {
+            owner.unpark();
+        } else if std::mem::take(&mut state.is_asleep) {
+            drop(state);
+            self.arrived.notify_one();
         }
     }
 
@@ -110,6 +115,7 @@ impl Queue {
             if state.ended.is_some() {
                 return Woken::Ended;
             }
+            state.is_asleep = true;
             state = self.arrived.wait(state).unwrap_or_else(PoisonError::into_inner);
         }
     }
