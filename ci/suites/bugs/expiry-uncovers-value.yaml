@@ -21,7 +21,7 @@ workloads:
     clients: 6
     rate: 400
 
-phases: { warm-up: 500ms, faults: 600ms, recovery: 700ms, quiesce: 10s }
+phases: { warm-up: 500ms, faults: 600ms, recovery: 700ms, quiesce: 4s }
 
 faults:
   - kill: { nodes: [n3], at: 0s, lasting: 500ms }

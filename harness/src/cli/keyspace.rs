@@ -60,7 +60,7 @@ pub(super) struct Target {
 #[serde(rename_all = "kebab-case")]
 pub(super) struct Settings {
     /// Conflict resolution policy
-    #[arg(long, value_parser = ["register", "siblings", "lww"])]
+    #[arg(long, value_parser = ["register", "siblings", "lww", "consensus"])]
     policy: Option<String>,
     /// Replicas of each key in each data centre
     #[arg(short, long, value_name = "COUNT")]

@@ -35,7 +35,7 @@ pub(crate) struct Axes {
     /// Quorum type: strict, sloppy
     #[arg(long, value_delimiter = ',', default_value = "strict", value_parser = named::<Quorum>)]
     quorum: Vec<Quorum>,
-    /// Conflict resolution: register, lww, siblings
+    /// Conflict resolution: register, lww, siblings, consensus (only strict majorities)
     #[arg(long, value_delimiter = ',', default_value = "register", value_parser = named::<Policy>)]
     policy: Vec<Policy>,
     /// When a write is durable: always, never, or an interval such as 100ms
@@ -76,6 +76,10 @@ impl Axes {
             .map(|asked| if asked.is_empty() { (1..=most).collect() } else { asked.clone() });
         let (nodes, rate) = (self.nodes.unwrap_or(most.max(5)), self.rate.unwrap_or(RATE));
         let all = iproduct!(&self.policy, &self.sync, &self.quorum, &self.n, &r, &w);
+        let all = all.filter(|&(policy, _, quorum, n, r, w)| {
+            let is_majority = quorum.is_default() && [*r, *w] == [n / 2 + 1; 2];
+            *policy != Policy::Consensus || is_majority
+        });
         let rows = all.filter(|(.., n, r, w)| r.max(w) <= n).map(|(policy, sync, quorum, n, r, w)| {
             let name = [
                 Some(format!("N={n} R={r} W={w} {quorum}")),
@@ -93,7 +97,12 @@ impl Axes {
             });
             (name.into_iter().flatten().join(" "), row)
         });
-        Ok(rows.collect())
+        let rows: Vec<_> = rows.collect();
+        ensure!(
+            !rows.is_empty(),
+            "policy consensus needs strict quorums with majorities as R and W"
+        );
+        Ok(rows)
     }
 
     fn of_target(&self, target: &str) -> Result<Vec<(String, Value)>> {

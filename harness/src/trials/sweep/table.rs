@@ -178,7 +178,9 @@ pub(super) mod tests {
 
     #[test]
     fn every_ready_made_fault_fits_every_kind_of_row() {
-        for options in ["--policy register,lww,siblings", "--target redis", "--target nats"] {
+        for options in
+            ["--policy register,lww,siblings,consensus", "--target redis", "--target nats"]
+        {
             let grid = grid(options, Fault::value_variants()).unwrap();
             assert_eq!(grid.cells.len(), grid.configurations.len() * 8, "{options}");
         }

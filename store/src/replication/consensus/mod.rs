@@ -54,3 +54,17 @@ pub fn vote(own: Option<Encoded>, floor: u64, message: Acceptor) -> (Option<Enco
     let next = Some(Encoded::of(state.join(message).into()));
     (next.clone(), if is_accept { Reply::Done } else { Reply::Copy(next) })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replication::version::test_records::register;
+
+    #[test]
+    fn a_ballot_must_exceed_those_of_reaped_tombstones() {
+        let promised = register(7, "n1", 0, None).tag().cloned();
+        let prepare = Acceptor { promised, ..Acceptor::default() };
+        assert_eq!(vote(None, 7, prepare.clone()), (None, Reply::Nothing { floor: 7 }));
+        assert_eq!(vote(None, 6, prepare.clone()).0, Some(Encoded::of(prepare.into())));
+    }
+}

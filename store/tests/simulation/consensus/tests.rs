@@ -48,7 +48,6 @@ fn flaws_of_consensus_are_caught() {
         (Flaw::WritersForgotten, 6),
         (Flaw::WipedAnswersAtOnce, 66),
         (Flaw::PendingOwnersIgnored, 20),
-        (Flaw::FloorForgotten, 0),
     ] {
         find_violation(Plan::with_consensus, flaw, "consensus: invalid", hint, 2000);
     }
