@@ -58,7 +58,30 @@ pub fn vote(own: Option<Encoded>, floor: u64, message: Acceptor) -> (Option<Enco
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replication::version::test_records::register;
+    use crate::operation::{Condition, Item, Operation};
+    use crate::replication::request::Call;
+    use crate::replication::version::Nonce;
+    use crate::replication::version::test_records::{node, register};
+
+    #[test]
+    fn an_operation_that_finds_and_writes_nothing_overrides_no_value() {
+        let (me, nonce) = (node("n1"), Nonce { epoch: 1, sequence: 1 });
+        let delete = vec![Operation::Delete(Condition::Equals("7".into()))];
+        let (mut proposal, mut step) =
+            Proposal::begin(delete, vec![me.clone()].into(), (me.clone(), nonce), None, 100);
+        let mut stored = None;
+        while let ProposalStep::Send(Call::Propose(message)) = step {
+            let reply;
+            (stored, reply) = vote(stored, 0, message.into_record().into_acceptor().unwrap());
+            step = proposal.receive(&me, Ok(reply), 0).unwrap();
+        }
+        let stored = stored.unwrap().into_record();
+        assert!(stored.is_reapable(0));
+        let ballot = register(7, "n2", 0, None).tag().cloned();
+        let item = Some(Item::new("older".into(), None));
+        let older = Acceptor { promised: ballot.clone(), accepted: ballot, item, writers: vec![] };
+        assert_eq!(stored.join(older.clone().into()).item(), older.item);
+    }
 
     #[test]
     fn a_ballot_must_exceed_those_of_reaped_tombstones() {

@@ -193,6 +193,11 @@ impl Proposal {
             Some((_, results)) if !Bug::RetryAppliedTwice.is_planted() => results.clone(),
             _ => self.apply(&mut state, now_ms),
         };
+        // No value was found or sent. An accepted "no value" would erase the key if a wiped node with
+        // an outdated list of members mistook itself for a majority.
+        if state.accepted.is_none() && self.attempts.is_empty() {
+            return ProposalStep::Finish(results.into_iter().map(Ok).collect());
+        }
         let ballot = Some(self.ballot.clone());
         self.send(
             Phase::Accept(results),

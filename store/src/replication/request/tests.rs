@@ -5,8 +5,9 @@ mod laws;
 use bytes::Bytes;
 
 use super::*;
+use crate::replication::quorum::WriteQuorum;
 use crate::replication::version::test_records::{lww, node, register};
-use crate::replication::version::{Actor, Encoded, Siblings};
+use crate::replication::version::{Actor, Encoded, Nonce, Record, Siblings};
 use crate::script;
 
 /// Parses `5@n1`, a write to a register, `7us@n1`, one of an `lww` key, or `milk@n1`, a sibling;
@@ -135,6 +136,7 @@ fn told(action: &Action) -> String {
             }
             Call::Update { value, .. } => format!("{to} <- update {value:?}"),
             Call::Forward { value, w, .. } => format!("{to} <- coordinate {value:?}, w={w}"),
+            Call::Propose(_) => unreachable!("only proposals send this"),
         },
         Action::Answer(Ok(Outcome::Read(record))) => {
             format!("client <- {}", shown(record.as_ref()))

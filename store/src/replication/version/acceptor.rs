@@ -30,10 +30,10 @@ pub struct Acceptor {
 }
 
 impl Acceptor {
-    /// Whether no higher ballot was promised since the last accepted one. If a majority has the same
-    /// such state, its value is chosen.
+    /// Whether nothing was accepted, or no higher ballot was promised since. If a majority has the
+    /// same such state, its value is the current one.
     pub fn is_undisputed(&self) -> bool {
-        self.promised == self.accepted
+        self.accepted.is_none() || self.promised == self.accepted
     }
 
     /// Whether a read may return this state without a ballot, if a majority has it. An expired value

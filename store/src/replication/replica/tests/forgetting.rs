@@ -126,7 +126,7 @@ async fn the_tombstones_of_all_trees_are_found_in_one_scan() {
     }
     let trees = replica.placement.now().my_trees().map(|(id, _)| id).collect();
     engine.looked_at.store(0, Ordering::Relaxed);
-    let found = replica.find_tombstones(&trees, None, 4).await.unwrap();
+    let found = replica.find_tombstones(&trees, None, 4, 0).await.unwrap();
     assert_eq!((trees.len(), engine.looked_at.load(Ordering::Relaxed)), (3, 1800));
     assert_eq!(found.pages.iter().map(|(_, keys)| keys.len()).sum::<usize>(), 1800);
     for (tree, keys) in found.pages {
