@@ -89,9 +89,11 @@ pub struct Config {
     pub listen: Listen,
     /// Users and their rights. Without it, every client may send every command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "security::not_null")]
     pub auth: Option<Auth>,
     /// TLS for clients and between nodes.
     #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(deserialize_with = "security::not_null")]
     pub tls: Tls,
 }
 

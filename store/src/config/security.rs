@@ -1,9 +1,11 @@
 //! The settings `auth` and `tls` of a node; see docs/store/security.md.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::path::PathBuf;
 
-use serde::{Deserialize, Serialize};
+use serde::de::{Error, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::PasswordHash;
 
@@ -13,7 +15,7 @@ use super::PasswordHash;
 #[non_exhaustive]
 pub struct Auth {
     /// The users by name. `AUTH password` logs in as `default`.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "unique_users")]
     pub users: BTreeMap<String, User>,
     /// The rights of connections that have not logged in.
     #[serde(default)]
@@ -51,8 +53,10 @@ pub enum Right {
 #[non_exhaustive]
 pub struct Tls {
     /// TLS for clients.
+    #[serde(default, deserialize_with = "not_null", skip_serializing_if = "Option::is_none")]
     pub clients: Option<ClientTls>,
     /// Mutual TLS between nodes.
+    #[serde(default, deserialize_with = "not_null", skip_serializing_if = "Option::is_none")]
     pub peers: Option<PeerTls>,
 }
 
@@ -98,4 +102,60 @@ pub enum TlsMode {
     /// Accepts only TLS, and dials with TLS.
     #[default]
     Require,
+}
+
+/// Refuses an empty section, such as a failed template leaves, which would turn protection off.
+pub(super) fn not_null<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+    deserializer: D,
+) -> Result<T, D::Error> {
+    Option::deserialize(deserializer)?.ok_or_else(|| {
+        Error::custom("a section of `auth` or `tls` is empty; fill it in or remove it")
+    })
+}
+
+fn unique_users<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<BTreeMap<String, User>, D::Error> {
+    struct Users;
+
+    impl<'de> Visitor<'de> for Users {
+        type Value = BTreeMap<String, User>;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("a map of users")
+        }
+
+        fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
+            let mut users = BTreeMap::new();
+            while let Some((name, user)) = map.next_entry::<String, User>()? {
+                if users.insert(name.clone(), user).is_some() {
+                    return Err(Error::custom(format!("user `{name}` is listed twice")));
+                }
+            }
+            Ok(users)
+        }
+    }
+
+    deserializer.deserialize_map(Users)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::config::Config;
+
+    #[test]
+    fn empty_sections_and_duplicate_users_are_refused() {
+        let hash = format!("pbkdf2-sha256:1:{}:{}", "A".repeat(22), "A".repeat(43));
+        let user = format!("a: {{ passwords: ['{hash}'], rights: [] }}");
+        for (text, expected) in [
+            ("auth:", "is empty"),
+            ("tls:", "is empty"),
+            ("tls: { clients: }", "is empty"),
+            ("tls: { peers: null }", "is empty"),
+            (&format!("auth: {{ users: {{ {user}, {user} }} }}"), "`a` is listed twice"),
+        ] {
+            let error = serde_yaml::from_str::<Config>(text).unwrap_err().to_string();
+            assert!(error.contains(expected), "{text}: {error}");
+        }
+    }
 }

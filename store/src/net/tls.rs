@@ -4,10 +4,11 @@ use std::fmt::Display;
 use std::path::Path;
 use std::sync::Arc;
 
-use rustls::client::Resumption;
+use rustls::CertificateError::{ExpiredContext, NotValidYetContext};
+use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
@@ -57,15 +58,27 @@ pub(crate) fn read_roots(path: &Path) -> Result<Arc<RootCertStore>, String> {
     Ok(Arc::new(roots))
 }
 
-/// Reads a certificate chain and its private key.
+/// Reads a certificate chain and its private key. Refuses a certificate outside its validity period.
 pub(crate) fn read_identity(certificate: &Path, key: &Path) -> Result<CertifiedKey, String> {
     let chain = read_certificates(certificate)?;
+    check_dates(&chain[0]).map_err(|error| unusable(certificate, &error))?;
     // The parser's error may quote the file.
     let secret = PrivateKeyDer::from_pem_slice(&read(key)?)
         .map_err(|_| unusable(key, &"it has no unencrypted private key in PEM format"))?;
     CertifiedKey::from_der(chain, secret, &provider()).map_err(|error| {
         format!("failed to use {} with {}: {error}", certificate.display(), key.display())
     })
+}
+
+fn check_dates(certificate: &CertificateDer<'_>) -> Result<(), rustls::Error> {
+    // Verification looks at the dates before it fails for lack of a CA.
+    let (parsed, roots) = (certificate.try_into()?, RootCertStore::empty());
+    match verify_server_cert_signed_by_trust_anchor(&parsed, &roots, &[], UnixTime::now(), &[]) {
+        Err(rustls::Error::InvalidCertificate(
+            error @ (ExpiredContext { .. } | NotValidYetContext { .. }),
+        )) => Err(error.into()),
+        _ => Ok(()),
+    }
 }
 
 fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {

@@ -95,10 +95,16 @@ async fn connect_tls(proxy: &Wire) -> std::io::Result<store::net::Stream> {
 }
 
 #[tokio::test]
-async fn a_client_refuses_an_expired_certificate_and_cannot_fall_back_to_plaintext() {
-    let fleet = start(&format!("tls: {{ clients: {{ {} }} }}", identity("a-expired"))).await;
+async fn a_node_does_not_start_with_an_expired_certificate() {
+    let tls = format!("tls: {{ clients: {{ {} }} }}", identity("a-expired"));
+    assert_has(&Fleet::prepare(1, &tls).await.refusal(1).await, "certificate expired");
+}
+
+#[tokio::test]
+async fn a_client_refuses_an_unknown_issuer_and_cannot_fall_back_to_plaintext() {
+    let fleet = start(&format!("tls: {{ clients: {{ {} }} }}", identity("b-n2"))).await;
     let proxy = Wire::to(fleet.client(1)).await;
-    assert_has(&connect_tls(&proxy).await.err().unwrap().to_string(), "expired");
+    assert_has(&connect_tls(&proxy).await.err().unwrap().to_string(), "UnknownIssuer");
     assert_has(&exchange(connect(&fleet).await, "PING\r\nQUIT\r\n").await, "requires TLS");
 }
 
