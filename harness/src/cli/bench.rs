@@ -71,8 +71,10 @@ pub(crate) struct BenchArguments {
 /// Runs a benchmark, writes its reports, and prints the result.
 pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     let text = suite_text(&arguments.suite).map_err(Failure::usage)?;
+    let mut options = arguments.options.clone();
+    options.is_external = !arguments.address.is_empty();
     let mut benchmark =
-        Benchmark::parse(&arguments.suite, &text, &arguments.options).map_err(Failure::usage)?;
+        Benchmark::parse(&arguments.suite, &text, &options).map_err(Failure::usage)?;
     let servers = resolve_servers(arguments, &mut benchmark.protocol).map_err(Failure::usage)?;
     let plan = Plan::resolve(benchmark.suite.clone(), seed(arguments.seed)?);
     ground::check(&plan.suite, arguments.tier)?;

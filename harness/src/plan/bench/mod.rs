@@ -94,14 +94,14 @@ impl Benchmark {
         })
     }
 
-    fn validate(&self) -> Result<(), Mistake> {
+    fn validate(&self, is_external: bool) -> Result<(), Mistake> {
         within("records", self.records, 1, u32::MAX)?;
         within("connections", self.connections, 1, CONNECTIONS_MAX)?;
         within("pipeline", self.pipeline, 1, PIPELINE_MAX)?;
         within("warm-up", self.warm_up, Duration::ZERO, DURATION_MAX)?;
         within("duration", self.duration, SHORTEST, DURATION_MAX)?;
         within("timeout", self.timeout, SHORTEST, DURATION_MAX)?;
-        if self.suite.cluster.supports(Capability::Keyspaces) {
+        if !is_external && self.suite.cluster.supports(Capability::Keyspaces) {
             known_keyspace(&self.suite, &self.keyspace, steps!["bench", "keyspace"])?;
         }
         let is_simple = matches!(self.protocol, Protocol::Registers(_));
@@ -185,7 +185,7 @@ impl Document {
             speaks,
             mix,
         };
-        benchmark.validate().map(|()| benchmark)
+        benchmark.validate(asked.is_external).map(|()| benchmark)
     }
 
     fn suite(&self) -> Suite {

@@ -17,6 +17,10 @@ use crate::plan::words::{duration, named, parsed};
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 #[command(next_help_heading = "Load (overrides the keys of `bench` in the file)")]
 pub(crate) struct Options {
+    /// Whether the servers are already running, with keyspaces that the file need not list.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub(crate) is_external: bool,
     /// Steps, separated by commas: operations per second, `closed-loop` (as fast as replies come),
     /// or `ramp` (rising until the server saturates or a threshold is missed) [default: ramp]
     #[arg(long, alias = "rate", value_delimiter = ',')]

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use checker::Function;
 use store::Policy;
+use store::config::Quorum;
 use store::peer::gossip::GOSSIP_EVERY_MS;
-use workloads::Datatype;
+use workloads::{Datatype, WorkloadSpec};
 
 use crate::plan::configuration::{Configuration, validate_weights};
 use crate::plan::suite::{DURATION_MAX, Mistake, Suite, steps};
@@ -50,8 +51,26 @@ pub(super) fn options(suite: &Suite) -> Result<(), Mistake> {
         }
     }
     atomic_workloads(suite)?;
+    expiring_workloads(suite)?;
     let possible = Configuration::initial(suite).check();
     possible.map_err(|why| why.below(steps!["cluster", "keyspaces"]))
+}
+
+/// Refuses `expiry` where its commands would all be rejected, so that the run would not test it.
+fn expiring_workloads(suite: &Suite) -> Result<(), Mistake> {
+    for load in &suite.workloads {
+        if let WorkloadSpec::Register(options) = &load.workload
+            && options.expiry
+            && let Some(keyspace) = suite.cluster.keyspaces.get(&options.keyspace)
+            && (keyspace.quorum == Quorum::Sloppy || keyspace.policy == Policy::Siblings)
+        {
+            return Err(Mistake::at(
+                steps!["cluster", "keyspaces", options.keyspace.as_str()],
+                "`expiry` needs strict quorums and a policy other than `siblings`",
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses a workload with conditional writes that its keyspace would all reject.
@@ -75,4 +94,25 @@ fn atomic_workloads(suite: &Suite) -> Result<(), Mistake> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::plan::suite::Suite;
+
+    #[test]
+    fn a_workload_whose_commands_would_be_rejected_is_refused() {
+        for (workload, expected) in [
+            ("counter: { keyspace: k }", "needs policy `consensus`"),
+            ("register: { keyspace: k, expiry: true }", "needs strict quorums"),
+        ] {
+            let keyspace = "k: { policy: lww, n: 3, r: 2, w: 2, quorum: sloppy }";
+            let cluster = format!("cluster: {{ nodes: 3, keyspaces: {{ {keyspace} }} }}");
+            let loads = format!("workloads: [{{ workload: {{ {workload} }}, clients: 1 }}]");
+            let phases = "phases: { warm-up: 1s, faults: 1s, recovery: 1s, quiesce: 9s }";
+            let text = format!("suite: s\n{cluster}\n{loads}\n{phases}");
+            let error = Suite::parse("s.yaml", &text).unwrap_err().to_string();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
 }

@@ -38,9 +38,10 @@ auth: {{ users: {{ root: {{ passwords: [{}], rights: [admin] }} }} }}",
     run(format!("store import {at} lines"));
     assert_has(&run(format!("store export {at}")), r#""key":"k""#);
     assert_has(&run(format!("store keyspace list {at}")), "default:");
-    let load = "--rates 100 --records 2 --connections 2 --warm-up 0s --duration 300ms";
+    let load =
+        "--keyspace own --rates 100 --records 2 --connections 2 --warm-up 0s --duration 300ms";
     let mut bench =
-        here.command(&format!("bench redis --address {at} {load} --tls-ca a-ca.pem --user root"));
+        here.command(&format!("bench --address {at} {load} --tls-ca a-ca.pem --user root"));
     // A busy machine may complete too few operations for a verdict.
     let output = bench.env("SCHISM_PASSWORD", "open sesame").output().unwrap();
     assert!(matches!(output.status.code(), Some(0 | 2)), "{output:?}");
