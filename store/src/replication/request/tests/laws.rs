@@ -144,8 +144,10 @@ impl Play {
             (Policy::Siblings, 1) => record("milk@n1"),
             (Policy::Siblings, _) => record("tea@n2"),
             (Policy::Lww, micros) => record(&format!("{micros}us@n1")),
+            (Policy::Consensus, _) => unreachable!("proposals serve this policy"),
         };
         match call {
+            Call::Propose(_) => unreachable!("only proposals send this"),
             Call::Read { .. } => {
                 self.copies.extend(held.clone().map(|held| (id.to.clone(), held)));
                 Reply::Copy(held.map(Encoded::of))
