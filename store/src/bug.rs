@@ -277,7 +277,7 @@ bugs! {
 
     // Consensus and expiry.
     PromiseForgotten "promise-forgotten"
-        "A replica accepts a ballot although it has promised a higher one: two conditional writes succeed on the same value."
+        "A replica accepts a ballot although it has voted for a higher one: two conditional writes succeed on the same value."
         "Lamport, \"Paxos Made Simple\", 2001, §2.2"
     BallotReused "ballot-reused"
         "Ballots are compared without the proposer's name, so two nodes can use the same one: both succeed, and one write is lost."

@@ -12,7 +12,7 @@ async fn keyspaces_are_changed_and_listed_as_a_configuration() {
     };
     assert_has(&keyspace("add", "carts", 254).err, "--policy");
     assert_has(&keyspace("drop", "carts", 255).err, "no keyspace \"carts\"");
-    assert_has(&keyspace("add", "jobs --policy consensus -n 1 -w ALL", 254).err, "majorities");
+    assert_has(&keyspace("add", "jobs --policy consensus -n 1 -w ALL", 255).err, "majorities");
     keyspace("add", "carts --policy siblings -n 1", 0);
     keyspace("alter", "carts -w ALL --max-siblings 5", 0);
     keyspace("drop", "s", 0);

@@ -136,7 +136,7 @@ async fn a_node_shows_every_skew() {
 }
 
 #[test]
-async fn a_write_after_a_jump_back_is_acknowledged_and_lost() {
+async fn a_single_node_keeps_a_write_after_a_jump_back() {
     let home = tempfile::tempdir().expect("a scratch directory");
     let hand = ClockController::create(&home.path().join("clock")).expect("a clock");
     let node = node(&hand, 2, home.path()).await;
@@ -146,8 +146,8 @@ async fn a_write_after_a_jump_back_is_acknowledged_and_lost() {
     }
     let back = Skew::Jump { by: millis(-60_000), after: Duration::ZERO };
     hand.set(&back).expect("a file that can be written");
-    assert_eq!(node.ask(&["SET", "k", "lost"]).await, Reply::OK);
-    assert_eq!(node.ask(&["GET", "k"]).await, Reply::bulk("second"));
+    assert_eq!(node.ask(&["SET", "k", "late"]).await, Reply::OK);
+    assert_eq!(node.ask(&["GET", "k"]).await, Reply::bulk("late"));
     hand.heal().expect("a file that can be written");
     assert_eq!(node.ask(&["SET", "k", "third"]).await, Reply::OK);
     assert_eq!(node.ask(&["GET", "k"]).await, Reply::bulk("third"));

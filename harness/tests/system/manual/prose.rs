@@ -44,7 +44,9 @@ fn nonstandard_terms(text: &str) -> Vec<String> {
     let text = identifiers.replace_all(text, "").to_lowercase();
     let terms = "promise,judg,witness,healthy twin,stand-in,at rest ,believed down,strike,in force,called off,\
                  patience,wrong clock,change of members,storm,damage,mend,processor time,cut off";
-    terms.split(',').filter(|term| text.contains(&format!(" {term}"))).map(str::to_owned).collect()
+    // In a description of Paxos, "promise" is the standard term.
+    let terms = terms.split(',').filter(|term| *term != "promise" || !text.contains("caspaxos"));
+    terms.filter(|term| text.contains(&format!(" {term}"))).map(str::to_owned).collect()
 }
 
 #[test]

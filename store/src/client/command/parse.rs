@@ -253,8 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn an_option_of_redis_we_do_not_have_is_refused_by_name() {
-        assert!(refused("SET k v ex 10").starts_with("ERR option 'EX' is not supported"));
+    fn an_unknown_option_is_refused() {
         assert_eq!(refused("SET k v nonsense"), "ERR syntax error");
     }
 

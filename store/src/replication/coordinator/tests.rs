@@ -77,8 +77,8 @@ fn coordinator(is_silent: bool) -> Arc<Coordinator> {
 #[tokio::test]
 async fn what_the_own_engine_did_not_confirm_is_uncertain() {
     for is_silent in [false, true] {
-        let coordinator = coordinator(is_silent);
         for key in ["r:k", "s:k", "l:k"] {
+            let coordinator = coordinator(is_silent);
             let change = Change { value: Some("v".into()), ..Change::default() };
             let failure =
                 coordinator.write(key.into(), change).await.expect_err("nothing was kept");

@@ -66,6 +66,7 @@ fn same(metrics: &Exposition) -> BTreeMap<String, f64> {
         ("read_repairs", sum("schism_read_repairs_total")),
         ("write_backs", sum("schism_write_backs_total")),
         ("quorum_failures", sum("schism_quorum_failures_total")),
+        ("consensus_conflicts", sum("schism_consensus_conflicts_total")),
         ("hints_taken", sum("schism_hints_taken_total")),
         ("hints_replayed", sum("schism_hints_replayed_total")),
         ("hints_dropped", sum("schism_hints_dropped_total")),

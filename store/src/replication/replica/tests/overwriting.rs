@@ -93,17 +93,13 @@ fn any_step() -> impl Strategy<Value = Step> {
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// Whether overwritten or joined, the stored record is the join of all records, and trees and
+    /// An overwrite wins over the stored record, other records are joined with it, and trees and
     /// counters are those that a restart computes.
     #[test]
     fn what_is_held_is_the_join_of_all_that_was_written(steps in prop::collection::vec(any_step(), 1..40)) {
         let engine = Arc::new(Slow::default());
         let replica = open_with(&engine, "policy: lww").unwrap();
         let mut model: BTreeMap<&str, Record> = BTreeMap::new();
-        let mut write = |key: &'static str, record: Record| {
-            let joined = Record::join_held(model.remove(key), Some(record));
-            model.insert(key, joined.expect("a record was joined just now"));
-        };
         for (step, sequence) in steps.into_iter().zip((1..).step_by(10)) {
             match step {
                 Step::Overwrite(bits) => {
@@ -111,7 +107,11 @@ proptest! {
                     let keys: Vec<&str> = keys.map(|(_, key)| *key).collect();
                     prop_assert!(overwrite(&replica, &keys, "new", sequence).is_some());
                     for (key, sequence) in keys.into_iter().zip(sequence..) {
-                        write(key, lww(1000, "n1", sequence, Some("new")));
+                        let time = match model.get(key) {
+                            Some(Record::Lww { stamp, .. }) => 1000.max(stamp.wall_micros + 1),
+                            _ => 1000,
+                        };
+                        model.insert(key, lww(time, "n1", sequence, Some("new")));
                     }
                 }
                 Step::Join(key, time, has_value) => {
@@ -119,7 +119,8 @@ proptest! {
                     let record = lww(time, "n2", sequence, value);
                     let home = replica.placement.home(key.as_bytes());
                     replica.begin_join(&home, &Bytes::from(key), Encoded::of(record.clone()), |_| ());
-                    write(key, record);
+                    let joined = Record::join_held(model.remove(key), Some(record));
+                    model.insert(key, joined.unwrap());
                 }
                 Step::Sync => drop(engine.sync()),
             }
