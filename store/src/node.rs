@@ -381,6 +381,6 @@ fn begin(
     let checkpoint = move || maps.clone().checkpoint_all().boxed();
     let coordinator = coordinator.clone();
     loops.spawn(async move {
-        reaper.run_with(&checkpoint, Some(&coordinator), is_paused, every, stop).await
+        reaper.run_with(&checkpoint, Some(&coordinator), is_paused, every, stop).await;
     });
 }

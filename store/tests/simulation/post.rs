@@ -114,10 +114,10 @@ impl World {
         match errand {
             Errand::Request(request, id) => self.request_hears(back.node, request, &id, heard),
             Errand::Vote(request, round) => {
-                self.resume_proposal((back.node, request, round), Some((to, heard)))
+                self.resume_proposal((back.node, request, round), Some((to, heard)));
             }
             Errand::BackOff(request, round) => {
-                self.resume_proposal((back.node, request, round), None)
+                self.resume_proposal((back.node, request, round), None);
             }
             Errand::Alone(request) => self.has_written_alone(back.node, request, heard),
             Errand::Agree(request, from) => self.hears_copy(back.node, request, &from, &heard),

@@ -20,11 +20,11 @@ pub(crate) struct Queues(Mutex<HashMap<Bytes, Vec<Queued>>>);
 
 impl Queues {
     /// Returns whether the caller must start the key's task.
-    pub(crate) fn push(&self, key: Bytes, queued: Queued) -> bool {
+    pub(crate) fn push(&self, key: Bytes, operation: Queued) -> bool {
         let mut queues = self.lock();
         let entry = queues.entry(key);
         let is_first = matches!(entry, Entry::Vacant(_));
-        entry.or_default().push(queued);
+        entry.or_default().push(operation);
         is_first
     }
 

@@ -190,7 +190,7 @@ impl Request {
             }
             Policy::Siblings => self.forward(),
             Policy::Consensus => {
-                self.answer(Err(Failure::Refused("this write needs a proposal".into())))
+                self.answer(Err(Failure::Refused("this write needs a proposal".into())));
             }
             Policy::Lww => self.write_everywhere(write.stamped(&self.target.me)),
         }

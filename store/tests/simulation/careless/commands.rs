@@ -13,6 +13,7 @@ use crate::world::World;
 
 /// An admin command, or the request of a node to join.
 #[derive(Clone, Debug)]
+#[expect(clippy::large_enum_variant, reason = "a run has only a few")]
 pub(crate) enum Command {
     Change { wish: Wish, accepts_loss: bool },
     Alter(Keyspaces),

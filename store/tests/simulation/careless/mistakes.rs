@@ -34,6 +34,7 @@ const ACCIDENTS: [Accident; 6] = {
 
 /// An action of the operator.
 #[derive(Clone, Debug)]
+#[expect(clippy::large_enum_variant, reason = "a run has only a few")]
 pub(crate) enum Mistake {
     /// Sends a command to a random node, perhaps repeatedly.
     Send(Command),

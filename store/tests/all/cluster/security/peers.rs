@@ -114,7 +114,7 @@ async fn a_cluster_turns_on_tls_and_replaces_its_ca_without_a_failed_request() {
                 assert_eq!(fleet.ask(other, &["SET", "k", &value]).await, Reply::OK, "{value}");
             }
             fleet.reconfigure_one(node, |it| {
-                set_tls(it, &format!("{issuer}-n{node}"), trusted, mode)
+                set_tls(it, &format!("{issuer}-n{node}"), trusted, mode);
             });
             fleet.begin(node).await;
             for member in 1..=3 {
