@@ -50,7 +50,7 @@ pub(super) struct ClientHandler {
 /// The state of a command after its start.
 enum Begun<'a> {
     /// One request, whose result is known.
-    Told(Result<Outcome, Failure>, &'a Histogram),
+    Finished(Result<Outcome, Failure>, &'a Histogram),
     /// One request, which waits for replies.
     Waits(coordinator::Begun, &'a Histogram),
     /// Several requests, or another kind of command; not started yet.
@@ -80,10 +80,13 @@ impl Service for ClientHandler {
             self.coordinator.replica.lead();
             begun.iter_mut().for_each(Begun::look);
         }
-        if begun.iter().all(|it| matches!(it, Begun::Told(..))) {
+        if begun.iter().all(|it| matches!(it, Begun::Finished(..))) {
             // The clock is read once, because all commands finished together.
             let took = start.elapsed();
-            return begun.into_iter().filter_map(|it| self.said(it, took, now_ms)).collect();
+            return begun
+                .into_iter()
+                .filter_map(|it| self.reply_if_finished(it, took, now_ms))
+                .collect();
         }
         if begun.len() == 1 {
             let alone = begun.pop().expect("the length was checked");
@@ -109,9 +112,9 @@ impl Begun<'_> {
     /// Takes the result if it is known after a commit.
     fn look(&mut self) {
         if let Begun::Waits(begun, latency) = self
-            && let Some(told) = begun.answer_after_commit()
+            && let Some(result) = begun.answer_after_commit()
         {
-            *self = Begun::Told(told, latency);
+            *self = Begun::Finished(result, latency);
         }
     }
 }
@@ -134,30 +137,30 @@ impl ClientHandler {
             other => return Begun::Other(Box::pin(self.carry_out(other))),
         };
         match begun {
-            coordinator::Begun::Over(told) => Begun::Told(told, latency),
+            coordinator::Begun::Over(result) => Begun::Finished(result, latency),
             begun => Begun::Waits(begun, latency),
         }
     }
 
     /// The reply to a `GET` or `SET` of one key whose result is known.
-    fn said(&self, begun: Begun<'_>, took: Duration, now_ms: u64) -> Option<Reply> {
-        let Begun::Told(told, latency) = begun else { return None };
+    fn reply_if_finished(&self, begun: Begun<'_>, took: Duration, now_ms: u64) -> Option<Reply> {
+        let Begun::Finished(result, latency) = begun else { return None };
         latency.record(took);
-        Some(self.reply(told, now_ms))
+        Some(self.reply(result, now_ms))
     }
 
     async fn end(&self, begun: Begun<'_>, start: Instant, now_ms: u64) -> Reply {
-        let (told, latency) = match begun {
-            Begun::Told(told, latency) => (told, latency),
+        let (result, latency) = match begun {
+            Begun::Finished(result, latency) => (result, latency),
             Begun::Waits(begun, latency) => (begun.end().await, latency),
             Begun::Other(reply) => return reply.await,
         };
         latency.record(start.elapsed());
-        self.reply(told, now_ms)
+        self.reply(result, now_ms)
     }
 
-    fn reply(&self, told: Result<Outcome, Failure>, now_ms: u64) -> Reply {
-        match told {
+    fn reply(&self, result: Result<Outcome, Failure>, now_ms: u64) -> Reply {
+        match result {
             Ok(Outcome::Read(record)) => {
                 record.and_then(|record| record.visible(now_ms)).map_or(Reply::Nil, Reply::Bulk)
             }

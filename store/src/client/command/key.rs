@@ -19,7 +19,7 @@ pub struct KeyCommand {
     pub key: Bytes,
     /// The operation.
     pub operation: Operation,
-    /// What the client is told.
+    /// The format of the reply.
     pub format: ReplyFormat,
 }
 

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use tokio::sync::oneshot;
 use tokio::time::timeout_at;
 
-use super::request_driver::Told;
+use super::request_driver::RequestResult;
 use super::{Begun, Change, Coordinator, PLACES, found};
 use crate::cluster::placement::Home;
 use crate::config::{Policy, Quorum};
@@ -45,7 +45,7 @@ impl Atomic {
     }
 
     /// Waits for the result, and returns it as that of a plain read or write.
-    pub(super) async fn end(self) -> Told {
+    pub(super) async fn end(self) -> RequestResult {
         let is_read = self.is_read;
         let Applied { before: item, .. } = self.result().await?;
         if !is_read {

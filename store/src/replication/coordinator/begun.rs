@@ -14,14 +14,14 @@ use super::atomic::Atomic;
 use super::broadcast::Broadcast;
 use super::digest_read::DigestRead;
 use super::mailbox::Mailbox;
-use super::request_driver::{RequestDriver, Told};
+use super::request_driver::{RequestDriver, RequestResult};
 use crate::replication::request::Failure;
 use crate::turn::yield_to_ready_tasks;
 
 /// A request that has begun.
 pub enum Begun {
     /// The answer is known.
-    Over(Told),
+    Over(RequestResult),
     /// The request waits for replies.
     UnderWay(UnderWay),
     /// The request waits for other nodes to confirm the digest of this node's copy.
@@ -40,7 +40,7 @@ pub struct UnderWay {
 }
 
 impl Begun {
-    pub(super) fn new(mut request_driver: RequestDriver, told: Option<Told>) -> Begun {
+    pub(super) fn new(mut request_driver: RequestDriver, told: Option<RequestResult>) -> Begun {
         match told {
             Some(told) if request_driver.is_over() => Begun::Over(told),
             told => {
@@ -64,7 +64,7 @@ impl Begun {
     }
 
     /// Waits for the answer.
-    pub async fn end(self) -> Told {
+    pub async fn end(self) -> RequestResult {
         match self {
             Begun::Over(told) => told,
             Begun::UnderWay(_) | Begun::Atomic(_) => self.end_apart().await,
@@ -76,7 +76,7 @@ impl Begun {
     /// Waits for the answer in a boxed future. A caller that awaits [`Begun::end`] contains its
     /// future and moves it around even if the answer is known already, so the large and rare cases
     /// are boxed.
-    pub(super) fn end_apart(self) -> BoxFuture<'static, Told> {
+    pub(super) fn end_apart(self) -> BoxFuture<'static, RequestResult> {
         match self {
             Begun::UnderWay(under_way) => Box::pin(under_way.end()),
             Begun::Atomic(atomic) => Box::pin(atomic.end()),
@@ -95,7 +95,7 @@ impl Begun {
     }
 
     /// Called after a commit of the local engine: returns the answer if it is known now.
-    pub fn answer_after_commit(&mut self) -> Option<Told> {
+    pub fn answer_after_commit(&mut self) -> Option<RequestResult> {
         match self {
             Begun::UnderWay(under_way) => under_way.answer_after_commit(),
             Begun::Broadcast(broadcast) => broadcast.answer_after_commit(),
@@ -112,13 +112,13 @@ impl UnderWay {
     }
 
     /// See [`Begun::answer_after_commit`].
-    fn answer_after_commit(&mut self) -> Option<Told> {
+    fn answer_after_commit(&mut self) -> Option<RequestResult> {
         self.request_driver.as_mut()?.clear_queued_writes();
         self.look()
     }
 
     /// Returns the answer if the replies received so far decide it.
-    fn look(&mut self) -> Option<Told> {
+    fn look(&mut self) -> Option<RequestResult> {
         let request_driver = self.request_driver.as_mut()?;
         let letters = self.mailbox.letters();
         let told = if letters.is_empty() { None } else { request_driver.read_in_time(letters) };
@@ -126,7 +126,7 @@ impl UnderWay {
     }
 
     /// Waits for the answer.
-    pub async fn end(mut self) -> Told {
+    pub async fn end(mut self) -> RequestResult {
         let mut sleep = pin!(sleep_until(self.due().into()));
         loop {
             if let Some(told) = self.look() {
@@ -157,13 +157,13 @@ impl UnderWay {
         }
     }
 
-    fn on_timer(&mut self) -> Option<Told> {
+    fn on_timer(&mut self) -> Option<RequestResult> {
         let told = self.request_driver.as_mut()?.on_timer(Instant::now());
         self.unless_told(told)
     }
 
     /// After the answer, the request continues without its client.
-    fn unless_told(&mut self, told: Option<Told>) -> Option<Told> {
+    fn unless_told(&mut self, told: Option<RequestResult>) -> Option<RequestResult> {
         if told.is_some() {
             self.release_driver();
         }

@@ -29,7 +29,7 @@ use bytes::Bytes;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::admission::Admission;
-use super::request_driver::Told;
+use super::request_driver::RequestResult;
 use super::{Begun, Coordinator};
 use crate::bug::Bug;
 use crate::cluster::placement::Home;
@@ -140,14 +140,14 @@ impl Broadcast {
     }
 
     /// Called after a commit of the local engine: returns the answer if it is known now.
-    pub(super) fn answer_after_commit(&mut self) -> Option<Told> {
+    pub(super) fn answer_after_commit(&mut self) -> Option<RequestResult> {
         self.has_queued_write = false;
         let is_met = self.result.count().acknowledgements.verdict() == Some(true);
         (is_met && !self.is_late()).then(|| Ok(Outcome::Written(Context::default())))
     }
 
     /// Waits for the answer.
-    pub async fn end(mut self) -> Told {
+    pub async fn end(mut self) -> RequestResult {
         if self.has_queued_write {
             // Yields first, so that other tasks can add their writes to the same commit.
             yield_to_ready_tasks().await;

@@ -22,7 +22,7 @@ use bytes::Bytes;
 
 use super::admission::Admission;
 use super::broadcast::Broadcast;
-use super::request_driver::{HEDGE_SHARE, Told};
+use super::request_driver::{HEDGE_SHARE, RequestResult};
 use super::{Begun, Coordinator};
 use crate::cluster::placement::Home;
 use crate::cluster::ring::NodeId;
@@ -143,7 +143,7 @@ impl DigestRead {
     }
 
     /// Waits for the answer.
-    pub async fn end(self) -> Told {
+    pub async fn end(self) -> RequestResult {
         let DigestRead(question) = self;
         if !question.is_agreed().await {
             return question.start_over().end_apart().await;

@@ -23,7 +23,7 @@ use crate::replication::request::{
 use crate::replication::version::Encoded;
 
 /// The answer to the client.
-pub(super) type Told = Result<Outcome, Failure>;
+pub(super) type RequestResult = Result<Outcome, Failure>;
 
 /// One request with its calls in progress.
 pub(super) struct RequestDriver {
@@ -76,7 +76,7 @@ impl RequestDriver {
 
     /// Executes `actions` and all that follow at once. Returns the client's answer if it is among
     /// them.
-    pub(super) fn carry_out(&mut self, actions: Actions) -> Option<Told> {
+    pub(super) fn carry_out(&mut self, actions: Actions) -> Option<RequestResult> {
         let mut told = None;
         for action in actions {
             match action {
@@ -104,7 +104,10 @@ impl RequestDriver {
     }
 
     /// Passes results to the request, for each call only the first.
-    pub(super) fn read(&mut self, letters: impl IntoIterator<Item = CallResult>) -> Option<Told> {
+    pub(super) fn read(
+        &mut self,
+        letters: impl IntoIterator<Item = CallResult>,
+    ) -> Option<RequestResult> {
         let mut told = None;
         for (number, heard) in letters {
             if let Some(id) = self.calls[number].take() {
@@ -122,7 +125,7 @@ impl RequestDriver {
     pub(super) fn read_in_time(
         &mut self,
         letters: impl IntoIterator<Item = CallResult>,
-    ) -> Option<Told> {
+    ) -> Option<RequestResult> {
         if Instant::now() < self.deadline {
             return self.read(letters);
         }
@@ -136,7 +139,7 @@ impl RequestDriver {
 
     /// Executes what is due at `now`: asks spared replicas or stand-ins, or ends the calls of
     /// silent nodes at the deadline.
-    pub(super) fn on_timer(&mut self, now: Instant) -> Option<Told> {
+    pub(super) fn on_timer(&mut self, now: Instant) -> Option<RequestResult> {
         if let Some((_, patience)) = self.wake.take_if(|(at, _)| *at <= now) {
             let actions = self.request.wake(patience);
             return self.carry_out(actions);
