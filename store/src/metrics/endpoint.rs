@@ -3,13 +3,14 @@
 //! The endpoint must cost the node little. So a connection has one request and one deadline, from
 //! its first byte to the last byte of the reply; a client that sends or reads nothing is
 //! disconnected after that. Headers are limited in bytes, and a request's body is never read. The
-//! number of concurrent connections is small, and further ones are closed at once. A client that
-//! holds them all blocks metrics until the deadline, but does not affect the clients of the store.
+//! number of concurrent connections is small. A further one evicts an older one, so that idle
+//! connections cannot make a health check fail.
 //!
 //! There is no `keep-alive`, because Prometheus connects only every few seconds, and idle
 //! connections would need another limit.
 
 use std::convert::Infallible;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,9 +23,10 @@ use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
+
+use crate::net::{Lobby, Ticket};
 
 /// The path of the metrics.
 const PATH: &str = "/metrics";
@@ -69,18 +71,17 @@ pub(crate) async fn serve_with(
     bounds: Bounds,
     shutdown: CancellationToken,
 ) {
-    let (text, permits) = (Arc::new(text), Arc::new(Semaphore::new(bounds.connections)));
+    let (text, lobby) = (Arc::new(text), Lobby::new(bounds.connections, bounds.deadline));
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
             () = shutdown.cancelled() => break,
             Some(_) = connections.join_next() => {}
-            stream = accept(&listener) => {
-                let Ok(permit) = permits.clone().try_acquire_owned() else { continue };
+            (stream, source) = accept(&listener) => {
+                let ticket = lobby.enter(source.ip());
                 let (text, readiness) = (text.clone(), readiness.clone());
                 connections.spawn(async move {
-                    converse(stream, &*text, &readiness, bounds).await;
-                    drop(permit);
+                    serve_connection(stream, ticket, &*text, &readiness, bounds).await;
                 });
             }
         }
@@ -89,10 +90,10 @@ pub(crate) async fn serve_with(
     connections.shutdown().await;
 }
 
-async fn accept(listener: &TcpListener) -> TcpStream {
+async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
     loop {
         match listener.accept().await {
-            Ok((stream, _)) => return stream,
+            Ok(accepted) => return accepted,
             Err(error) => {
                 tracing::warn!(%error, "failed to accept a metrics connection");
                 tokio::time::sleep(ACCEPT_PAUSE).await;
@@ -102,8 +103,9 @@ async fn accept(listener: &TcpListener) -> TcpStream {
 }
 
 /// Serves one request within the deadline.
-async fn converse(
+async fn serve_connection(
     stream: TcpStream,
+    ticket: Ticket,
     text: &(impl Fn() -> String + Sync),
     readiness: &Readiness,
     bounds: Bounds,
@@ -115,10 +117,10 @@ async fn converse(
         .keep_alive(false)
         .max_buf_size(bounds.head_bytes)
         .serve_connection(TokioIo::new(stream), service);
-    match tokio::time::timeout(bounds.deadline, connection).await {
+    match ticket.limit(Box::pin(connection)).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => tracing::debug!(%error, "a metrics connection failed"),
-        Err(_) => tracing::debug!("a metrics connection timed out"),
+        Err(error) => tracing::debug!(%error, "closed a metrics connection"),
     }
 }
 
@@ -160,8 +162,6 @@ fn response(status: StatusCode, kind: HeaderValue, body: String) -> Response<Ful
 
 #[cfg(test)]
 mod tests {
-    use std::net::SocketAddr;
-
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::task::JoinHandle;
 
@@ -285,17 +285,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn one_connection_too_many_is_closed_unheard() {
-        let bounds = Bounds { connections: 1, deadline: 10 * PATIENCE, ..Bounds::default() };
+    async fn a_health_check_evicts_the_oldest_idle_connection() {
+        let bounds = Bounds { connections: 2, deadline: 10 * PATIENCE, ..Bounds::default() };
         let door = Door::open(bounds).await;
-        let mut first = door.connect().await;
-        // Done twice, because the first connection has certainly been accepted before the second
-        // reply.
-        for _ in 0..2 {
-            assert_eq!(door.ask(GET).await, "");
-        }
-        first.write_all(GET.as_bytes()).await.unwrap();
-        assert!(heard(&mut first).await.contains("200 OK"));
+        let (mut oldest, mut newer) = (door.connect().await, door.connect().await);
+        assert!(door.ask(&GET.replace(PATH, "/health")).await.contains("200 OK"));
+        assert_eq!(heard(&mut oldest).await, "");
+        newer.write_all(GET.as_bytes()).await.unwrap();
+        assert!(heard(&mut newer).await.contains("200 OK"));
     }
 
     #[tokio::test]
