@@ -93,14 +93,16 @@ impl Endpoint {
         for address in self.address.resolve_blocking()? {
             tcp = tcp.or_else(|_: io::Error| net::TcpStream::connect_timeout(&address, timeout));
         }
-        let tcp = tcp?;
+        let mut tcp = tcp?;
         tcp.set_read_timeout(Some(timeout))?;
         tcp.set_write_timeout(Some(timeout))?;
         tcp.set_nodelay(true)?;
         let mut stream: Box<dyn BlockingStream> = match self.options.tls.clone() {
             Some(config) => {
                 let session = ClientConnection::new(config, self.address.server_name()?);
-                Box::new(StreamOwned::new(session.map_err(io::Error::other)?, tcp))
+                let mut session = session.map_err(io::Error::other)?;
+                session.complete_io(&mut tcp).map_err(|error| tls::handshake_error(&error))?;
+                Box::new(StreamOwned::new(session, tcp))
             }
             None => Box::new(tcp),
         };

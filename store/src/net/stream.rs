@@ -13,6 +13,8 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
+use super::tls::handshake_error;
+
 /// The first byte of a TLS handshake. No command and no frame between nodes begins with it.
 const TLS_HANDSHAKE: u8 = 0x16;
 
@@ -33,8 +35,7 @@ impl Stream {
         tcp.set_nodelay(true)?;
         let Some((config, name)) = tls else { return Ok(Stream(Kind::Plain(tcp))) };
         let tls = Box::pin(TlsConnector::from(config).connect(name, tcp)).await;
-        let failed = |why| io::Error::new(ErrorKind::InvalidData, format!("TLS failed: {why}"));
-        Ok(Stream(Kind::Tls(Box::new(tls.map_err(failed)?.into()))))
+        Ok(Stream(Kind::Tls(Box::new(tls.map_err(|error| handshake_error(&error))?.into()))))
     }
 
     /// Wraps an incoming connection. With `tls`, its first byte decides whether it is encrypted.

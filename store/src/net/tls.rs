@@ -1,6 +1,7 @@
 //! Reads PEM files, and begins configurations of `rustls`. Errors are messages for the operator.
 
 use std::fmt::Display;
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -79,6 +80,22 @@ fn check_dates(certificate: &CertificateDer<'_>) -> Result<(), rustls::Error> {
         )) => Err(error.into()),
         _ => Ok(()),
     }
+}
+
+/// Describes an error of `rustls`, with advice for the common mistakes that it reports only by a code.
+pub(crate) fn explain(error: &dyn Display) -> String {
+    const ADVICE: [(&str, &str); 2] = [
+        ("CaUsedAsEndEntity", "it is a CA certificate; issue one with basicConstraints=CA:false"),
+        ("UnknownIssuer", "no certificate in the CA file has signed it"),
+    ];
+    let message = error.to_string();
+    let advice = ADVICE.iter().find(|(code, _)| message.contains(code));
+    advice.map_or(message, |(code, advice)| format!("invalid certificate ({code}): {advice}"))
+}
+
+/// Converts the error of a client's handshake.
+pub(crate) fn handshake_error(error: &io::Error) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, format!("TLS failed: {}", explain(error)))
 }
 
 fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {

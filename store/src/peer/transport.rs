@@ -47,7 +47,7 @@ impl Transport {
             )?;
             Ok(verify_name(own, &config.cluster, &config.node)?)
         };
-        verify().map_err(|error| tls::unusable(&files.certificate, &error))?;
+        verify().map_err(|error| tls::unusable(&files.certificate, &tls::explain(&error)))?;
         let mut server = tls::server(identity.clone(), verifier);
         // A resumed session would not notice that a certificate has expired.
         server.session_storage = Arc::new(NoServerSessionStorage {});

@@ -29,4 +29,5 @@ for ca in b a; do
 done
 issue a-expired n2.test.schism 2021
 issue a-client n2 2130
+sign a-intermediate "$out/key.pem" basicConstraints=critical,CA:true 2130 -cert "$out/a-ca.pem"
 cat "$out/a-ca.pem" "$out/b-ca.pem" >"$out/ab-ca.pem"

@@ -101,11 +101,13 @@ async fn a_node_does_not_start_with_an_expired_certificate() {
 }
 
 #[tokio::test]
-async fn a_client_refuses_an_unknown_issuer_and_cannot_fall_back_to_plaintext() {
-    let fleet = start(&format!("tls: {{ clients: {{ {} }} }}", identity("b-n2"))).await;
-    let proxy = Wire::to(fleet.client(1)).await;
-    assert_has(&connect_tls(&proxy).await.err().unwrap().to_string(), "UnknownIssuer");
-    assert_has(&exchange(connect(&fleet).await, "PING\r\nQUIT\r\n").await, "requires TLS");
+async fn a_client_explains_a_bad_certificate_and_cannot_fall_back_to_plaintext() {
+    for (certificate, advice) in [("b-n2", "in the CA file"), ("a-intermediate", "CA:false")] {
+        let fleet = start(&format!("tls: {{ clients: {{ {} }} }}", identity(certificate))).await;
+        let proxy = Wire::to(fleet.client(1)).await;
+        assert_has(&connect_tls(&proxy).await.err().unwrap().to_string(), advice);
+        assert_has(&exchange(connect(&fleet).await, "PING\r\nQUIT\r\n").await, "requires TLS");
+    }
 }
 
 #[tokio::test]
