@@ -114,6 +114,8 @@ pub(crate) enum Tag {
     RestoresOldData,
     /// It changes the members of the running cluster, or their weights.
     ChangesMembers,
+    /// It leaves one member fewer, so the cluster must have more members than replicas.
+    ShrinksCluster,
     /// It moves keys in a way that the plan knows, so it is drawn before other faults.
     ChangesPlacement,
     /// `explore` does not combine it with membership changes.

@@ -19,7 +19,7 @@ impl Fault for Leave {
         example: "leave: { nodes: [n1, n2], at: 2s, lasting: 10s }",
     };
     const REQUIRES: &[Capability] = &[Capability::Membership];
-    const TAGS: &[Tag] = &[Tag::ChangesMembers];
+    const TAGS: &[Tag] = &[Tag::ChangesMembers, Tag::ShrinksCluster];
     const OFFERS: &[Offer] = &[("leave", 12, "at: 500ms, lasting: 6s")];
 
     fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {

@@ -21,7 +21,7 @@ impl Fault for Remove {
         example: "remove: { at: 2s, lasting: 15s }",
     };
     const REQUIRES: &[Capability] = &[Capability::Membership];
-    const TAGS: &[Tag] = &[Tag::ChangesMembers, Tag::CutsLinks];
+    const TAGS: &[Tag] = &[Tag::ChangesMembers, Tag::ShrinksCluster, Tag::CutsLinks];
     const OFFERS: &[Offer] = &[("remove", 12, "at: 500ms, lasting: 8s")];
 
     fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {

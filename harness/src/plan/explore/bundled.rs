@@ -218,7 +218,7 @@ fn emphasis(quorums: Quorums, fault: &FaultSpec) -> usize {
     if quorums.is_sloppy && fault.has(Tag::CausesTimeouts) { 3 } else { 1 }
 }
 
-/// Whether a correct store keeps the promises of `suite` under `fault`.
+/// Whether `fault` can take effect, and a correct store keeps the promises of `suite` under it.
 fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
     let cluster = &suite.cluster;
     let (is_synced, has_two_copies) = (cluster.sync == Sync::Always, quorums.w != Level::from(1));
@@ -236,6 +236,7 @@ fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
         (Tag::CorruptsFiles, cluster.memtable_bytes.is_some()),
         (Tag::AssumesFixedMembers, cluster.spares == 0),
         (Tag::ChangesMembers, cluster.spares > 0 && !reads_stale_copy),
+        (Tag::ShrinksCluster, quorums.n < cluster.nodes - cluster.spares),
     ];
     conditions.into_iter().all(|(tag, is_met)| is_met || !fault.has(tag))
 }

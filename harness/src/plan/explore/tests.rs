@@ -83,6 +83,13 @@ fn runs_with(kinds: &[&str]) -> impl Iterator<Item = (Plan, Recipe)> {
 }
 
 #[test]
+fn a_member_is_removed_only_if_enough_remain_for_all_replicas() {
+    let runs = runs_with(&["leave", "remove"]).filter(|(plan, _)| !plan.faults.is_empty());
+    let quorums = runs.map(|(_, recipe)| recipe["N/R/W"].clone()).collect_vec();
+    assert!(!quorums.is_empty() && !quorums.iter().any(|it| it.starts_with('3')), "{quorums:?}");
+}
+
+#[test]
 fn each_fault_of_a_chain_meets_the_one_before_it_on_the_node_that_was_drawn() {
     let runs = runs_with(&["pause", "wipe"]);
     let chains = runs.filter(|(_, recipe)| recipe.contains_key("length of a chain")).collect_vec();
