@@ -87,6 +87,7 @@ impl MembershipApi for Standalone {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn members_of_another_target_change() {
     require::namespaces();
     let workspace = Workspace::new();

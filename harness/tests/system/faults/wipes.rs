@@ -67,6 +67,7 @@ fn faults(suite: &str, seed: &str) -> (Vec<FaultWindow>, String) {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn no_second_disk_is_lost_before_the_first_is_made_good() {
     let (wipes, said) = faults(TWO_AT_ONCE, "3");
     let mut struck: Vec<&FaultWindow> = wipes.iter().filter(|wipe| wipe.begin.is_some()).collect();

@@ -116,6 +116,7 @@ fn printed_commands_keep_their_tier_and_paths_with_spaces() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn an_exploration_stays_the_latest_when_its_bug_is_replayed() {
     let scratch = Scratch::new();
     scratch.schism("explore --bug context-dropped --nodes 1 --seed 2 --jobs 1 --fail-fast", 1);

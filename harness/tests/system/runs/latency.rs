@@ -24,6 +24,7 @@ faults:
 ";
 
 #[test]
+#[ignore = "slow tier"]
 fn a_pause_shows_in_the_percentiles_as_long_as_users_had_to_wait() {
     let scratch = tempfile::tempdir().unwrap();
     std::fs::write(scratch.path().join("paused.yaml"), PAUSED).unwrap();

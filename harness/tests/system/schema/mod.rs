@@ -68,6 +68,7 @@ fn add_pointers(value: &Value, at: &str, pointers: &mut Vec<String>) {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn the_schema_refuses_no_changed_suite_that_the_parser_accepts() {
     let schema = Schema::printed();
     let mut seen = BTreeSet::new();

@@ -95,6 +95,7 @@ async fn a_node_joins_and_another_leaves_while_clients_write() {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn a_dead_member_is_replaced_and_a_node_may_be_restarted_meanwhile() {
     let mut fleet = cluster(4, 3).await;
     let written = write_during(&fleet, &[1, 2, 3], fleet.until_settled(&[1, 2, 3])).await;
@@ -112,6 +113,7 @@ async fn a_dead_member_is_replaced_and_a_node_may_be_restarted_meanwhile() {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn a_node_that_never_got_the_answer_to_its_request_to_join_asks_again() {
     let mut fleet = cluster(4, 3).await;
     fleet.stop(3).await;
@@ -123,6 +125,7 @@ async fn a_node_that_never_got_the_answer_to_its_request_to_join_asks_again() {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn of_two_changes_that_meet_one_is_made_after_the_other_or_refused() {
     let fleet = cluster(3, 3).await;
     let weight =
@@ -143,6 +146,7 @@ async fn of_two_changes_that_meet_one_is_made_after_the_other_or_refused() {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn a_member_that_joined_goes_out_again_when_the_change_is_cancelled() {
     let mut fleet = cluster(4, 3).await;
     fleet.begin(4).await;
@@ -154,6 +158,7 @@ async fn a_member_that_joined_goes_out_again_when_the_change_is_cancelled() {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn a_change_goes_on_after_all_nodes_were_stopped_in_it() {
     let mut fleet = cluster(3, 3).await;
     let begun = fleet.ask(1, &["KV.CHANGE", "WEIGHT", "n1", "3"]).await;

@@ -88,6 +88,7 @@ async fn keys_whose_replicas_are_all_new_are_handed_to_them() {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn what_was_deleted_while_a_node_was_no_replica_stays_deleted() {
     let mut fleet = Fleet::start(3, &majorities(3)).await;
     write(&fleet, 1, 0..30, "v").await;
@@ -141,6 +142,7 @@ async fn members_that_may_hold_the_only_copies_are_missed_at_the_start() {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn a_member_that_was_taken_out_does_not_come_back_with_its_old_directory() {
     let mut fleet = Fleet::start(3, &majorities(2)).await;
     write(&fleet, 1, 0..20, "v").await;

@@ -12,6 +12,7 @@ fn replacing(dead: &str) -> impl FnOnce(&mut Config) {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn removing_a_dead_joiner_loses_no_key_with_one_replica() {
     let fleet = cluster(4, 3).await;
     let keys = fill(&fleet, "k").await;
