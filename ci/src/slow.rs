@@ -5,12 +5,11 @@
 
 use std::io::{Write, stderr, stdout};
 use std::path::Path;
-use std::process::Command;
 use std::thread;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::command::cargo;
+use crate::command::{cargo, nice};
 
 /// Arguments of `cargo test` for each phase: those that run in turn, and those that run beside them.
 const PHASES: [(&[&str], &str); 2] = [
@@ -48,10 +47,4 @@ pub fn run(root: &Path, arguments: &[String]) -> Result<()> {
     }
     ensure!(passed, "tests of the slow tier failed; search the output for FAILED");
     Ok(())
-}
-
-fn nice(command: &Command) -> Command {
-    let mut nice = Command::new("nice");
-    nice.args(["-n", "19"]).arg(command.get_program()).args(command.get_args());
-    nice
 }
