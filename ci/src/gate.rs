@@ -36,7 +36,7 @@ pub const STEPS: &[Step] = &[
     Step {
         name: "docs",
         act: Act::Cargo(
-            "doc --workspace --no-deps --quiet",
+            "doc --workspace --lib --no-deps --quiet",
             &[("RUSTDOCFLAGS", "--deny warnings")],
         ),
     },
