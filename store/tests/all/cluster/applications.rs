@@ -54,8 +54,10 @@ async fn a_single_node_has_all_commands_even_if_its_clock_goes_back() {
     fleet.begin_on(Machine { clock: clock.clone(), ..Machine::default() }, 1).await;
     for key in ["plain", "register:k", "consensus:k"] {
         play(&fleet, 1, key, &[EXPIRY, ATOMIC, "SET k 1 -> OK"].concat()).await;
-        clock.0.fetch_sub(30, Relaxed);
-        play(&fleet, 1, key, "INCR k -> 2\nSET k 7 -> OK\nINCR k -> 8").await;
+        for line in ["INCR k -> 2", "SET k 7 -> OK", "INCR k -> 8"] {
+            clock.0.fetch_sub(10, Relaxed);
+            play(&fleet, 1, key, line).await;
+        }
     }
 }
 
