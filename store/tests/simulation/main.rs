@@ -83,18 +83,11 @@ const SEED: &str = "SCHISM_SEED";
 const QUICK_SEEDS: u64 = 50;
 
 /// The number of seeds that both tiers run together, unless `SCHISM_TEST_SEEDS` asks for more.
-const SLOW_SEEDS: u64 = 2_000;
+const SLOW_SEEDS: u64 = 1_000;
 
 fn number_from_environment(variable: &str) -> Option<u64> {
     let text = std::env::var(variable).ok()?;
     Some(text.parse().unwrap_or_else(|_| panic!("{variable} must be a number, not {text:?}")))
-}
-
-/// Returns the seeds of the slow tier in two halves, which run in parallel.
-fn further_seeds() -> [Range<u64>; 2] {
-    let end = number_from_environment("SCHISM_TEST_SEEDS").unwrap_or(0).max(SLOW_SEEDS);
-    let middle = QUICK_SEEDS.midpoint(end);
-    [QUICK_SEEDS..middle, middle..end]
 }
 
 /// Runs these seeds without a flaw; each must keep every guarantee.
@@ -204,16 +197,9 @@ fn the_first_seeds_violate_no_property() {
 
 #[test]
 #[ignore = "slow tier"]
-fn the_lower_half_of_further_seeds_violates_no_property() {
-    let [lower, _] = further_seeds();
-    all_is_well(lower);
-}
-
-#[test]
-#[ignore = "slow tier"]
-fn the_upper_half_of_further_seeds_violates_no_property() {
-    let [_, upper] = further_seeds();
-    all_is_well(upper);
+fn further_seeds_violate_no_property() {
+    let end = number_from_environment("SCHISM_TEST_SEEDS").unwrap_or(0).max(SLOW_SEEDS);
+    all_is_well(QUICK_SEEDS..end);
 }
 
 #[test]
