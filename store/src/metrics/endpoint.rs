@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     /// Much longer than any test needs.
-    const PATIENCE: Duration = Duration::from_secs(20);
+    const TIMEOUT: Duration = Duration::from_secs(20);
 
     struct Door {
         address: SocketAddr,
@@ -193,14 +193,14 @@ mod tests {
         async fn ask(&self, request: &str) -> String {
             let mut stream = self.connect().await;
             stream.write_all(request.as_bytes()).await.unwrap();
-            heard(&mut stream).await
+            read_to_close(&mut stream).await
         }
     }
 
     /// Everything received until the other side closes the connection, with or without an error.
-    async fn heard(stream: &mut TcpStream) -> String {
+    async fn read_to_close(stream: &mut TcpStream) -> String {
         let mut bytes = Vec::new();
-        let read = tokio::time::timeout(PATIENCE, stream.read_to_end(&mut bytes)).await;
+        let read = tokio::time::timeout(TIMEOUT, stream.read_to_end(&mut bytes)).await;
         let _ended = read.expect("the other side hangs up within 20 s");
         String::from_utf8(bytes).unwrap()
     }
@@ -255,12 +255,12 @@ mod tests {
     #[tokio::test]
     async fn a_huge_header_is_refused_before_it_has_ended() {
         // With a distant deadline, only the size of the header can end the connection.
-        let far = Bounds { deadline: 10 * PATIENCE, ..Bounds::default() };
+        let far = Bounds { deadline: 10 * TIMEOUT, ..Bounds::default() };
         let door = Door::open(far).await;
         let mut stream = door.connect().await;
         let head = format!("GET /metrics HTTP/1.1\r\nX: {}", "x".repeat(far.head_bytes));
         stream.write_all(head.as_bytes()).await.unwrap();
-        let reply = heard(&mut stream).await;
+        let reply = read_to_close(&mut stream).await;
         assert!(reply.starts_with("HTTP/1.1 431 "), "{reply}");
     }
 
@@ -279,32 +279,32 @@ mod tests {
         // The second connection is closed by its own, later deadline, so that of the first has
         // passed too.
         let mut second = TcpStream::connect(address).await.unwrap();
-        assert_eq!(heard(&mut second).await, "");
-        let rest = heard(&mut stream).await;
+        assert_eq!(read_to_close(&mut second).await, "");
+        let rest = read_to_close(&mut stream).await;
         assert!(rest.len() < 64 << 20, "the whole reply was sent although the client did not read");
     }
 
     #[tokio::test]
     async fn a_health_check_evicts_the_oldest_idle_connection() {
-        let bounds = Bounds { connections: 2, deadline: 10 * PATIENCE, ..Bounds::default() };
+        let bounds = Bounds { connections: 2, deadline: 10 * TIMEOUT, ..Bounds::default() };
         let door = Door::open(bounds).await;
         let (mut oldest, mut newer) = (door.connect().await, door.connect().await);
         assert!(door.ask(&GET.replace(PATH, "/health")).await.contains("200 OK"));
-        assert_eq!(heard(&mut oldest).await, "");
+        assert_eq!(read_to_close(&mut oldest).await, "");
         newer.write_all(GET.as_bytes()).await.unwrap();
-        assert!(heard(&mut newer).await.contains("200 OK"));
+        assert!(read_to_close(&mut newer).await.contains("200 OK"));
     }
 
     #[tokio::test]
     async fn shutdown_ends_what_is_open() {
-        let door = Door::open(Bounds { deadline: 10 * PATIENCE, ..Bounds::default() }).await;
+        let door = Door::open(Bounds { deadline: 10 * TIMEOUT, ..Bounds::default() }).await;
         let mut silent = door.connect().await;
         // This request is answered after the silent connection was accepted, so that one is served
         // too.
         assert!(door.ask(GET).await.contains("200 OK"));
         door.stop.cancel();
-        tokio::time::timeout(PATIENCE, door.task).await.expect("the end").unwrap();
-        assert_eq!(heard(&mut silent).await, "");
+        tokio::time::timeout(TIMEOUT, door.task).await.expect("the end").unwrap();
+        assert_eq!(read_to_close(&mut silent).await, "");
         assert!(TcpStream::connect(door.address).await.is_err(), "the port must be closed");
     }
 }
