@@ -14,6 +14,16 @@ use crate::cluster::process::ExitEvidence;
 use crate::plan::fault::{Breakpoint, FileCorruptionAct, FilePattern, Point, Rot};
 
 impl Cluster {
+    /// Makes everything written so far to the mounted disks durable.
+    pub(crate) async fn settle_disks(&mut self) -> Result<()> {
+        for node in self.nodes.values_mut() {
+            node.runner.ask::<()>(Request::Settle)?;
+            // Each writeback blocks this thread.
+            tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+
     /// Deletes all data of a killed node, and leaves the file `wiped` in its directory, so that the
     /// command that starts it can tell this from a first start.
     pub fn erase(&mut self, name: &str) -> Result<Erased> {

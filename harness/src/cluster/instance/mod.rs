@@ -114,6 +114,9 @@ impl Instance {
         if let Some(log) = &self.assertions {
             let path = log.next_path()?.display().to_string();
             self.start.environment.insert(OUTPUT_VARIABLE.to_owned(), path);
+            // Programs without an SDK append to `sdk.jsonl` in this directory, which is the same file.
+            let directory = self.home.display().to_string();
+            self.start.environment.insert("ANTITHESIS_OUTPUT_DIR".to_owned(), directory);
         }
         Ok(())
     }

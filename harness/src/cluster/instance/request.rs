@@ -62,6 +62,8 @@ pub(in crate::cluster) enum Request {
     Arm { fault: u64, breakpoint: Breakpoint },
     /// Removes a breakpoint. Answered by its trace, or `None` if nothing was removed.
     Disarm { fault: u64, only_if_hit: bool },
+    /// Makes everything on a mounted disk durable.
+    Settle,
     /// Deletes all data. Answered by [`Erased`].
     Erase,
     /// Copies the data directory. Answered by the size of the copy, as [`Erased`].
@@ -134,6 +136,7 @@ impl Instance {
             Request::Disarm { fault, only_if_hit } => {
                 json!(self.observer()?.disarm(fault, only_if_hit))
             }
+            Request::Settle => json!(self.settle()?),
             Request::Erase => json!(self.erase()?),
             Request::CopyDisk => json!(self.on_disk("copy", |data| disk::mirror(
                 data,
@@ -261,6 +264,11 @@ impl Instance {
             }
             Ok(change)
         })
+    }
+
+    pub(super) fn settle(&self) -> Result<()> {
+        let settled = self.mounted.as_ref().map_or(Ok(()), disk::MountedDisk::settle);
+        settled.with_context(|| format!("failed to make the files of {} durable", self.name))
     }
 
     fn unmount(&mut self) -> Result<()> {

@@ -92,17 +92,27 @@ impl MountedDisk {
         lost
     }
 
-    /// Makes the kernel forget what it knows of the files.
+    /// Makes everything written so far durable. The server may be running.
+    pub(crate) fn settle(&self) -> io::Result<()> {
+        self.drop_pages();
+        self.tree.settle()
+    }
+
+    /// Makes the kernel write back and drop its cached pages.
+    fn drop_pages(&self) {
+        let Some(session) = &self.session else { return };
+        for id in self.tree.known().0 {
+            // An error means that the kernel has not cached the inode.
+            let _ = session.notifier().inval_inode(INodeNo(id), 0, 0);
+        }
+    }
+
+    /// Makes the kernel drop its cached pages and names.
     fn drop_caches(&self) {
         let Some(session) = &self.session else { return };
-        let kernel = session.notifier();
-        let (ids, names) = self.tree.known();
-        // An error means that the kernel does not know them.
-        for id in ids {
-            let _ = kernel.inval_inode(INodeNo(id), 0, 0);
-        }
-        for name in names {
-            let _ = kernel.inval_entry(INodeNo(ROOT), &name);
+        self.drop_pages();
+        for name in self.tree.known().1 {
+            let _ = session.notifier().inval_entry(INodeNo(ROOT), &name);
         }
     }
 

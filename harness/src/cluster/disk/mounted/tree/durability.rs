@@ -114,6 +114,17 @@ impl Tree {
         self.commit(end)
     }
 
+    /// Makes all changes so far durable, as the kernel's writeback does in time.
+    pub(in super::super) fn settle(&self) -> io::Result<()> {
+        let ledger = &self.shared.ledger;
+        let end = ledger.next();
+        for (id, inode) in &mut self.state().inodes {
+            inode.has_buffered_writes = false;
+            ledger.settle(*id, end, Fate::Durable)?;
+        }
+        self.commit(end)
+    }
+
     /// Makes the journal durable for changes with numbers below `end`.
     fn commit(&self, end: u64) -> io::Result<()> {
         let mut state = self.state();
