@@ -20,7 +20,7 @@ use crate::command::{self, cargo};
 const CRATES: [&str; 5] = ["store", "checker", "workloads", "results", "harness"];
 
 /// The commits whose public items must keep working. Only the first has exceptions.
-const BASELINES: [&str; 2] = ["f72168b", "97ef80c"];
+const BASELINES: [&str; 3] = ["f72168b", "97ef80c", "3c3ef07"];
 
 const EXCEPTIONS: &str = "ci/semver-exceptions.txt";
 
@@ -240,7 +240,7 @@ Failed in:
     #[test]
     fn unlisted_breaks_later_breaks_and_stale_exceptions_are_violations() {
         let text = "[extensible]\nstore gains_fields A => new\n[broken]\nlisted => a\nfixed => b";
-        let [old, new] = BASELINES;
+        let [old, new, _] = BASELINES;
         let breaks =
             [(old, "listed"), (old, "other"), (new, "listed"), (new, "store gains_fields A")];
         let breaks = breaks.map(|(commit, entry)| (commit, entry.to_owned()));

@@ -2,6 +2,9 @@
 //! `harness/tests/compat`.
 
 #[rustfmt::skip]
+#[path = "../compat/3c3ef07/paths.rs"]
+mod paths_3c3ef07;
+#[rustfmt::skip]
 #[path = "../compat/97ef80c/paths.rs"]
 mod paths_97ef80c;
 #[rustfmt::skip]
@@ -17,7 +20,7 @@ use itertools::Itertools as _;
 use crate::require;
 use crate::workspace::{Workspace, assert_has, expect, project};
 
-const RELEASES: [&str; 2] = ["f72168b", "97ef80c"];
+const RELEASES: [&str; 3] = ["f72168b", "97ef80c", "3c3ef07"];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     project("harness/tests/compat").join(release).join(name)
@@ -29,10 +32,12 @@ fn lines(name: &str) -> Vec<String> {
     texts.iter().flat_map(|text| text.lines()).unique().map(str::to_owned).collect()
 }
 
-/// Returns the files in a folder that every release has.
+/// Returns the files in one folder of all releases. The latest has only those that were new in it.
 fn files(folder: &str) -> Vec<PathBuf> {
-    let entries = RELEASES.iter().flat_map(|it| fs::read_dir(fixture(it, folder)).unwrap());
-    entries.map(|entry| entry.unwrap().path()).sorted().collect()
+    let entries = RELEASES.iter().flat_map(|it| fs::read_dir(fixture(it, folder))).flatten();
+    let files = entries.map(|entry| entry.unwrap().path()).sorted().collect_vec();
+    assert!(!files.is_empty(), "no release has {folder}");
+    files
 }
 
 /// Returns a workspace with the contents of `folder`.
@@ -53,6 +58,14 @@ fn a_run_directory_is_checked_and_reported_again() {
 }
 
 #[test]
+fn a_backup_is_read() {
+    let backup = fixture("3c3ef07", "store.backup");
+    let lines = expect(Workspace::new().command("store export").arg(backup), 0).out;
+    assert_has(&lines, r#"{"key":"cas:ttl1","values":["1"],"expires_at_ms":4102444801000}"#);
+    assert_has(&lines, r#"{"key":"vec:110","values":["v110"]}"#);
+}
+
+#[test]
 fn every_plan_is_read() {
     for path in files("plans") {
         let plan = Plan::parse(&path.to_string_lossy(), &fs::read_to_string(&path).unwrap());
@@ -62,12 +75,17 @@ fn every_plan_is_read() {
 
 #[test]
 fn a_plan_is_replayed() {
-    for release in RELEASES {
+    let replay = |release| {
         let (here, plan) = (Workspace::new(), fixture(release, "plans/stale-reads.yaml"));
         let output = here.command("replay --runs runs").arg(plan).output().unwrap();
         // Whether the anomaly returns depends on timing, so any verdict will do.
         assert!(matches!(output.status.code(), Some(0..=2)), "{output:?}");
-    }
+    };
+    std::thread::scope(|scope| {
+        for release in RELEASES {
+            scope.spawn(move || replay(release));
+        }
+    });
 }
 
 #[test]

@@ -69,7 +69,24 @@ async fn every_key_of_the_old_directories_is_read() {
     tokio::join!(assert_opens_whole("format-1", 1), assert_opens_whole("format-2", 1));
 }
 
-async fn assert_opens_whole(fixture: &str, step: usize) {
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn directories_of_format_6_keep_consensus_keys_and_expiry_times() {
+    let fleet = assert_opens_whole("format-6", 1).await;
+    let keys: BTreeMap<String, (Held, i64)> =
+        serde_yaml::from_str(include_str!("../../../testdata/format-6/added-keys.json")).unwrap();
+    assert_eq!(keys.len(), 400);
+    for (key, (value, expires_at)) in keys {
+        assert_eq!(eventually(&key, async || held(&fleet, 2, &key).await).await, value, "{key}");
+        let expiry = async || match fleet.ask(2, &["EXPIRETIME", &key]).await {
+            Reply::Integer(time) => Ok(time),
+            error => Err(error),
+        };
+        assert_eq!(eventually(&key, expiry).await, expires_at, "{key}");
+    }
+}
+
+async fn assert_opens_whole(fixture: &str, step: usize) -> Fleet {
     let at = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata").join(fixture);
     let mut fleet = Fleet::prepare(3, KEYSPACES).await;
     fleet.reconfigure(|config| "compat".clone_into(&mut config.cluster));
@@ -81,6 +98,7 @@ async fn assert_opens_whole(fixture: &str, step: usize) {
         all_are_held(&fleet, 2, step).await;
         fleet.until_settled(&[1, 2, 3]).await;
     }
+    fleet
 }
 
 #[tokio::test]
