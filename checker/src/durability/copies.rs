@@ -16,8 +16,8 @@ const NOT_RESPONSIBLE: &str = "NOTREPLICA";
 pub(crate) struct Copies<'h> {
     /// The answered reads, one for each node.
     pub(crate) held: Vec<Act<'h>>,
-    /// Nodes whose last read failed, so that nothing is known about them.
-    silent: Vec<&'h str>,
+    /// The last reads that failed, so that nothing is known about their nodes.
+    failed: Vec<Act<'h>>,
 }
 
 impl<'h> Copies<'h> {
@@ -28,11 +28,11 @@ impl<'h> Copies<'h> {
             last.insert(read.node(), read);
         }
         let mut copies = Copies::default();
-        for (node, read) in last {
+        for read in last.into_values() {
             if read.is_ok() {
                 copies.held.push(read);
             } else if !read.error().is_some_and(|error| error.starts_with(NOT_RESPONSIBLE)) {
-                copies.silent.push(node);
+                copies.failed.push(read);
             }
         }
         copies
@@ -40,7 +40,7 @@ impl<'h> Copies<'h> {
 
     /// Whether any replica was read.
     pub(crate) fn were_asked(&self) -> bool {
-        !self.held.is_empty() || !self.silent.is_empty()
+        !self.held.is_empty() || !self.failed.is_empty()
     }
 
     /// Returns why copies of the key may be missing here, or `None` if all are known. Once
@@ -52,14 +52,18 @@ impl<'h> Copies<'h> {
         }
         let promised = promised.filter(|promised| *promised > 0);
         let answered = self.held.len();
-        if promised.map_or(self.silent.is_empty(), |promised| answered >= promised) {
+        if promised.map_or(self.failed.is_empty(), |promised| answered >= promised) {
             return None;
         }
         let wanted = promised.map(|promised| format!(" of {promised}")).unwrap_or_default();
-        let silent = match self.silent.as_slice() {
-            [] => String::new(),
-            nodes => format!(", {} did not answer", nodes.join(" ")),
-        };
-        Some(format!("{answered}{wanted} replicas answered{silent}"))
+        let mut nodes_by_error = BTreeMap::<_, Vec<_>>::new();
+        for read in &self.failed {
+            nodes_by_error.entry(read.error()).or_default().push(read.node());
+        }
+        let failures = nodes_by_error.iter().map(|(error, nodes)| match error {
+            Some(error) => format!(", {} failed: {error}", nodes.join(" ")),
+            None => format!(", {} did not answer", nodes.join(" ")),
+        });
+        Some(format!("{answered}{wanted} replicas were read{}", failures.collect::<String>()))
     }
 }

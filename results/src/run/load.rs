@@ -16,6 +16,8 @@ use crate::text::quantity;
 
 /// One late operation of so many is worth a warning, because it can change the 99th percentile.
 const NOTABLE: u64 = 100;
+/// An idle machine sends a few operations late, too.
+const LATE_MIN: u64 = 10;
 
 /// The operations of an open loop, as the harness counted them at its end.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -128,7 +130,7 @@ pub(crate) fn notes(summary: &Summary) -> Vec<String> {
                       the maximum and in the chart, but hardly in percentiles.";
         notes.push(closed.to_owned());
     }
-    notes.extend(summary.workloads.iter().filter_map(|(name, it)| late(name, &it.load?)));
+    notes.extend(overload(summary));
     notes
 }
 
@@ -154,16 +156,11 @@ fn missing(workload: &WorkloadSummary) -> String {
 /// Says which operations were never sent or sent late, for workloads with enough of them to matter.
 pub(crate) fn shortfalls(summary: &Summary) -> Vec<String> {
     let loads = summary.workloads.iter().filter_map(|(name, it)| Some((name, it.load?)));
-    let said = loads.flat_map(|(name, load)| {
-        let shed = (load.shed > 0).then(|| {
-            let shed = quantity::counted(load.shed, "operation");
-            format!(
-                "{name}: {shed} never sent, because no client was free and connected within the timeout."
-            )
-        });
-        [shed, late(name, &load)].into_iter().flatten()
+    let shed = loads.filter(|(_, load)| load.shed > 0).map(|(name, load)| {
+        let shed = quantity::counted(load.shed, "operation");
+        format!("{name}: {shed} never sent, because no client was free and connected within the timeout.")
     });
-    said.collect()
+    shed.chain(overload(summary)).collect()
 }
 
 /// Whether so many of all operations can change the 99th percentile.
@@ -172,12 +169,14 @@ pub(crate) fn is_notable(some: u64, all: u64) -> bool {
 }
 
 /// Says how many operations were sent late because of the machine, if they could change the 99th percentile.
-fn late(name: &str, load: &LoadSummary) -> Option<String> {
-    is_notable(load.late, load.due).then(|| {
-        let late = quantity::counted(load.late, "operation");
+fn overload(summary: &Summary) -> Option<String> {
+    let loads = || summary.workloads.values().filter_map(|it| it.load);
+    let (late, due) = (loads().map(|it| it.late).sum(), loads().map(|it| it.due).sum());
+    (late >= LATE_MIN && is_notable(late, due)).then(|| {
+        let [late, due] = [late, due].map(quantity::count);
         format!(
-            "{name}: {late} sent more than 5 ms late although a client was free. This machine is too busy for the load, \
-             and the store is faster than these latencies."
+            "{late} of {due} operations were sent more than 5 ms late although a client was free. This machine is too \
+             busy for the load, and the store is faster than these latencies."
         )
     })
 }

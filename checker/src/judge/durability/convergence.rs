@@ -13,7 +13,7 @@
 //! Source: Vogels, "Eventually Consistent", 2009; DeCandia et al., "Dynamo", SOSP 2007, §4.7.
 
 use crate::durability::{Act, Agreement, Copies, Key, Role, agree};
-use crate::finding::{Anomaly, Checker, Finding};
+use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::histories::prose::{LabelledOperations, enumerate, ms, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
@@ -66,9 +66,10 @@ impl Checker for Convergence {
     fn check(&self, history: &History) -> Finding {
         let healed = history.faults().iter().filter_map(|fault| fault.end).max();
         let mut latest: Option<(u64, &str)> = None;
-        let mut judged = Vec::new();
+        let (mut judged, mut has_compared) = (Vec::new(), false);
         for key in Key::all(history, &self.keyspace) {
             let copies = Copies::of(&key);
+            has_compared |= copies.held.len() > 1;
             let judgement = self.judge(&key, &copies);
             if let (Some(healed), Judgement::Kept) = (healed, &judgement) {
                 let took = Agreement::of(&key).map(|agreement| agreement.took(&key, healed));
@@ -78,8 +79,11 @@ impl Checker for Convergence {
             judged.push((key.name().to_owned(), looks, judgement));
         }
         let tally = Tally::of(judged);
-        let mut finding = tally.finding(self.name(), &self.keyspace, "equal on all replicas");
-        if let Some((took, key)) = latest {
+        let valid =
+            if has_compared { "equal on all replicas" } else { "read from their only replica" };
+        let mut finding = tally.finding(self.name(), &self.keyspace, valid);
+        let has_converged = has_compared && finding.verdict == Verdict::Valid;
+        if let Some((took, key)) = latest.filter(|_| has_converged) {
             let (summary, took) = (finding.summary, ms(took));
             finding.summary = format!(
                 "{summary}; converged at most {took} after the last fault had ended or the key \
