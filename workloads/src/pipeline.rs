@@ -14,6 +14,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::generator::{Generator, Invocation};
+use crate::operation_kind::OperationKind;
 use crate::options::{self, OptionsError};
 use crate::promise::Datatype;
 use crate::registry::WorkloadOptions;
@@ -88,6 +89,13 @@ impl Workload for Pipeline {
 
     fn operations(&self) -> Vec<Function> {
         vec![Function::named("pipeline"), Function::ReadReplica]
+    }
+
+    /// A pipeline succeeds as soon as its first command does.
+    fn classify(&self, _: &Function, _: &str, argument: &Value) -> Option<OperationKind> {
+        let Value::Text(commands) = argument else { return None };
+        (commands.starts_with("SET") || commands.starts_with("MSET"))
+            .then_some(OperationKind::Update)
     }
 
     fn checkers(&self, replicas: usize, _: &Budget) -> Vec<Box<dyn Checker>> {

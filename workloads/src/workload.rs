@@ -13,7 +13,9 @@ use crate::compat;
 use crate::driver::{self, ClientOptions};
 use crate::foreign::Speaks;
 use crate::generator::{Generator, Invocation};
+use crate::operation_kind::OperationKind;
 use crate::promise::Datatype;
+use crate::test_template::QuietRequests;
 
 /// A generator and its checkers. A new workload implements the required methods and
 /// [`operations`](Workload::operations); [`registry`](crate::registry) has an example.
@@ -33,6 +35,15 @@ pub trait Workload: Send + Sync {
     /// Returns what its keys hold, which gives operations such as `read` their meaning.
     fn datatype(&self) -> Datatype {
         Datatype::Custom
+    }
+    /// Returns what the success of an operation shows, or `None` if it is no evidence that the
+    /// database works. By default this follows from the operation's name.
+    fn classify(&self, f: &Function, _key: &str, argument: &Value) -> Option<OperationKind> {
+        OperationKind::of(f, argument)
+    }
+    /// Returns the channel on which its clients ask for times without faults, if they can.
+    fn quiet_requests(&self) -> Option<&QuietRequests> {
+        None
     }
     /// Returns how clients should run its operations.
     fn client_options(&self) -> ClientOptions {

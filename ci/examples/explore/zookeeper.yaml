@@ -1,6 +1,7 @@
 # Three ZooKeeper servers keep every acknowledged write.
 suite: zookeeper-durability
-cluster: { nodes: 3, target: zookeeper }
+# Without settling, a power loss also hits the files of the first start.
+cluster: { nodes: 3, target: zookeeper, settle: false }
 workloads:
   - { workload: { set: { checkers: [lost-writes, convergence] } }, clients: 3, placement: per-node, rate: 15 }
 phases: { warm-up: 3s, faults: 15s, recovery: 8s, quiesce: 90s }

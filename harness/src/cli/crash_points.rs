@@ -65,16 +65,19 @@ impl CrashPointsArguments {
             FaultSpec::CrashPoint(spec) => Some(spec),
             _ => None,
         });
-        let (by, lasting) = (CrashKind::PowerLoss, Duration::from_secs(2));
-        let mut spec = own.unwrap_or(CrashPointSpec { by, lasting, ..CrashPointSpec::default() });
+        let lasting = Duration::from_secs(2);
+        let mut spec = own.unwrap_or(CrashPointSpec { lasting, ..CrashPointSpec::default() });
         if self.recovery || !self.command.is_empty() {
             (spec.recovery, spec.run) = (self.recovery, self.command.clone());
         }
-        spec.by = self.by.unwrap_or(spec.by);
+        spec.by = self.by.or(spec.by).or(Some(CrashKind::PowerLoss));
         spec.lasting = self.window.unwrap_or(spec.lasting);
         (spec.every, spec.after_operations) = (None, None);
         suite.phases.faults = spec.at.get_or_insert_default().saturating_add(spec.lasting);
         (suite.faults, suite.found_by) = (vec![FaultSpec::CrashPoint(spec)], None);
+        // A crash may come at any time, so the files of the first start need their fsync too.
+        suite.cluster.settle.get_or_insert(false);
+        suite.must_recover = suite.expects_recovery();
         validate(&suite).map_err(Failure::usage)?;
         Ok(suite)
     }
@@ -104,6 +107,9 @@ pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failu
         for gap in tally.not_checked() {
             say(style().wrap("Not checked: ", gap).trim_end())?;
         }
+        if matches!(&suite.faults[0], FaultSpec::CrashPoint(it) if it.by == Some(CrashKind::Kill)) {
+            say("Not checked: missing fsyncs, because a kill loses no write; use --by power-loss")?;
+        }
         let (tried, seen) = (tally.trials.len(), tally.seen.values().sum::<u64>());
         say(&format!("Verdict {verdict}; tried {tried} of {seen} in {:.0?}", begun.elapsed()))?;
         if worst.outcome.verdict != Verdict::Valid {
@@ -126,6 +132,11 @@ fn print_trial(Trial { fault, outcome, .. }: &Trial) -> Result<(), Failure> {
     }
     for kind in kinds(&outcome.findings) {
         say(&format!("Anomaly {kind}"))?;
+    }
+    // An anomaly without operations, such as a crash or an outage, quotes the server.
+    let anomalies = outcome.findings.iter().flat_map(|it| &it.anomalies);
+    for anomaly in anomalies.filter(|it| it.witness.is_empty()) {
+        say(style().wrap("        ", &anomaly.because).trim_end())?;
     }
     for finding in outcome.findings.iter().filter(|it| it.verdict == Verdict::Unknown) {
         say(&format!("Unknown {}: {}", finding.checker, finding.summary))?;

@@ -62,8 +62,8 @@ timed! {
         #[serde(default, with = "duration", skip_serializing_if = "Duration::is_zero")]
         #[schemars(with = "DurationText")]
         pub(crate) hold: Duration,
-        #[serde(default)]
-        pub(crate) by: CrashKind,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub(crate) by: Option<CrashKind>,
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub(crate) run: Vec<String>,
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -98,7 +98,7 @@ impl CrashPointSpec {
         let (pattern, nth) = (FilePattern { operations, files }, nth.or(Some(default_nth)));
         CrashPointAct {
             node,
-            by,
+            by: by.unwrap_or_default(),
             before: Breakpoint { pattern, shape: None, nth, hold },
             run,
             recovery,

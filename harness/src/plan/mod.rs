@@ -97,8 +97,19 @@ impl Plan {
         self.suite.cluster.scale.is_some() || self.faults.iter().any(|it| it.act.changes_members())
     }
 
+    /// Whether faults wait until there is something to lose. Scripts keep their timing, and a suite
+    /// without a warm-up asks for faults during start-up.
+    pub(crate) fn awaits_updates(&self) -> bool {
+        let has_faults = !self.faults.is_empty() || self.suite.cluster.scale.is_some();
+        has_faults && self.script.is_empty() && !self.suite.phases.warm_up.is_zero()
+    }
+
     /// Draws the plan that follows from `suite` and `seed`.
-    pub fn resolve(suite: Suite, seed: u64) -> Plan {
+    pub fn resolve(mut suite: Suite, seed: u64) -> Plan {
+        // The plan states the default, because plans of earlier releases lack the key and settle nothing.
+        if !suite.cluster.supports(targets::Capability::Instrumented) {
+            suite.cluster.settle.get_or_insert(true);
+        }
         let clients = clients(&suite, Seed(seed));
         let (faults, unplaced) = schedule::draw(&suite, Seed(seed));
         Plan { seed, suite, clients, unplaced, faults, script: Vec::new(), copies: 1 }

@@ -98,6 +98,10 @@ impl Timeline {
         self.steps.first().map(|(at, _)| *at)
     }
 
+    pub(crate) fn next_step(&self) -> Option<Step> {
+        self.steps.first().map(|(_, step)| *step)
+    }
+
     /// Removes and returns the next step. `now` is the time at which it is done; a fault that
     /// begins late has its end moved.
     pub(crate) fn take(&mut self, now: Duration) -> Option<Step> {

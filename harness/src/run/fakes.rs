@@ -32,6 +32,8 @@ pub(crate) struct Fake {
     pub(crate) permits: Semaphore,
     /// How long each operation takes, if set. Clients with a shorter timeout give up.
     pub(crate) latency: OnceLock<Duration>,
+    /// How long each connection attempt takes.
+    pub(crate) connect_time: OnceLock<Duration>,
 }
 
 impl Fake {
@@ -53,6 +55,7 @@ impl Fake {
             connects: AtomicUsize::new(0),
             permits: Semaphore::new(permits),
             latency: OnceLock::new(),
+            connect_time: OnceLock::new(),
         })
     }
 
@@ -80,6 +83,9 @@ impl Connector for ToFake {
     ) -> BoxFuture<'_, std::io::Result<Box<dyn Client>>> {
         Box::pin(async move {
             self.0.connects.fetch_add(1, Ordering::Relaxed);
+            if let Some(&time) = self.0.connect_time.get() {
+                tokio::time::sleep(time).await;
+            }
             if self.0.dead.lock().unwrap().contains(&address.port()) {
                 return Err(ErrorKind::ConnectionRefused.into());
             }

@@ -1,15 +1,17 @@
 //! The phase of final reads: which reads each workload gets, and what they leave unchecked.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::{Budget, Finding, Function, History, Value, Verdict};
+use checker::{Budget, Function, History, Operation, Verdict};
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep_until};
 use workloads::{Invocation, Workload};
 
-use super::final_reads::{FinalReads, FollowUp};
+use super::evidence::workload_history::WorkloadHistory;
+use super::final_reads::{FinalReads, Unanswered, Unread};
+use super::seat::Node;
 use super::{Conductor, owned};
 use crate::plan::fault::Tag;
 use crate::plan::suite::Load;
@@ -24,14 +26,17 @@ impl Conductor<'_> {
     pub(super) async fn final_reads(&mut self, is_at_rest: bool) -> Result<()> {
         self.phase("final reads")?;
         let history = self.history()?;
-        for (workload, load) in self.clients.workloads.iter().zip(&self.plan.suite.workloads) {
+        for (workload, load) in
+            self.clients.workloads.clone().iter().zip(&self.plan.suite.workloads)
+        {
             let reads = workload.final_reads(&owned(&history.keys(workload.keyspace())));
-            self.read_all_nodes(&**workload, load, reads, &|_, _| None).await?;
+            self.read_all_nodes(&**workload, load, reads, &history).await?;
             // A replica that lags would answer a transaction with stale data, which is no violation.
             if is_at_rest {
                 self.read_transactions(&**workload, load, &history).await?;
                 self.drain(&**workload, load, &history).await?;
             }
+            self.record_early_faults(&**workload, &history)?;
             workload
                 .not_checked(&history)
                 .iter()
@@ -41,24 +46,19 @@ impl Conductor<'_> {
         self.record_crashes()
     }
 
-    /// Lists final reads that were refused, unless `convergence` notices that. `start` is the number of
+    /// Lists final reads that were refused, unless a checker notices that. `start` is the number of
     /// earlier operations.
     fn record_refusals(&self, start: usize) -> Result<()> {
-        let notices = |it: &dyn Workload| {
-            it.checkers(1, &Budget::default()).iter().any(|it| it.name() == "convergence")
-        };
-        if self.clients.workloads.iter().all(|it| notices(&**it)) {
+        if self.clients.workloads.iter().all(|it| needs_all_replicas(&**it)) {
             return Ok(());
         }
         let history = self.history()?;
         // A node that is no replica of a key refuses its replica read.
-        let copies =
-            history.operations()[start..].iter().filter(|it| it.f == Function::ReadReplica);
-        let by_key = copies.into_group_map_by(|it| &it.key);
-        let unread = by_key.values().filter(|reads| !reads.iter().any(|it| it.is_ok())).count();
-        if unread > 0 {
-            self.nemesis
-                .not_checked(&format!("the final state of {unread} keys: no node has answered"))?;
+        let mut unread = unanswered_reads(&history);
+        unread.retain(|it| it.f == Function::ReadReplica);
+        if let Some(error) = unread.iter().find_map(|it| it.error.as_ref()) {
+            let keys = unread.len();
+            self.nemesis.not_checked(&format!("the final state of {keys} keys: {error}"))?;
         }
         let reads = history.operations()[start..].iter().filter(|it| it.f != Function::ReadReplica);
         let last = reads.rev().unique_by(|&it| (&it.node, &it.key, it.argument.to_string()));
@@ -85,12 +85,12 @@ impl Conductor<'_> {
         let mut checkers = workload.checkers(1, &Budget::default());
         checkers.retain(|it| it.name() == "lost-writes" && !self.clients.driver.is_direct());
         let Some(checker) = checkers.first() else {
-            return self.read_all_nodes(workload, load, reads, &|_, _| None).await;
+            return self.read_all_nodes(workload, load, reads, history).await;
         };
         self.nemesis.awaits_data(Some(workload.keyspace()))?;
         for time in self.attempt_times() {
             sleep_until(time).await;
-            self.read_all_nodes(workload, load, reads.clone(), &|_, _| None).await?;
+            self.read_all_nodes(workload, load, reads.clone(), history).await?;
             if checker.check(&self.history()?).verdict == Verdict::Valid {
                 break;
             }
@@ -100,42 +100,29 @@ impl Conductor<'_> {
 
     /// Returns when to look for missing data. After a partition from its clients, a server holds their
     /// messages until TCP retransmits, which can take as long again.
-    fn attempt_times(&self) -> [Instant; 4] {
+    pub(super) fn attempt_times(&self) -> [Instant; 4] {
         let partitions = self.plan.faults.iter().filter(|it| it.act.has(Tag::BlocksClients));
         let backoff = TCP_BACKOFF_MAX.min(partitions.map(|it| it.lasting).sum());
         let (start, limit) = (Instant::now(), self.plan.suite.phases.quiesce + backoff);
         [Duration::ZERO, limit / 16, limit / 4, limit].map(|delay| start + delay)
     }
 
-    /// Drains queues and logs. A broker may redeliver a message only after a timeout, so the drain is
-    /// repeated while data is missing, for as long as replicas may lag.
-    async fn drain(&self, workload: &dyn Workload, load: &Load, history: &History) -> Result<()> {
-        let first = workload.start_drain(history);
-        if first.is_empty() {
-            return Ok(());
+    /// Returns the members that seem to refuse `workload` because they do not lead: another node
+    /// serves it now, and they have not served side by side before the faults.
+    pub(super) fn followers(
+        &self,
+        workload: &dyn Workload,
+        load: &Load,
+        history: &History,
+    ) -> Vec<String> {
+        let past = WorkloadHistory::new(workload, history);
+        let (serving, peers) = (past.serving_nodes(), past.peers());
+        let (placed, _) = self.members_by_placement(load);
+        if !placed.iter().any(|(name, _)| serving.contains(&**name)) {
+            return Vec::new();
         }
-        let mut checkers = workload.checkers(1, &Budget::default());
-        checkers.retain(|it| matches!(it.name(), "at-least-once" | "log"));
-        let lacks_data = |it: &Finding| {
-            it.verdict != Verdict::Valid
-                && it.anomalies.iter().all(|it| it.name.starts_with("lost "))
-        };
-        // Ends the drain of a queue that redelivers for ever.
-        let steps_max = 2 * history.operations().len() * self.members().len();
-        self.nemesis.awaits_data(Some(workload.keyspace()))?;
-        for time in self.attempt_times() {
-            sleep_until(time).await;
-            let steps = AtomicUsize::new(0);
-            let follow_up = |last: &Invocation, result: &Value| {
-                let next = workload.continue_drain(last, result)?;
-                (steps.fetch_add(1, Ordering::Relaxed) < steps_max).then_some(next)
-            };
-            self.read_all_nodes(workload, load, first.clone(), &follow_up).await?;
-            if !checker::check_all(&self.history()?, &checkers).iter().any(lacks_data) {
-                break;
-            }
-        }
-        self.nemesis.awaits_data(None)
+        let names = self.members().into_iter().map(|(name, _)| name);
+        names.filter(|name| !serving.contains(&**name) && !peers.contains(&**name)).collect()
     }
 
     async fn read_all_nodes(
@@ -143,37 +130,63 @@ impl Conductor<'_> {
         workload: &dyn Workload,
         load: &Load,
         invocations: Vec<Invocation>,
-        follow_up: FollowUp<'_>,
+        history: &History,
     ) -> Result<()> {
+        let may_refuse = !needs_all_replicas(workload) && !self.clients.driver.is_direct();
+        let followers =
+            if may_refuse { self.followers(workload, load, history) } else { Vec::new() };
+        let reads = self.final_reads_of(workload, load, self.members(), invocations);
+        self.record_unanswered(&reads.run_with(&|_, _| None, &followers).await?)
+    }
+
+    pub(super) fn final_reads_of(
+        &self,
+        workload: &dyn Workload,
+        load: &Load,
+        nodes: Vec<Node>,
+        invocations: Vec<Invocation>,
+    ) -> FinalReads {
         let suite = &self.plan.suite;
         // Several clients of each node start at once, and share the CPUs.
         let default =
             SILENCE_MAX.min(suite.phases.quiesce).max(load.timeout) + self.clients.connect_time * 8;
-        let patience = suite.timeouts.final_reads.unwrap_or(default);
-        let reads = FinalReads {
+        FinalReads {
             recorder: self.recorder.clone(),
             connector: self.clients.final_connector(workload),
-            nodes: self.members(),
+            nodes,
             invocations,
             timeout: suite.timeouts.connect.unwrap_or(load.timeout),
-            patience,
-        };
-        for (count, first) in reads
-            .run_with(follow_up)
-            .await?
-            .into_iter()
-            .dedup_by_with_count(|a, b| a.node == b.node)
-        {
-            self.nemesis.not_checked(&format!(
-                "{count} final reads of {}, such as {}: no answer within {patience:.1?} (`timeouts.final-reads`)",
-                first.node, first.key
-            ))?;
+            patience: suite.timeouts.final_reads.unwrap_or(default),
+        }
+    }
+
+    fn record_unanswered(&self, reads: &[Unanswered]) -> Result<()> {
+        for (count, first) in reads.iter().dedup_by_with_count(|a, b| a.read.node == b.read.node) {
+            let Unanswered { read: Unread { node, key }, cause } = first;
+            self.nemesis
+                .not_checked(&format!("{count} final reads of {node}, such as {key}: {cause}"))?;
         }
         Ok(())
     }
+}
 
-    fn history(&self) -> Result<History> {
-        self.recorder.flush()?;
-        super::judge::read_history(&self.directory.history())
-    }
+/// Whether the verdict on `workload` is unknown unless every replica answers its final reads.
+pub(super) fn needs_all_replicas(workload: &dyn Workload) -> bool {
+    let checkers = workload.checkers(1, &Budget::default());
+    workload.operations().contains(&Function::ReadReplica)
+        && checkers.iter().any(|it| matches!(it.name(), "convergence" | "lost-writes"))
+}
+
+/// Returns the final reads that no node has answered, each with its last attempt.
+pub(super) fn unanswered_reads(history: &History) -> Vec<&Operation> {
+    let phases = history.phases();
+    let Some((_, start, _)) = phases.iter().rfind(|(name, ..)| name == "final reads") else {
+        return Vec::new();
+    };
+    let reads = history.operations().iter().rev().take_while(|it| it.began >= *start);
+    let request = |it: &Operation| (it.key.clone(), it.f.clone(), it.argument.to_string());
+    let mut seen: BTreeSet<_> = reads.clone().filter(|it| it.is_ok()).map(request).collect();
+    let mut unanswered: Vec<_> = reads.filter(|it| seen.insert(request(it))).collect();
+    unanswered.reverse();
+    unanswered
 }

@@ -30,8 +30,8 @@ use crate::run::worker::{complete, invoked};
 
 /// Number of connections to each node: enough to hide the round trip, too few to cause load.
 const LANES: u32 = 4;
-/// Error of a read for which there was never a connection.
-const UNASKED: &str = "not asked: no connection in time";
+/// How long a node that seems to be a follower may go without a successful read, once it has refused one.
+const FOLLOWER_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The parameters of final reads, which [`FinalReads::run`] executes.
 pub struct FinalReads {
@@ -58,31 +58,43 @@ pub struct Unread {
     pub key: String,
 }
 
+/// A read that was never answered, with the node's last error.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Unanswered {
+    pub(super) read: Unread,
+    pub(super) cause: String,
+}
+
 /// Reads of one node, shared by its lanes.
 type Queue = Arc<Mutex<VecDeque<Invocation>>>;
 
 /// Returns the operation that follows a successful one on the same node, given its result.
-pub(super) type FollowUp<'a> = &'a (dyn Fn(&Invocation, &Value) -> Option<Invocation> + Sync);
+type FollowUp<'a> = &'a (dyn Fn(&Invocation, &Value) -> Option<Invocation> + Sync);
 
 impl FinalReads {
     /// Sends every read to every node. *Requires* that all workers have ended. *Returns* the reads
     /// that were not answered within `patience`, in ascending order.
     pub async fn run(self) -> Result<Vec<Unread>> {
-        self.run_with(&|_, _| None).await
+        Ok(self.run_with(&|_, _| None, &[]).await?.into_iter().map(|it| it.read).collect())
     }
 
     /// Sends every read and its follow-ups to every node, under the contract of [`FinalReads::run`].
-    pub(super) async fn run_with(self, follow_up: FollowUp<'_>) -> Result<Vec<Unread>> {
+    /// `followers` are expected to refuse, and are not waited for if they do.
+    pub(super) async fn run_with(
+        self,
+        follow_up: FollowUp<'_>,
+        followers: &[String],
+    ) -> Result<Vec<Unanswered>> {
         let first = self.recorder.fresh_process();
         let mut lanes = Vec::new();
         for node in &self.nodes {
             let queue: Queue = Arc::new(Mutex::new(self.invocations.iter().cloned().collect()));
             for _ in 0..LANES {
                 let process = first + lanes.len() as u32;
-                lanes.push(self.lane(node.clone(), queue.clone(), process, follow_up));
+                lanes.push(self.lane(node.clone(), queue.clone(), process, follow_up, followers));
             }
         }
-        let mut unread: Vec<Unread> = try_join_all(lanes).await?.into_iter().flatten().collect();
+        let mut unread: Vec<_> = try_join_all(lanes).await?.into_iter().flatten().collect();
         unread.sort();
         Ok(unread)
     }
@@ -100,10 +112,11 @@ impl FinalReads {
         queue: Queue,
         mut process: u32,
         follow_up: FollowUp<'_>,
-    ) -> Result<Vec<Unread>> {
+        followers: &[String],
+    ) -> Result<Vec<Unanswered>> {
         // A lane ends by its deadline, never by this channel. The sender must exist until then.
         let (_running, mut never) = watch::channel(false);
-        let name = node.0.clone();
+        let (name, mut last_error) = (node.0.clone(), None);
         let seat_with = |timeout| Seat::new(vec![node.clone()], 0, self.connector.clone(), timeout);
         let (mut seat, mut timeout) = (seat_with(self.timeout), self.timeout);
         let (mut unread, mut deadline) = (Vec::new(), Instant::now() + self.patience);
@@ -114,9 +127,11 @@ impl FinalReads {
             let mut event = invoked(process, &name, &invocation);
             self.recorder.record(&mut event)?;
             let Some(client) = client else {
-                complete(&mut event, Completion::Fail(UNASKED.to_owned()));
+                let cause = self.cause(seat.connect_error().or(last_error.as_deref()));
+                complete(&mut event, Completion::Fail(format!("not sent, because {cause}")));
                 self.recorder.record(&mut event)?;
-                unread.push(Unread { node: name.clone(), key: invocation.key });
+                let read = Unread { node: name.clone(), key: invocation.key };
+                unread.push(Unanswered { read, cause });
                 continue;
             };
             let start = Instant::now();
@@ -128,6 +143,10 @@ impl FinalReads {
             }
             if event.kind != Kind::Ok && !client.is_usable() {
                 put_back(&queue, invocation);
+                last_error = event.error;
+                if start.elapsed() < timeout && followers.contains(&name) {
+                    deadline = deadline.min(Instant::now() + FOLLOWER_TIMEOUT);
+                }
                 // Retries with the same timeout would keep a slow node overloaded, and never succeed.
                 if start.elapsed() >= timeout && timeout < self.patience / 2 {
                     timeout = (timeout * 2).min(self.patience / 2);
@@ -141,6 +160,17 @@ impl FinalReads {
             }
         }
         Ok(unread)
+    }
+
+    /// Says why a node was given up.
+    fn cause(&self, last_error: Option<&str>) -> String {
+        match last_error {
+            Some(error) => format!("the node kept failing (`timeouts.final-reads`): {error}"),
+            None => format!(
+                "there was no connection within {:.1?} (`timeouts.final-reads`)",
+                self.patience
+            ),
+        }
     }
 }
 
@@ -271,6 +301,18 @@ mod tests {
             fake.latency.set(latency).unwrap();
             let reads = FinalReads { timeout: PATIENCE / 20, ..reads(fake, &tape, 1, &[1]) };
             assert_eq!(reads.run().await.unwrap().len(), unread, "{latency:?}");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_refusal_is_quoted_and_a_follower_is_not_waited_for() {
+        for (followers, waits) in [(vec![], true), (vec!["n1".to_owned()], false)] {
+            let fake = Fake::new(|_, _| (Completion::Fail("not the leader".into()), false));
+            let (tape, start) = (Tape::new(), Instant::now());
+            let left =
+                reads(fake, &tape, 1, &[1]).run_with(&|_, _| None, &followers).await.unwrap();
+            assert!(left[0].cause.ends_with("not the leader"), "{}", left[0].cause);
+            assert_eq!(start.elapsed() >= PATIENCE, waits);
         }
     }
 

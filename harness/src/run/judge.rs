@@ -6,8 +6,9 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use checker::{Budget, Checker as _, Finding, History};
-use workloads::{CheckerCommand, Speaks, WorkloadSpec};
+use workloads::CheckerCommand;
 
+use super::evidence;
 use crate::plan::Plan;
 use crate::plan::configuration;
 use crate::plan::promises;
@@ -29,27 +30,9 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
     if history.notes("assertions").next().is_some() {
         checkers.push(Box::<checker::Assertions>::default());
     }
-    let faults = checker::Faults::new().at_least(plan.faults.len()).left_out(plan.left_out());
-    checkers.push(Box::new(faults));
-    checkers.push(Box::new(checker::Quiescence));
-    checkers.push(Box::new(checker::Starvation));
-    if plan.suite.cluster.must_reap() {
-        checkers.push(Box::new(checker::Reaping));
-    }
-    if plan.suite.cluster.scale.is_some() {
-        checkers.push(Box::new(checker::Scaling));
-    }
     let mut findings = checker::check_all(history, &checkers);
     withdraw_unconfirmed_losses(history, &mut findings);
-    let gaps = [stray_key(plan, history), unreached_node(plan, history)];
-    findings.extend(gaps.into_iter().flatten().map(|summary| Finding {
-        checker: "activity".to_owned(),
-        keyspace: None,
-        verdict: checker::Verdict::Unknown,
-        summary,
-        anomalies: Vec::new(),
-        levels: Vec::new(),
-    }));
+    findings.extend(evidence::assess(plan, history));
     findings
 }
 
@@ -69,36 +52,6 @@ fn withdraw_unconfirmed_losses(history: &History, findings: &mut [Finding]) {
                 "data is missing, but the run ended before its last final read".into();
         }
     }
-}
-
-/// Reports a key that no checker has seen, because another crate's generator has left its keyspace.
-fn stray_key(plan: &Plan, history: &History) -> Option<String> {
-    let specs = || plan.suite.workloads.iter().map(|it| &it.workload);
-    specs().find(|it| matches!(it, WorkloadSpec::Registered(_)))?;
-    let mut keys = history.operations().iter().filter_map(|it| it.key.as_deref());
-    let key = keys.find(|key| specs().all(|it| key.split(':').next() != Some(it.keyspace())))?;
-    Some(format!(
-        "the key `{key}` was not checked: keys must be named KEYSPACE:NAME, after their workload's keyspace"
-    ))
-}
-
-/// Reports a member that has clients of its own, and to which the user's client program never connected.
-fn unreached_node(plan: &Plan, history: &History) -> Option<String> {
-    let is_subprocess =
-        matches!(plan.suite.cluster.database().protocol(), Some(Speaks::Command(_)));
-    // In a short run, a client may have had no turn.
-    if !is_subprocess || history.operations().len() < 10 * plan.clients.len() {
-        return None;
-    }
-    let reached = history.operations().iter().filter(|it| it.is_coordinated() || it.is_ok());
-    let node = plan.suite.member_names().into_iter().find(|node| {
-        plan.clients.iter().any(|it| it.nodes == [node.as_str()])
-            && reached.clone().all(|it| it.node.as_ref() != Some(node))
-    })?;
-    Some(format!(
-        "{node} was not tested: the `init` of its clients never succeeded. If it serves no clients, \
-         leave it out of `placement`"
-    ))
 }
 
 /// Returns the checker commands that `plan` names.

@@ -1,16 +1,17 @@
 //! Finds the current members of the cluster during a run whose faults change them: waits for the end
 //! of a change, and aims other faults at members instead of spare nodes.
 
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::Result;
 use tokio::time::{Instant, sleep};
 
+use super::seat::Node;
 use super::{Conductor, GLANCE};
 use crate::cluster::members::survey;
 use crate::plan::fault::FaultSpec;
 use crate::plan::schedule::PlannedFault;
+use crate::plan::suite::Load;
 use crate::plan::targets::Capability;
 
 impl Conductor<'_> {
@@ -49,9 +50,18 @@ impl Conductor<'_> {
     }
 
     /// Returns the nodes that are members now.
-    pub(super) fn members(&self) -> Vec<(String, SocketAddr)> {
+    pub(super) fn members(&self) -> Vec<Node> {
         let nodes = self.clients.nodes.iter().filter(|(name, _)| !self.cluster.is_spare(name));
         nodes.map(|(name, &address)| (name.clone(), address)).collect()
+    }
+
+    /// Returns the members that the clients of `load` may use, and the others. If their nodes have
+    /// all left, they may use any.
+    pub(super) fn members_by_placement(&self, load: &Load) -> (Vec<Node>, Vec<Node>) {
+        let names = self.plan.suite.nodes_of(&load.placement);
+        let (placed, others): (Vec<_>, _) =
+            self.members().into_iter().partition(|(name, _)| names.contains(name));
+        if placed.is_empty() { (others, placed) } else { (placed, others) }
     }
 
     /// Returns `fault` with members in the place of spare nodes, unless the suite names its nodes.

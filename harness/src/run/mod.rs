@@ -1,7 +1,7 @@
 //! Executes one run, from a plan to a recorded history.
 //!
 //! ```text
-//! cluster up -> warm-up -> faults -> recovery -> clients stop -> quiesce -> final reads -> cluster down
+//! cluster up -> warm-up -> faults -> recovery -> clients stop -> quiesce -> final reads -> probes
 //! ```
 //!
 //! The conductor executes the timeline of the plan. Between its steps it checks for events that
@@ -15,6 +15,8 @@ pub(crate) mod bench;
 mod bounded_client;
 mod clients;
 pub mod clock;
+mod drain;
+mod evidence;
 mod failover;
 #[cfg(test)]
 mod fakes;
@@ -29,51 +31,45 @@ pub mod pacing;
 mod precise_timer;
 pub mod progress;
 pub mod quiesce;
+mod quiet;
 pub mod recorder;
 mod rest;
 mod scaling;
 mod scenario;
 pub mod seat;
-mod service_probe;
 pub(crate) mod signals;
 pub(crate) mod status_line;
 pub mod worker;
 mod workers;
+mod working_phases;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Result, anyhow};
 use results::RunDirectory;
-use tokio::sync::watch;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 use workloads::{Invocation, Workload};
 
 use crate::cluster::stall_watch::StallWatch;
 use crate::cluster::starvation::Starvation;
 use crate::cluster::{Cluster, disk, marks};
 use crate::plan::Plan;
-use crate::plan::fault::Act;
 use crate::plan::seed::Seed;
 use crate::plan::targets::Capability;
-use crate::plan::timeline::{Step, Timeline};
 use crate::run::clients::Clients;
 use crate::run::clock::Clock;
 use crate::run::failover::Failover;
 use crate::run::nemesis::Nemesis;
-use crate::run::open_loops::OpenLoops;
 use crate::run::progress::Progress;
 use crate::run::quiesce::quiesce;
 use crate::run::recorder::Recorder;
 use crate::run::scaling::Scaling;
 use crate::run::scenario::Scenarios;
-use crate::run::worker::{complete, invoked};
-use crate::run::workers::Workers;
+use crate::run::worker::{SharedGenerator, complete, invoked};
 
-/// Interval between two checks of the conductor, and the shorter one while a fault waits for
-/// operations or a scenario runs.
+/// Interval between two checks of the conductor.
 const GLANCE: Duration = Duration::from_millis(50);
-const QUICK_GLANCE: Duration = Duration::from_millis(5);
 /// A stall of the harness of this length can make a healthy server miss a deadline.
 const LONG_STALL: Duration = Duration::from_secs(1);
 /// From which size on the user is told what the nodes leave on the disk.
@@ -116,15 +112,20 @@ async fn conduct(
         starvation: Starvation::default(),
         cluster,
         recorder,
-        looked: None,
+        generators: Vec::new(),
+        clients_stopped: Instant::now(),
         stalls: StallWatch::start(),
         is_complete: false,
     };
+    if plan.suite.cluster.settle == Some(true) {
+        conductor.cluster.settle_disks().await?;
+    }
     conductor.clients.can_connect().await?;
     conductor
         .alone("setup", |workload| workload.choose_first(Seed(plan.seed).stream("first")))
         .await?;
     conductor.work().await?;
+    conductor.await_answers().await?;
     let mut is_at_rest = conductor.quiesce().await?;
     conductor.alone("checks", |workload| workload.last()).await?;
     conductor.final_reads(is_at_rest).await?;
@@ -133,7 +134,9 @@ async fn conduct(
         is_at_rest = conductor.quiesce().await?;
         conductor.final_reads(is_at_rest).await?;
     }
-    if is_at_rest && plan.suite.must_recover {
+    if !plan.suite.expects_recovery() {
+        conductor.nemesis.not_checked("whether the cluster recovers (`expect-recovery: false`)")?;
+    } else if is_at_rest {
         conductor.probe_service().await?;
     }
     conductor.record_late_stall()?;
@@ -186,8 +189,10 @@ struct Conductor<'p> {
     scenarios: Scenarios<'p>,
     starvation: Starvation,
     recorder: Recorder,
-    /// Time of the conductor's last check.
-    looked: Option<Instant>,
+    /// The source of each workload's operations, once the workers have started.
+    generators: Vec<SharedGenerator>,
+    /// When the workers ended, once they have.
+    clients_stopped: Instant,
     stalls: StallWatch,
     /// Whether the history has all its events.
     is_complete: bool,
@@ -207,105 +212,15 @@ impl Drop for Conductor<'_> {
 }
 
 impl Conductor<'_> {
-    /// Runs the clients while the timeline is executed.
-    async fn work(&mut self) -> Result<()> {
-        let seats = self.take_seats().await;
-        let delays = self.cluster.watch_delays(self.directory.path()).await?;
-        let start = Instant::now();
-        let (stop, stopped) = watch::channel(false);
-        let open = OpenLoops::new(self.plan, start, self.recorder.clock())?;
-        let mut workers = self.start_workers(seats, start, &open, &stopped);
-        let followed = self.follow(start, &mut workers).await;
-        // Heals what a failed step has left in force, and waits for nodes that were restarted.
-        let healed = self.nemesis.heal(&mut self.cluster).await;
-        followed.and(healed)?;
-        let end = Instant::now();
-        stop.send_replace(true);
-        while let Some(ended) = workers.join_next().await {
-            ended.context("a worker panicked")??;
-        }
-        self.nemesis.arrivals(open.finish(self.plan, end).await)?;
-        self.starvation.delays = delays.finish().await?;
-        self.starvation.stall = Some(self.stalls.longest());
-        self.nemesis.starved(&self.starvation)?;
-        let wan = self.plan.suite.wan();
-        wan.map_or(Ok(()), |wan| {
-            self.nemesis.wan(fault::measure_wan(&wan, &self.cluster.carried())?)
-        })
-    }
-
-    /// Executes every step of the timeline at its time.
-    async fn follow(&mut self, start: Instant, workers: &mut Workers) -> Result<()> {
-        let mut timeline = Timeline::of(self.plan);
-        while self.wait(start, &mut timeline, workers).await? {
-            if let Some(step) = timeline.take(start.elapsed()) {
-                self.step(step, start.elapsed()).await?;
-            }
-        }
-        Ok(())
-    }
-
-    async fn step(&mut self, step: Step, now: Duration) -> Result<()> {
-        match step {
-            Step::Phase(phase) => self.phase(phase.name()),
-            Step::Begin(number) => {
-                let fault = self.plan.faults.iter().find(|fault| fault.fault == number);
-                let fault = fault.with_context(|| format!("fault {number} is not planned"))?;
-                if let Act::Scenario(act) = &fault.act {
-                    self.scenarios.begin(fault, act, &self.nemesis)?;
-                } else {
-                    let fault = self.among_members(fault, now)?;
-                    self.nemesis.begin(&mut self.cluster, &fault).await?;
-                }
-                self.progress.fault();
-                Ok(())
-            }
-            Step::End(number) => {
-                self.scenarios.end(number, &mut self.cluster, &mut self.nemesis).await?;
-                self.nemesis.end(&mut self.cluster, number).await
-            }
-        }
-    }
-
     fn phase(&self, name: &str) -> Result<()> {
         self.progress.phase(name);
         self.nemesis.phase(name)
     }
 
-    /// Waits until the next step is due, with regular checks meanwhile. Returns false if there are
-    /// no more steps.
-    async fn wait(
-        &mut self,
-        start: Instant,
-        timeline: &mut Timeline,
-        workers: &mut Workers,
-    ) -> Result<bool> {
-        loop {
-            if self.looked.is_none_or(|last| last.elapsed() >= GLANCE) {
-                self.looked = Some(Instant::now());
-                self.starvation.look(start.elapsed(), self.cluster.waits());
-                self.record_crashes()?;
-                self.nemesis.look(&mut self.cluster).await?;
-                self.fail_over().await?;
-                if let Some(scaling) = &mut self.scaling {
-                    scaling.look(start.elapsed(), &mut self.cluster, &mut self.nemesis).await?;
-                }
-                while let Some(ended) = workers.try_join_next() {
-                    ended.context("a worker panicked")??;
-                }
-            }
-            self.scenarios.poll(&mut self.cluster, &mut self.nemesis).await?;
-            let waits = timeline.waits();
-            if waits {
-                timeline.reached(self.recorder.tally().invoked, start.elapsed());
-            }
-            let Some(at) = timeline.next() else { return Ok(false) };
-            if Instant::now() >= start + at {
-                return Ok(true);
-            }
-            let glance = if waits || self.scenarios.is_active() { QUICK_GLANCE } else { GLANCE };
-            sleep_until((start + at).min(Instant::now() + glance)).await;
-        }
+    /// Returns the history so far. *Requires* that no worker runs.
+    fn history(&self) -> Result<checker::History> {
+        self.recorder.flush()?;
+        judge::read_history(&self.directory.history())
     }
 
     async fn fail_over(&mut self) -> Result<()> {

@@ -66,6 +66,7 @@ pub struct Nemesis {
     is_failing_over: bool,
     /// Further evidence of the faults that scenarios have started, by number.
     step_notes: BTreeMap<u64, Note>,
+    has_seen_crash: bool,
 }
 
 /// A fault in force, with its evidence so far.
@@ -116,6 +117,7 @@ impl Nemesis {
             leader: None,
             is_failing_over: false,
             step_notes: BTreeMap::new(),
+            has_seen_crash: false,
         }
     }
 
@@ -151,6 +153,7 @@ impl Nemesis {
             ("last words".to_owned(), json!(crash.end_of_log)),
         ]);
         self.record(Kind::Info, "crash", note)?;
+        self.has_seen_crash = true;
         let fell =
             |_: &u64, it: &mut InForce| it.wiped().is_none() && it.started.contains(&crash.node);
         let fallen: Vec<_> = self.behind.extract_if(.., fell).collect();

@@ -21,8 +21,10 @@ use workloads::{BrokenClient, Client, Connector};
 
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_millis(200);
-/// How long a worker uses another node before it tries its home again.
-const AWAY_MAX: Duration = Duration::from_secs(1);
+/// How long a worker uses another node before it tries its home again, at least.
+const AWAY_MIN: Duration = Duration::from_secs(1);
+/// Where connecting is slow, a worker stays this many times as long as that took.
+const AWAY_FACTOR: u32 = 4;
 
 /// Name and client address of a node.
 pub type Node = (String, SocketAddr);
@@ -32,8 +34,10 @@ pub struct Seat {
     nodes: Vec<Node>,
     home: usize,
     at: usize,
-    /// When the home node was first found to be unreachable.
-    away: Option<Instant>,
+    /// When to try the home node again, while connected to another.
+    return_at: Option<Instant>,
+    /// Why the last connection attempt failed, if it did.
+    connect_error: Option<String>,
     /// How long to wait before the next connection attempt. Reset when an operation leaves its
     /// connection usable.
     pause: Duration,
@@ -57,12 +61,13 @@ impl Seat {
     ) -> Seat {
         assert!(!nodes.is_empty(), "a worker needs at least one node");
         let home = home % nodes.len();
-        let (away, pause, client, broken) = (None, Duration::ZERO, None, None);
+        let (return_at, pause, client, broken) = (None, Duration::ZERO, None, None);
         Seat {
             nodes,
             home,
             at: home,
-            away,
+            return_at,
+            connect_error: None,
             pause,
             connector,
             timeout,
@@ -83,6 +88,10 @@ impl Seat {
     /// Returns why clients cannot be opened on any node, because they have failed themselves.
     pub(crate) fn broken(&self) -> Option<&BrokenClient> {
         self.broken.as_ref()
+    }
+
+    pub(super) fn connect_error(&self) -> Option<&str> {
+        self.connect_error.as_deref()
     }
 
     /// Returns a usable connection, opened if necessary, and the name of its node. Returns `None`
@@ -119,10 +128,9 @@ impl Seat {
         }
         let is_lost = !client.is_usable();
         self.pause = if is_lost { longer(self.pause) } else { Duration::ZERO };
-        if is_lost || self.away.is_some_and(|since| since.elapsed() >= AWAY_MAX) {
+        if is_lost || self.return_at.is_some_and(|time| Instant::now() >= time) {
             self.client = None;
             self.at = self.home;
-            self.away = None;
         }
     }
 
@@ -132,17 +140,18 @@ impl Seat {
             tokio::time::sleep(self.pause).await;
         }
         let (_, address) = self.nodes[self.at];
+        let start = Instant::now();
         match self.connector.connect(address, self.timeout).await {
             Ok(client) => {
                 self.client = Some(client);
-                if self.at == self.home {
-                    self.away = None;
-                }
+                self.connect_error = None;
+                let stay = AWAY_MIN.max(start.elapsed() * AWAY_FACTOR);
+                self.return_at = (self.at != self.home).then(|| Instant::now() + stay);
             }
             Err(error) => {
                 self.broken = BrokenClient::of(&error).cloned();
                 self.pause = longer(self.pause);
-                self.away.get_or_insert_with(Instant::now);
+                self.connect_error = Some(error.to_string());
                 self.at = (self.at + 1) % self.nodes.len();
             }
         }
@@ -162,4 +171,30 @@ pub(crate) fn is_stopped(stop: &watch::Receiver<bool>) -> bool {
 pub(crate) async fn stopped(stop: &mut watch::Receiver<bool>) {
     // An error means that the sender was dropped, because the run has ended.
     let _ = stop.wait_for(|stop| *stop).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::Ordering;
+
+    use workloads::Completion;
+
+    use super::*;
+    use crate::run::fakes::{Fake, ToFake, node};
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_connection_to_another_node_is_used_before_the_home_is_tried_again() {
+        let (fake, connect_time) =
+            (Fake::new(|_, _| (Completion::Fail(String::new()), true)), AWAY_MIN * 2);
+        fake.set_dead(&[1]);
+        fake.connect_time.set(connect_time).unwrap();
+        let mut seat =
+            Seat::new(vec![node(1), node(2)], 0, Arc::new(ToFake(fake.clone())), AWAY_MIN);
+        let (_running, mut stop) = watch::channel(false);
+        for connects in [2, 2, 2, 2, 4] {
+            seat.client(&mut stop).await.unwrap();
+            assert_eq!(fake.connects.load(Ordering::Relaxed), connects);
+            tokio::time::sleep(connect_time).await;
+        }
+    }
 }

@@ -93,7 +93,7 @@ fn record(
     Ok(())
 }
 
-fn lock(generator: &SharedGenerator) -> MutexGuard<'_, Box<dyn Generator>> {
+pub(super) fn lock(generator: &SharedGenerator) -> MutexGuard<'_, Box<dyn Generator>> {
     // If a generator panicked, its worker failed and ends the run. The other workers may still use
     // it to finish.
     generator.lock().unwrap_or_else(PoisonError::into_inner)

@@ -7,6 +7,7 @@ use futures_util::future::join_all;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
+use workloads::{Generator, Workload};
 
 use super::Conductor;
 use crate::plan::Plan;
@@ -40,7 +41,7 @@ impl Conductor<'_> {
 
     /// Starts a worker on each seat, which works until `stopped` becomes true.
     pub(super) fn start_workers(
-        &self,
+        &mut self,
         seats: Vec<Seat>,
         start: Instant,
         open: &OpenLoops,
@@ -62,7 +63,7 @@ impl Conductor<'_> {
             (number, client, pacing)
         });
         let paced: Vec<_> = paced.collect();
-        let generators = self.generators(script);
+        self.generators = self.new_generators(script);
         let mut working = JoinSet::new();
         for ((number, client, pacing), mut seat) in paced.into_iter().zip(seats) {
             seat.paused = Some(self.scenarios.paused_clients());
@@ -70,7 +71,7 @@ impl Conductor<'_> {
                 number,
                 workers,
                 seat,
-                generator: Arc::clone(&generators[client.workload]),
+                generator: Arc::clone(&self.generators[client.workload]),
                 recorder: self.recorder.clone(),
                 pacing,
                 stop: stopped.clone(),
@@ -81,17 +82,24 @@ impl Conductor<'_> {
     }
 
     /// Returns the source of operations for each workload: one script for all, or generators.
-    fn generators(&self, script: Option<Script>) -> Vec<SharedGenerator> {
+    fn new_generators(&self, script: Option<Script>) -> Vec<SharedGenerator> {
         if let Some(script) = script {
             let script: SharedGenerator = Arc::new(Mutex::new(Box::new(script)));
             return vec![script; self.clients.workloads.len()];
         }
-        let seed = Seed(self.plan.seed);
         let workloads = self.clients.workloads.iter().enumerate();
         let drawn = workloads.map(|(index, workload)| -> SharedGenerator {
-            let stream = seed.stream(&format!("workload/{index}/{}", workload.name()));
-            Arc::new(Mutex::new(workload.generator(stream)))
+            Arc::new(Mutex::new(new_generator(self.plan, index, &**workload)))
         });
         drawn.collect()
     }
+}
+
+/// Returns a generator for the workload with this index, at its first operation.
+pub(super) fn new_generator(
+    plan: &Plan,
+    index: usize,
+    workload: &dyn Workload,
+) -> Box<dyn Generator> {
+    workload.generator(Seed(plan.seed).stream(&format!("workload/{index}/{}", workload.name())))
 }

@@ -1,6 +1,7 @@
 # Run from this directory: schism run suite.yaml
 suite: my-server
 about: Reads and writes of registers are linearizable.
+must-recover: true # a cluster that does not serve again after the faults is invalid, not just unknown
 
 cluster:
   nodes: 3

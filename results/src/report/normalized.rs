@@ -9,8 +9,8 @@ use checker::{Finding, Verdict};
 use serde::Serialize;
 
 /// Checkers that ask whether a run was a meaningful test, and not whether the database is correct.
-const SELF_CHECKS: [&str; 6] =
-    ["activity", "faults", "quiescence", "reaping", "scaling", "starvation"];
+const SELF_CHECKS: [&str; 7] =
+    ["activity", "evidence", "faults", "quiescence", "reaping", "scaling", "starvation"];
 
 /// Whether the harness checked itself and passed. Brief outputs leave such findings out.
 pub(crate) fn is_passed_self_check(finding: &Finding) -> bool {

@@ -22,8 +22,8 @@ use crate::cas_register::CasChecker;
 use crate::keys::ActiveKeys;
 use crate::options::{self, OptionsError, refuse_unless};
 use crate::{
-    CheckerCommand, Generator, Invocation, Promise, Variation, Workload, WorkloadOptions, json,
-    promise,
+    CheckerCommand, Generator, Invocation, OperationKind, Promise, Variation, Workload,
+    WorkloadOptions, json, promise,
 };
 
 /// Names that the client protocol or the history format uses.
@@ -205,6 +205,15 @@ impl Workload for CustomOptions {
 
     fn operations(&self) -> Vec<Function> {
         self.operations.iter().map(CustomOperation::function).collect()
+    }
+
+    fn classify(&self, f: &Function, _: &str, argument: &checker::Value) -> Option<OperationKind> {
+        let Function::Other(name) = Function::named(f.name()) else {
+            return OperationKind::of(f, argument);
+        };
+        // The suite's `poll` or `renew` need not mean what it does in a built-in workload.
+        let is_final = self.operations.iter().any(|it| it.r#final && it.name == name);
+        Some(if is_final { OperationKind::Read } else { OperationKind::Named(name) })
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {

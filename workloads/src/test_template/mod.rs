@@ -8,7 +8,8 @@
 //! | `serial_driver_` | under faults | `anytime_` |
 //! | `singleton_driver_` | under faults, as the only driver of the run | `anytime_` |
 //! | `anytime_` | under faults | everything but `first_` |
-//! | `eventually_`, `finally_` | once each, after the last fault | nothing |
+//! | `eventually_` | once each, after the last fault | nothing |
+//! | `finally_` | likewise, unless an earlier program had to be stopped | nothing |
 //!
 //! An exit code other than 0 is a violation, and so is a failed [assertion](crate::antithesis). A
 //! program that does not end
@@ -17,6 +18,7 @@
 //!
 //! Source: Antithesis, "Test commands" (test composer reference).
 
+mod quiet;
 mod runner;
 
 use std::io;
@@ -24,6 +26,7 @@ use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use checker::{Budget, Checker, Commands, Event, Function, History, Value};
 use rand::RngExt;
@@ -31,11 +34,13 @@ use rand::rngs::ChaCha8Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use self::quiet::{QuietRequest, QuietRequests};
 pub(crate) use self::runner::last_line;
 use self::runner::{Runners, Shared};
 use crate::antithesis::Assertions;
 use crate::client::Connector;
 use crate::generator::{Generator, Invocation};
+use crate::operation_kind::OperationKind;
 use crate::options::OptionsError;
 use crate::promise::Datatype;
 use crate::registry::WorkloadOptions;
@@ -50,7 +55,8 @@ const PARALLEL: &str = "parallel_driver_";
 const SERIAL: &str = "serial_driver_";
 const SINGLETON: &str = "singleton_driver_";
 const ANYTIME: &str = "anytime_";
-const LAST: [&str; 2] = ["eventually_", "finally_"];
+const EVENTUALLY: &str = "eventually_";
+const FINALLY: &str = "finally_";
 
 /// Options of the `test-template` workload.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -100,7 +106,8 @@ fn programs(directory: &Path) -> io::Result<Vec<String>> {
     for entry in std::fs::read_dir(directory)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
-        let mut prefixes = [FIRST, PARALLEL, SERIAL, SINGLETON, ANYTIME].iter().chain(&LAST);
+        let mut prefixes =
+            [FIRST, PARALLEL, SERIAL, SINGLETON, ANYTIME, EVENTUALLY, FINALLY].iter();
         if !prefixes.any(|prefix| name.starts_with(prefix)) {
             continue;
         }
@@ -187,6 +194,16 @@ impl Workload for TestTemplate {
         Datatype::Register
     }
 
+    fn classify(&self, _: &Function, key: &str, _: &Value) -> Option<OperationKind> {
+        let (_, name) = key.split_once(':').filter(|(_, name)| !name.starts_with(FIRST))?;
+        let is_repeated_driver = name.starts_with(PARALLEL) || name.starts_with(SERIAL);
+        Some(OperationKind::TestCommand { is_repeated_driver })
+    }
+
+    fn quiet_requests(&self) -> Option<&QuietRequests> {
+        Some(&self.0.quiet)
+    }
+
     fn own_connector(&self, nodes: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
         Some(Arc::new(Runners::new(&self.0, nodes)))
     }
@@ -218,16 +235,30 @@ impl Workload for TestTemplate {
         });
         ignored.sort();
         commands.retain(|name| !started.contains(&&*run_of(name).key));
+        let skipped = commands.extract_if(.., |name| name.starts_with(FINALLY)).collect();
         let lists = [
+            (
+                "final checks that were skipped, because an earlier command exceeded `seconds`",
+                skipped,
+            ),
             ("test commands that this run did not choose", commands),
             ("programs and folders that are not named like a test command or `helper_*`", ignored),
         ];
         let lists = lists.iter().filter(|(_, names)| !names.is_empty());
-        lists.map(|(what, names)| format!("{what}: {}", names.join(", "))).collect()
+        let lists = lists.map(|(what, names)| format!("{what}: {}", names.join(", ")));
+        let recovery =
+            "whether the servers recovered, if drivers ignore errors: add an `eventually_` command";
+        let lacks_check = !history.faults().is_empty() && self.last().is_empty();
+        lists.chain(lacks_check.then(|| recovery.to_owned())).collect()
     }
 
     fn last(&self) -> Vec<Invocation> {
-        LAST.iter().flat_map(|prefix| self.with_prefix(prefix)).collect()
+        let mut checks = self.with_prefix(EVENTUALLY);
+        // A `finally_` command may assume that no work was left half done.
+        if !self.0.has_stopped_program.load(Ordering::Relaxed) {
+            checks.extend(self.with_prefix(FINALLY));
+        }
+        checks
     }
 
     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {

@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Stdio;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use nix::unistd::Pid;
 use tokio::process::{Child, Command};
 use tokio::sync::RwLock;
 
-use super::{FIRST, PARALLEL, SERIAL, TestTemplateOptions};
+use super::{ANYTIME, FIRST, PARALLEL, QuietRequests, SERIAL, TestTemplateOptions};
 use crate::antithesis::{AssertionLog, Assertions, OUTPUT_VARIABLE};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::foreign::command::BrokenClient;
@@ -26,6 +27,9 @@ const TAIL_BYTES: u64 = 4096;
 /// What all clients of a template share.
 pub(super) struct Shared {
     pub(super) options: TestTemplateOptions,
+    pub(super) quiet: QuietRequests,
+    /// Whether a program that may change data was killed for taking too long.
+    pub(super) has_stopped_program: AtomicBool,
     /// Locked by a serial driver, and shared by parallel ones.
     drivers: RwLock<()>,
     assertions: Mutex<Assertions>,
@@ -37,6 +41,8 @@ impl Shared {
     pub(super) fn new(options: TestTemplateOptions) -> Shared {
         Shared {
             options,
+            quiet: QuietRequests::default(),
+            has_stopped_program: AtomicBool::new(false),
             drivers: RwLock::default(),
             assertions: Mutex::default(),
             setups: Mutex::default(),
@@ -113,6 +119,7 @@ impl Runner {
         let drivers = &self.shared.drivers;
         let _exclusive = if name.starts_with(SERIAL) { Some(drivers.write().await) } else { None };
         let _shared = if name.starts_with(PARALLEL) { Some(drivers.read().await) } else { None };
+        self.shared.quiet.await_release().await;
         self.run(name).await
     }
 
@@ -123,6 +130,9 @@ impl Runner {
         let group = ProcessGroup(child.id().map(|id| Pid::from_raw(id.cast_signed())));
         let timeout = Duration::from_secs(self.shared.options.seconds);
         let status = tokio::time::timeout(timeout, child.wait()).await.ok().transpose()?;
+        if status.is_none() && !name.starts_with(ANYTIME) {
+            self.shared.has_stopped_program.store(true, Ordering::Relaxed);
+        }
         if name.starts_with(FIRST) && status.is_some() {
             // A setup may leave a service running for the other programs.
             std::mem::forget(group);
@@ -152,6 +162,7 @@ impl Runner {
         let mut command = Command::new(self.shared.options.directory.join(name));
         command.env("SCHISM_NODE", self.node.to_string()).env("SCHISM_NODES", &self.nodes);
         command.env(OUTPUT_VARIABLE, log.next_path()?).env("ANTITHESIS_OUTPUT_DIR", scratch);
+        command.env("ANTITHESIS_STOP_FAULTS", self.shared.quiet.program()?);
         command.stdout(File::create(scratch.join("stdout"))?);
         command.stderr(File::create(scratch.join("stderr"))?);
         command.stdin(Stdio::null()).process_group(0).spawn().map_err(|error| {

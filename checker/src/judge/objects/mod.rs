@@ -46,13 +46,14 @@ pub(crate) struct Report<'h> {
     ledger: &'h Ledger,
     /// When the final reads began, if the history is that of a run.
     final_phase: Option<u64>,
+    history: &'h History,
     anomalies: Vec<Anomaly>,
 }
 
 impl<'h> Report<'h> {
     fn new(history: &'h History) -> Report<'h> {
         let final_phase = history.phases().iter().find(|it| it.0 == "final reads").map(|it| it.1);
-        Report { ledger: history.ledger(), final_phase, anomalies: Vec::new() }
+        Report { ledger: history.ledger(), final_phase, history, anomalies: Vec::new() }
     }
 
     /// Runs `check` with an empty report, and returns the key's row for a [`Tally`].
@@ -94,6 +95,17 @@ impl<'h> Report<'h> {
 
     fn is_final(&self, entry: &Entry) -> bool {
         self.ledger.is_final(entry) || self.final_phase.is_some_and(|it| entry.began_at >= it)
+    }
+
+    /// Whether the run found that the node of `entry` refuses clients because it does not lead.
+    fn is_on_follower(&self, entry: &Entry) -> bool {
+        let keyspace = self.ledger.key(entry).split(':').next();
+        let node = entry.node.map(|node| self.ledger.words().str(node));
+        let notes = self.history.notes("followers");
+        let note =
+            notes.filter(|it| it.get("keyspace").and_then(|it| it.as_str()) == keyspace).last();
+        let followers = note.and_then(|it| it.get("nodes")?.as_array());
+        followers.is_some_and(|nodes| nodes.iter().any(|it| it.as_str() == node))
     }
 
     /// Checks that one of `writers` can have produced the `value` that `read` returned.

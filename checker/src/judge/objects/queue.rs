@@ -5,7 +5,7 @@
 
 use hashbrown::{HashMap, HashSet};
 
-use super::{Report, Writers, last_by_node, show, unsupported};
+use super::{Report, Writers, last_by_node, operation, show, unsupported};
 use crate::event::Function;
 use crate::histories::prose::count;
 use crate::ledger::{Datum, Entry};
@@ -92,10 +92,16 @@ pub(crate) fn check_delivery(report: &mut Report<'_>, entries: &[&Entry]) -> Res
         return Ok(());
     }
     let values = count(missing.len(), "acknowledged value");
-    let ends = last_by_node(queue.drains.iter().copied());
+    let mut ends = last_by_node(queue.drains.iter().copied());
+    ends.retain(|&(dequeue, _)| !report.is_on_follower(dequeue));
     let is_complete = |it: &(&Entry, bool)| it.1 && missing.iter().all(|add| add.precedes(it.0));
     if ends.is_empty() || !ends.iter().all(is_complete) || queue.has_indeterminate_drain {
-        return Err(format!("no complete final drain, and no delivery of {values}"));
+        let refusal = ends.iter().find_map(|&(dequeue, _)| {
+            let dequeue = operation(ledger, dequeue);
+            Some(format!("; {} failed: {}", dequeue.node?, dequeue.error?))
+        });
+        let refusal = refusal.unwrap_or_default();
+        return Err(format!("no complete final drain, and no delivery of {values}{refusal}"));
     }
     if missing.len() > queue.indeterminate_dequeues.len() {
         report.add("lost element", &[missing[0], ends[0].0], &|it| {

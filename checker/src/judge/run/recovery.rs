@@ -2,14 +2,11 @@
 //!
 //! [`Quiescence`](crate::Quiescence) leaves a run undecided whose replicas never came to rest. For a store that
 //! promises to recover within the time that the run waits, that is a violation, even if all copies are equal. So is a
-//! node that refuses a key although the cluster is at rest, which the nemesis records like this:
+//! node that refuses an operation although the cluster is at rest, which the nemesis records like this:
 //!
 //! ```text
-//! info unserved {"node":"n2","key":"register:7","error":"UNAVAILABLE …"}
+//! info unserved {"node":"n2","operation":"update","key":"register:7","error":"UNAVAILABLE …"}
 //! ```
-//!
-//! A post-recovery outage is probed with eight keys that each workload has read, and not on targets where only
-//! a primary serves clients.
 
 use super::starvation::stalled;
 use crate::event::Note;
@@ -45,6 +42,9 @@ impl Checker for Recovery {
         }
         let (verdict, summary) = match (rest, anomalies.is_empty()) {
             (None, _) => (Verdict::Unknown, "recovery was not observed"),
+            (_, true) if history.notes("probe").any(|it| it.contains_key("error")) => {
+                (Verdict::Unknown, "not every workload was served after the last fault")
+            }
             (_, true) => (Verdict::Valid, "the cluster recovered after the last fault"),
             (_, false) => (Verdict::Invalid, "the cluster did not recover after the last fault"),
         };
@@ -68,8 +68,10 @@ fn restless(note: &Note) -> Anomaly {
 
 fn unserved(note: &Note) -> Anomaly {
     let [through, key, error] = ["node", "key", "error"].map(|field| text(note, field));
-    let because =
-        format!("The cluster was quiescent, but every read through {through} failed: {error}");
+    let operation = note.get("operation").and_then(|it| it.as_str()).unwrap_or("read");
+    let because = format!(
+        "The cluster was quiescent, but every {operation} through {through} failed: {error}"
+    );
     Anomaly {
         name: "lasting refusal".to_owned(),
         key: Some(key.to_owned()),

@@ -113,9 +113,12 @@ pub struct Suite {
     #[serde(default, skip_serializing_if = "Timeouts::is_default")]
     pub timeouts: Timeouts,
     /// Whether it is a violation if the cluster does not converge within the phase `quiesce`, or
-    /// refuses clients then. Otherwise such a run is unknown.
+    /// does not serve reads and updates within `timeouts.recovery`. Otherwise such a run is unknown.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub must_recover: bool,
+    /// With `false`, a run can be valid although the cluster never serves again after the faults.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expect_recovery: Option<bool>,
     /// Whether each run uses a random subset of the faults, each faster by a random factor.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub swarm: bool,
@@ -166,6 +169,10 @@ pub struct ClusterSpec {
     /// the bundled store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub append_holes: Option<bool>,
+    /// Whether the files written before the cluster is first ready become durable then. `None`: in a
+    /// suite they do, and in a plan they do not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settle: Option<bool>,
     /// The size in bytes of all hints that a node keeps. `None`: the store's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hint_bytes: Option<usize>,
@@ -301,7 +308,8 @@ impl Load {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Phases {
-    /// Clients work without faults.
+    /// Clients work without faults. Unless it is zero, it is extended until each workload has had an
+    /// update acknowledged.
     #[serde(with = "duration")]
     #[schemars(with = "DurationText")]
     pub warm_up: Duration,
@@ -367,10 +375,8 @@ impl Suite {
         names
     }
 
-    /// Returns the timeout of the clients that the harness opens for itself.
-    pub(crate) fn connect_timeout(&self) -> Duration {
-        let of_workloads = self.workloads.iter().map(|load| load.timeout);
-        self.timeouts.connect.unwrap_or_else(|| of_workloads.fold(one_second(), Duration::max))
+    pub(crate) fn expects_recovery(&self) -> bool {
+        self.expect_recovery.unwrap_or(true)
     }
 
     /// Returns whether links are cut with any seed.

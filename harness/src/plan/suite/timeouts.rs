@@ -5,7 +5,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{DURATION_MAX, Mistake, maybe_duration, steps};
+use super::{DURATION_MAX, Mistake, Suite, maybe_duration, one_second, steps};
 use crate::plan::schema::values::DurationText;
 
 /// The key `timeouts` of a suite. `None` selects a default.
@@ -33,6 +33,27 @@ pub struct Timeouts {
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub final_reads: Option<Duration>,
+    /// By how much the warm-up is extended at most, until each workload has had an update acknowledged.
+    #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "DurationText")]
+    pub warm_up: Option<Duration>,
+    /// How long the cluster may take to serve reads and updates again, after the clients have stopped.
+    #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "DurationText")]
+    pub recovery: Option<Duration>,
+}
+
+impl Suite {
+    /// Returns the timeout of the clients that the harness opens for itself.
+    pub(crate) fn connect_timeout(&self) -> Duration {
+        let of_workloads = self.workloads.iter().map(|load| load.timeout);
+        self.timeouts.connect.unwrap_or_else(|| of_workloads.fold(one_second(), Duration::max))
+    }
+
+    pub(crate) fn recovery_timeout(&self) -> Duration {
+        let default = self.timeouts.until_serving().max(self.phases.quiesce);
+        self.timeouts.recovery.unwrap_or(default)
+    }
 }
 
 impl Timeouts {
@@ -48,16 +69,32 @@ impl Timeouts {
         self.command.unwrap_or(Duration::from_secs(5))
     }
 
+    pub(crate) fn warm_up(&self) -> Duration {
+        self.warm_up.unwrap_or(self.until_serving())
+    }
+
+    /// Returns how long a server that looks ready may refuse requests by default.
+    fn until_serving(&self) -> Duration {
+        self.startup().max(Duration::from_mins(1))
+    }
+
     pub(super) fn is_default(&self) -> bool {
         *self == Timeouts::default()
     }
 
     pub(super) fn validate(&self) -> Result<(), Mistake> {
-        let Timeouts { startup, setup, command, connect, final_reads } = *self;
-        let names = ["startup", "setup", "command", "connect", "final-reads"];
-        for (name, timeout) in
-            names.into_iter().zip([startup, setup, command, connect, final_reads])
-        {
+        let Timeouts { startup, setup, command, connect, final_reads, warm_up, recovery } = *self;
+        let names =
+            ["startup", "setup", "command", "connect", "final-reads", "warm-up", "recovery"];
+        for (name, timeout) in names.into_iter().zip([
+            startup,
+            setup,
+            command,
+            connect,
+            final_reads,
+            warm_up,
+            recovery,
+        ]) {
             if timeout.is_some_and(|it| it.is_zero() || it > DURATION_MAX) {
                 return Err(Mistake::at(
                     steps!["timeouts", name],

@@ -75,6 +75,10 @@ pub(crate) fn validate(suite: &Suite) -> Result<(), Mistake> {
     workloads(suite)?;
     phases(suite)?;
     suite.timeouts.validate()?;
+    if suite.must_recover && !suite.expects_recovery() {
+        let mistake = Mistake::at(steps!["expect-recovery"], "contradicts `must-recover: true`");
+        return Err(mistake.help("remove one of the two"));
+    }
     scale(suite)?;
     faults(suite)?;
     explore_workloads(suite)?;

@@ -9,7 +9,9 @@ use serde_json::json;
 use workloads::antithesis::Assertions;
 
 use super::Nemesis;
+use super::notes::describe;
 use crate::cluster::starvation::Starvation;
+use crate::plan::schedule::PlannedFault;
 
 impl Nemesis {
     /// Records the begin of a phase of the run.
@@ -54,14 +56,34 @@ impl Nemesis {
         self.record(Kind::Info, "assertions", fields.map(|(name, it)| (name.to_owned(), it)).into())
     }
 
-    /// Records that a node refuses a key although the cluster is at rest.
-    pub(crate) fn unserved(&self, node: &str, key: &str, error: &str) -> Result<()> {
-        let fields = [("node", node), ("key", key), ("error", error)];
-        self.record(
-            Kind::Info,
+    /// Records that a node keeps refusing an operation although the cluster is quiescent.
+    pub(crate) fn unserved(
+        &self,
+        node: &str,
+        operation: &str,
+        key: &str,
+        error: &str,
+    ) -> Result<()> {
+        self.event(
             "unserved",
-            fields.map(|(name, it)| (name.to_owned(), json!(it))).into(),
+            &json!({"node": node, "operation": operation, "key": key, "error": error}),
         )
+    }
+
+    /// Records an event whose value has the fields of `fields`.
+    pub(crate) fn event(&self, f: &str, fields: &impl serde::Serialize) -> Result<()> {
+        self.record(Kind::Info, f, serde_json::from_value(json!(fields))?)
+    }
+
+    /// Records that a fault was due, and is cancelled.
+    pub(crate) fn skip(&self, fault: &PlannedFault, why: &str) -> Result<()> {
+        self.record(Kind::Invoke, "begin", describe(fault))?;
+        self.call_off(fault, why)
+    }
+
+    /// Whether a crash was recorded, which makes the run invalid.
+    pub(crate) fn has_seen_crash(&self) -> bool {
+        self.has_seen_crash
     }
 
     /// Records how often the nodes reached each coverage mark, if they have any.

@@ -2,6 +2,7 @@
 
 mod agreement;
 mod calibration;
+mod evidence;
 mod servers;
 mod templates;
 

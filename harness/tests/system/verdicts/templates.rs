@@ -90,3 +90,26 @@ fn an_assertion_of_a_process_that_the_setup_has_left_running_counts() {
     assert_has(&report, r#"assertion "quiet" failed"#);
     assert_has(&report, "finally-typo");
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn a_final_check_is_skipped_after_a_driver_was_stopped() {
+    let driver = "if mkdir half-done; then sleep 600; fi";
+    let workspace = template(&[("parallel_driver_test", driver), ("finally_test", "false")]);
+    edit_suite(&workspace, "good.template", "good.template, seconds: 2");
+    edit_suite(&workspace, "warm-up: 200ms", "warm-up: 5s");
+    assert_has(&workspace.schism("run good.yaml", 0).out, "final checks that were skipped");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_quiet_period_heals_faults_and_does_not_prevent_all_of_them() {
+    let connect = r#"bash -c ': </dev/tcp/${SCHISM_NODE/://}'"#;
+    for (request, code) in [(r#""$ANTITHESIS_STOP_FAULTS" 3"#, 0), ("true", 1)] {
+        let workspace = template(&[("parallel_driver_test", &format!("{request} && {connect}"))]);
+        edit_suite(&workspace, "faults: 0s", "faults: 4s");
+        let faults = "faults: [kill: { at: 0s, lasting: 4s }]\nphases:";
+        edit_suite(&workspace, "phases:", faults);
+        assert_has(&workspace.schism("run good.yaml", code).out, "1 with evidence");
+    }
+}

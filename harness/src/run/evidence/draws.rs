@@ -1,0 +1,75 @@
+//! Draws operations of a wanted kind from a workload's generator.
+//!
+//! A generator may wait for the outcome of each operation, so it sees those that are skipped as failed.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+
+use workloads::{Completion, Invocation, OperationKind, Workload};
+
+use super::workload_history::is_alike;
+use crate::plan::Plan;
+use crate::run::worker::{SharedGenerator, complete, invoked, lock};
+use crate::run::workers::new_generator;
+
+/// A kind that does not come up in this many operations counts as absent.
+const DRAWS_MAX: usize = 5_000;
+
+/// A generator, with the workers on whose behalf operations are drawn.
+pub(super) struct Draws {
+    workload: Arc<dyn Workload>,
+    generator: SharedGenerator,
+    workers: Vec<u32>,
+}
+
+impl Draws {
+    /// Continues with `generator`, or begins a new one, for the workload with this index.
+    pub(super) fn new(plan: &Plan, index: usize, generator: Option<SharedGenerator>) -> Draws {
+        let workload = plan.suite.workloads[index].workload.build();
+        let generator = generator
+            .unwrap_or_else(|| Arc::new(Mutex::new(new_generator(plan, index, &*workload))));
+        let workers = plan.clients.iter().filter(|it| it.workload == index).map(|it| it.client);
+        Draws { workload, generator, workers: workers.collect() }
+    }
+
+    /// Returns the kinds that the generator produces, up to the first of kind `last`.
+    pub(super) fn kinds_until(mut self, last: &OperationKind) -> BTreeSet<OperationKind> {
+        let mut kinds = BTreeSet::new();
+        self.find(|kind| {
+            kinds.insert(kind.clone());
+            kind == last
+        });
+        kinds
+    }
+
+    /// Returns the next operation of one kind. Its outcome belongs in [`Draws::report`].
+    pub(super) fn next_of(&mut self, wanted: &OperationKind) -> Option<Invocation> {
+        self.find(|kind| is_alike(kind, wanted))
+    }
+
+    /// Shows the outcome of the last operation to the generator.
+    pub(super) fn report(&self, invocation: &Invocation, completion: Completion) {
+        let (mut generator, mut event) =
+            (lock(&self.generator), invoked(self.workers[0], "", invocation));
+        generator.observe(&event);
+        complete(&mut event, completion);
+        generator.observe(&event);
+    }
+
+    fn find(&mut self, mut is_wanted: impl FnMut(&OperationKind) -> bool) -> Option<Invocation> {
+        self.workers.first()?;
+        for _ in 0..DRAWS_MAX {
+            self.workers.rotate_left(1);
+            let Some(next) = lock(&self.generator).next(self.workers[0]) else { continue };
+            if self
+                .workload
+                .classify(&next.f, &next.key, &next.value)
+                .is_some_and(|kind| is_wanted(&kind))
+            {
+                return Some(next);
+            }
+            self.report(&next, Completion::Fail("not sent".to_owned()));
+        }
+        None
+    }
+}

@@ -1,0 +1,161 @@
+//! Decides whether a run has earned the verdict Valid, for every workload and target.
+//!
+//! Checkers look for violations, and find none in a run that tested nothing. So a run must also show:
+//!
+//! 1. There was something to lose: each workload had an update acknowledged before the first fault.
+//! 2. The faults reached the servers. Each fault measures that itself, and [`checker::Faults`] sums it up.
+//! 3. The cluster served afterwards: each workload completed a read and an update after the last fault.
+//!
+//! Missing evidence makes a run Unknown. The decision depends only on the plan and the history;
+//! `warm_up` and `service_probe` wait for the evidence during the run.
+
+pub(super) mod service_probe;
+pub(super) mod slow_start;
+pub(super) mod warm_up;
+pub(super) mod workload_history;
+
+mod draws;
+mod probe_client;
+
+use checker::{Checker, Finding, History, Verdict};
+use itertools::Itertools as _;
+use workloads::{OperationKind, Speaks, WorkloadSpec};
+
+use self::workload_history::{WorkloadHistory, required_before_faults};
+use crate::plan::Plan;
+
+/// Returns the findings on whether the run was a meaningful test. None of them is a violation.
+pub(super) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
+    let mut findings = checker::check_all(history, &checkers(plan));
+    for load in &plan.suite.workloads {
+        findings.push(of_workload(plan, &WorkloadHistory::new(&*load.workload.build(), history)));
+    }
+    let gaps = [stray_key(plan, history), unreached_node(plan, history)];
+    findings.extend(gaps.into_iter().flatten().map(|it| finding("activity", Verdict::Unknown, it)));
+    findings
+}
+
+fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
+    let faults = checker::Faults::new().at_least(plan.faults.len()).left_out(plan.left_out());
+    let mut checkers: Vec<Box<dyn Checker>> = vec![Box::new(faults)];
+    if plan.suite.expects_recovery() {
+        checkers.push(Box::new(checker::Quiescence));
+    }
+    checkers.push(Box::new(checker::Starvation));
+    if plan.suite.cluster.must_reap() {
+        checkers.push(Box::new(checker::Reaping));
+    }
+    if plan.suite.cluster.scale.is_some() {
+        checkers.push(Box::new(checker::Scaling));
+    }
+    checkers
+}
+
+fn finding(checker: &str, verdict: Verdict, summary: String) -> Finding {
+    let (checker, anomalies, levels) = (checker.to_owned(), Vec::new(), Vec::new());
+    Finding { checker, keyspace: None, verdict, summary, anomalies, levels }
+}
+
+fn of_workload(plan: &Plan, workload: &WorkloadHistory<'_>) -> Finding {
+    let parts = [had_something_to_lose(plan, workload), was_served_afterwards(plan, workload)];
+    let (present, missing): (Vec<_>, Vec<_>) = parts.into_iter().partition_result();
+    let (verdict, summary) = if missing.is_empty() {
+        (Verdict::Valid, present.join("; "))
+    } else {
+        (Verdict::Unknown, missing.join("; "))
+    };
+    Finding { keyspace: Some(workload.keyspace.clone()), ..finding("evidence", verdict, summary) }
+}
+
+/// Describes the evidence from before the first fault, or what is missing.
+fn had_something_to_lose(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<String, String> {
+    let required = required_before_faults(&workload.kinds());
+    if !plan.awaits_updates() || !workload.has_faults() || required.is_empty() {
+        return Ok("needs no update before the faults".to_owned());
+    }
+    let (acknowledged, missing): (Vec<_>, Vec<_>) =
+        required.iter().partition(|kind| workload.before_faults(kind).any(|it| it.succeeded()));
+    // Of several operations with unknown effects, a rare one may not have had its turn.
+    let was_tried = |kind: &OperationKind| workload.before_faults(kind).next().is_some();
+    let Some(kind) = missing.into_iter().find(|kind| acknowledged.is_empty() || was_tried(kind))
+    else {
+        return Ok(format!("{} succeeded before the faults", acknowledged.iter().join(" and ")));
+    };
+    let cause = workload.before_faults(kind).next_back().map(|it| it.describe());
+    Err(format!(
+        "no {kind} succeeded before the first fault, so there was nothing to lose ({}). Give the \
+         target a `ready` check or raise `timeouts.warm-up`; to test faults during start-up, set \
+         `phases.warm-up: 0s`",
+        cause.as_deref().unwrap_or("none was completed")
+    ))
+}
+
+/// Describes the evidence from after the last fault, or what is missing.
+fn was_served_afterwards(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<String, String> {
+    if !plan.suite.expects_recovery() && workload.is_complete() {
+        return Ok("the suite expects no recovery".to_owned());
+    }
+    let when = if workload.has_faults() { "after the last fault" } else { "at the end" };
+    let missing = |what: &str, cause: &str, remedy: &str| {
+        format!(
+            "no {what} succeeded {when} ({cause}). {remedy}, or set `expect-recovery: false` if \
+             the cluster need not recover"
+        )
+    };
+    let wait_longer = "Raise `timeouts.recovery` for a slow server";
+    for probe in &workload.probes {
+        let Some(error) = &probe.error else { continue };
+        let remedy = match &probe.served_by {
+            Some(node) => &format!("Add {node} to `placement`, because it does serve"),
+            None => wait_longer,
+        };
+        return Err(missing(&probe.operation, error, remedy));
+    }
+    let required = workload.required_after_faults();
+    let Some(kind) = required.iter().find(|kind| !workload.was_served_after_faults(kind)) else {
+        return Ok(match required.iter().join(" and ").as_str() {
+            "" => "has no reads or updates".to_owned(),
+            kinds => format!("{kinds} succeeded {when}"),
+        });
+    };
+    let cause = workload.after_faults(kind).next_back().map(|it| it.describe());
+    let remedy = match (kind, &cause) {
+        (OperationKind::TestCommand { .. }, _) => "Add an `eventually_` command",
+        (_, Some(_)) => wait_longer,
+        (_, None) => "Lengthen `phases.recovery`",
+    };
+    Err(missing(&kind.to_string(), cause.as_deref().unwrap_or("none was sent"), remedy))
+}
+
+/// Reports a key that no checker has seen, because another crate's generator has left its keyspace.
+fn stray_key(plan: &Plan, history: &History) -> Option<String> {
+    let specs = || plan.suite.workloads.iter().map(|it| &it.workload);
+    specs().find(|it| matches!(it, WorkloadSpec::Registered(_)))?;
+    let mut keys = history.operations().iter().filter_map(|it| it.key.as_deref());
+    let key = keys.find(|key| specs().all(|it| key.split(':').next() != Some(it.keyspace())))?;
+    Some(format!(
+        "the key `{key}` was not checked: keys must be named KEYSPACE:NAME, after their workload's keyspace"
+    ))
+}
+
+/// Reports a member that has clients of its own, and to which the user's client program never connected.
+fn unreached_node(plan: &Plan, history: &History) -> Option<String> {
+    let is_subprocess =
+        matches!(plan.suite.cluster.database().protocol(), Some(Speaks::Command(_)));
+    // In a short run, a client may have had no turn.
+    if !is_subprocess || history.operations().len() < 10 * plan.clients.len() {
+        return None;
+    }
+    let reached = history.operations().iter().filter(|it| it.is_coordinated() || it.is_ok());
+    let node = plan.suite.member_names().into_iter().find(|node| {
+        plan.clients.iter().any(|it| it.nodes == [node.as_str()])
+            && reached.clone().all(|it| it.node.as_ref() != Some(node))
+    })?;
+    Some(format!(
+        "{node} was not tested: the `init` of its clients never succeeded. If it serves no clients, \
+         leave it out of `placement`"
+    ))
+}
+
+#[cfg(test)]
+mod tests;

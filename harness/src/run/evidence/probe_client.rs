@@ -1,0 +1,131 @@
+//! Sends single operations to chosen nodes, and paces the retries of those that fail.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Result;
+use tokio::time::{Instant, sleep};
+use workloads::{BrokenClient, Client, Completion, Connector, Invocation};
+
+use crate::run::Conductor;
+use crate::run::recorder::Recorder;
+use crate::run::seat::Node;
+use crate::run::worker::{complete, invoked};
+
+const PAUSE_MIN: Duration = Duration::from_millis(10);
+const PAUSE_MAX: Duration = Duration::from_millis(500);
+/// A longer wait is announced.
+const SILENT_WAIT_MAX: Duration = Duration::from_secs(2);
+
+/// The connections of one workload's probes.
+pub(super) struct ProbeClient {
+    connector: Arc<dyn Connector>,
+    connections: BTreeMap<String, Box<dyn Client>>,
+    /// Doubles after each timeout, up to `timeout_max`, so that a slow server can succeed.
+    timeout: Duration,
+    timeout_max: Duration,
+    /// `None`: operations stay out of the history.
+    pub(super) recorder: Option<Recorder>,
+}
+
+impl ProbeClient {
+    /// Sends one operation. A failure to connect is a failure of the operation, but is not recorded.
+    pub(super) async fn send(
+        &mut self,
+        node: &Node,
+        invocation: &Invocation,
+    ) -> Result<Completion> {
+        let start = Instant::now();
+        let completion = self.invoke(node, invocation).await?;
+        if !matches!(completion, Completion::Ok(..)) && start.elapsed() >= self.timeout {
+            self.timeout = self.timeout.max(self.timeout_max.min(self.timeout * 2));
+            self.connections.clear();
+        }
+        Ok(completion)
+    }
+
+    async fn invoke(
+        &mut self,
+        (name, address): &Node,
+        invocation: &Invocation,
+    ) -> Result<Completion> {
+        let mut client = match self.connections.remove(name) {
+            Some(client) => client,
+            None => match self.connector.connect(*address, self.timeout).await {
+                Ok(client) => client,
+                Err(error) => {
+                    BrokenClient::of(&error).cloned().map_or(Ok(()), Err)?;
+                    return Ok(Completion::Fail(error.to_string()));
+                }
+            },
+        };
+        if client.is_read_only() && !invocation.is_read_only() {
+            return Ok(Completion::Fail("it is a replica".to_owned()));
+        }
+        let process = self.recorder.as_ref().map_or(0, Recorder::fresh_process);
+        let mut event = invoked(process, name, invocation);
+        self.recorder.iter().try_for_each(|it| it.record(&mut event))?;
+        let completion = client.invoke(invocation).await;
+        complete(&mut event, completion.clone());
+        self.recorder.iter().try_for_each(|it| it.record(&mut event))?;
+        client.broken().cloned().map_or(Ok(()), Err)?;
+        // A new connection may succeed where this one keeps failing.
+        if client.is_usable() && matches!(completion, Completion::Ok(..)) {
+            self.connections.insert(name.clone(), client);
+        }
+        Ok(completion)
+    }
+}
+
+/// The state of one loop that waits for the cluster to recover.
+pub(in crate::run) struct Retries {
+    start: Instant,
+    deadline: Instant,
+    was_announced: bool,
+}
+
+impl Conductor<'_> {
+    pub(super) fn probe_client(&self, connector: Arc<dyn Connector>) -> ProbeClient {
+        let suite = &self.plan.suite;
+        let timeouts = suite.workloads.iter().map(|load| load.timeout);
+        ProbeClient {
+            connector,
+            connections: BTreeMap::new(),
+            timeout: timeouts.fold(self.clients.timeout, Duration::max),
+            timeout_max: suite.recovery_timeout() / 4,
+            recorder: None,
+        }
+    }
+
+    /// Begins a wait. All waits share `timeouts.recovery`, which counts from when the clients stopped.
+    /// Other steps may have used that up, so each wait gets at least a tenth.
+    pub(in crate::run) fn retries(&self) -> Retries {
+        let (start, timeout) = (Instant::now(), self.plan.suite.recovery_timeout());
+        let deadline = (self.clients_stopped + timeout).max(start + timeout / 10);
+        Retries { start, deadline, was_announced: false }
+    }
+
+    /// Pauses after `error`, and returns whether to try again. A crash has decided the verdict, and
+    /// so ends all waiting.
+    pub(in crate::run) async fn may_retry(
+        &mut self,
+        retries: &mut Retries,
+        error: &str,
+    ) -> Result<bool> {
+        self.record_crashes()?;
+        let left = retries.deadline.saturating_duration_since(Instant::now());
+        if left.is_zero() || self.nemesis.has_seen_crash() {
+            return Ok(false);
+        }
+        let waited = retries.start.elapsed();
+        if waited > SILENT_WAIT_MAX && !std::mem::replace(&mut retries.was_announced, true) {
+            self.progress.note(&format!(
+                "waiting up to {left:.0?} more for the cluster to serve (`timeouts.recovery`); {error}"
+            ));
+        }
+        self.fail_over().await?;
+        sleep((waited / 2).clamp(PAUSE_MIN, PAUSE_MAX)).await;
+        Ok(true)
+    }
+}

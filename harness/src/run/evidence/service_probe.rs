@@ -1,0 +1,300 @@
+//! Probes whether the cluster serves each workload at the end of a run, and records the results.
+//!
+//! Probes follow the final reads, because an update could overwrite the trace of a lost write, and a
+//! read could repair a replica. For the same reason, updates enter the history only if the workload
+//! has no final reads. Otherwise a probe is recorded, and so checked, whenever the clients have
+//! completed nothing like it since the last fault.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use anyhow::Result;
+use checker::{Function, History, Operation};
+use itertools::Itertools as _;
+use workloads::{Completion, Invocation, OperationKind, Workload};
+
+use super::draws::Draws;
+use super::probe_client::ProbeClient;
+use super::workload_history::{
+    ProbeResult, WorkloadHistory, is_in, is_test_command, probed_after_faults,
+};
+use crate::plan::targets::Capability;
+use crate::run::final_phase::unanswered_reads;
+use crate::run::seat::Node;
+use crate::run::{Conductor, owned};
+
+/// How many keys of each workload are read again, so that several sets of replicas take part.
+const KEYS: usize = 8;
+
+/// The probes of one workload.
+struct Probes<'a, 'p> {
+    run: &'a mut Conductor<'p>,
+    workload: Arc<dyn Workload>,
+    history: &'a History,
+    past: WorkloadHistory<'a>,
+    client: ProbeClient,
+    draws: Draws,
+    /// The nodes of which one must serve.
+    nodes: Vec<Node>,
+    /// The members outside the workload's placement.
+    others: Vec<Node>,
+}
+
+/// What a probe sends.
+#[derive(Clone, Copy)]
+enum Request<'a> {
+    Repeat(&'a Invocation),
+    Draw(&'a OperationKind),
+}
+
+enum Outcome {
+    ServedBy(String),
+    Refused(Refusal),
+    /// The generator has no more operations of that kind.
+    NothingToSend,
+}
+
+/// The last attempt of a probe that never succeeded.
+struct Refusal {
+    node: String,
+    key: String,
+    /// `None`: the node answered, but changed nothing, as for a lock that is still held.
+    error: Option<String>,
+}
+
+impl Refusal {
+    fn describe(&self) -> String {
+        format!("{}: {}", self.node, self.error.as_deref().unwrap_or("it changed nothing"))
+    }
+}
+
+impl Conductor<'_> {
+    /// Probes every workload. *Requires* that the final reads are over.
+    pub(in crate::run) async fn probe_service(&mut self) -> Result<()> {
+        let (history, plan) = (&self.history()?, self.plan);
+        for (index, workload) in self.clients.workloads.clone().into_iter().enumerate() {
+            let (mut nodes, mut others) = self.members_by_placement(&plan.suite.workloads[index]);
+            // The leader may have moved away from the nodes that the clients are pinned to.
+            if plan.suite.cluster.supports(Capability::Leader) {
+                nodes.append(&mut others);
+            }
+            // A script has no operations left.
+            let generator = plan.script.is_empty().then(|| Arc::clone(&self.generators[index]));
+            let past = WorkloadHistory::new(&*workload, history);
+            let mut kinds = past.kinds();
+            for kind in [OperationKind::Read, OperationKind::Update] {
+                if generator.is_some() && !kinds.contains(&kind) {
+                    kinds.extend(Draws::new(plan, index, None).kinds_until(&kind));
+                }
+            }
+            let draws = Draws::new(plan, index, generator);
+            let client = self.probe_client(self.clients.connector(&*workload));
+            Probes { run: self, workload, history, past, client, draws, nodes, others }
+                .probe_all(&kinds)
+                .await?;
+        }
+        self.record_crashes()
+    }
+}
+
+impl Probes<'_, '_> {
+    /// Probes until something is not served.
+    async fn probe_all(&mut self, kinds: &BTreeSet<OperationKind>) -> Result<()> {
+        let (reads, mut kinds) = (self.earlier_reads(), probed_after_faults(kinds));
+        let has_read = self.past.was_served_after_faults(&OperationKind::Read);
+        self.set_recording(!has_read);
+        for read in &reads {
+            if !self.probe(Request::Repeat(read)).await? {
+                return Ok(());
+            }
+        }
+        if !reads.is_empty() {
+            self.record_result(OperationKind::Read.to_string(), None, None)?;
+        } else if !has_read
+            && kinds.contains(&OperationKind::Read)
+            && !self.probe(Request::Draw(&OperationKind::Read)).await?
+        {
+            return Ok(());
+        }
+        if self.run.plan.suite.must_recover {
+            self.probe_each_node(&reads).await?;
+        }
+        // A test command checks for itself, and may not follow a destructive `finally_`.
+        let was_served = |kind: &OperationKind| self.past.was_served_after_faults(kind);
+        let may_run = |kind| !was_served(kind) && self.workload.last().is_empty();
+        kinds = kinds
+            .iter()
+            .filter(|it| **it != OperationKind::Read && (!is_test_command(it) || may_run(it)))
+            .cloned()
+            .collect();
+        self.set_recording(!kinds.iter().all(was_served) && !self.has_final_reads());
+        for kind in &kinds {
+            if !self.probe(Request::Draw(kind)).await? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// A script's history must stay minimal, and its probes repeat values that it has written.
+    fn set_recording(&mut self, is_wanted: bool) {
+        let is_recording = is_wanted && self.run.plan.script.is_empty();
+        self.client.recorder = is_recording.then(|| self.run.recorder.clone());
+    }
+
+    fn has_final_reads(&self) -> bool {
+        let (workload, history) = (&self.workload, self.history);
+        !(workload.final_reads(&owned(&history.keys(workload.keyspace()))).is_empty()
+            && workload.final_transactions(history).is_empty()
+            && workload.start_drain(history).is_empty())
+    }
+
+    /// Returns reads of data that should be there: first those that no node answered in the final
+    /// phase, then some that once succeeded.
+    fn earlier_reads(&self) -> Vec<Invocation> {
+        let reads = || self.past.successes().filter(|it| it.kind == OperationKind::Read);
+        let plain_read = reads().find(|it| it.operation.f == Function::Read);
+        let transactions = self.workload.final_transactions(self.history);
+        let unanswered = unanswered_reads(self.history).into_iter().filter_map(|read| {
+            let key = read.key.clone().filter(|key| is_in(&self.past.keyspace, key))?;
+            // A client need not support replica reads, so an ordinary read takes their place.
+            if read.f == Function::ReadReplica {
+                return Some(Invocation {
+                    key,
+                    ..repeatable(&*self.workload, plain_read?.operation)?
+                });
+            }
+            let is_same =
+                |it: &&Invocation| it.key == key && Function::named(it.f.name()) == read.f;
+            repeatable(&*self.workload, read).or_else(|| transactions.iter().find(is_same).cloned())
+        });
+        let answered = reads().rev().unique_by(|it| &it.operation.key);
+        let answered = answered.filter_map(|it| repeatable(&*self.workload, it.operation));
+        unanswered.take(KEYS).chain(answered.take(KEYS)).collect()
+    }
+
+    /// Sends `request` until a node serves it. Returns false, and records why, if none does in time.
+    async fn probe(&mut self, request: Request<'_>) -> Result<bool> {
+        let (kind, operation) = match request {
+            Request::Repeat(read) => (&OperationKind::Read, format!("read of {}", read.key)),
+            Request::Draw(kind) => (kind, kind.to_string()),
+        };
+        let refusal = match self.retry(&self.nodes.clone(), request).await? {
+            Outcome::NothingToSend => return Ok(true),
+            Outcome::Refused(refusal) => refusal,
+            Outcome::ServedBy(node) => {
+                self.nodes.sort_by_key(|(name, _)| *name != node);
+                if matches!(request, Request::Draw(_)) {
+                    self.record_result(operation, None, None)?;
+                }
+                return Ok(true);
+            }
+        };
+        self.set_recording(false);
+        let served_by = match self.try_each(&self.others.clone(), request).await? {
+            Outcome::ServedBy(node) => Some(node),
+            _ => None,
+        };
+        // What has never worked says more about the client or the suite than about recovery.
+        if served_by.is_none() && self.past.successes().any(|it| it.kind == *kind) {
+            self.record_outage(kind, &refusal)?;
+        }
+        self.record_result(operation, Some(refusal.describe()), served_by)?;
+        Ok(false)
+    }
+
+    /// Records an outage if a node that must serve reads keeps refusing one.
+    async fn probe_each_node(&mut self, reads: &[Invocation]) -> Result<()> {
+        if !self.run.plan.suite.cluster.supports(Capability::ReplicaReads) {
+            let gap = "whether every node serves clients again: only the primary does";
+            return self.run.nemesis.not_checked(gap);
+        }
+        self.set_recording(false);
+        let members = self.run.members();
+        for node @ (name, _) in members.iter().filter(|_| members.len() > 1) {
+            // Behind a user's client, only the leader may serve.
+            let must_serve = self.run.clients.are_built_in && self.run.clients.driver.is_direct()
+                || self.past.peers().contains(&**name);
+            for read in reads {
+                let (node, request) = (std::slice::from_ref(node), Request::Repeat(read));
+                if must_serve {
+                    if let Outcome::Refused(refusal) = self.retry(node, request).await? {
+                        return self.record_outage(&OperationKind::Read, &refusal);
+                    }
+                } else if let Outcome::Refused(refusal) = self.try_each(node, request).await? {
+                    self.run.nemesis.not_checked(&format!(
+                        "whether {name} has recovered: it refuses reads, but may be a follower ({})",
+                        refusal.describe()
+                    ))?;
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn retry(&mut self, nodes: &[Node], request: Request<'_>) -> Result<Outcome> {
+        if matches!(request, Request::Draw(kind) if is_test_command(kind)) {
+            return self.try_each(&nodes[..nodes.len().min(1)], request).await;
+        }
+        let mut retries = self.run.retries();
+        loop {
+            let outcome = self.try_each(nodes, request).await?;
+            let Outcome::Refused(refusal) = &outcome else { return Ok(outcome) };
+            if !self.run.may_retry(&mut retries, &refusal.describe()).await? {
+                return Ok(outcome);
+            }
+        }
+    }
+
+    /// Sends `request` to one node after the other, until one serves it.
+    async fn try_each(&mut self, nodes: &[Node], request: Request<'_>) -> Result<Outcome> {
+        let mut refusals = Vec::new();
+        for node @ (name, _) in nodes {
+            let (invocation, kind) = match request {
+                Request::Repeat(read) => (Some(read.clone()), &OperationKind::Read),
+                Request::Draw(kind) => (self.draws.next_of(kind), kind),
+            };
+            let Some(invocation) = invocation else { break };
+            let completion = self.client.send(node, &invocation).await?;
+            if matches!(request, Request::Draw(_)) {
+                self.draws.report(&invocation, completion.clone());
+            }
+            let error = match completion {
+                Completion::Ok(reply, _) if kind.is_shown_by(&invocation.f, &reply) => {
+                    return Ok(Outcome::ServedBy(name.clone()));
+                }
+                Completion::Ok(..) => None,
+                Completion::Fail(error) | Completion::Info(error) => Some(error),
+            };
+            refusals.push(Refusal { node: name.clone(), key: invocation.key, error });
+        }
+        // The first node is the one that served last, so its error says more than a follower's.
+        let refusal = refusals.into_iter().min_by_key(|it| it.error.is_some());
+        Ok(refusal.map_or(Outcome::NothingToSend, Outcome::Refused))
+    }
+
+    /// Records the violation that `must-recover` reports.
+    fn record_outage(&self, kind: &OperationKind, refusal: &Refusal) -> Result<()> {
+        let Refusal { node, key, error: Some(error) } = refusal else { return Ok(()) };
+        self.run.nemesis.unserved(node, &kind.to_string(), key, error)
+    }
+
+    fn record_result(
+        &self,
+        operation: String,
+        error: Option<String>,
+        served_by: Option<String>,
+    ) -> Result<()> {
+        let keyspace = self.past.keyspace.clone();
+        self.run.nemesis.event("probe", &ProbeResult { keyspace, operation, error, served_by })
+    }
+}
+
+/// Returns the invocation of `operation` if it changes nothing, and so can be sent again.
+pub(super) fn repeatable(workload: &dyn Workload, operation: &Operation) -> Option<Invocation> {
+    let (f, key, value) = (operation.f.clone(), operation.key.clone()?, operation.argument.clone());
+    Some(Invocation { f, key, value })
+        .filter(Invocation::is_read_only)
+        .map(|it| workload.restore(it))
+}

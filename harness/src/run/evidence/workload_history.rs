@@ -1,0 +1,210 @@
+//! The operations of one workload by kind, before the first fault and after the last.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use checker::{History, Operation};
+use serde::{Deserialize, Serialize};
+use workloads::{OperationKind, Workload};
+
+/// The part of a history that one workload has made.
+pub(in crate::run) struct WorkloadHistory<'h> {
+    pub(super) keyspace: String,
+    pub(super) probes: Vec<ProbeResult>,
+    history: &'h History,
+    attempts: Vec<Attempt<'h>>,
+    /// From the begin of the first fault to the end of the last, in nanoseconds.
+    faults: Option<Range<u64>>,
+}
+
+/// An operation whose success would be evidence.
+pub(super) struct Attempt<'h> {
+    pub(super) operation: &'h Operation,
+    pub(super) kind: OperationKind,
+}
+
+/// How the final probe of one kind of operation ended: the nemesis event `probe`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct ProbeResult {
+    pub(super) keyspace: String,
+    /// `read`, `update`, `read of KEY`, and so on.
+    pub(super) operation: String,
+    /// The last error and its node, if the probe never succeeded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) error: Option<String>,
+    /// After an error: a node outside the workload's placement that did serve.
+    #[serde(default, rename = "served by", skip_serializing_if = "Option::is_none")]
+    pub(super) served_by: Option<String>,
+}
+
+impl Attempt<'_> {
+    pub(super) fn succeeded(&self) -> bool {
+        self.operation.reply().is_some_and(|reply| self.kind.is_shown_by(&self.operation.f, reply))
+    }
+
+    fn node(&self) -> &str {
+        self.operation.node.as_deref().unwrap_or("a node")
+    }
+
+    /// Says why it did not succeed, in the server's words.
+    pub(super) fn describe(&self) -> String {
+        let fallback = if self.operation.is_ok() { "it changed nothing" } else { "no reply" };
+        format!("{}: {}", self.node(), self.operation.error.as_deref().unwrap_or(fallback))
+    }
+}
+
+impl<'h> WorkloadHistory<'h> {
+    pub(in crate::run) fn new(workload: &dyn Workload, history: &'h History) -> Self {
+        let keyspace = workload.keyspace().to_owned();
+        let attempt = |operation: &'h Operation| {
+            let key = operation.key.as_deref().filter(|key| is_in(&keyspace, key))?;
+            Some(Attempt {
+                operation,
+                kind: workload.classify(&operation.f, key, &operation.argument)?,
+            })
+        };
+        let attempts = history.operations().iter().filter_map(attempt).collect();
+        let probes = history.notes("probe").map(|note| serde_json::json!(note));
+        let probes = probes.filter_map(|note| ProbeResult::deserialize(note).ok());
+        let probes = probes.filter(|it| it.keyspace == keyspace).collect();
+        let injected = history.faults().into_iter().filter_map(|fault| {
+            Some(fault.asked.unwrap_or(fault.begin?)..fault.end.unwrap_or(u64::MAX))
+        });
+        let faults = injected.reduce(|all, next| all.start.min(next.start)..all.end.max(next.end));
+        WorkloadHistory { keyspace, probes, history, attempts, faults }
+    }
+
+    pub(super) fn has_faults(&self) -> bool {
+        self.faults.is_some()
+    }
+
+    /// Whether the run got as far as its final reads.
+    pub(super) fn is_complete(&self) -> bool {
+        self.history.notes("quiesce").next().is_some()
+    }
+
+    /// Returns the kinds that the workload's generator has produced. A setup does not count.
+    pub(super) fn kinds(&self) -> BTreeSet<OperationKind> {
+        let start = self.history.phases().first().map_or(0, |&(_, begin, _)| begin);
+        let ended =
+            self.attempts.iter().filter(|it| it.operation.ended.is_none_or(|at| at >= start));
+        let mut kinds = BTreeSet::new();
+        kinds.extend(ended.map(|it| it.kind.clone()));
+        kinds.extend(self.was_probed(&OperationKind::Update).then_some(OperationKind::Update));
+        kinds
+    }
+
+    pub(super) fn successes(&self) -> impl DoubleEndedIterator<Item = &Attempt<'h>> {
+        self.attempts.iter().filter(|it| it.succeeded())
+    }
+
+    /// Returns the attempts of one kind that ended before the first fault.
+    pub(super) fn before_faults(
+        &self,
+        kind: &OperationKind,
+    ) -> impl DoubleEndedIterator<Item = &Attempt<'h>> {
+        self.attempts.iter().filter(move |it| it.kind == *kind && self.is_before_faults(it))
+    }
+
+    /// Returns the attempts of one kind that followed the last fault.
+    pub(super) fn after_faults(
+        &self,
+        kind: &OperationKind,
+    ) -> impl DoubleEndedIterator<Item = &Attempt<'h>> {
+        self.attempts.iter().filter(move |it| is_alike(&it.kind, kind) && self.is_after_faults(it))
+    }
+
+    fn is_before_faults(&self, attempt: &Attempt<'_>) -> bool {
+        let first = self.faults.as_ref().map_or(u64::MAX, |faults| faults.start);
+        attempt.operation.ended.is_some_and(|ended| ended <= first)
+    }
+
+    fn is_after_faults(&self, Attempt { operation, kind }: &Attempt<'_>) -> bool {
+        // A singleton driver spans all faults.
+        let is_singleton = *kind == OperationKind::TestCommand { is_repeated_driver: false };
+        let time = operation.ended.filter(|_| is_singleton).unwrap_or(operation.began);
+        self.faults.as_ref().is_none_or(|faults| time >= faults.end)
+    }
+
+    fn was_probed(&self, kind: &OperationKind) -> bool {
+        self.probes.iter().any(|it| it.operation == kind.to_string())
+    }
+
+    /// Returns the kinds that must have succeeded after the last fault. A generator need not repeat
+    /// every named operation, so these are left to the probes if any of them has succeeded.
+    pub(super) fn required_after_faults(&self) -> Vec<OperationKind> {
+        let mut kinds = probed_after_faults(&self.kinds());
+        if kinds.iter().any(|kind| self.was_served_after_faults(kind)) {
+            kinds.retain(|kind| !is_named(kind) || self.was_served_after_faults(kind));
+        }
+        kinds
+    }
+
+    /// Whether `kind` has succeeded since the last fault. *Requires* that no probe has failed.
+    pub(super) fn was_served_after_faults(&self, kind: &OperationKind) -> bool {
+        self.was_probed(kind) || self.after_faults(kind).any(Attempt::succeeded)
+    }
+
+    /// Returns the nodes whose latest operation followed the last fault, and was answered without an error.
+    pub(in crate::run) fn serving_nodes(&self) -> BTreeSet<&str> {
+        let mut latest = BTreeMap::new();
+        latest.extend(self.attempts.iter().map(|it| (it.node(), it)));
+        latest.retain(|_, it| it.operation.is_ok() && self.is_after_faults(it));
+        latest.into_keys().collect()
+    }
+
+    /// Whether `node` has ever served this workload.
+    pub(in crate::run) fn was_served_by(&self, node: &str) -> bool {
+        self.successes().any(|it| it.node() == node)
+    }
+
+    /// Returns the nodes that served reads side by side before the faults. Where only a leader serves
+    /// there are none, and a node that refuses later may just be a follower.
+    pub(in crate::run) fn peers(&self) -> BTreeSet<&str> {
+        let (mut serving, mut refusing) = (BTreeSet::new(), BTreeSet::new());
+        for read in self.before_faults(&OperationKind::Read) {
+            if read.succeeded() {
+                serving.insert(read.node());
+            } else if serving.contains(read.node()) {
+                refusing.insert(read.node());
+            }
+        }
+        Some(&serving - &refusing).filter(|peers| peers.len() > 1).unwrap_or_default()
+    }
+}
+
+pub(super) fn is_in(keyspace: &str, key: &str) -> bool {
+    key.split_once(':').is_some_and(|(prefix, _)| prefix == keyspace)
+}
+
+fn is_named(kind: &OperationKind) -> bool {
+    matches!(kind, OperationKind::Named(_))
+}
+
+pub(super) fn is_test_command(kind: &OperationKind) -> bool {
+    matches!(kind, OperationKind::TestCommand { .. })
+}
+
+/// Whether one kind can stand for the other after the faults.
+pub(super) fn is_alike(one: &OperationKind, other: &OperationKind) -> bool {
+    one == other || is_test_command(one) && is_test_command(other)
+}
+
+/// Returns those of a workload's `kinds` that must succeed before the first fault: the update, or
+/// else everything that may be one.
+pub(super) fn required_before_faults(kinds: &BTreeSet<OperationKind>) -> Vec<OperationKind> {
+    if kinds.contains(&OperationKind::Update) {
+        return vec![OperationKind::Update];
+    }
+    let driver = OperationKind::TestCommand { is_repeated_driver: true };
+    kinds.iter().filter(|kind| is_named(kind) || **kind == driver).cloned().collect()
+}
+
+/// Returns those of a workload's `kinds` that are probed after the last fault, reads first.
+pub(super) fn probed_after_faults(kinds: &BTreeSet<OperationKind>) -> Vec<OperationKind> {
+    let has_both = kinds.contains(&OperationKind::Read) && kinds.contains(&OperationKind::Update);
+    let mut probed: Vec<_> =
+        kinds.iter().filter(|it| !has_both || !is_named(it)).cloned().collect();
+    probed.dedup_by(|one, other| is_alike(one, other));
+    probed
+}

@@ -1,0 +1,202 @@
+//! The phases in which clients work: follows the plan's timeline from the warm-up to the recovery.
+//!
+//! The timeline stands still while its next step has to wait, for the first acknowledged updates or
+//! for the end of a quiet period. So all later steps keep their distances.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::evidence::warm_up::WarmUp;
+use super::open_loops::OpenLoops;
+use super::quiet::QuietPeriods;
+use super::workers::Workers;
+use super::{Conductor, GLANCE, fault};
+use crate::plan::fault::Act;
+use crate::plan::schedule::PlannedFault;
+use crate::plan::timeline::{Phase, Step, Timeline};
+
+/// Interval between two checks while a fault waits for operations or a scenario runs.
+const FAST_POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// A longer delay of the timeline is announced.
+const SILENT_DELAY_MAX: Duration = Duration::from_secs(1);
+
+/// The state of the working phases.
+struct Work {
+    /// When the clients began.
+    start: Instant,
+    /// For how long the timeline has stood still.
+    delay: Duration,
+    last_poll: Option<Instant>,
+    timeline: Timeline,
+    workers: Workers,
+    warm_up: WarmUp,
+    quiet: QuietPeriods,
+}
+
+impl Work {
+    /// Returns the current time on the timeline.
+    fn position(&self) -> Duration {
+        self.start.elapsed().saturating_sub(self.delay)
+    }
+}
+
+impl<'p> Conductor<'p> {
+    /// Runs the clients while the timeline is executed.
+    pub(super) async fn work(&mut self) -> Result<()> {
+        let warm_up = WarmUp::watch(self.plan, &self.recorder);
+        let quiet = QuietPeriods::listen(&self.clients.workloads)?;
+        let seats = self.take_seats().await;
+        let delays = self.cluster.watch_delays(self.directory.path()).await?;
+        let start = Instant::now();
+        let (stop, stopped) = watch::channel(false);
+        let open = OpenLoops::new(self.plan, start, self.recorder.clock())?;
+        let workers = self.start_workers(seats, start, &open, &stopped);
+        let (timeline, delay) = (Timeline::of(self.plan), Duration::ZERO);
+        let mut work = Work { start, delay, last_poll: None, timeline, workers, warm_up, quiet };
+        let followed = self.follow(&mut work).await;
+        // Heals what a failed step has left active, and waits for nodes that were restarted.
+        let healed = self.nemesis.heal(&mut self.cluster).await;
+        followed.and(healed)?;
+        let end = Instant::now();
+        stop.send_replace(true);
+        drop(work.quiet);
+        while let Some(ended) = work.workers.join_next().await {
+            ended.context("a worker panicked")??;
+        }
+        self.clients_stopped = Instant::now();
+        self.nemesis.arrivals(open.finish(self.plan, end).await)?;
+        self.starvation.delays = delays.finish().await?;
+        self.starvation.stall = Some(self.stalls.longest());
+        self.nemesis.starved(&self.starvation)?;
+        let wan = self.plan.suite.wan();
+        wan.map_or(Ok(()), |wan| {
+            self.nemesis.wan(fault::measure_wan(&wan, &self.cluster.carried())?)
+        })
+    }
+
+    /// Executes every step of the timeline at its time.
+    async fn follow(&mut self, work: &mut Work) -> Result<()> {
+        while self.await_next_step(work).await? {
+            self.postpone_next_step(work).await?;
+            if let Some(step) = work.timeline.take(work.position()) {
+                self.step(step, work).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn step(&mut self, step: Step, work: &mut Work) -> Result<()> {
+        match step {
+            Step::Phase(phase) => self.phase(phase.name()),
+            Step::Begin(number) => {
+                let fault = self.planned(number)?;
+                if !work.quiet.admit(fault)? {
+                    self.nemesis.skip(fault, "a test command ran ANTITHESIS_STOP_FAULTS")?;
+                } else if let Act::Scenario(act) = &fault.act {
+                    self.scenarios.begin(fault, act, &self.nemesis)?;
+                } else {
+                    let fault = self.among_members(fault, work.position())?;
+                    self.nemesis.begin(&mut self.cluster, &fault).await?;
+                }
+                self.progress.fault();
+                Ok(())
+            }
+            Step::End(number) => {
+                self.scenarios.end(number, &mut self.cluster, &mut self.nemesis).await?;
+                self.nemesis.end(&mut self.cluster, number).await
+            }
+        }
+    }
+
+    fn planned(&self, number: u64) -> Result<&'p PlannedFault> {
+        let fault = self.plan.faults.iter().find(|fault| fault.fault == number);
+        fault.with_context(|| format!("fault {number} is not planned"))
+    }
+
+    /// Waits until the next step is due. Returns false if there are no more steps.
+    async fn await_next_step(&mut self, work: &mut Work) -> Result<bool> {
+        loop {
+            self.poll(work).await?;
+            self.scenarios.poll(&mut self.cluster, &mut self.nemesis).await?;
+            let waits = work.timeline.waits();
+            if waits {
+                work.timeline.reached(self.recorder.tally().invoked, work.position());
+            }
+            let Some(at) = work.timeline.next() else { return Ok(false) };
+            let due = work.start + work.delay + at;
+            if Instant::now() >= due {
+                return Ok(true);
+            }
+            let is_urgent = waits || self.scenarios.is_active();
+            let interval = if is_urgent { FAST_POLL_INTERVAL } else { GLANCE };
+            sleep_until(due.min(Instant::now() + interval)).await;
+        }
+    }
+
+    /// Stops the timeline for as long as its next step, which is due, has to wait.
+    async fn postpone_next_step(&mut self, work: &mut Work) -> Result<()> {
+        let (due, earlier_delay, mut was_announced) = (Instant::now(), work.delay, false);
+        while let Some(awaited) = self.awaited(work, due.elapsed())? {
+            if due.elapsed() > SILENT_DELAY_MAX && !std::mem::replace(&mut was_announced, true) {
+                self.progress.note(&format!("the faults wait for {awaited}"));
+            }
+            sleep(FAST_POLL_INTERVAL).await;
+            self.poll(work).await?;
+            work.delay = earlier_delay + due.elapsed();
+        }
+        Ok(())
+    }
+
+    /// Describes what the next step waits for, which has been due for `waited`.
+    fn awaited(&self, work: &Work, waited: Duration) -> Result<Option<String>> {
+        Ok(match work.timeline.next_step() {
+            Some(Step::Phase(Phase::Faults)) => {
+                let is_futile = work.workers.is_empty() || self.nemesis.has_seen_crash();
+                let awaited = work.warm_up.awaited(waited).filter(|_| !is_futile);
+                awaited.map(|it| format!("{it} (`timeouts.warm-up`)"))
+            }
+            Some(Step::Begin(number)) if work.quiet.postpones(self.planned(number)?, waited) => {
+                Some("the end of a test command's quiet period".to_owned())
+            }
+            _ => None,
+        })
+    }
+
+    /// Does the periodic work, if it is time to.
+    async fn poll(&mut self, work: &mut Work) -> Result<()> {
+        if work.last_poll.is_some_and(|last| last.elapsed() < GLANCE) {
+            return Ok(());
+        }
+        work.last_poll = Some(Instant::now());
+        self.starvation.look(work.start.elapsed(), self.cluster.waits());
+        self.record_crashes()?;
+        self.nemesis.look(&mut self.cluster).await?;
+        self.fail_over().await?;
+        let is_warming_up = work.timeline.next_step() == Some(Step::Phase(Phase::Faults));
+        if let Some(scaling) = self.scaling.as_mut().filter(|_| !is_warming_up) {
+            scaling.look(work.position(), &mut self.cluster, &mut self.nemesis).await?;
+        }
+        if work.quiet.is_requested()? {
+            self.heal_early(work).await?;
+            work.quiet.grant()?;
+        }
+        while let Some(ended) = work.workers.try_join_next() {
+            ended.context("a worker panicked")??;
+        }
+        Ok(())
+    }
+
+    /// Ends all faults. The wait for restarted nodes does not count on the timeline.
+    async fn heal_early(&mut self, work: &mut Work) -> Result<()> {
+        let start = Instant::now();
+        for fault in &self.plan.faults {
+            self.scenarios.end(fault.fault, &mut self.cluster, &mut self.nemesis).await?;
+        }
+        self.nemesis.heal(&mut self.cluster).await?;
+        work.delay += start.elapsed();
+        Ok(())
+    }
+}

@@ -1,0 +1,72 @@
+"""A one-node store of registers, sets, queues and ids whose outages are given as arguments.
+
+    outages.py IP DATA [HABIT ...]
+
+`first:OPERATIONS:SECONDS` refuses the operations that match a pattern for that long after the first
+start, and `later:...` after a restart. With `forgets`, a restart loses all data. With
+`needs-config`, it needs a file that the first start wrote without an fsync.
+"""
+
+import json
+import os
+import re
+import socketserver
+import sys
+import threading
+import time
+from pathlib import Path
+
+ip, directory, *habits = sys.argv[1:]
+log_path, config = Path(directory, "log"), Path(directory, "config")
+life = "later" if log_path.exists() else "first"
+log = log_path.open("a")
+os.fsync(log.fileno())
+if "needs-config" in habits:
+    if life == "first":
+        config.write_text("x" * 100_000)
+    assert config.read_text() == "x" * 100_000
+lines = [] if "forgets" in habits else log_path.read_text().split("\n")[:-1]
+values = dict(json.loads(line) for line in lines)
+mutex, first_request = threading.Lock(), []
+
+
+def is_refused(operation):
+    first_request[:] = first_request or [time.monotonic()]
+    outages = [habit.split(":")[1:] for habit in habits if habit.startswith(life)]
+    age = time.monotonic() - first_request[0]
+    return any(re.fullmatch(pattern, operation) and age < float(seconds) for pattern, seconds in outages)
+
+
+def serve(request):
+    operation, key = request["type"], request["key"]
+    if is_refused(operation):
+        return {"type": "error", "code": 11, "text": "OUTAGE"}
+    result = old = values.get(key)
+    match operation:
+        case "write":
+            values[key] = request["value"]
+        case "add" | "enqueue":
+            values[key] = [*(old or []), request["value"]]
+        case "dequeue":
+            result, *values[key] = old or [None]
+        case "generate":
+            result = values[key] = (old or 0) + 1
+    if values.get(key) != old:
+        print(json.dumps([key, values[key]]), file=log, flush=True)
+        os.fsync(log.fileno())
+    return {} if "value" in request else {"value": result}
+
+
+class Connection(socketserver.StreamRequestHandler):
+    def handle(self):
+        for line in self.rfile:
+            with mutex:
+                self.wfile.write(json.dumps(serve(json.loads(line))).encode() + b"\n")
+
+
+class Server(socketserver.ThreadingTCPServer):
+    allow_reuse_address = daemon_threads = True
+    request_queue_size = 64
+
+
+Server((ip, 7000), Connection).serve_forever()

@@ -1,0 +1,64 @@
+//! Classifies operations by what their success shows: that the database reads, or that it stores.
+
+use std::fmt;
+
+use checker::{Function, Value};
+
+use crate::transactions;
+
+/// What a successful operation shows about the database. A valid run needs such evidence from before
+/// and after its faults.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum OperationKind {
+    /// It returns data, as a read, a poll or a dequeue does.
+    Read,
+    /// It stores something that a fault could lose.
+    Update,
+    /// Its effect is not known, so it only shows that operations of this name work.
+    Named(String),
+    /// A program of a test template.
+    TestCommand {
+        /// Whether it is a driver that runs many times, so that faults can wait for its first run.
+        is_repeated_driver: bool,
+    },
+}
+
+impl OperationKind {
+    /// Classifies an operation by its name and argument. Replica reads bypass the cluster, and
+    /// removals may have nothing to remove, so neither has a kind.
+    pub fn of(f: &Function, argument: &Value) -> Option<OperationKind> {
+        // Custom operations keep the suite's spelling, such as `get`.
+        match Function::named(f.name()) {
+            Function::ReadReplica | Function::Delete | Function::Remove | Function::Release => None,
+            Function::Read | Function::Dequeue | Function::Drain => Some(Self::Read),
+            Function::Txn if transactions::is_read_only(argument) => Some(Self::Read),
+            Function::Other(name) => match name.as_str() {
+                "poll" | "watch" | "read-at" => Some(Self::Read),
+                "send" => Some(Self::Update),
+                "renew" | "compact" => None,
+                _ => Some(Self::Named(name)),
+            },
+            _ => Some(Self::Update),
+        }
+    }
+
+    /// Whether an operation that completed with `reply` is evidence. A compare-and-set that found
+    /// another value has stored nothing, nor has an attempt to acquire a lock that was held.
+    pub fn is_shown_by(&self, f: &Function, reply: &Value) -> bool {
+        *self != Self::Update
+            || *reply != Value::Bool(false)
+            || !matches!(Function::named(f.name()), Function::Cas | Function::Acquire)
+    }
+}
+
+impl fmt::Display for OperationKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Read => f.write_str("read"),
+            Self::Update => f.write_str("update"),
+            Self::Named(name) => write!(f, "`{name}`"),
+            Self::TestCommand { .. } => f.write_str("test command"),
+        }
+    }
+}
