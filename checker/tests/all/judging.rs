@@ -175,7 +175,7 @@ fn fewer_replicas_than_promised_is_unknown() {
     assert_eq!(Convergence::new("set").with_replicas(2).check(&history).verdict, Verdict::Valid);
     let three = Convergence::new("set").with_replicas(3).check(&history);
     assert_eq!(three.verdict, Verdict::Unknown);
-    assert!(three.summary.contains("2 of 3 replicas answered"), "{}", three.summary);
+    assert!(three.summary.contains("2 of 3 replicas were read"), "{}", three.summary);
 }
 
 #[test]
@@ -184,7 +184,7 @@ fn a_write_may_be_lost_on_a_replica_nobody_heard_of() {
     assert_eq!(LostWrites::new("set").with_replicas(2).check(&history).verdict, Verdict::Valid);
     let three = LostWrites::new("set").with_replicas(3).check(&history);
     assert_eq!(three.verdict, Verdict::Unknown);
-    assert!(three.summary.contains("2 of 3 replicas answered"), "{}", three.summary);
+    assert!(three.summary.contains("2 of 3 replicas were read"), "{}", three.summary);
 }
 
 #[test]
