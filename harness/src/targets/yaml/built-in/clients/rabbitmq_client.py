@@ -16,10 +16,16 @@ with driver("'pika<2'"):
 
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
 
+# From 4.0 on, a quorum queue drops a message after 20 failed deliveries by default. The value -1
+# disables that, but 3.x treats it as 0. An unreachable limit works on both, and during an upgrade.
+DELIVERY_LIMIT = 2**31 - 1
+
 
 class RabbitMQ(Client):
     def __init__(self, queue_type: str, host: str, port: int, timeout: float) -> None:
-        self.queue_type = queue_type
+        self.arguments: Message = {"x-queue-type": queue_type}
+        if queue_type == "quorum":
+            self.arguments["x-delivery-limit"] = DELIVERY_LIMIT
         self.timeout = timeout
         # An idle BlockingConnection sends no heartbeats, so the broker must not expect any.
         self.parameters = pika.ConnectionParameters(host, port, heartbeat=0, stack_timeout=timeout)
@@ -54,8 +60,7 @@ class RabbitMQ(Client):
             self.connect(deadline)
         if queue not in self.declared:
             with self.until(deadline):
-                arguments = {"x-queue-type": self.queue_type}
-                self.channel.queue_declare(queue, durable=True, arguments=arguments)
+                self.channel.queue_declare(queue, durable=True, arguments=self.arguments)
             self.declared.add(queue)
         return deadline
 
