@@ -18,6 +18,10 @@ use crate::plan::targets::NodeContext;
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The default timeout for creating a stream. NATS places a replica on a server only after a status
+/// broadcast from it. If one is lost while routes connect, the next can take 10 s, or 30 s in older releases.
+const PREPARE_TIMEOUT: Duration = Duration::from_mins(2);
+
 impl Definition {
     /// Runs the `setup` of the role that `nodes` have, if they have one.
     pub(crate) async fn set_up_role(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
@@ -80,21 +84,23 @@ impl Definition {
         suite: &Suite,
         nodes: &[NodeContext],
     ) -> Result<()> {
-        let deadline = Instant::now() + suite.timeouts.startup();
+        let limit = suite.timeouts.startup.unwrap_or(PREPARE_TIMEOUT);
+        let deadline = Instant::now() + limit;
+        let mut reason = "no node answered within `timeouts.connect`".to_owned();
         for NodeContext { name, address, .. } in nodes.iter().cycle() {
             let prepared = self.client.prepare(*address, nodes.len());
             match timeout(suite.connect_timeout(), prepared).await {
                 Ok(Ok(())) => break,
-                Ok(Err(error)) if Instant::now() > deadline => {
-                    return Err(error).with_context(|| {
-                        format!("{name} accepts no clients within `timeouts.startup`")
-                    });
-                }
-                Err(_) if Instant::now() > deadline => {
-                    bail!("{name} does not answer clients within `timeouts.connect`")
-                }
-                _ => sleep(POLL_INTERVAL).await,
+                Ok(Err(error)) => reason = format!("{name}: {error}"),
+                // An earlier error from a server explains more than a timeout.
+                Err(_) => {}
             }
+            if Instant::now() > deadline {
+                bail!(
+                    "the cluster accepts no clients within {limit:?} (`timeouts.startup`): {reason}"
+                );
+            }
+            sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
