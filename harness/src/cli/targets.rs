@@ -15,6 +15,9 @@ use crate::targets::yaml::clients;
 const HINT: &str = "\n`schism targets NAME` prints a definition.\n\
     For any other server, start with `schism init`.";
 
+const SUPPORT_NOTE: &str = "\nThe last column is your own YAML target, whose client must implement the workload.\n\
+    `join`, `leave`, `remove` and `replace` need `membership` commands, which a suite can add to a YAML target without roles.";
+
 #[derive(Debug, clap::Args)]
 pub(crate) struct TargetsArguments {
     /// Print this target's definition, to copy into `cluster.target` of a suite; or a client, such as mysql_client.py
@@ -35,6 +38,7 @@ fn is_for(suite: &Embedded, target: &str) -> bool {
 pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
     if arguments.support {
         say(support_table().trim_end())?;
+        say(SUPPORT_NOTE)?;
         return Ok(0);
     }
     let mut files =
@@ -75,12 +79,20 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
     Ok(0)
 }
 
+/// Whether `target` has a ready-made Python client that does not implement `workload`.
+fn client_lacks(target: &str, workload: &str) -> bool {
+    // A test template runs its own commands, and needs no client.
+    workload != "test-template"
+        && registry::built_in(target)
+            .is_some_and(|it| it.driver.is_some() && !it.workloads.contains(&workload))
+}
+
 /// Returns the table of `--support`, from the three registries.
 fn support_table() -> String {
     let mut names = registry::names();
-    // Only a subprocess client itself knows which workloads it supports.
-    names.retain(|name| !BUILT_IN.iter().any(|it| it.name == name && it.driver.is_some()));
-    let own = serde_yaml::from_str("{ start: [server], client: { command: [client] } }");
+    let own = serde_yaml::from_str(
+        "{ start: [server], client: { command: [client] }, membership: { list: [ls], remove: [rm] } }",
+    );
     let specs = names.iter().cloned().map(TargetSpec::Named).chain([own.expect("a valid target")]);
     let targets =
         specs.map(|it| registry::resolve(Some(&it)).expect("a known target")).collect_vec();
@@ -97,6 +109,7 @@ fn support_table() -> String {
         let (workload, label) = (spec.build(), format!("workload `{}`", spec.build().name()));
         rows.push(row(label, &|target| {
             workloads::connector(&*workload, &*target.driver(), &[]).is_ok()
+                && !client_lacks(target.name(), workload.name())
         }));
     }
     for fault in faults::registry::all() {

@@ -17,6 +17,30 @@ macro_rules! yaml {
     };
 }
 
+const MYSQL_WORKLOADS: &[&str] = &[
+    "register",
+    "cas-register",
+    "set",
+    "counter",
+    "append",
+    "rw-register",
+    "long-fork",
+    "write-skew",
+    "bank",
+    "predicate",
+];
+const MONGODB_WORKLOADS: &[&str] = &[
+    "register",
+    "cas-register",
+    "set",
+    "counter",
+    "append",
+    "rw-register",
+    "long-fork",
+    "write-skew",
+    "bank",
+];
+
 /// The targets that are written in YAML, each with the command that installs it.
 pub(crate) const BUILT_IN: &[BuiltIn] = &[
     yaml!("etcd", "Debian: apt-get install etcd-server"),
@@ -24,16 +48,20 @@ pub(crate) const BUILT_IN: &[BuiltIn] = &[
     yaml!("postgres", "Debian: apt-get install postgresql"),
     yaml!("redis-cluster", "Debian: apt-get install redis-server"),
     yaml!("nats", "Debian: apt-get install nats-server"),
-    yaml!("mysql", "Debian: apt-get install mariadb-server").with_driver("pymysql"),
-    yaml!("galera", "Debian: apt-get install mariadb-server").with_driver("pymysql"),
-    yaml!("mongodb", "Conda: conda install -c conda-forge mongodb").with_driver("pymongo"),
-    yaml!("mongodb-sharded", "Conda: conda install -c conda-forge mongodb").with_driver("pymongo"),
-    yaml!("rabbitmq", "Debian: apt-get install rabbitmq-server").with_driver("pika"),
+    yaml!("mysql", "Debian: apt-get install mariadb-server")
+        .with_driver("pymysql", MYSQL_WORKLOADS),
+    yaml!("galera", "Debian: apt-get install mariadb-server")
+        .with_driver("pymysql", MYSQL_WORKLOADS),
+    yaml!("mongodb", "Conda: conda install -c conda-forge mongodb")
+        .with_driver("pymongo", MONGODB_WORKLOADS),
+    yaml!("mongodb-sharded", "Conda: conda install -c conda-forge mongodb")
+        .with_driver("pymongo", MONGODB_WORKLOADS),
+    yaml!("rabbitmq", "Debian: apt-get install rabbitmq-server").with_driver("pika", &["queue"]),
     yaml!(
         "zookeeper",
         "Debian: apt-get install zookeeper, and add /usr/share/zookeeper/bin to PATH"
     )
-    .with_driver("kazoo"),
+    .with_driver("kazoo", &["register", "cas-register", "set", "counter", "unique-ids", "queue"]),
 ];
 
 /// The targets that are written in Rust.
@@ -90,7 +118,8 @@ fn registered() -> Vec<Arc<dyn Target>> {
     REGISTERED.read().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
-fn built_in(name: &str) -> Option<&'static BuiltIn> {
+/// Returns the YAML target of this name, unless a registered target replaces it.
+pub(crate) fn built_in(name: &str) -> Option<&'static BuiltIn> {
     BUILT_IN.iter().find(|it| it.name == name && registered().iter().all(|own| own.name() != name))
 }
 

@@ -36,6 +36,8 @@ pub(crate) struct BuiltIn {
     pub(crate) install: &'static str,
     /// The Python package that its client imports, if any.
     pub(crate) driver: Option<&'static str>,
+    /// The workloads that its Python client implements.
+    pub(crate) workloads: &'static [&'static str],
     pub(crate) text: &'static str,
 }
 
@@ -45,11 +47,15 @@ impl BuiltIn {
         install: &'static str,
         text: &'static str,
     ) -> BuiltIn {
-        BuiltIn { name, install, driver: None, text }
+        BuiltIn { name, install, driver: None, workloads: &[], text }
     }
 
-    pub(super) const fn with_driver(self, package: &'static str) -> BuiltIn {
-        BuiltIn { driver: Some(package), ..self }
+    pub(super) const fn with_driver(
+        self,
+        package: &'static str,
+        workloads: &'static [&'static str],
+    ) -> BuiltIn {
+        BuiltIn { driver: Some(package), workloads, ..self }
     }
 
     pub(crate) fn description(&self) -> Description {
