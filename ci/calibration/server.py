@@ -150,7 +150,11 @@ class Replica:
 
     def forward(self, request: Message) -> Message:
         try:
-            with socket.create_connection((self.primary, PORT), timeout=0.5) as connection:
+            connection = socket.create_connection((self.primary, PORT), timeout=0.5)
+        except OSError as cause:
+            return error(UNAVAILABLE, repr(cause))
+        try:
+            with connection:
                 connection.sendall(json.dumps(request).encode() + b"\n")
                 return dict(json.loads(connection.makefile().readline()))
         except (OSError, ValueError) as cause:
@@ -161,7 +165,8 @@ class Replica:
             send(read(self.copy, request["key"]))
             return
         reply = self.forward(request)
-        is_cut_off = reply.get("code") == UNKNOWN_OUTCOME
+        # A primary that is merely slow must not expose the defect.
+        is_cut_off = reply.get("code") == UNAVAILABLE
         if self.defect == "stale-replica" and request["type"] == "read" and is_cut_off:
             reply = read(self.copy, request["key"])
         send(reply)

@@ -1,0 +1,162 @@
+# For each fault, a defect that it must expose. docs/internals/selftest.md explains the runs.
+#
+# A run's suite is `base`, merged with a launch and then with the row's `suite`. Maps are merged,
+# and other values are replaced. The test sets the other phases, and lengthens them in retries.
+
+base:
+  suite: calibration
+  cluster: { nodes: 1 }
+  workloads:
+    - { workload: { set: { keys: 1, ops-per-key: 1000 } }, clients: 3, placement: per-node, rate: 50, timeout: 5s }
+  phases: { quiesce: 2s }
+  timeouts: { startup: 20s }
+
+launches:
+  # sets/build.sh makes the files of the first three.
+  dynamic:
+    cluster:
+      target:
+        start: [./dynamic, "{{data}}", "{{ip}}", &members "{% for m in members %}{{m.ip}} {% endfor %}"]
+        ready: &ready { http: "http://{{ip}}:{{port}}/" }
+        client: &client { command: [./client] }
+        membership:
+          list: [./client, "{{ip}}", members]
+          add: [./client, "{{ip}}", "join {{subject.ip}}"]
+          remove: [./client, "{{ip}}", "remove {{subject.ip}}"]
+  static:
+    cluster:
+      target: { start: [./static, "{{data}}", "{{ip}}", *members], ready: *ready, client: *client }
+  image:
+    cluster:
+      target: { image: image.tar, start: ["{{entrypoint}}", "{{ip}}", *members], ready: *ready, client: *client }
+  python:
+    cluster:
+      target:
+        start: [python3, server.py, "{{ip}}", "{{members[0].ip}}", "{{data}}"]
+        client: { command: [python3, client.py] }
+    phases: { quiesce: 10s }
+  # The bundled store, whose defects are its planted bugs.
+  store:
+    cluster: { nodes: 2, timeout: 300ms, keyspaces: { register: { policy: register, n: 1, r: 1, w: 1 } } }
+    workloads: [{ workload: { register: { keys: 40, read-ratio: 0.7 } }, clients: 6, rate: 200 }]
+    phases: { quiesce: 20s }
+
+# fault, options  the only entry of the suite's `faults`
+# seconds         how long the fault lasts, or repeats if it has `every` (default 1)
+# found-by        the checker that must report the defect
+# survives        a similar fault that must not expose the defect
+# launches        default: dynamic, static and image
+rows:
+  # Network
+  - fault: partition
+    options: { shapes: [isolate] }
+    defect: skips-unreachable-peer
+    found-by: lost-writes
+    launches: [dynamic]
+    suite: &pair { cluster: { nodes: 2 } }
+  - fault: partition
+    options: { shapes: [isolate] }
+    seconds: 2
+    defect: stale-replica
+    found-by: stale-reads
+    launches: [python]
+    suite:
+      cluster: { nodes: 2 }
+      workloads: [{ workload: { register: { keys: 1, read-ratio: 0.7 } }, clients: 4, placement: per-node, rate: 50, timeout: 5s }]
+  - { fault: impair, options: { like: flaky }, defect: skips-unreachable-peer, found-by: lost-writes, launches: [dynamic], suite: *pair }
+  - { fault: hold, defect: skips-unreachable-peer, found-by: lost-writes, launches: [dynamic], suite: *pair }
+  - { fault: client-partition, seconds: 3, defect: socket-timeout-is-fatal, found-by: crashes, launches: [dynamic] }
+
+  # Clocks
+  - { fault: clock, options: &ahead { skews: [{ offset: { by: 2h } }] }, defect: expires-by-clock-gettime, found-by: lost-writes }
+  - { fault: clock, options: *ahead, defect: expires-by-gettimeofday, found-by: lost-writes }
+  - { fault: clock, options: *ahead, defect: expires-by-time, found-by: lost-writes }
+  - fault: clock
+    options: { skews: [{ offset: { by: -1h } }] }
+    defect: trusts-wall-clock
+    found-by: stale-reads
+    launches: [python]
+    suite: &register
+      workloads: [{ workload: { register: { keys: 1, read-ratio: 0.6 } }, clients: 2, rate: 100, timeout: 5s }]
+
+  # Processes
+  - { fault: kill, defect: saves-only-at-shutdown, found-by: lost-writes, survives: restart }
+  - { fault: restart, defect: checkpoint-off-by-one, found-by: lost-writes, survives: kill }
+  # On a busy machine most kills come before the server runs, so this row needs many.
+  - { fault: crash-loop, seconds: 3, defect: recovery-removes-log-early, found-by: lost-writes, survives: kill }
+  - { fault: slow-start, defect: eintr-aborts-recovery, found-by: crashes, survives: kill }
+  - { fault: pause, defect: eintr-is-fatal, found-by: crashes, launches: [dynamic] }
+  - { fault: out-of-files, defect: accept-error-is-fatal, found-by: crashes, launches: [dynamic] }
+  - fault: command
+    options: { run: [./client, "{{ip}}", checkpoint] }
+    defect: checkpoint-off-by-one
+    found-by: lost-writes
+    launches: [dynamic]
+  - fault: scenario
+    options: { name: power-loss-after-restart }
+    seconds: 5
+    defect: no-fsync-after-reopen
+    found-by: lost-writes
+    survives: power-loss
+    launches: [dynamic]
+
+  # Disks
+  - { fault: power-loss, defect: no-fsync, found-by: lost-writes, survives: kill }
+  - fault: power-loss
+    options: { every: 1s, lasting: 50ms }
+    seconds: 4
+    defect: no-directory-fsync
+    found-by: linearizability
+    launches: [python]
+    suite:
+      workloads: [{ workload: { register: { keys: 1, read-ratio: 0.85, ops-per-key: 5000 } }, clients: 1, rate: 50, timeout: 5s }]
+  - { fault: disk, options: { error: full }, defect: ignores-write-error, found-by: lost-writes, survives: power-loss }
+  - { fault: disk, options: { error: { failing-writes: 1 } }, defect: ignores-write-error, found-by: lost-writes, launches: [dynamic] }
+  - { fault: disk, options: { error: { failing-syncs: 1 } }, defect: ignores-fsync-error, found-by: lost-writes, survives: power-loss }
+  - fault: disk
+    options: { error: { slow-syncs: 200ms }, power-loss: true }
+    defect: ack-before-fsync
+    found-by: lost-writes
+    launches: [python]
+  - { fault: crash-point, defect: rewrites-in-place, found-by: lost-writes }
+  - { fault: wipe, defect: trusts-empty-log, found-by: lost-writes, survives: kill, suite: *pair }
+  - { fault: rollback, defect: trusts-nonempty-log, found-by: lost-writes, survives: kill, suite: *pair }
+  - { fault: corruption, defect: trusts-nonempty-log, found-by: stale-reads, survives: kill, suite: *pair }
+  - { fault: file-corruption, defect: trusts-nonempty-log, found-by: lost-writes, survives: kill, suite: &trio { cluster: { nodes: 3 } } }
+  - fault: crash-at
+    options: { points: [log-torn] }
+    defect: torn-tail-replayed
+    found-by: lost-writes
+    launches: [store]
+    suite:
+      cluster: { nodes: 1 }
+      workloads: [{ workload: { register: { keys: 1000, long-values: true } }, clients: 1, rate: 50 }]
+  - { fault: swap-disks, defect: any-directory, found-by: linearizability, launches: [store] }
+
+  # Membership. A change that has begun continues after its `seconds`.
+  - { fault: join, defect: trusts-empty-log, found-by: lost-writes, launches: [dynamic], suite: &spare { cluster: { nodes: 4, spares: 1 } } }
+  - { fault: replace, defect: trusts-empty-log, found-by: lost-writes, launches: [dynamic], suite: *spare }
+  - { fault: leave, defect: purges-former-member, found-by: lost-writes, launches: [dynamic], suite: *trio }
+  - { fault: remove, defect: purges-former-member, found-by: lost-writes, launches: [dynamic], suite: *trio }
+  - { fault: reconfigure, options: { weights: { n1: 0 } }, defect: misplaced-forgotten, found-by: linearizability, launches: [store] }
+  - fault: reweigh
+    options: { nodes: [n2], weight: 9 }
+    defect: moving-replicas-ignored
+    found-by: linearizability
+    launches: [store]
+    suite: { cluster: { weights: { n2: 0 } } }
+  - fault: lose-datacentre
+    defect: moved-served-early
+    found-by: linearizability
+    launches: [store]
+    suite:
+      cluster: { nodes: 3, datacentres: { east: [n1, n2], west: [n3] }, keyspaces: { register: { r: ONE, w: ALL } } }
+
+  # Defects that need no fault
+  - { defect: applies-refused-write, found-by: linearizability, launches: [python], suite: *register }
+  - defect: forgets-idle-keys
+    seconds: 2
+    found-by: lost-writes
+    launches: [python]
+    suite:
+      workloads: [{ workload: { append: { isolation: serializable, keys: 2, writes-per-key: 8 } }, clients: 2, rate: 50, timeout: 5s }]

@@ -1,0 +1,89 @@
+//! Reads `ci/calibration/table.yaml`, and derives the runs that each row requires.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+
+use super::case::Case;
+use crate::workspace::project;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Table {
+    base: Value,
+    launches: BTreeMap<String, Value>,
+    pub(super) rows: Vec<Row>,
+}
+
+/// A defect and the fault that exposes it. The table's comments describe the fields.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub(super) struct Row {
+    pub(super) fault: Option<String>,
+    #[serde(default)]
+    options: Map<String, Value>,
+    seconds: Option<u32>,
+    pub(super) defect: String,
+    pub(super) found_by: String,
+    pub(super) survives: Option<String>,
+    #[serde(default = "native_launches")]
+    pub(super) launches: Vec<String>,
+    suite: Option<Value>,
+}
+
+/// Returns the ways to start the C server.
+pub(super) fn native_launches() -> Vec<String> {
+    ["dynamic", "static", "image"].map(String::from).into()
+}
+
+impl Table {
+    pub(super) fn read() -> Table {
+        let text = fs::read_to_string(project("ci/calibration/table.yaml")).unwrap();
+        serde_yaml::from_str(&text).unwrap()
+    }
+
+    /// Returns the case that must expose the defect, and its controls, each with a label.
+    pub(super) fn cases(&self, row: &Row, launch: &str) -> Vec<(String, Case)> {
+        let mut correct = self.base.clone();
+        for patch in [&self.launches[launch]].into_iter().chain(&row.suite) {
+            merge(&mut correct, patch);
+        }
+        let mut defective = correct.clone();
+        match defective.pointer_mut("/cluster/target/start") {
+            Some(Value::Array(start)) => start.push(json!(format!("--defect={}", row.defect))),
+            _ => defective["bug"] = json!(row.defect),
+        }
+        let case = |suite: &Value, fault, found_by| Case {
+            suite: suite.clone(),
+            fault,
+            seconds: row.seconds.unwrap_or(1),
+            found_by,
+        };
+        let fault = row.fault.clone().map(|kind| (kind, row.options.clone()));
+        let mut cases = vec![
+            ("defect".into(), case(&defective, fault.clone(), Some(row.found_by.clone()))),
+            ("correct".into(), case(&correct, fault, None)),
+        ];
+        if row.fault.is_some() {
+            cases.push(("no fault".into(), case(&defective, None, None)));
+        }
+        // This control shows a property of the defect, so one launch suffices.
+        if let Some(kind) = row.survives.clone().filter(|_| launch == row.launches[0]) {
+            cases.push((kind.clone(), case(&defective, Some((kind, Map::new())), None)));
+        }
+        cases
+    }
+}
+
+fn merge(value: &mut Value, patch: &Value) {
+    match patch.as_object() {
+        Some(fields) if value.is_object() => {
+            for (key, field) in fields {
+                merge(&mut value[key], field);
+            }
+        }
+        _ => value.clone_from(patch),
+    }
+}
