@@ -142,6 +142,8 @@ fn markdown() -> String {
 fn section(entry: &Entry) -> String {
     let Entry { what, parameters, evidence, example, .. } = entry;
     let kind = name(entry);
+    let first = catalogue().find(|it| it.evidence == *evidence).map(name).filter(|it| *it != kind);
+    let evidence = first.map_or((*evidence).to_owned(), |it| format!("as for [{it}](#{it})"));
     let what = requirements(entry).map_or((*what).to_owned(), |it| format!("{what} {it}"));
     let row = |it: &Parameter| format!("| `{}` | {} | {} |\n", it.name, it.takes, it.means);
     let rows: String = parameters.iter().map(row).collect();

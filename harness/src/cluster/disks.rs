@@ -8,15 +8,18 @@ use rand::RngExt;
 
 use super::Cluster;
 use crate::cluster::disk::{Erased, Hits, Lost, Orders, Trace};
-use crate::cluster::instance::{ProcessOrder, Request};
+use crate::cluster::instance::{DataLocation, ProcessOrder, Request};
 use crate::cluster::node::Excuse;
 use crate::cluster::process::ExitEvidence;
 use crate::plan::fault::{Breakpoint, FileCorruptionAct, FilePattern, Point, Rot};
+use crate::plan::targets::Capability;
 
 impl Cluster {
-    /// Makes everything written so far to the mounted disks durable.
+    /// Makes everything written so far to the mounted disks durable. From now on, this also happens when a
+    /// node becomes ready on an erased disk.
     pub(crate) async fn settle_disks(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
+            node.settles_new_disks = true;
             node.runner.ask::<()>(Request::Settle)?;
             // Each writeback blocks this thread.
             tokio::task::yield_now().await;
@@ -29,6 +32,7 @@ impl Cluster {
     pub fn erase(&mut self, name: &str) -> Result<Erased> {
         assert!(!self.is_running(name), "{name} must be stopped before its disk is erased");
         let node = self.node(name)?;
+        node.has_new_disk = true;
         node.has_damaged_disk = false;
         node.keeps_corruption = false;
         node.is_rolled_back = false;
@@ -71,6 +75,7 @@ impl Cluster {
         &mut self,
         names: &[String],
     ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
+        self.finish_restarts(names).await?;
         let nodes = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
         let kills = nodes.map(|(name, node)| async {
             Ok((name.clone(), node.kill_by(ProcessOrder::PowerOff).await?))
@@ -86,9 +91,26 @@ impl Cluster {
         self.node(name)?.runner.ask(request)
     }
 
-    /// Returns a file that a server in an image wrote where disk faults do not reach.
-    pub(crate) fn stray_file(&mut self, name: &str) -> Result<Option<super::image::StrayFile>> {
-        self.node(name)?.runner.ask(Request::StrayFile)
+    /// Notes where a node writes, before a disk fault. Returns false for an instrumented server, which needs no check.
+    pub(crate) fn survey_files(&mut self, name: &str) -> Result<bool> {
+        let node = self.node(name)?;
+        if node.probe.target.supports(Capability::Instrumented) {
+            return Ok(false);
+        }
+        node.runner.ask(Request::SurveyFiles).map(|()| true)
+    }
+
+    pub(crate) fn locate_data(&mut self, name: &str) -> Result<DataLocation> {
+        self.node(name)?.runner.ask(Request::LocateData)
+    }
+
+    /// Notes that a node is ready, and settles its disk if that is new.
+    pub(crate) fn mark_ready(&mut self, name: &str) -> Result<()> {
+        let node = self.node(name)?;
+        if std::mem::take(&mut node.has_new_disk) && node.settles_new_disks {
+            node.runner.ask::<()>(Request::Settle)?;
+        }
+        node.runner.ask(Request::MarkReady)
     }
 
     /// Orders which operations of a node's disk fail from now on.

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -41,12 +40,13 @@ pub(crate) enum FirstSteps {
 }
 
 impl Cluster {
-    /// Stops nodes with SIGTERM, all at the same time. Returns how each ended, and `None` for nodes
+    /// Stops nodes with their stop signal, all at the same time. Returns how each ended, and `None` for nodes
     /// that were not running.
     pub(crate) async fn stop_in_order(
         &mut self,
         names: &[String],
     ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
+        self.finish_restarts(names).await?;
         let asked = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
         let stops = asked.map(|(name, node)| async { Ok((name.clone(), node.terminate().await?)) });
         join_all(stops).await.into_iter().collect()
@@ -154,15 +154,16 @@ impl Cluster {
 
     /// Gives each of two stopped nodes the data directory of the other.
     pub(crate) fn swap_disks(&mut self, one: &str, other: &str) -> Result<()> {
-        let mut disk_of = |name: &str| -> Result<_> {
-            assert!(!self.is_running(name), "{name} must be stopped before its disk is moved");
-            self.node(name)?.runner.local_disk().context("disks cannot be moved between hosts")
+        for name in [one, other] {
+            assert!(
+                !self.node(name)?.is_running(),
+                "{name} must be stopped before its disk is moved"
+            );
+        }
+        let disk_of = |name: &str| {
+            self.nodes[name].runner.local_disk().context("disks cannot be moved between hosts")
         };
-        let (one, other) = (disk_of(one)?, disk_of(other)?);
-        let aside = one.with_extension("aside");
-        rename(&one, &aside)?;
-        rename(&other, &one)?;
-        rename(&aside, &other)
+        disk_of(one)?.swap(disk_of(other)?)
     }
 
     /// Starts stopped nodes, and waits until each has accepted or refused its disk.
@@ -238,11 +239,6 @@ pub(super) fn edit_config(node: &mut Node, edit: impl FnOnce(&mut store::Config)
     let text =
         serde_yaml::to_string(&config).context("failed to write a node's configuration as YAML")?;
     node.write(CONFIG_FILE, text)
-}
-
-fn rename(from: &Path, to: &Path) -> Result<()> {
-    fs::rename(from, to)
-        .with_context(|| format!("failed to rename {} to {}", from.display(), to.display()))
 }
 
 #[cfg(test)]

@@ -176,6 +176,7 @@ impl Cluster {
             let node = self.node(name)?;
             if node.role == Role::Joining(None) {
                 node.role = Role::Member;
+                self.mark_ready(name)?;
             }
             self.list_members(name, view)?;
         }

@@ -24,6 +24,7 @@ pub mod network;
 mod node;
 pub(crate) mod probe;
 pub mod process;
+pub(crate) mod restarts;
 pub mod sandbox;
 pub mod skew;
 pub(crate) mod stall_watch;
@@ -60,6 +61,7 @@ use crate::plan::skew::Skew;
 use crate::plan::suite::Timeouts;
 use crate::plan::targets::Capability;
 use crate::targets::registry::Definition;
+pub(crate) use instance::DataLocation;
 pub(crate) use maintenance::{CONFIG_FILE, FirstSteps};
 use node::{Excuse, Node};
 
@@ -116,6 +118,7 @@ impl Cluster {
         &mut self,
         names: &[String],
     ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
+        self.finish_restarts(names).await?;
         let asked = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
         let kills =
             asked.map(|(name, node)| async { node.kill().await.map(|exit| (name.clone(), exit)) });
@@ -132,7 +135,8 @@ impl Cluster {
     /// end, or by `crashes`. So is a node that has left the cluster.
     pub async fn start_again(&mut self, names: &[String]) -> Result<()> {
         for name in names {
-            if !self.node(name)?.is_started && !self.is_spare(name) {
+            let node = self.node(name)?;
+            if !node.is_started && node.restart.is_none() && !self.is_spare(name) {
                 self.node(name)?.start().await?;
             }
         }
@@ -150,6 +154,7 @@ impl Cluster {
     }
 
     async fn signal(&mut self, name: &str, order: ProcessOrder) -> Result<Option<StateEvidence>> {
+        self.finish_restarts(&[name.to_owned()]).await?;
         let node = self.node(name)?;
         if node.is_started { node.runner.order(order).await } else { Ok(None) }
     }

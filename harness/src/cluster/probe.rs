@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -19,6 +20,8 @@ use crate::plan::targets::membership::{Change, ChangeError, MembershipApi, View}
 pub(crate) struct Probe {
     pub(crate) target: Arc<dyn Target>,
     pub(crate) node: Arc<NodeContext>,
+    /// Whether the node is shutting down for a restart. Its answers must not be taken for those of the next process.
+    pub(super) is_stopping: Arc<AtomicBool>,
 }
 
 impl Probe {
@@ -39,7 +42,7 @@ impl Probe {
             timeouts,
             machine,
         };
-        Probe { target, node: Arc::new(node) }
+        Probe { target, node: Arc::new(node), is_stopping: Arc::default() }
     }
 
     /// Returns an error unless the node serves clients.
@@ -48,6 +51,7 @@ impl Probe {
     }
 
     pub(crate) async fn status(&self, timeout: Duration) -> Result<Status> {
+        ensure!(!self.is_stopping.load(Ordering::Relaxed), "it is shutting down");
         self.bounded(timeout, self.target.status(&self.node, timeout)).await
     }
 

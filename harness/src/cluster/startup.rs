@@ -63,6 +63,7 @@ impl Cluster {
         let nodes = cluster.contexts(&members);
         let setup = plan.suite.cluster.database().setup(&plan.suite, &nodes).await;
         setup.context("`setup` failed to form a cluster")?;
+        members.iter().try_for_each(|name| cluster.mark_ready(name))?;
         Ok(cluster)
     }
 
@@ -85,7 +86,7 @@ impl Cluster {
 
     /// Returns the source of the clients of this cluster.
     pub(crate) fn driver(&self) -> Arc<dyn Driver> {
-        let Probe { target, node } =
+        let Probe { target, node, .. } =
             &self.nodes.values().next().expect("a cluster has nodes").probe;
         match &self.definition {
             Some(definition) => Arc::new(definition.client_in(&node.local_home)),
@@ -174,10 +175,16 @@ impl Cluster {
             link: self.network.peer(&it, name),
             name: it,
         };
+        let mut data = disk_of(&home);
+        if let Some(Description { image: Some(image), volume: Some(volume), .. }) =
+            definition.map(|it| it.description_of(name))
+        {
+            data.extend(&Image::open(image)?.locate_volume(volume, &home)?);
+        }
         let node = NodeContext {
             name: name.to_owned(),
             address: address(name),
-            data: disk_of(&home),
+            data,
             home,
             local_home,
             nodes: plan.suite.node_names().into_iter().map(peer).collect(),
@@ -186,7 +193,7 @@ impl Cluster {
             timeouts: self.timeouts,
             machine: Arc::new(machine),
         };
-        Ok(Probe { target, node: Arc::new(node) })
+        Ok(Probe { target, node: Arc::new(node), is_stopping: Arc::default() })
     }
 }
 

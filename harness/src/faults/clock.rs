@@ -66,7 +66,8 @@ impl Fault for Clock {
                 means: "the kinds of skew, with signed durations; one is chosen each time",
             },
         ],
-        evidence: "the time that the node reports, at the beginning and at the end",
+        evidence: "the time that the node reports, at the beginning and at the end; for an external \
+            target, how many skewed times its server read",
         example: "clock: { skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }], every: 2s, lasting: 1s }",
     };
     const TAGS: &[Tag] = &[Tag::SkewsClock];
@@ -120,7 +121,8 @@ impl Fault for Clock {
 const LAST_READING_TIMEOUT: Duration = Duration::from_millis(20);
 
 const NOT_SHOWN: &str = "a clock fault did not reach the server: no process on the target's `port` got a skewed \
-    time from the C library or the vDSO";
+    time from the C library or the vDSO. The server did not read its wall clock during the fault, or reads it by direct \
+    system calls; lengthen the fault, check `port`, or remove the fault";
 
 impl Clock {
     /// Records the reading in progress, if it is finished within `limit`.
@@ -170,7 +172,9 @@ impl FaultAction for Clock {
             if now == before {
                 let why = failure
                     .map(|it| format!("a clock fault failed to patch the server's vDSO: {it}"));
-                cx.evidence.note_unchecked(why.as_deref().unwrap_or(NOT_SHOWN));
+                let why = why.as_deref().unwrap_or(NOT_SHOWN);
+                cx.evidence.note(checker::FaultWindow::REASON, why);
+                cx.evidence.note_unchecked(why);
             }
         }
         if cx.evidence.notes().is_empty() {

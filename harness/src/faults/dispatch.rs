@@ -7,6 +7,7 @@ use serde::de::{self, DeserializeSeed, EnumAccess, Visitor};
 use serde::{Deserializer, Serializer};
 use serde_json::json;
 
+use super::on_disk::OnDisk;
 use super::prelude::*;
 use super::registry::{self, Registered, dispatch, lacks};
 use crate::plan::aliases;
@@ -74,7 +75,11 @@ impl Act {
     }
 
     pub(crate) fn action(&self) -> Box<dyn FaultAction> {
-        dispatch!(self.clone(), |act| Box::new(F::action(act)))
+        let action: Box<dyn FaultAction> = dispatch!(self.clone(), |act| Box::new(F::action(act)));
+        if self.has(Tag::InterceptsDisk) || self.has(Tag::LosesDisk) {
+            return Box::new(OnDisk { action, nodes: self.holds().to_vec() });
+        }
+        action
     }
 
     /// Returns the nodes whose processes no other fault may control at the same time.

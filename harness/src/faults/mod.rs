@@ -25,6 +25,7 @@ mod join;
 mod kill;
 mod leave;
 mod lose_datacentre;
+mod on_disk;
 mod out_of_files;
 mod partition;
 mod pause;

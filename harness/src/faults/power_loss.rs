@@ -7,11 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use checker::FaultWindow;
-
 use super::prelude::*;
 use crate::cluster::disk::Lost;
-use crate::cluster::image::StrayFile;
 
 pub(super) struct PowerLoss {
     nodes: Vec<String>,
@@ -52,15 +49,6 @@ impl Fault for PowerLoss {
 
 /// Discards what the killed `node` had not synced, and describes that.
 pub(super) fn discard_unsynced(cx: &mut FaultContext<'_>, node: &str) -> Result<String> {
-    if let Some(StrayFile { path, is_data }) = cx.cluster.stray_file(node)? {
-        let gap = format!("a power loss did not reach files outside {{{{data}}}}, such as {path}");
-        if is_data {
-            cx.evidence
-                .note(FaultWindow::NOT_COMPLETE, format!("{gap}; check the target's `volume`"));
-        } else {
-            cx.evidence.note_unchecked(&gap);
-        }
-    }
     let (Lost { bytes, files, names }, limits) = cx.cluster.lose_power(cx.fault, node)?;
     for limit in limits {
         cx.evidence.note_unchecked(&limit);

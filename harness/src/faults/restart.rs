@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use checker::FaultWindow;
 use itertools::Itertools as _;
+use nix::sys::signal::Signal;
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -12,6 +14,7 @@ use tokio::time::Instant;
 use super::definition::lacks;
 use super::prelude::*;
 use crate::cluster::catch_up;
+use crate::cluster::restarts::Shutdown;
 
 timed! {
     /// Parameters of a rolling restart.
@@ -59,6 +62,8 @@ pub(super) struct RollingRestart {
     /// The nodes that have yet to be restarted, the next one last.
     left: Vec<String>,
     program: Option<String>,
+    /// The node that is shutting down, and since when.
+    stopping: Option<(String, Instant)>,
     /// The node that was restarted last, until the cluster is healthy again.
     last: Option<Restarted>,
     /// What the next restart waits for.
@@ -74,10 +79,11 @@ impl Fault for RollingRestart {
 
     const ENTRY: Entry = Entry {
         kind: "restart",
-        what: "Nodes are shut down (SIGTERM) and restarted one after the other, as in an \
+        what: "Nodes are shut down cleanly and restarted one after the other, as in an \
             upgrade. The next one follows when the cluster is healthy: all members answer, \
             have caught up, are connected, and keep no hints. Nodes whose turn has not come \
-            at the end are left out.",
+            at the end are left out. A node gets the target's `stop-signal`. If it exceeds \
+            `stop-timeout`, it is killed and the run is unknown.",
         parameters: &[
             Parameter {
                 name: "nodes",
@@ -142,6 +148,7 @@ impl Fault for RollingRestart {
         RollingRestart {
             left,
             program,
+            stopping: None,
             last,
             waits_for,
             exits: BTreeMap::new(),
@@ -170,28 +177,54 @@ impl RollingRestart {
     async fn restart_next(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
         while let Some(node) = self.left.pop() {
             let at = Instant::now();
-            let exits = cx.cluster.stop_in_order(std::slice::from_ref(&node)).await?;
-            let exit = exits.into_values().next().flatten();
-            let outcome = exit.map_or_else(|| NOT_RUNNING.to_owned(), |exit| exit.to_string());
-            self.exits.insert(node.clone(), outcome);
-            cx.evidence.note_each("exit", &self.exits);
-            if exit.is_none() {
-                // Spare nodes, and those that other faults have ended.
-                continue;
+            if cx.cluster.begin_restart(cx.fault, &node, self.program.clone()).await? {
+                self.waits_for.send_replace(format!("{node} is shutting down"));
+                self.stopping = Some((node, at));
+                return self.follow_shutdown(cx).await;
             }
-            cx.evidence.set_effective(true);
-            cx.cluster.set_program(&node, self.program.as_deref())?;
-            cx.cluster.start_again(std::slice::from_ref(&node)).await?;
-            let (name, nodes, waits_for) =
-                (node.clone(), cx.cluster.probes(), self.waits_for.clone());
-            let health = tokio::spawn(async move {
-                catch_up::until_healthy(&name, &nodes, &waits_for).await;
-            });
-            self.last = Some(Restarted { node, at, health });
-            return Ok(());
+            // Spare nodes, and those that other faults have ended.
+            self.exits.insert(node, NOT_RUNNING.to_owned());
+            cx.evidence.note_each("exit", &self.exits);
         }
         Ok(())
     }
+
+    /// Records the shutdown in progress if it is over, and begins to wait for a healthy cluster.
+    async fn follow_shutdown(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
+        let Some((node, at)) = self.stopping.clone() else { return Ok(()) };
+        let Some(shutdown) = cx.cluster.poll_restart(cx.fault, &node).await? else { return Ok(()) };
+        self.stopping = None;
+        self.exits.insert(node.clone(), shutdown.exit.to_string());
+        cx.evidence.note_each("exit", &self.exits);
+        match failure(&shutdown) {
+            Some(why) => cx.evidence.note(FaultWindow::NOT_COMPLETE, format!("{node} {why}")),
+            None => cx.evidence.set_effective(true),
+        }
+        let (name, nodes, waits_for) = (node.clone(), cx.cluster.probes(), self.waits_for.clone());
+        let health = tokio::spawn(async move {
+            catch_up::until_healthy(&name, &nodes, &waits_for).await;
+        });
+        self.last = Some(Restarted { node, at, health });
+        Ok(())
+    }
+}
+
+/// Returns why a shutdown was not clean. Exit codes say little: many servers exit with 1 or 143 after SIGTERM.
+fn failure(&Shutdown { exit, killed_after }: &Shutdown) -> Option<String> {
+    if let Some(timeout) = killed_after {
+        return Some(format!(
+            "did not shut down within {timeout:?} and was killed; set the target's `stop-signal`, or raise its `stop-timeout`"
+        ));
+    }
+    // A shell reports the signal that killed its child as 128 plus its number.
+    let signal = Signal::try_from(exit.signal.or(exit.code.map(|it| it - 128))?).ok()?;
+    let is_crash = matches!(
+        signal,
+        Signal::SIGKILL | Signal::SIGABRT | Signal::SIGSEGV | Signal::SIGBUS | Signal::SIGILL
+    );
+    is_crash.then(|| {
+        format!("{exit} during its shutdown; see its log, and check the target's `stop-signal`")
+    })
 }
 
 #[async_trait]
@@ -201,6 +234,7 @@ impl FaultAction for RollingRestart {
     }
 
     async fn poll(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        self.follow_shutdown(&mut cx).await?;
         let Some(last) = self.last.take_if(|last| last.health.is_finished()) else {
             return Ok(());
         };
@@ -225,10 +259,18 @@ impl FaultAction for RollingRestart {
             }
             cx.evidence.note("because", &*self.waits_for.borrow());
         }
-        Ok(match self.last.take() {
-            Some(last) => Healed::Started(vec![last.node.clone()]),
-            None => Healed::Over,
-        })
+        self.left.clear();
+        let stopping = self.stopping.iter().map(|(node, _)| node.clone());
+        let nodes = stopping.chain(self.last.take().map(|it| it.node.clone())).collect_vec();
+        Ok(if nodes.is_empty() { Healed::Over } else { Healed::Started(nodes) })
+    }
+
+    fn is_over(&self) -> bool {
+        self.stopping.is_none()
+    }
+
+    async fn measure(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        self.follow_shutdown(&mut cx).await
     }
 }
 

@@ -275,6 +275,7 @@ impl Nemesis {
         if self.behind.is_empty() {
             return Ok(());
         }
+        cluster.finish_restarts(&self.restarting().collect::<Vec<_>>()).await?;
         let deadline = Instant::now() + cluster.timeouts.startup();
         while Instant::now() < deadline && self.behind.values().any(|it| runs(cluster, it)) {
             match self.watch.next(LOOK_AGAIN).await {

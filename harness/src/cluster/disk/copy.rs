@@ -8,36 +8,38 @@ use std::path::Path;
 use super::erase::{Erased, erase, files_below, measure};
 use super::ledger::ROOM;
 
-/// Replaces the contents of `to` with those of `from`, and returns their size. With `must_sync`
-/// they are durable. *Requires* that no process writes to either directory.
-pub(crate) fn mirror(from: &Path, to: &Path, must_sync: bool) -> io::Result<Erased> {
+/// Replaces the contents of `to` with those of `from`, and returns their size.
+/// *Requires* that no process writes to either directory.
+pub(super) fn mirror(from: &Path, to: &Path) -> io::Result<Erased> {
     erase(to)?;
     // A node that has just started may not have its directory yet.
     if from.exists() {
-        copy_entries(from, to, must_sync)?;
+        copy_entries(from, to)?;
     }
     measure(to)
 }
 
-fn copy_entries(from: &Path, to: &Path, must_sync: bool) -> io::Result<()> {
+/// Copies the entries of `from` that `to` lacks.
+pub(super) fn copy_entries(from: &Path, to: &Path) -> io::Result<()> {
     for entry in fs::read_dir(from)? {
         let entry = entry?;
+        let target = to.join(entry.file_name());
         // The ledger of unsynced writes names the inodes of the original files.
-        if entry.file_name() != ROOM {
-            copy_entry(&entry.path(), &to.join(entry.file_name()), must_sync)?;
+        if entry.file_name() != ROOM && target.symlink_metadata().is_err() {
+            copy_entry(&entry.path(), &target)?;
         }
     }
-    if must_sync { File::open(to)?.sync_all() } else { Ok(()) }
+    Ok(())
 }
 
 /// Copies a file, a directory or a symbolic link; skips sockets and pipes.
-fn copy_entry(from: &Path, to: &Path, must_sync: bool) -> io::Result<()> {
+fn copy_entry(from: &Path, to: &Path) -> io::Result<()> {
     let metadata = fs::symlink_metadata(from)?;
     if metadata.is_symlink() {
         return symlink(fs::read_link(from)?, to);
     } else if metadata.is_dir() {
         fs::create_dir(to)?;
-        copy_entries(from, to, must_sync)?;
+        copy_entries(from, to)?;
     } else if metadata.is_file() {
         fs::copy(from, to)?;
     } else {
@@ -47,12 +49,11 @@ fn copy_entry(from: &Path, to: &Path, must_sync: bool) -> io::Result<()> {
     if (copy.uid(), copy.gid()) != (metadata.uid(), metadata.gid()) {
         lchown(to, Some(metadata.uid()), Some(metadata.gid()))?;
     }
-    fs::set_permissions(to, metadata.permissions())?;
-    if must_sync { File::open(to)?.sync_all() } else { Ok(()) }
+    fs::set_permissions(to, metadata.permissions())
 }
 
 /// Counts the files of `data` that `copy` lacks, or has with other contents.
-pub(crate) fn count_changed(data: &Path, copy: &Path) -> io::Result<u64> {
+pub(super) fn count_changed(data: &Path, copy: &Path) -> io::Result<u64> {
     let mut changed = 0;
     for (path, metadata) in files_below(data)? {
         let name = path.strip_prefix(data).expect("the file was found below `data`");
@@ -95,13 +96,13 @@ mod tests {
         }
         fs::set_permissions(data.join("wal"), fs::Permissions::from_mode(0o700)).unwrap();
         symlink("wal/1", data.join("current")).unwrap();
-        assert_eq!(mirror(&data, &copy, false).unwrap().files, 2);
+        assert_eq!(mirror(&data, &copy).unwrap().files, 2);
         assert_eq!(count_changed(&data, &copy).unwrap(), 0);
 
         fs::write(data.join("wal/1"), "new").unwrap();
         fs::write(data.join("wal/2"), "new").unwrap();
         assert_eq!(count_changed(&data, &copy).unwrap(), 2);
-        assert_eq!(mirror(&copy, &data, true).unwrap().files, 2);
+        assert_eq!(mirror(&copy, &data).unwrap().files, 2);
         assert_eq!(fs::read_to_string(data.join("current")).unwrap(), "old");
         assert!(data.join("current").is_symlink());
         assert_eq!(data.join("wal").metadata().unwrap().mode() & 0o777, 0o700);

@@ -15,17 +15,12 @@ use crate::plan::fault::{CorruptionMode, FileCorruptionAct, glob};
 
 /// Corrupts a random matching file below `data`. Old contents come from the directory `copy`.
 /// *Returns* a description of the change, or `None` if no file could be changed.
-pub(crate) fn corrupt(
+pub(super) fn corrupt(
     data: &Path,
     copy: &Path,
     act: &FileCorruptionAct,
     rng: &mut ChaCha8Rng,
 ) -> io::Result<Option<String>> {
-    if data.is_symlink() {
-        return Err(io::Error::other(
-            "it is a symbolic link, so its files may not belong to the run",
-        ));
-    }
     let (pattern, mut files) = (glob(&act.files)?, files_with_content(data)?);
     files.shuffle(rng);
     for (path, content) in files {

@@ -14,6 +14,7 @@
 //!
 //! | type | file | purpose |
 //! |---|---|---|
+//! | `DataDirectory` | `directory.rs` | makes every change to a stopped node's files, within the run |
 //! | [`Erased`] | `erase.rs` | data deleted for good |
 //! | [`FaultyDisk`] | `faulty.rs` | the file system of a node under test |
 //! | `MountedDisk` | `mounted/` | the file system of any other server, through FUSE |
@@ -31,6 +32,7 @@ mod checked_numbers;
 mod copy;
 mod corruption;
 mod damage;
+mod directory;
 mod erase;
 mod faulty;
 mod faulty_file;
@@ -42,9 +44,8 @@ mod power_loss;
 mod rewind;
 mod survival;
 
-pub(crate) use copy::{count_changed, mirror};
-pub(crate) use corruption::corrupt;
 pub use damage::{Damage, damage};
+pub(crate) use directory::DataDirectory;
 pub use erase::{Erased, count_entries, erase, measure};
 pub use faulty::FaultyDisk;
 pub(crate) use mounted::{MountedDisk, Observer, Trace};

@@ -44,6 +44,7 @@ pub(super) struct Process {
     pub(super) cmd: Option<Vec<String>>,
     pub(super) env: Option<Vec<String>>,
     pub(super) working_dir: Option<String>,
+    pub(super) stop_signal: Option<String>,
     pub(super) volumes: Option<BTreeMap<String, serde_json::Value>>,
 }
 
@@ -86,6 +87,8 @@ struct Document {
 struct Descriptor {
     digest: String,
     platform: Option<Platform>,
+    #[serde(default)]
+    annotations: BTreeMap<String, String>,
 }
 
 impl Descriptor {
@@ -100,11 +103,16 @@ impl Manifest {
             is_in(directory),
             "it has no manifest.json or index.json: use `docker save`, not `docker export`"
         );
-        let files = if directory.join("manifest.json").exists() {
-            only_image(read_json::<Vec<Files>>(directory, "manifest.json")?)?
-        } else {
-            follow_index(directory)?
-        };
+        let listed = || only_image(read_json::<Vec<Files>>(directory, "manifest.json")?);
+        let indexed = || Manifest::of(directory, &follow_index(directory)?);
+        if !directory.join("manifest.json").exists() {
+            return indexed();
+        }
+        // containerd lists only the platform of the exporting machine there, and all platforms in the index.
+        Manifest::of(directory, &listed()?).or_else(|error| indexed().map_err(|_| error))
+    }
+
+    fn of(directory: &Path, files: &Files) -> Result<Manifest> {
         let Config { platform, rootfs, .. } = read_json(directory, &files.config)?;
         ensure!(platform.is_native(), "it is built for {}/{}", platform.os, platform.architecture);
         ensure!(
@@ -141,7 +149,13 @@ fn follow_index(directory: &Path) -> Result<Files> {
         }
         let native =
             manifests.iter().filter(|it| it.platform.as_ref().is_none_or(Platform::is_native));
-        file = only_image(native.map(Descriptor::file).unique())?;
+        // Of several variants of one image the first applies. Different names mean different images.
+        let present = native.filter(|it| directory.join(it.file()).exists());
+        let images = present.unique_by(|&it| match it.platform {
+            Some(_) => it.annotations.get("org.opencontainers.image.ref.name"),
+            None => Some(&it.digest),
+        });
+        file = only_image(images.map(Descriptor::file).unique())?;
     }
     bail!("its indexes are nested too deeply")
 }

@@ -25,8 +25,7 @@ use std::sync::{Mutex, PoisonError};
 use anyhow::{Context, Result, ensure};
 
 use manifest::{Config, Manifest};
-pub(super) use rootfs::Rootfs;
-pub(crate) use volumes::StrayFile;
+pub(super) use rootfs::{Overlay, Rootfs};
 
 /// The value of `{{entrypoint}}`: the first word of a command that runs the image's entrypoint.
 pub(crate) const ENTRYPOINT: &str = "<entrypoint>";

@@ -15,14 +15,16 @@ use nix::mount::{MsFlags, mount};
 
 use super::layer::{remove, resolve};
 use super::manifest::Process;
-use super::{ENTRYPOINT, EXEC_SCRIPT, Image, StrayFile, volumes};
-use crate::cluster::instance::write_file;
+use super::volumes::Volume;
+use super::{ENTRYPOINT, EXEC_SCRIPT, Image};
+use crate::cluster::disk::DataDirectory;
+use crate::cluster::instance::{disk_of, write_file};
 use crate::cluster::process::Start;
 use crate::cluster::process::output::PIPE_VARIABLE;
 use crate::cluster::sandbox::container::{self, NAME, USER, with_user};
 use crate::cluster::sandbox::new_root::{self, NewRoot, bind};
 use crate::cluster::sandbox::{self, RUN_VARIABLE};
-use crate::plan::targets::NodeContext;
+use crate::plan::targets::{NodeContext, StopSignal};
 
 const DEFAULT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
@@ -33,8 +35,15 @@ pub(in crate::cluster) struct Rootfs {
     /// The directory in memory with the overlay.
     directory: PathBuf,
     settings: NewRoot,
-    /// The empty volumes that the image declares.
-    volumes: Vec<PathBuf>,
+    volumes: Vec<Volume>,
+}
+
+/// The directories of an overlay file system.
+pub(in crate::cluster) struct Overlay {
+    /// The merged view.
+    pub(in crate::cluster) root: PathBuf,
+    /// The upper layer, with the files that were written.
+    pub(in crate::cluster) changes: PathBuf,
 }
 
 impl Rootfs {
@@ -51,14 +60,16 @@ impl Rootfs {
         let (root, process) =
             (directory.join("root"), image.config.process.clone().unwrap_or_default());
         write_identity(&root, node)?;
-        fs::create_dir_all(&node.data)?;
+        let disk = disk_of(&node.home);
+        fs::create_dir_all(&disk)?;
         let mut binds = vec![
             (node.home.clone(), node.home.clone()),
             (node.home.clone(), node.home.canonicalize()?),
         ];
         binds.dedup();
-        let volumes = volumes::empty(&process, &root);
-        binds.extend(volumes::binds(volume, &volumes, node)?);
+        let volumes = image.volumes(volume, &node.home)?;
+        binds.extend(volumes.iter().map(|it| (disk.join(&it.subdirectory), it.path.clone())));
+        volume.map(|it| create_directory(&root, it.as_ref())).transpose()?;
         binds.splice(..0, ["/dev", "/proc", "/sys"].map(|it| (it.into(), it.into())));
         for (_, target) in &mut binds {
             *target = create_directory(&root, target)?;
@@ -131,9 +142,25 @@ impl Rootfs {
         Ok(())
     }
 
-    /// Returns the file outside the data directory that most likely holds data of the server.
-    pub(in crate::cluster) fn stray_file(&self, data: &Path) -> Result<Option<StrayFile>> {
-        Ok(volumes::stray_file(&self.directory.join("upper"), &self.volumes, data)?)
+    /// Copies the image's contents of each volume to a new disk, as Docker does.
+    pub(in crate::cluster) fn seed_volumes(&self, data: &DataDirectory) -> Result<()> {
+        let seed =
+            |it: &Volume| data.seed(&it.subdirectory, &resolve(&self.settings.root, &it.path)?);
+        self.volumes.iter().try_for_each(seed)
+    }
+
+    pub(in crate::cluster) fn overlay(&self) -> Overlay {
+        Overlay { root: self.settings.root.clone(), changes: self.directory.join("upper") }
+    }
+
+    /// Returns the image's `STOPSIGNAL`, if it has one that is supported.
+    pub(in crate::cluster) fn stop_signal(&self) -> Option<StopSignal> {
+        self.process.stop_signal.clone()?.try_into().ok()
+    }
+
+    /// Returns an environment variable of the server. It is empty if it is not set.
+    pub(in crate::cluster) fn variable(&self, name: &str) -> &str {
+        self.settings.environment.get(name).map_or("", String::as_str)
     }
 
     fn save(&self, name: &str, settings: &NewRoot) -> Result<String> {

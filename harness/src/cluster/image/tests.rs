@@ -153,3 +153,24 @@ fn an_unusable_image_is_refused_with_the_cause_and_not_cached() {
         refused(&file, cause);
     }
 }
+
+#[test]
+fn the_first_native_variant_in_the_index_is_used() {
+    let (cache, image) = (tempdir().unwrap(), layout(&[&["native"]], |_| {}));
+    let write = |file, value: serde_json::Value| {
+        fs::write(image.path().join(file), value.to_string()).unwrap()
+    };
+    let mut index: serde_json::Value = manifest::read_json(image.path(), "index.json").unwrap();
+    index["manifests"].as_array_mut().unwrap().reverse();
+    for variant in 0..2 {
+        index["manifests"][variant]["platform"] =
+            json!({ "os": "linux", "architecture": std::env::consts::ARCH });
+    }
+    write("index.json", index);
+    write(
+        "blobs/sha256/0",
+        json!({ "os": "linux", "architecture": "s390x", "rootfs": { "diff_ids": [] } }),
+    );
+    write("manifest.json", json!([{ "Config": "blobs/sha256/0", "Layers": [] }]));
+    assert!(open(&cache, image.path()).unwrap().join("native").exists());
+}

@@ -4,6 +4,7 @@
 //! by a JSON value. Both are plain data, so that they can be sent to another machine, where the same
 //! code carries them out. What an exit or an answer means for the run is decided elsewhere.
 
+mod footprint;
 mod request;
 mod setup;
 
@@ -12,21 +13,24 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use workloads::antithesis::{AssertionLog, OUTPUT_VARIABLE};
 
-use crate::cluster::disk::MountedDisk;
+use crate::cluster::disk::DataDirectory;
 use crate::cluster::image::Rootfs;
-use crate::cluster::process::{ExitEvidence, NodeProcess, ProcessError, Start};
+use crate::cluster::process::{ExitEvidence, NodeProcess, ProcessError, Start, WrappedShutdown};
 use crate::cluster::sandbox::private_tmp;
 use crate::cluster::skew::{ClockController, VdsoClock};
+pub(crate) use footprint::DataLocation;
+use footprint::Footprint;
 pub(super) use request::Request;
 pub(super) use setup::{Controls, Setup, write_file};
 
 /// The output of a node, in its directory.
 pub(super) const LOG: &str = "node.log";
-/// How long a node may take to shut down before it is killed.
+/// How long a node may take to shut down before it is killed, except in a `restart`.
 const STOP_DEADLINE: Duration = Duration::from_secs(5);
 /// How long a mounted disk completes no fsync before its server is killed in a power loss. Without
 /// this, few power losses would hit an fsync on a fast disk.
@@ -50,8 +54,14 @@ pub(super) struct Instance {
     orders: Option<PathBuf>,
     /// The process that was started last. It is declared before the disk, so that it ends first.
     process: Option<NodeProcess>,
-    /// The disk of a server that is not the bundled store, if it takes orders.
-    mounted: Option<MountedDisk>,
+    pub(super) data: DataDirectory,
+    /// Whether the node has not been started since its disk was created or erased.
+    is_disk_new: bool,
+    footprint: Footprint,
+    /// The client port of an external server.
+    port: Option<u16>,
+    stop_signal: Signal,
+    shutdown: Option<WrappedShutdown>,
 }
 
 /// A change of a node's process. It is answered once the kernel shows its effect.
@@ -63,7 +73,7 @@ pub(super) enum ProcessOrder {
     Kill,
     /// Sends SIGKILL, and lets no fsync in progress complete. Answered by [`Ended`].
     PowerOff,
-    /// Sends SIGTERM, and SIGKILL if that does not end it in time. Answered by [`Ended`].
+    /// Sends the stop signal, and SIGKILL if that does not end it in time. Answered by [`Ended`].
     Terminate,
     /// Sends SIGSTOP. Answered by the states of its threads, or `None` if it has ended.
     Pause,
@@ -84,23 +94,29 @@ impl Instance {
     pub(super) async fn carry_out(&mut self, order: ProcessOrder) -> Result<Value> {
         if let ProcessOrder::Start = order {
             self.redirect_assertions().context("failed to collect the server's assertions")?;
+            if std::mem::take(&mut self.is_disk_new)
+                && let Some(rootfs) = &self.rootfs
+            {
+                rootfs.seed_volumes(&self.data)?;
+            }
+            self.footprint.watch_start();
             let (network, log) = (self.network.as_ref().map(AsFd::as_fd), self.home.join(LOG));
             let in_image = self.rootfs.as_ref().map(|it| it.contain(&self.start)).transpose()?;
             let start = in_image.as_ref().unwrap_or(&self.start);
             let process = NodeProcess::spawn(&self.name, start, network, &log).await?;
-            if let Some(disk) = &self.mounted {
+            if let Some(disk) = self.data.mounted() {
                 disk.observer.attach(process.killer());
             }
             self.process = Some(process);
             return Ok(Value::Null);
         }
-        let process = self.process()?;
+        let (signal, process) = (self.stop_signal, self.process()?);
         let was_running = process.is_running()?;
         let ended = |exit| json!(Ended { was_running, exit });
         match order {
             ProcessOrder::Kill => Ok(ended(process.kill().await?)),
             ProcessOrder::PowerOff => Ok(ended(self.power_off().await?)),
-            ProcessOrder::Terminate => Ok(ended(process.terminate(STOP_DEADLINE).await?)),
+            ProcessOrder::Terminate => Ok(ended(process.stop(signal, STOP_DEADLINE).await?)),
             ProcessOrder::Pause => unless_ended(process.pause().await, process),
             _ => unless_ended(process.resume().await, process),
         }
@@ -122,7 +138,7 @@ impl Instance {
     }
 
     async fn power_off(&mut self) -> Result<ExitEvidence> {
-        let (Some(disk), Some(process)) = (&self.mounted, &mut self.process) else {
+        let (Some(disk), Some(process)) = (self.data.mounted(), &mut self.process) else {
             return Ok(self.process()?.kill().await?);
         };
         let outage = disk.stall();
@@ -151,11 +167,6 @@ impl Instance {
         private_tmp::remove_links(&self.home);
     }
 
-    /// Returns the data directory.
-    pub(super) fn disk(&self) -> PathBuf {
-        disk_of(&self.home)
-    }
-
     fn process(&mut self) -> Result<&mut NodeProcess> {
         self.process.as_mut().with_context(|| format!("node {} was never started", self.name))
     }
@@ -174,7 +185,7 @@ fn unless_ended(
 
 /// Returns the data directory of the node whose directory is `home`.
 pub(super) fn disk_of(home: &Path) -> PathBuf {
-    home.join("data")
+    home.join(DataDirectory::NAME)
 }
 
 /// Returns the `schism` that this process runs.

@@ -9,15 +9,12 @@ use serde_json::{Value, json};
 use workloads::antithesis::AssertionLog;
 
 use super::setup::ensure_installed;
-use super::{Instance, own_program, unless_ended, write_file};
-use crate::cluster::disk::{self, Damage, Erased, Hits, Lost, Observer, Orders, Remains};
+use super::{Instance, own_program, unless_ended};
+use crate::cluster::disk::{Hits, Observer, Orders, count_entries};
 use crate::cluster::skew::{ClockController, VdsoClock};
-use crate::plan::fault::{Breakpoint, Decay, FileCorruptionAct, FilePattern, Rot};
+use crate::plan::fault::{Breakpoint, FileCorruptionAct, FilePattern, Rot};
 use crate::plan::seed::Seed;
 use crate::plan::skew::{ClockFunction, Skew};
-
-/// The copy of the data directory, in the directory of its node.
-const COPY: &str = "data.copy";
 
 /// A request to the machine of a node. Those that name no answer are answered by `()`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -64,17 +61,25 @@ pub(in crate::cluster) enum Request {
     Disarm { fault: u64, only_if_hit: bool },
     /// Makes everything on a mounted disk durable.
     Settle,
-    /// Deletes all data. Answered by [`Erased`].
+    /// Deletes all data. Answered by `Erased`.
     Erase,
-    /// Copies the data directory. Answered by the size of the copy, as [`Erased`].
+    /// Copies the data directory. Answered by the size of the copy, as `Erased`.
     CopyDisk,
     /// Replaces the data with its copy. Answered by the number of files that had changed.
     RollBackDisk,
-    /// Discards what was not synced, except for a part drawn from the stream. Answered by [`Lost`]
+    /// Discards what was not synced, except for a part drawn from the stream. Answered by `Lost`
     /// and the limits of the simulation that bear on it.
     LosePower { seed: Seed, stream: String, append_holes: Option<bool> },
-    /// Answered by a file that a server in an image wrote outside its data directory, or `None`.
-    StrayFile,
+    /// Notes that the server has finished its start.
+    MarkReady,
+    /// Notes where the server writes, so that its next start can be observed.
+    SurveyFiles,
+    /// Answered by a [`DataLocation`](super::DataLocation).
+    LocateData,
+    /// Sends the stop signal.
+    BeginShutdown,
+    /// Continues a shutdown. Answered by the exit status, or `None` while the process runs.
+    PollShutdown,
     /// Damages a file drawn from the stream. Answered by a description, or `None` if there is none.
     Damage { rot: Rot, seed: Seed, stream: String },
     /// Corrupts a file drawn from the stream, and drops any copy of the data. Answered like `Damage`.
@@ -89,7 +94,10 @@ impl Instance {
     /// Carries out `request`, and returns its answer.
     pub(in crate::cluster) fn answer(&mut self, request: Request) -> Result<Value> {
         Ok(match request {
-            Request::Write { file, text } => json!(write_file(&self.home.join(file), &text)?),
+            Request::Write { file, text } => {
+                self.footprint.ignore(&file);
+                json!(self.data.write_beside(&file, &text)?)
+            }
             Request::Read { file } => json!(std::fs::read_to_string(self.home.join(file)).ok()),
             Request::Assertions => {
                 json!(self.assertions.as_ref().map(AssertionLog::read).transpose()?)
@@ -126,8 +134,18 @@ impl Instance {
             Request::PatchClock => json!(self.patch_clock()),
             Request::TimesWrong => json!(self.times_wrong()?),
             Request::OrderDisk(orders) => json!(self.order_disk(&orders)?),
-            Request::StrayFile => {
-                json!(self.rootfs.as_ref().map(|it| it.stray_file(&self.disk())).transpose()?)
+            Request::MarkReady => json!(self.footprint.mark_ready()),
+            Request::SurveyFiles => json!(self.survey_files()),
+            Request::LocateData => json!(self.footprint.locate(&self.data)),
+            Request::BeginShutdown => {
+                let (signal, port) = (self.stop_signal, self.port);
+                self.shutdown = self.process()?.begin_shutdown(signal, port)?;
+                Value::Null
+            }
+            Request::PollShutdown => {
+                let exit = self.exit()?;
+                self.shutdown.take_if(|it| exit.is_some() || it.advance());
+                json!(exit)
             }
             Request::Hits => json!(self.hits()?),
             Request::CountFileOperations(pattern) => json!(self.observer()?.count(pattern)?),
@@ -136,21 +154,26 @@ impl Instance {
             Request::Disarm { fault, only_if_hit } => {
                 json!(self.observer()?.disarm(fault, only_if_hit))
             }
-            Request::Settle => json!(self.settle()?),
-            Request::Erase => json!(self.erase()?),
-            Request::CopyDisk => json!(self.on_disk("copy", |data| disk::mirror(
-                data,
-                &self.home.join(COPY),
-                false
-            ))?),
-            Request::RollBackDisk => json!(self.roll_back()?),
-            Request::LosePower { seed, stream, append_holes } => {
-                json!(self.lose_power(seed, &stream, append_holes)?)
+            Request::Settle => json!(self.data.settle()?),
+            Request::Erase => {
+                self.is_disk_new = true;
+                json!(self.data.erase()?)
             }
-            Request::Damage { rot, seed, stream } => json!(self.damage(&rot, seed, &stream)?),
-            Request::Corrupt { act, seed, stream } => json!(self.corrupt(&act, seed, &stream)?),
-            Request::CountOnDisk => json!(self.on_disk("read", disk::count_entries)?),
-            Request::Unmount => json!(self.unmount()?),
+            Request::CopyDisk => json!(self.data.save_copy()?),
+            Request::RollBackDisk => json!(self.data.roll_back()?),
+            Request::LosePower { seed, stream, append_holes } => {
+                json!(self.data.lose_power(append_holes, &mut seed.stream(&stream))?)
+            }
+            Request::Damage { rot, seed, stream } => {
+                json!(self.data.damage(&rot, &mut seed.stream(&stream))?)
+            }
+            Request::Corrupt { act, seed, stream } => {
+                json!(self.data.corrupt(&act, &mut seed.stream(&stream))?)
+            }
+            Request::CountOnDisk => {
+                json!(count_entries(self.data.path()).context("failed to read the data directory")?)
+            }
+            Request::Unmount => json!(self.data.unmount()?),
         })
     }
 
@@ -195,7 +218,7 @@ impl Instance {
     }
 
     fn observer(&self) -> Result<&Observer> {
-        let observer = self.mounted.as_ref().map(|disk| &*disk.observer);
+        let observer = self.data.mounted().map(|disk| &*disk.observer);
         observer.with_context(|| format!("the data directory of {} is not on FUSE", self.name))
     }
 
@@ -204,81 +227,14 @@ impl Instance {
         let mut hits = Hits::read(orders).with_context(|| {
             format!("failed to read the disk fault counters in {}", orders.display())
         })?;
-        hits.crashes += self.mounted.as_ref().map_or(0, |disk| disk.observer.kills());
+        hits.crashes += self.data.mounted().map_or(0, |disk| disk.observer.kills());
         Ok(hits)
     }
 
-    /// Leaves the file `wiped`, so that the command that starts the node can tell this from a first
-    /// start.
-    fn erase(&self) -> Result<Erased> {
-        let erased = self.on_disk("erase", disk::erase)?;
-        write_file(&self.home.join("wiped"), "")?;
-        Ok(erased)
-    }
-
-    fn roll_back(&self) -> Result<u64> {
-        let copy = self.home.join(COPY);
-        self.on_disk("roll back", |data| {
-            let changed = disk::count_changed(data, &copy)?;
-            // A mounted disk would lose unsynced files in a later power loss.
-            disk::mirror(&copy, data, self.mounted.is_some())?;
-            std::fs::remove_dir_all(&copy)?;
-            Ok(changed)
-        })
-    }
-
-    fn lose_power(
-        &self,
-        seed: Seed,
-        stream: &str,
-        append_holes: Option<bool>,
-    ) -> Result<(Lost, Vec<&'static str>)> {
-        let mut rng = seed.stream(stream);
-        let has_holes = append_holes.unwrap_or(self.mounted.is_none());
-        let remains = if has_holes { Remains::Some } else { Remains::Ordered };
-        let lost = self.on_disk("discard unsynced writes in", |data| match &self.mounted {
-            Some(mounted) => mounted.lose_power(remains, &mut rng),
-            None => disk::lose_power(data, remains, &mut rng),
-        })?;
-        Ok((lost, self.mounted.iter().flat_map(|mounted| mounted.limits(lost)).collect()))
-    }
-
-    fn damage(&self, rot: &Rot, seed: Seed, stream: &str) -> Result<Option<String>> {
-        let mut rng = seed.stream(stream);
-        let damage = |data: &Path| disk::damage(data, &rot.files, rot.decay, &mut rng);
-        Ok(self.on_disk("damage", damage)?.map(|Damage { file, offset, bytes }| {
-            let file = file.strip_prefix(self.disk()).unwrap_or(&file).display();
-            match rot.decay {
-                Decay::BitFlip => format!("{file}: a bit at byte {offset}"),
-                Decay::Truncation => format!("{file}: truncated by {bytes} bytes at {offset}"),
-            }
-        }))
-    }
-
-    fn corrupt(&self, act: &FileCorruptionAct, seed: Seed, stream: &str) -> Result<Option<String>> {
-        let copy = self.home.join(COPY);
-        self.on_disk("corrupt a file in", |data| {
-            let change = disk::corrupt(data, &copy, act, &mut seed.stream(stream))?;
-            if copy.exists() {
-                std::fs::remove_dir_all(&copy)?;
-            }
-            Ok(change)
-        })
-    }
-
-    pub(super) fn settle(&self) -> Result<()> {
-        let settled = self.mounted.as_ref().map_or(Ok(()), disk::MountedDisk::settle);
-        settled.with_context(|| format!("failed to make the files of {} durable", self.name))
-    }
-
-    fn unmount(&mut self) -> Result<()> {
-        let unmounted = self.mounted.as_mut().map_or(Ok(()), disk::MountedDisk::unmount);
-        unmounted.with_context(|| format!("failed to unmount the disk of {}", self.name))
-    }
-
-    /// Calls `work` with the data directory. Its error says what failed to be done there.
-    fn on_disk<T>(&self, doing: &str, work: impl FnOnce(&Path) -> std::io::Result<T>) -> Result<T> {
-        let data = self.disk();
-        work(&data).with_context(|| format!("failed to {doing} {}", data.display()))
+    /// Finds out where a running external server writes, before a disk fault.
+    fn survey_files(&mut self) {
+        let process = self.process.as_ref().filter(|it| it.exit().is_none());
+        let processes = process.and_then(|it| it.processes().ok()).unwrap_or_default();
+        self.footprint.survey(&self.data, &processes);
     }
 }

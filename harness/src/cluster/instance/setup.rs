@@ -6,13 +6,17 @@ use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize};
 
-use super::{Instance, disk_of};
-use crate::cluster::disk::MountedDisk;
+use super::{Footprint, Instance, disk_of};
+use crate::cluster::disk::DataDirectory;
 use crate::cluster::image::Rootfs;
 use crate::cluster::process::Start;
-use crate::cluster::skew::{ClockController, VdsoClock, find_program, preloaded_environment};
+use crate::cluster::skew::{
+    ClockController, PRELOAD, VdsoClock, find_program, preloaded_environment,
+};
+use crate::plan::targets::StopSignal;
 
 /// What a machine must know to run a node. All paths are those of that machine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -43,6 +47,8 @@ pub(in crate::cluster) enum Controls {
         remedy: String,
         /// Its port for clients.
         port: u16,
+        /// `None`: that of its image, or SIGTERM.
+        stop_signal: Option<StopSignal>,
     },
 }
 
@@ -59,9 +65,13 @@ impl Instance {
                 .into_iter()
                 .try_for_each(|it| ensure_installed(it, rootfs.as_ref(), remedy))?;
         }
-        let disk = disk_of(&home);
-        fs::create_dir_all(&disk)
-            .with_context(|| format!("failed to create {}", disk.display()))?;
+        let data = DataDirectory::create(&home)
+            .with_context(|| format!("failed to create {}", disk_of(&home).display()))?;
+        let mut footprint =
+            Footprint::new(home.canonicalize()?, rootfs.as_ref().map(Rootfs::overlay));
+        for file in files.keys() {
+            footprint.ignore(file);
+        }
         files.iter().try_for_each(|(file, text)| write_file(&home.join(file), text))?;
         let clock = has_clock_faults.then(|| create_clock(&home)).transpose()?;
         let orders = has_disk_faults.then(|| home.join("disk-faults"));
@@ -76,11 +86,19 @@ impl Instance {
             vdso: None,
             assertions: None,
             process: None,
-            mounted: None,
+            data,
+            is_disk_new: true,
+            footprint,
+            port: None,
+            stop_signal: Signal::SIGTERM,
+            shutdown: None,
         };
         match controls {
             Controls::Options => instance.pass_options(),
-            Controls::Outside { program, port, .. } => {
+            Controls::Outside { program, port, stop_signal, .. } => {
+                let of_image = instance.rootfs.as_ref().and_then(Rootfs::stop_signal);
+                instance.stop_signal = stop_signal.or(of_image).map_or(Signal::SIGTERM, |it| it.0);
+                instance.port = Some(port);
                 instance.control_from_outside(&program, port)?;
             }
         }
@@ -96,15 +114,16 @@ impl Instance {
 
     fn control_from_outside(&mut self, program: &Path, port: u16) -> Result<()> {
         if let Some(clock) = &self.clock {
-            let variables = preloaded_environment(program.as_ref(), clock.path(), port)?;
+            let others = match &self.rootfs {
+                Some(rootfs) => Some(rootfs.variable(PRELOAD)),
+                None => self.start.environment.get(PRELOAD).map(String::as_str),
+            };
+            let variables = preloaded_environment(program.as_ref(), clock.path(), port, others)?;
             self.start.environment.extend(variables);
             self.vdso = Some(VdsoClock::new(port));
         }
-        let disk = self.orders.as_deref().map(|orders| MountedDisk::mount(&self.disk(), orders));
-        self.mounted = disk
-            .transpose()
-            .context("disk faults need /dev/fuse, for a file system that tracks what was synced")?;
-        Ok(())
+        let mounted = self.orders.as_deref().map_or(Ok(()), |orders| self.data.mount(orders));
+        mounted.context("disk faults need /dev/fuse, for a file system that tracks what was synced")
     }
 }
 

@@ -4,7 +4,7 @@
 mod runner;
 mod server;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -17,6 +17,7 @@ use crate::cluster::marks;
 use crate::cluster::members::Role;
 use crate::cluster::probe::Probe;
 use crate::cluster::process::ExitEvidence;
+use crate::cluster::restarts::{PendingRestart, Shutdown};
 use crate::plan::targets::{Capability, Launch};
 pub(super) use runner::Runner;
 pub(super) use server::instance_setup;
@@ -33,6 +34,13 @@ pub(super) struct Node {
     pub(super) client: SocketAddr,
     pub(super) probe: Probe,
     pub(super) launch: Launch,
+    /// Whether the disk was erased, and the node has not been ready since.
+    pub(super) has_new_disk: bool,
+    pub(super) settles_new_disks: bool,
+    /// Set while the node shuts down for a restart. It does not count as started then.
+    pub(super) restart: Option<PendingRestart>,
+    /// The results of its shutdowns, until their faults take them.
+    pub(super) shutdowns: BTreeMap<u64, Shutdown>,
     /// Whether the disk was damaged and not yet replaced.
     pub(super) has_damaged_disk: bool,
     /// Whether `file-corruption` has changed a file since the disk was last replaced.
@@ -72,6 +80,10 @@ impl Node {
             client: probe.node.address,
             probe,
             launch,
+            has_new_disk: false,
+            settles_new_disks: false,
+            restart: None,
+            shutdowns: BTreeMap::new(),
             has_damaged_disk: false,
             keeps_corruption: false,
             is_rolled_back: false,
@@ -193,7 +205,7 @@ impl Node {
 
     /// Shuts the node down for good, and writes how it ended beside its log.
     pub(super) async fn stop(&mut self) -> Result<()> {
-        if std::mem::take(&mut self.is_started) {
+        if std::mem::take(&mut self.is_started) || self.restart.take().is_some() {
             let Ended { exit, .. } = self.runner.order(ProcessOrder::Terminate).await?;
             let noted = std::fs::write(self.directory.join("exit"), format!("{exit}\n"));
             noted.context("failed to record the node's exit status")?;
@@ -244,7 +256,6 @@ impl Node {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
     use std::path::Path;
     use std::sync::Arc;
 

@@ -1,11 +1,11 @@
 //! The way from the harness to the [`Instance`] of a node.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Result;
 use serde::de::DeserializeOwned;
 
+use crate::cluster::disk::DataDirectory;
 use crate::cluster::hosts::{Agent, NodeCall};
 use crate::cluster::instance::{Instance, ProcessOrder, Request};
 use crate::cluster::machine::Machine;
@@ -58,9 +58,9 @@ impl Runner {
     }
 
     /// Returns the data directory, if it is on this machine.
-    pub(in crate::cluster) fn local_disk(&self) -> Option<PathBuf> {
+    pub(in crate::cluster) fn local_disk(&self) -> Option<&DataDirectory> {
         match self {
-            Runner::Local(instance) => Some(instance.disk()),
+            Runner::Local(instance) => Some(&instance.data),
             Runner::Remote(_) => None,
         }
     }

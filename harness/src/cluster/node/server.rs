@@ -25,7 +25,15 @@ pub(in crate::cluster) fn instance_setup(
         let program = launch.program.map_or_else(|| program.clone(), PathBuf::from);
         let remedy =
             launch.install.unwrap_or("Install it, or name its path in `target`".to_owned());
-        (Controls::Outside { program, port: node.address.port(), remedy }, Some(node.home.clone()))
+        (
+            Controls::Outside {
+                program,
+                port: node.address.port(),
+                remedy,
+                stop_signal: launch.stop_signal,
+            },
+            Some(node.home.clone()),
+        )
     };
     let acts = || plan.faults.iter().map(|fault| &fault.act);
     Ok(Setup {

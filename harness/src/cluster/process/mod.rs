@@ -23,6 +23,7 @@ mod files;
 mod killer;
 pub(crate) mod output;
 pub(super) mod proc_stat;
+mod shutdown;
 pub(super) mod spawner;
 mod thread_waits;
 mod tree;
@@ -46,6 +47,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::cluster::sandbox::{container, fork_setup};
 pub use evidence::{ExitEvidence, FilesEvidence, ProcessError, StateEvidence};
 pub(crate) use killer::Killer;
+pub(super) use shutdown::WrappedShutdown;
 use thread_waits::ThreadWaits;
 
 /// How long the kernel may take to pause, continue or kill a node. It takes microseconds, unless
@@ -174,14 +176,7 @@ impl NodeProcess {
     /// shows which of them ended it. A paused process is continued first, so that it can handle the
     /// signal.
     pub async fn terminate(&mut self, deadline: Duration) -> Result<ExitEvidence, ProcessError> {
-        if self.is_running()? {
-            self.signal("terminate", Signal::SIGTERM)?;
-            self.signal("resume", Signal::SIGCONT)?;
-        }
-        match timeout(deadline, self.wait()).await {
-            Ok(exit) => exit,
-            Err(_) => self.kill().await,
-        }
+        self.stop(Signal::SIGTERM, deadline).await
     }
 
     /// Waits until the process ends.
@@ -353,8 +348,11 @@ impl NodeProcess {
             // Everything else ends with init, and only then does the outer process.
             Signal::SIGKILL => vec![below.first().copied().unwrap_or(self.pid)],
             Signal::SIGSTOP | Signal::SIGCONT => below.into_iter().skip(1).collect(),
-            // Passed on to the server.
-            _ => vec![self.pid],
+            _ => match below.get(1) {
+                Some(server) => vec![*server],
+                // The outer process passes this signal on when the server has started.
+                None => return signal_each(&[self.pid], Signal::SIGTERM),
+            },
         };
         signal_each(&receivers, signal)
     }

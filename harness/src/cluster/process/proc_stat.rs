@@ -42,6 +42,19 @@ fn state_of(stat: &str) -> Option<char> {
     stat.rsplit_once(')')?.1.trim_start().chars().next()
 }
 
+/// Whether `pid` has a TCP socket that listens on `port`.
+pub(in crate::cluster) fn listens(pid: Pid, port: u16) -> bool {
+    let Ok(process) = directory_of(pid) else { return false };
+    let descriptors = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
+    let open: Vec<_> = descriptors.filter_map(|it| it.path().read_link().ok()).collect();
+    let sockets =
+        ["net/tcp", "net/tcp6"].map(|it| fs::read_to_string(process.join(it)).unwrap_or_default());
+    sockets.concat().lines().any(|line| {
+        matches!(line.split_whitespace().collect::<Vec<_>>()[..], [_, local, _, "0A", _, _, _, _, _, inode, ..]
+            if local.ends_with(&format!(":{port:04X}")) && open.contains(&format!("socket:[{inode}]").into()))
+    })
+}
+
 /// Returns the directory of `pid` in `/proc`.
 pub(in crate::cluster) fn directory_of(pid: Pid) -> io::Result<PathBuf> {
     let ours = fs::read_link("/proc/self")?;

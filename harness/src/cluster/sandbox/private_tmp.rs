@@ -5,7 +5,7 @@
 //! removes only the links.
 
 use std::os::unix::fs::{DirBuilderExt, FileTypeExt, symlink};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use nix::mount::{MsFlags, mount};
@@ -54,6 +54,14 @@ fn make_read_only(path: &Path) -> nix::Result<()> {
     flags |= MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
     flags.set(MsFlags::MS_NOEXEC, current.contains(FsFlags::ST_NOEXEC));
     mount(None::<&str>, path, None::<&str>, flags, None::<&str>)
+}
+
+/// Translates a path through which a container sees the machine's `/tmp`.
+pub(in crate::cluster) fn machine_path(path: PathBuf) -> PathBuf {
+    match path.strip_prefix(SHARED) {
+        Ok(below) => Path::new("/tmp").join(below),
+        Err(_) => path,
+    }
 }
 
 /// Removes the links, which dangle outside the container. One that remains does no harm.

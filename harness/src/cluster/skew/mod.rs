@@ -38,7 +38,7 @@ mod vdso;
 
 pub use hand::ClockController;
 pub(crate) use linkage::find as find_program;
-pub(crate) use preload::preloaded_environment;
+pub(crate) use preload::{PRELOAD, preloaded_environment};
 pub use preload::{PreloadError, preload};
 pub use reading::Reading;
 pub use skewed::SkewedClock;

@@ -2,7 +2,7 @@
 //!
 //! A small library (`shim.c`) is loaded before the system's own, and replaces its functions for the
 //! time of day, and those that wait until one. Monotonic clocks stay true. Child processes inherit
-//! both the library and the clock.
+//! both the library and the clock, even if their parent clears the environment.
 //!
 //! It does not affect:
 //! - programs that are linked statically, which are refused;
@@ -30,7 +30,7 @@ const SHIM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/skew-shim.so"));
 
 /// Environment variable of the dynamic linker with the libraries to load first, separated by spaces
 /// or colons.
-const PRELOAD: &str = "LD_PRELOAD";
+pub(crate) const PRELOAD: &str = "LD_PRELOAD";
 /// Environment variable with the path of the file that controls the clock.
 const CLOCK: &str = "SCHISM_CLOCK";
 /// Environment variable with the port that a process must serve for its readings to be counted.
@@ -64,13 +64,16 @@ pub enum PreloadError {
 }
 
 /// Returns the environment variables with which `program` uses the clock of `clock_file`, as
-/// [`preload`] sets them. Wrong times are counted only in processes that serve `port`.
+/// [`preload`] sets them. Wrong times are counted only in processes that serve `port`. `others` is the
+/// `LD_PRELOAD` of the program, unless it inherits that of the harness.
 pub(crate) fn preloaded_environment(
     program: &OsStr,
     clock_file: &Path,
     port: u16,
+    others: Option<&str>,
 ) -> Result<Vec<(String, String)>, PreloadError> {
     let mut command = Command::new(program);
+    command.envs(others.map(|it| (PRELOAD, it)));
     match preload(&mut command, clock_file) {
         // Its vDSO is patched instead.
         Err(PreloadError::Static(_)) => return Ok(Vec::new()),

@@ -10,6 +10,8 @@
  * A seventh word counts the wrong times that were shown, which proves that the server has asked. Every child inherits
  * this library, so with SCHISM_CLOCK_PORT only processes with a socket on that port count.
  *
+ * Launchers overwrite LD_PRELOAD or clear the environment, so the functions that start a program restore it.
+ *
  * The kernel compares deadlines with the true time, so those of timed waits are shifted back by the clock's error.
  *
  * `format.rs` documents the words, and `bend.rs` has the same formula; a system test checks both
@@ -23,6 +25,7 @@
 #include <netinet/in.h>
 #include <pthread.h>
 #include <semaphore.h>
+#include <spawn.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,6 +50,8 @@ static look *system_clock;
 static uint64_t *file_words;
 /* The port that this process must serve for its readings to count. 0: they count. */
 static int required_port;
+/* The entries of the environment that children need. They are copies, because servers overwrite the originals. */
+static char library[4200], clock_entry[4200], port_entry[32];
 /* By how many microseconds the clock was ahead when this thread last read it. */
 static __thread __attribute__((tls_model("initial-exec"))) int64_t last_error = INT64_MIN;
 
@@ -56,6 +61,9 @@ __attribute__((constructor)) static void make_ready(void) {
     if (path == NULL)
         return;
     const char *port = getenv("SCHISM_CLOCK_PORT");
+    snprintf(library, sizeof library, "%s.so", path);
+    snprintf(clock_entry, sizeof clock_entry, "SCHISM_CLOCK=%s", path);
+    snprintf(port_entry, sizeof port_entry, "SCHISM_CLOCK_PORT=%s", port ? port : "");
     for (required_port = 0; port && *port; port++)
         required_port = required_port * 10 + (*port - '0');
     void *words = MAP_FAILED;
@@ -279,3 +287,64 @@ WAIT(int, clock_nanosleep, NULL, flags & TIMER_ABSTIME ? clock : CLOCK_MONOTONIC
 
 SET_TIMER(timer_settime, "GLIBC_2.3.3", timer_t)
 SET_TIMER(timerfd_settime, NULL, int)
+
+/* Returns the value of the entry that begins with `prefix`, or NULL. */
+static const char *find_variable(char *const *given, const char *prefix) {
+    for (; given && *given; given++)
+        if (strncmp(*given, prefix, strlen(prefix)) == 0)
+            return *given + strlen(prefix);
+    return NULL;
+}
+
+/* Returns the environment `given` with this library and its clock, built in `entries` and `preload`. */
+static char *const *with_clock(char *const *given, const char *others, char **entries, char *preload) {
+    /* The library is out of reach after a change of the root directory. */
+    if (access(library, R_OK) != 0)
+        return given;
+    char **end = entries;
+    strcpy(preload, "LD_PRELOAD=");
+    if (strstr(others, library) == NULL)
+        strcat(strcat(preload, library), *others ? ":" : "");
+    *end++ = strcat(preload, others);
+    if (find_variable(given, "SCHISM_CLOCK=") == NULL)
+        *end++ = clock_entry;
+    if (find_variable(given, "SCHISM_CLOCK_PORT=") == NULL)
+        *end++ = port_entry;
+    for (; given && *given; given++)
+        if (strncmp(*given, "LD_PRELOAD=", strlen("LD_PRELOAD=")) != 0)
+            *end++ = *given;
+    *end = NULL;
+    return entries;
+}
+
+/* Defines a function that starts a program. It may run after fork, so it must neither allocate nor call dlsym. */
+#define START(name, version, parameters, arguments)                                     \
+    static void *next_##name;                                                           \
+    __attribute__((constructor)) static void find_##name(void) {                        \
+        system_function(&next_##name, #name, version);                                  \
+    }                                                                                   \
+    int name parameters {                                                               \
+        void *next = next_##name;                                                       \
+        size_t count = 0;                                                               \
+        while (given && given[count])                                                   \
+            count++;                                                                    \
+        const char *others = find_variable(given, "LD_PRELOAD=") ?: "";                 \
+        char *entries[count + 4], preload[strlen(library) + strlen(others) + 16];       \
+        given = with_clock(given, others, entries, preload);                            \
+        return NEXT(name, version) arguments;                                           \
+    }
+#define WORDS_AND_ENVIRONMENT char *const words[], char *const given[]
+#define EXEC(name) START(name, NULL, (const char *path, WORDS_AND_ENVIRONMENT), (path, words, given))
+#define SPAWN(name)                                                                     \
+    START(name, "GLIBC_2.15",                                                           \
+          (pid_t * pid, const char *path, const posix_spawn_file_actions_t *actions,    \
+           const posix_spawnattr_t *options, WORDS_AND_ENVIRONMENT),                    \
+          (pid, path, actions, options, words, given))
+
+EXEC(execve)
+EXEC(execvpe)
+SPAWN(posix_spawn)
+SPAWN(posix_spawnp)
+
+int execv(const char *path, char *const words[]) { return execve(path, words, environ); }
+int execvp(const char *path, char *const words[]) { return execvpe(path, words, environ); }

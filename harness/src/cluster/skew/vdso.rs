@@ -1,6 +1,6 @@
 //! Clock skew for Go and statically linked servers, which ignore the preloaded library.
 //!
-//! They call `clock_gettime` in the vDSO. A write through `/proc/PID/mem` gives one process a private copy of that
+//! They read the time from the vDSO. A write through `/proc/PID/mem` gives one process a private copy of that
 //! page, as a debugger's breakpoint does. The stub goes over the section headers, which no program needs at run
 //! time, and counts in the last word of the initial stack, which the kernel leaves unused.
 //!
@@ -18,8 +18,8 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use super::linkage::is_static;
-use super::stub::{CODE, CODE_AT, COUNTER_AT, ENABLED_AT};
-use crate::cluster::process::proc_stat::{directory_of, states};
+use super::stub::{CODE, CODE_AT, COUNTER_AT, ENABLED_AT, ENTRIES};
+use crate::cluster::process::proc_stat::{directory_of, listens, states};
 use crate::plan::skew::ClockFunction;
 
 /// The length of `jmp rel32`.
@@ -28,7 +28,7 @@ const SECTION_HEADER_BYTES: u64 = 64;
 
 /// The clock of those processes of a node that need a patch.
 pub(crate) struct VdsoClock {
-    /// Only processes that listen here are patched, so that a helper's readings are no evidence.
+    /// Only processes that listen here are counted, so that a helper's readings are no evidence.
     port: u16,
     pub(crate) function: ClockFunction,
     times_wrong: BTreeMap<Pid, u64>,
@@ -47,7 +47,13 @@ impl VdsoClock {
     /// Gives a process of the node the current function, and patches it first if necessary.
     pub(crate) fn update(&mut self, pid: Pid) -> Result<()> {
         let process = directory_of(pid)?;
-        if !bypasses_preload(&process.join("exe")).unwrap_or(false) {
+        let is_server = || self.times_wrong.contains_key(&pid) || listens(pid, self.port);
+        // The library maps the clock's file. A process that does not listen may still be loading it.
+        let lacks_library =
+            || fs::read_to_string(process.join("maps")).is_ok_and(|it| !it.contains("/clock\n"));
+        if !bypasses_preload(&process.join("exe"))
+            .is_ok_and(|it| it || lacks_library() && is_server())
+        {
             return Ok(());
         }
         ensure!(cfg!(target_arch = "x86_64"), "that works only on x86-64");
@@ -62,19 +68,24 @@ impl VdsoClock {
         };
         let (base, counter) =
             (mapping(&process, "[vdso]")?.start, mapping(&process, "[stack]")?.end - 8);
-        let [entry, stub] = layout()?.map(|offset| base + offset);
-        let distance = (stub + CODE_AT).wrapping_sub(entry + JUMP_BYTES).to_le_bytes();
-        let jump = [&[0xe9], &distance[..4]].concat();
+        let (entries, stub) = layout(base)?;
+        let jump = |&(entry, code): &(u64, u64)| {
+            let distance = (stub + CODE_AT + code).wrapping_sub(entry + JUMP_BYTES).to_le_bytes();
+            [&[0xe9], &distance[..4]].concat()
+        };
         let is_skewed = self.function != ClockFunction::NONE;
-        if read(&memory, entry, JUMP_BYTES)? != jump {
-            if !is_skewed || !listens(&process, self.port)? {
+        if read(&memory, entries[0].0, JUMP_BYTES)? != jump(&entries[0]) {
+            if !is_skewed {
                 return Ok(());
             }
             write(
                 &[&[0; COUNTER_AT as usize][..], &counter.to_le_bytes(), &[0; 8], CODE].concat(),
                 stub,
             )?;
-            while_stopped(pid, &(entry + 1..entry + JUMP_BYTES), &|| write(&jump, entry))?;
+            let replaced: Vec<_> = entries.iter().map(|(at, _)| at + 1..at + JUMP_BYTES).collect();
+            while_stopped(pid, &replaced, &|| {
+                entries.iter().try_for_each(|it| write(&jump(it), it.0))
+            })?;
         }
         let parameters = &self.function.to_bytes()[..COUNTER_AT as usize];
         if is_skewed && read(&memory, stub, COUNTER_AT)? != parameters {
@@ -82,13 +93,15 @@ impl VdsoClock {
             write(parameters, stub)?;
         }
         write(&[u8::from(is_skewed)], stub + ENABLED_AT)?;
-        self.times_wrong.insert(pid, number(&memory, counter, 8)?);
+        if is_server() {
+            self.times_wrong.insert(pid, number(&memory, counter, 8)?);
+        }
         Ok(())
     }
 }
 
 /// Calls `patch` while all threads are stopped outside `code`. A paused process stays paused.
-fn while_stopped(pid: Pid, code: &Range<u64>, patch: &dyn Fn() -> Result<()>) -> Result<()> {
+fn while_stopped(pid: Pid, code: &[Range<u64>], patch: &dyn Fn() -> Result<()>) -> Result<()> {
     let is_stopped = || states(pid).is_ok_and(|it| it.chars().all(|state| state == 'T'));
     let attempt = || {
         for _ in (0..200).take_while(|_| !is_stopped()) {
@@ -99,7 +112,10 @@ fn while_stopped(pid: Pid, code: &Range<u64>, patch: &dyn Fn() -> Result<()>) ->
             let registers = fs::read_to_string(thread?.path().join("syscall"))?;
             let instruction =
                 u64::from_str_radix(registers.trim().rsplit("0x").next().unwrap_or_default(), 16)?;
-            ensure!(!code.contains(&instruction), "a thread was executing the code to replace");
+            ensure!(
+                !code.iter().any(|it| it.contains(&instruction)),
+                "a thread was executing the code to replace"
+            );
         }
         patch()
     };
@@ -110,19 +126,6 @@ fn while_stopped(pid: Pid, code: &Range<u64>, patch: &dyn Fn() -> Result<()>) ->
     let result = attempt();
     kill(pid, Signal::SIGCONT)?;
     result
-}
-
-/// Whether the process has a TCP socket that listens on `port`.
-fn listens(process: &Path, port: u16) -> Result<bool> {
-    let open: Vec<_> = fs::read_dir(process.join("fd"))?
-        .filter_map(|it| it.ok()?.path().read_link().ok())
-        .collect();
-    let sockets =
-        ["net/tcp", "net/tcp6"].map(|it| fs::read_to_string(process.join(it)).unwrap_or_default());
-    Ok(sockets.concat().lines().any(|line| {
-        matches!(line.split_whitespace().collect::<Vec<_>>()[..], [_, local, _, "0A", _, _, _, _, _, inode, ..]
-            if local.ends_with(&format!(":{port:04X}")) && open.contains(&format!("socket:[{inode}]").into()))
-    }))
 }
 
 fn mapping(process: &Path, name: &str) -> Result<Range<u64>> {
@@ -144,8 +147,9 @@ fn bypasses_preload(program: &Path) -> Result<bool> {
     Ok(String::from_utf8_lossy(&names).contains(".gopclntab"))
 }
 
-/// Returns the offsets of `clock_gettime` and of the section headers in the vDSO, from the harness's own copy.
-fn layout() -> Result<[u64; 2]> {
+/// Returns the address of each of [`ENTRIES`] with the offset of its replacement, and the address of the section
+/// headers, for a vDSO at `base`. It reads the harness's own copy.
+fn layout(base: u64) -> Result<(Vec<(u64, u64)>, u64)> {
     const SHT_DYNSYM: u64 = 11;
     let (memory, vdso) =
         (File::open("/proc/self/mem")?, mapping(Path::new("/proc/self"), "[vdso]")?);
@@ -159,15 +163,21 @@ fn layout() -> Result<[u64; 2]> {
         let header = headers + index * SECTION_HEADER_BYTES;
         if field(header + 4, 4)? == SHT_DYNSYM {
             let names = section(&memory, vdso.start, field(header + 40, 4)?)?;
-            for symbol in section(&memory, vdso.start, index)?.chunks_exact(24) {
-                let name = names.get(little_endian(&symbol[..4]) as usize..).unwrap_or_default();
-                if name.starts_with(b"__vdso_clock_gettime\0") {
-                    return Ok([little_endian(&symbol[8..16]), headers]);
-                }
-            }
+            let symbols = section(&memory, vdso.start, index)?;
+            let find = |&(name, code): &(&str, u64)| {
+                let wanted = format!("__vdso_{name}\0");
+                let symbol = symbols.chunks_exact(24).find(|it| {
+                    names
+                        .get(little_endian(&it[..4]) as usize..)
+                        .is_some_and(|it| it.starts_with(wanted.as_bytes()))
+                });
+                let symbol = symbol.with_context(|| format!("the vDSO has no `{name}`"))?;
+                Ok((base + little_endian(&symbol[8..16]), code))
+            };
+            return Ok((ENTRIES.iter().map(find).collect::<Result<_>>()?, base + headers));
         }
     }
-    bail!("the vDSO has no `clock_gettime`")
+    bail!("the vDSO has no symbols")
 }
 
 /// Returns up to 64 KiB of a section of the ELF image that begins at `base`.

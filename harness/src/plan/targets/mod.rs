@@ -16,10 +16,13 @@ mod marks;
 pub mod membership;
 mod node;
 mod role;
+mod stop_signal;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::time::Duration;
 
+use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use schemars::JsonSchema;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, Visitor};
@@ -32,8 +35,9 @@ pub use marks::Sign;
 pub(crate) use node::Shell;
 pub use node::{Launch, NodeContext, Peer};
 pub use role::NodeRole;
+pub use stop_signal::StopSignal;
 
-use crate::plan::schema::values::TargetName;
+use crate::plan::schema::values::{DurationText, TargetName};
 use crate::plan::suite::StoreOptions;
 
 #[doc(hidden)]
@@ -69,7 +73,7 @@ pub struct Description {
     /// The container image in which servers run: a `docker save` archive, an OCI directory or a local Docker image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image: Option<String>,
-    /// The path in the image at which `{{data}}` also appears. `None`: it holds the image's empty volumes.
+    /// The path in the image at which `{{data}}` also appears. `None`: it holds the image's volumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume: Option<String>,
     /// A command that compiles the server or client. It runs before each run, on this machine.
@@ -78,6 +82,14 @@ pub struct Description {
     /// The command that starts a node, as a list of arguments.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub start: Vec<String>,
+    /// The signal for a clean shutdown. The default is the image's `STOPSIGNAL`, or SIGTERM.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>")]
+    pub stop_signal: Option<StopSignal>,
+    /// How long `restart` waits for a clean shutdown. The default is 30 seconds.
+    #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "DurationText")]
+    pub stop_timeout: Option<Duration>,
     /// Files that are written to the node's directory before its first start, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub files: BTreeMap<String, String>,
@@ -202,6 +214,8 @@ impl Description {
             volume: own.volume.or(base.volume),
             build: own.build,
             start,
+            stop_signal: own.stop_signal.or(base.stop_signal),
+            stop_timeout: own.stop_timeout.or(base.stop_timeout),
             files: base.files.into_iter().chain(own.files).collect(),
             environment: base.environment.into_iter().chain(own.environment).collect(),
             port: own.port.or(base.port),

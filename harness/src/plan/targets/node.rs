@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::Result;
 use workloads::BoxFuture;
 
+use super::StopSignal;
 use crate::plan::suite::Timeouts;
 
 /// A node's addresses and directories. Paths are those of the node's machine.
@@ -81,6 +82,10 @@ pub struct Launch {
     pub metrics: Option<String>,
     /// How long the first start may take, unless the suite sets `timeouts.startup`.
     pub startup: Duration,
+    /// The signal for a clean shutdown. `None`: SIGTERM.
+    pub stop_signal: Option<StopSignal>,
+    /// How long `restart` waits for a clean shutdown. `None`: 30 seconds.
+    pub stop_timeout: Option<Duration>,
 }
 
 impl Launch {
@@ -93,6 +98,8 @@ impl Launch {
             program: None,
             install: None,
             metrics: None,
+            stop_signal: None,
+            stop_timeout: None,
             // PostgreSQL first creates and fsyncs a thousand files, which is slow on a busy disk.
             startup: Duration::from_mins(2),
         }

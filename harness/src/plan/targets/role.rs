@@ -1,13 +1,15 @@
 //! A role: a group of nodes with their own command, such as the routers of a sharded cluster.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_yaml::with::singleton_map;
 
-use super::{Check, Description};
-use crate::plan::schema::values::NodeName;
+use super::{Check, Description, StopSignal};
+use crate::plan::schema::values::{DurationText, NodeName};
 
 /// A group of nodes that run the same command. Absent keys are inherited from the target, except `setup`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -34,6 +36,14 @@ pub struct NodeRole {
     /// The command that starts a node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     start: Vec<String>,
+    /// The signal for a clean shutdown. The default is the image's `STOPSIGNAL`, or SIGTERM.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>")]
+    stop_signal: Option<StopSignal>,
+    /// How long `restart` waits for a clean shutdown. The default is 30 seconds.
+    #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "DurationText")]
+    stop_timeout: Option<Duration>,
     /// Files in addition to the target's.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     files: BTreeMap<String, String>,
@@ -86,6 +96,8 @@ impl NodeRole {
             port,
             ready,
             leader,
+            stop_signal: self.stop_signal,
+            stop_timeout: self.stop_timeout,
             ..Description::default()
         };
         Description { setup, ..own.over(target.clone()) }

@@ -22,6 +22,8 @@ impl Description {
             ("schism", schism.is_some()),
             ("image", self.image.is_some()),
             ("volume", self.volume.is_some()),
+            ("stop-signal", self.stop_signal.is_some()),
+            ("stop-timeout", self.stop_timeout.is_some()),
             ("port", port.is_some()),
             ("ready", ready.is_some()),
             ("leader", leader.is_some()),

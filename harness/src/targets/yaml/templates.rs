@@ -181,6 +181,9 @@ impl Templates<'_> {
     /// Returns how the node is started. Fails if any template has a mistake, also one that is needed later.
     pub(crate) fn launch(&self) -> Result<Launch, Mistake> {
         let it = self.description;
+        if it.stop_timeout.is_some_and(|it| it.is_zero()) {
+            return Err(Mistake::at(steps!["target", "stop-timeout"], "must be greater than zero"));
+        }
         let mut command = self.command("start", &it.start)?;
         if command.is_empty() {
             command.push(ENTRYPOINT.to_owned());
@@ -195,6 +198,8 @@ impl Templates<'_> {
             files: self.map("files", &it.files)?,
             metrics: it.metrics.as_ref().map(|url| self.text("metrics", url)).transpose()?,
             program: it.program.clone(),
+            stop_signal: it.stop_signal,
+            stop_timeout: it.stop_timeout,
             ..Launch::new(command)
         })
     }

@@ -67,8 +67,6 @@ struct State {
     removed: BTreeSet<Id>,
     /// The journal is durable for changes with lower numbers.
     committed: u64,
-    /// Whether any file was ever written.
-    was_written: bool,
     /// Whether a synchronous write ever made other writes durable.
     has_widened_sync: bool,
 }

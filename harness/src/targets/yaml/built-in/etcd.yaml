@@ -59,6 +59,8 @@ start:
   - --logger=zap
   - --log-level=warn
 ready: { http: "http://{{ip}}:{{port}}/health?exclude=NOSPACE" }
+stop-signal: SIGTERM
+stop-timeout: 1m
 client: etcd
 membership:
   list: [curl, --silent, --show-error, --fail, --max-time, "1", --data, "{}", "http://{{ip}}:{{port}}/v3/cluster/member/list"]

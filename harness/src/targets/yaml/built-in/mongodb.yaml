@@ -20,6 +20,9 @@ files:
 start: [sh, "{{home}}/start.sh"]
 ready: { command: [python3, -S, "{{clients}}/mongodb_admin.py", ready, "{{home}}", "{{ip}}:{{port}}"] }
 leader: { command: [python3, -S, "{{clients}}/mongodb_admin.py", leader, "{{home}}", "{{ip}}:{{port}}"] }
+# From 5.0 on, a server first lets its clients finish for up to 15 s.
+stop-signal: SIGTERM
+stop-timeout: 2m
 client: { command: [python3, "{{clients}}/mongodb_client.py"] }
 setup:
   - python3

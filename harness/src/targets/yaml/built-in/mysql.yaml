@@ -49,4 +49,6 @@ files:
 start: [sh, "{{home}}/start.sh"]
 ready: { command: [python3, "{{clients}}/mysql_client.py", --ready, "{{ip}}", "{{port}}"] }
 setup: [python3, "{{clients}}/mysql_client.py", --setup, "{{ip}}", "{{port}}"]
+stop-signal: SIGTERM
+stop-timeout: 2m
 client: { command: [python3, "{{clients}}/mysql_client.py"] }

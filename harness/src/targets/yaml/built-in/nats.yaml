@@ -20,4 +20,6 @@ files:
     }
     {%- endif %}
 start: ["{{program}}", --config, "{{home}}/nats.conf"]
+stop-signal: SIGINT
+stop-timeout: 1m
 client: nats

@@ -68,6 +68,9 @@ files:
     exec "$bin/psql" "host={{ip}} port={{port}} user=schism dbname=postgres" --command="SELECT pg_promote(false)"
 start: [sh, "{{home}}/start.sh"]
 promote: ["{{exec}}", sh, "{{home}}/promote.sh"]
+# A fast shutdown. After SIGTERM the server would wait for its clients to disconnect.
+stop-signal: SIGINT
+stop-timeout: 2m
 client: postgres
 marks:
   crash-recovery: { log: database system was (interrupted|not properly shut down) }

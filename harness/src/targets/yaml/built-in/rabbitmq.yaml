@@ -45,4 +45,6 @@ files:
 start: [sh, "{{home}}/start.sh"]
 # The listener opens last, after the node has joined the cluster.
 ready: { tcp: "{{ip}}:{{port}}" }
+stop-signal: SIGTERM
+stop-timeout: 2m
 client: { command: [python3, "{{clients}}/rabbitmq_client.py"] }

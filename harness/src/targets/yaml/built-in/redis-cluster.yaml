@@ -30,6 +30,8 @@ setup:
     done
     echo "neither redis-cli nor valkey-cli is in $bin or in PATH" >&2
     exit 1
+stop-signal: SIGTERM
+stop-timeout: 1m
 client: redis-cluster
 marks:
   full-resync: { log: Full resync from }

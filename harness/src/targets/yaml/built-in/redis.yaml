@@ -35,6 +35,8 @@ start:
   - sh
   - -c
   - "{{program|quote}} {{home|quote}}/sentinel.conf --sentinel & exec {{program|quote}} {{home|quote}}/redis.conf"
+stop-signal: SIGTERM
+stop-timeout: 1m
 client: redis
 marks:
   full-resync: { log: Full resync from }

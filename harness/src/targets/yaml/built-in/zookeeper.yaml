@@ -40,4 +40,6 @@ start: [sh, "{{home}}/start.sh"]
 # A server reports a mode only while it is part of a quorum.
 ready: { command: [bash, -c, "exec <>/dev/tcp/{{ip}}/{{port}} && printf srvr >&0 && grep '^Mode: '"] }
 leader: { command: [bash, -c, "exec <>/dev/tcp/{{ip}}/{{port}} && printf srvr >&0 && grep '^Mode: leader'"] }
+stop-signal: SIGTERM
+stop-timeout: 1m
 client: { command: [python3, "{{clients}}/zookeeper_client.py"] }

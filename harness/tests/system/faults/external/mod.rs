@@ -101,15 +101,15 @@ fn a_clock_fault_counts_only_if_the_server_itself_reads_the_clock() {
 }
 
 const ROLLBACK: &str = "rollback: { nodes: [n1], at: 0s, lasting: 2s }";
-/// Appends to `log` in the data directory, and then to `log` beside it.
+/// Appends to `log` in the data directory, and then to `debug.log` beside it.
 const APPEND: &str =
-    "while echo >> {{data|quote}}/log; do echo >> {{home|quote}}/log; sleep 0.05; done";
+    "while echo >> {{data|quote}}/log; do echo >> {{home|quote}}/debug.log; sleep 0.05; done";
 
 #[test]
 #[ignore = "slow tier"]
 fn a_rollback_restarts_a_server_on_older_files() {
     let compare = "[ -s {{data|quote}}/log ] && \
-                   [ $(wc -l < {{data|quote}}/log) -lt $(wc -l < {{home|quote}}/log) ]";
+                   [ $(wc -l < {{data|quote}}/log) -lt $(wc -l < {{home|quote}}/debug.log) ]";
     let script = format!("if {compare}; then echo lines are missing; fi; {APPEND} & {SERVE}");
     let [history, log] = run_nodes(2, &script, ROLLBACK, 0);
     assert_has(&log, "lines are missing\n");

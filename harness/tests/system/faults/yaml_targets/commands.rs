@@ -118,3 +118,11 @@ fn a_kill_excuses_a_failed_command_only_if_that_has_started() {
         assert_eq!(history(&run(&suite, code)).contains("how far a `command` got"), code == 0);
     }
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn a_server_without_an_sdk_reports_assertions_in_the_output_directory() {
+    let report = r#"echo '{"antithesis_assert": {"hit": true, "assert_type": "always", "condition": false,' \
+        '"message": "sorted"} }' >> "${ANTITHESIS_OUTPUT_DIR:-.}/sdk.jsonl""#;
+    assert_has(&history(&run(&suite(1, report, ""), 1)), "sorted");
+}

@@ -7,21 +7,21 @@ use crate::workspace::expect;
 
 /// Writes `image.tar` as `docker save` would.
 const ASSEMBLE: &str = r#"
-mkdir -p root/bin image
+mkdir -p root/bin root/data/seed image
 for name in sh redis-server redis-cli; do
     cp "$(command -v $name)" root/bin
     for library in $(ldd "$(command -v $name)" | grep -o '/[^ ]*'); do
         case $library in */ld-*) cp --parents "$library" root ;; *) cp "$library" root/bin ;; esac
     done
 done
-echo 'test -z "$OF_THE_MACHINE" && echo "start $HOSTNAME" >>/starts && exec redis-server "$@"' >root/entry
+echo 'test -d /data/seed && test -z "$OF_THE_MACHINE" && echo "start $HOSTNAME" >>/starts && exec redis-server "$@"' >root/entry
 tar -cf image/layer.tar -C root .
 cd image
 digest() { sha256sum "$1" | cut -c -64; }
 cat >config <<END
 { "os": "linux", "architecture": "$(uname -m)", "rootfs": { "diff_ids": ["sha256:$(digest layer.tar)"] },
   "config": { "Entrypoint": ["sh", "/entry", "--protected-mode", "no", "--appendonly", "yes", "--appendfsync"],
-    "Cmd": ["always"], "Env": ["LD_LIBRARY_PATH=/bin"], "WorkingDir": "/data", "Volumes": { "/data": {}, "/logs": {} } } }
+    "StopSignal": "SIGINT", "Cmd": ["always"], "Env": ["LD_LIBRARY_PATH=/bin"], "WorkingDir": "/data", "Volumes": { "/data": {}, "/logs": {} } } }
 END
 echo "[{ \"Config\": \"$(digest config).json\", \"Layers\": [\"layer.tar\"] }]" >manifest.json
 mv config "$(digest config).json"
@@ -62,11 +62,30 @@ fn a_server_in_an_image_has_the_clock_and_the_disk_of_its_node() {
     };
     assert_has(&run("", 0).err, "unpack  image.tar");
     assert_has(&history(&here), "start n1, start n1, PONG");
+    assert_has(&here.read("runs/test/latest/nodes/n1/node.log"), "Received SIGINT");
     let without_fsync = run("start: ['{{entrypoint}}', 'no']", 1);
     assert_has(&without_fsync.out, "lost");
     assert!(!without_fsync.err.contains("unpack"));
-    assert_has(&run("volume: /date", 2).out, "`volume`");
+    run("start: ['{{entrypoint}}', 'no', --dir, /tmp]", 2);
+    assert_has(&history(&here), "n1 recovered from /tmp/appendonly");
     assert_has(&run("start: [ls]", 255).err, "no program ls in the image");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn all_volumes_get_the_files_of_the_image_again_after_a_wipe() {
+    require::target(&["redis-server", "redis-cli"]);
+    let mut suite = suite(2, "", "wipe: { nodes: [n1], at: 0s, lasting: 500ms }");
+    let target = &mut suite["cluster"]["target"];
+    (target["image"], target["volume"], target["port"]) =
+        (json!("image.tar"), json!("/own"), json!(6379));
+    target["start"] = super::shell(
+        ": > /own/file; test -e {{data}}/file; echo >> /data/seed/starts; exec sh /entry",
+    );
+    let here = super::prepare(&suite);
+    expect(here.program("sh").args(["-ec", ASSEMBLE]), 0);
+    expect(here.command("run suite.yaml").env("XDG_CACHE_HOME", here.path("cache")), 0);
+    assert_eq!(here.read("runs/test/latest/nodes/n1/data/volume-data/seed/starts"), "\n");
 }
 
 #[test]

@@ -25,8 +25,6 @@ const UNSEEN_SYNCS: &str = "sync(2) and syncfs(2) do not reach the simulated dis
     discards data that the server made durable only with them";
 const WIDENED_SYNCS: &str = "a synchronous write (O_SYNC, O_DSYNC, RWF_DSYNC) also made other writes \
     to its file durable, because FUSE syncs whole files: a missing fsync of those goes unnoticed";
-const UNUSED_DISK: &str = "a power loss was only a kill, because the server had written nothing to \
-    its data directory ({{data}})";
 
 impl Tree {
     /// Writes `data`, and returns how many bytes were written. As on Linux, a write that fails has
@@ -54,7 +52,6 @@ impl Tree {
         inode.has_buffered_writes |= !is_synchronous;
         let is_widened = is_synchronous && inode.has_buffered_writes;
         state.has_widened_sync |= is_widened;
-        state.was_written = true;
         Ok(data.len())
     }
 
@@ -196,7 +193,6 @@ impl Tree {
         let limits = [
             (lost != Lost::default()).then_some(UNSEEN_SYNCS),
             state.has_widened_sync.then_some(WIDENED_SYNCS),
-            (!state.was_written).then_some(UNUSED_DISK),
         ];
         limits.into_iter().flatten().collect()
     }

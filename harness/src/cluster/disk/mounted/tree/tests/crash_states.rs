@@ -207,7 +207,6 @@ fn a_refused_write_reports_what_it_has_written() {
 fn limits_are_named_where_they_apply() {
     let (_scratch, tree) = disk();
     let limits = || tree.limits(lose_power(&tree)).join("\n");
-    assert!(limits().contains("had written nothing"));
     let file = durable(&tree, ROOT, "f", b"..");
     let write_synchronously = || {
         tree.write(&file, 0, b"x", true).unwrap();
@@ -231,4 +230,16 @@ fn the_truncation_of_a_file_that_is_mostly_zeros_is_undone() {
     tree.truncate(&file, 5).unwrap();
     lose_power(&tree);
     assert!(fs::read(tree.content(file.id())).unwrap() == before);
+}
+
+#[test]
+fn settling_makes_earlier_changes_durable_but_not_later_ones() {
+    let left = states(Remains::Nothing, |tree, directory| {
+        let file = create(tree, directory, "f");
+        write(tree, &file, 0, b"early");
+        tree.settle().unwrap();
+        write(tree, &file, 5, b"late");
+        rename(tree, directory, "f", "g");
+    });
+    assert_eq!(left, BTreeSet::from([Files::from([("f".to_owned(), b"early".to_vec())])]));
 }

@@ -1,0 +1,95 @@
+//! Delivers the stop signal, also to a server behind a wrapper such as `sh -c`.
+//!
+//! The wrapper gets the signal first, because it may know how to stop its server. If the wrapper exits, the container's
+//! init would exit too, and the kernel would kill the server. So init is paused until the server has ended.
+
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+use nix::unistd::Pid;
+use tokio::time::{Instant, timeout};
+
+use super::proc_stat::{self, directory_of, listens};
+use super::{ExitEvidence, NodeProcess, ProcessError, signal_each, tree};
+
+/// How long a shell has to pass the signal on. It runs no trap while it waits for a foreground command.
+const FORWARD_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The shutdown of a server that is not the first process of its container.
+pub(in crate::cluster) struct WrappedShutdown {
+    init: Pid,
+    wrapper: Pid,
+    server: Pid,
+    port: u16,
+    began: Instant,
+    /// `None` once it was sent to the server.
+    signal: Option<Signal>,
+}
+
+impl NodeProcess {
+    /// Sends `signal`, and SIGKILL if the process has not ended after `deadline`.
+    pub(in crate::cluster) async fn stop(
+        &mut self,
+        signal: Signal,
+        deadline: Duration,
+    ) -> Result<ExitEvidence, ProcessError> {
+        self.begin_shutdown(signal, None)?;
+        match timeout(deadline, self.wait()).await {
+            Ok(exit) => exit,
+            Err(_) => self.kill().await,
+        }
+    }
+
+    /// Sends `signal`. If a wrapper has started the server on `port`, the caller must advance the result.
+    pub(in crate::cluster) fn begin_shutdown(
+        &mut self,
+        signal: Signal,
+        port: Option<u16>,
+    ) -> Result<Option<WrappedShutdown>, ProcessError> {
+        if !self.is_running()? {
+            return Ok(None);
+        }
+        let wrapped = port.and_then(|port| {
+            let processes = tree::below(self.pid).ok()?;
+            let [init, wrapper, ..] = processes[..] else { return None };
+            let server =
+                processes.into_iter().find(|it| listens(*it, port)).filter(|it| *it != wrapper)?;
+            signal_each(&[init], Signal::SIGSTOP).ok()?;
+            Some(WrappedShutdown {
+                init,
+                wrapper,
+                server,
+                port,
+                began: Instant::now(),
+                signal: Some(signal),
+            })
+        });
+        self.signal("terminate", signal)?;
+        self.signal("resume", Signal::SIGCONT)?;
+        Ok(wrapped)
+    }
+}
+
+impl WrappedShutdown {
+    /// Signals the server if its wrapper does not. Returns whether the server has ended.
+    pub(in crate::cluster) fn advance(&mut self) -> bool {
+        if has_ended(self.server) {
+            return signal_each(&[self.init], Signal::SIGCONT).is_ok();
+        }
+        let is_overdue = self.began.elapsed() > FORWARD_TIMEOUT && is_shell(self.wrapper);
+        // A server that has closed its port is shutting down, and a second signal might abort that.
+        if (is_overdue || has_ended(self.wrapper)) && listens(self.server, self.port) {
+            self.signal.take_if(|signal| signal_each(&[self.server], *signal).is_ok());
+        }
+        false
+    }
+}
+
+fn has_ended(pid: Pid) -> bool {
+    proc_stat::states(pid).unwrap_or_default().chars().all(|state| state == 'Z')
+}
+
+fn is_shell(pid: Pid) -> bool {
+    let program = directory_of(pid).and_then(|it| it.join("exe").read_link()).unwrap_or_default();
+    ["sh", "ash", "bash", "dash", "ksh", "zsh", "busybox"].iter().any(|it| program.ends_with(it))
+}

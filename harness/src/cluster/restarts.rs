@@ -1,0 +1,92 @@
+//! Restarts nodes cleanly. A shutdown can take minutes, so it is polled, and only faults of the same node wait for it.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use anyhow::Result;
+use tokio::time::{Instant, sleep};
+
+use super::Cluster;
+use super::instance::{Ended, ProcessOrder, Request};
+use super::process::ExitEvidence;
+
+const DEFAULT_STOP_TIMEOUT: Duration = Duration::from_secs(30);
+/// A shutdown within this time is awaited, so that a quick server's restart does not depend on the next poll.
+const QUICK_SHUTDOWN: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+
+/// A restart whose node is shutting down.
+pub(super) struct PendingRestart {
+    fault: u64,
+    began: Instant,
+    program: Option<String>,
+}
+
+/// The result of a shutdown.
+pub(crate) struct Shutdown {
+    pub(crate) exit: ExitEvidence,
+    /// The timeout, if the node exceeded it and was killed.
+    pub(crate) killed_after: Option<Duration>,
+}
+
+impl Cluster {
+    /// Begins to restart a node with `program`. Returns false if the node is not running.
+    pub(crate) async fn begin_restart(
+        &mut self,
+        fault: u64,
+        name: &str,
+        program: Option<String>,
+    ) -> Result<bool> {
+        self.advance_restart(name, Duration::MAX).await?;
+        let node = self.node(name)?;
+        if !node.is_running() {
+            return Ok(false);
+        }
+        node.runner.ask::<()>(Request::BeginShutdown)?;
+        node.is_started = false;
+        node.probe.is_stopping.store(true, Ordering::Relaxed);
+        node.restart = Some(PendingRestart { fault, began: Instant::now(), program });
+        self.advance_restart(name, QUICK_SHUTDOWN).await.map(|()| true)
+    }
+
+    /// Returns how the node shut down for `fault`, once it has been started again.
+    pub(crate) async fn poll_restart(
+        &mut self,
+        fault: u64,
+        name: &str,
+    ) -> Result<Option<Shutdown>> {
+        self.advance_restart(name, Duration::ZERO).await?;
+        Ok(self.node(name)?.shutdowns.remove(&fault))
+    }
+
+    /// Waits until those of these nodes that are shutting down have been started again.
+    pub(crate) async fn finish_restarts(&mut self, names: &[String]) -> Result<()> {
+        for name in names {
+            self.advance_restart(name, Duration::MAX).await?;
+        }
+        Ok(())
+    }
+
+    /// Starts a node again if its shutdown is over, or ends within `wait` of its beginning.
+    async fn advance_restart(&mut self, name: &str, wait: Duration) -> Result<()> {
+        let Some(node) = self.nodes.get_mut(name) else { return Ok(()) };
+        let Some(PendingRestart { fault, began, .. }) = node.restart else { return Ok(()) };
+        let timeout = node.launch.stop_timeout.unwrap_or(DEFAULT_STOP_TIMEOUT);
+        let shutdown = loop {
+            if let Some(exit) = node.runner.ask(Request::PollShutdown)? {
+                break Shutdown { exit, killed_after: None };
+            } else if began.elapsed() >= timeout {
+                let Ended { was_running, exit } = node.runner.order(ProcessOrder::Kill).await?;
+                break Shutdown { exit, killed_after: was_running.then_some(timeout) };
+            } else if began.elapsed() >= wait {
+                return Ok(());
+            }
+            sleep(POLL_INTERVAL).await;
+        };
+        node.shutdowns.insert(fault, shutdown);
+        node.probe.is_stopping.store(false, Ordering::Relaxed);
+        let program = node.restart.take().and_then(|it| it.program);
+        self.set_program(name, program.as_deref())?;
+        self.start_again(&[name.to_owned()]).await
+    }
+}

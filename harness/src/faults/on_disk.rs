@@ -1,0 +1,99 @@
+//! Wraps every disk fault, so that it counts only if the server's data was on the disk.
+
+use checker::FaultWindow;
+
+use super::prelude::*;
+use crate::cluster::{Cluster, DataLocation};
+
+const REMEDY: &str =
+    "keep the server's data in {{data}}, or in an image set `volume` to its directory";
+
+/// A fault of the disks of `nodes`.
+pub(super) struct OnDisk {
+    pub(super) action: Box<dyn FaultAction>,
+    pub(super) nodes: Vec<String>,
+}
+
+impl OnDisk {
+    /// Withdraws the fault's effect if it missed the data.
+    fn verify(&self, cluster: &mut Cluster, evidence: &mut Evidence) -> Result<()> {
+        let mut unused = Vec::new();
+        for node in &self.nodes {
+            let DataLocation { is_disk_used, written_elsewhere, recovered_from } =
+                cluster.locate_data(node)?;
+            if let Some(file) = recovered_from {
+                let why = format!(
+                    "{node} recovered from {file}, which disk faults do not reach; {REMEDY}"
+                );
+                evidence.note(FaultWindow::NOT_COMPLETE, why);
+                evidence.set_effective(false);
+            } else if !is_disk_used && (written_elsewhere.is_some() || !has_storage_role(cluster)?)
+            {
+                let instead =
+                    written_elsewhere.map(|it| format!(", but wrote {it}")).unwrap_or_default();
+                unused.push(format!(
+                    "{node} had written nothing to {{{{data}}}} except logs, PID or configuration files{instead}; \
+                     {REMEDY}. For a server without files, use `kill`"
+                ));
+            } else if let Some(file) = written_elsewhere {
+                evidence.note_unchecked(&format!(
+                    "disk faults did not reach files outside {{{{data}}}}, such as {file}"
+                ));
+            }
+        }
+        if let Some(why) = unused.first().filter(|_| unused.len() == self.nodes.len()) {
+            evidence.note(FaultWindow::REASON, why);
+            evidence.set_effective(false);
+        }
+        Ok(())
+    }
+}
+
+/// Whether the target has roles, and some node uses its disk. Other roles, such as routers, may then be stateless.
+fn has_storage_role(cluster: &mut Cluster) -> Result<bool> {
+    if cluster.definition.as_ref().is_some_and(|it| it.description().roles.len() > 1) {
+        for node in cluster.addresses().keys() {
+            if cluster.locate_data(node)?.is_disk_used {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
+}
+
+#[async_trait]
+impl FaultAction for OnDisk {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        cx.cluster.finish_restarts(&self.nodes).await?;
+        for node in std::mem::take(&mut self.nodes) {
+            if cx.cluster.survey_files(&node)? {
+                self.nodes.push(node);
+            }
+        }
+        self.action.inject(cx).await
+    }
+
+    async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        self.action.poll(cx).await
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        let FaultContext { fault, cluster, evidence } = cx;
+        let healed = self.action.heal(FaultContext { fault, cluster, evidence }).await?;
+        if matches!(healed, Healed::Over) {
+            self.verify(cluster, evidence)?;
+        }
+        Ok(healed)
+    }
+
+    fn is_over(&self) -> bool {
+        self.action.is_over()
+    }
+
+    async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        let FaultContext { fault, cluster, evidence } = cx;
+        self.action.measure(FaultContext { fault, cluster, evidence }).await?;
+        self.verify(cluster, evidence)?;
+        self.nodes.iter().try_for_each(|node| cluster.mark_ready(node))
+    }
+}
