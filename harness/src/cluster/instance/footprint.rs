@@ -96,7 +96,7 @@ impl Footprint {
 
     /// Collects the places to which `processes` may write.
     pub(super) fn survey(&mut self, data: &DataDirectory, processes: &[Pid]) {
-        let (links, is_disk_active) = self.inspect_disk(data);
+        let (links, is_disk_active) = self.inspect_disk(data, false);
         self.places.insert(self.home.clone());
         if let Some(overlay) = &self.overlay {
             self.places.insert(overlay.changes.clone());
@@ -121,7 +121,7 @@ impl Footprint {
     }
 
     /// Returns the symbolic links in the data directory, and whether data there has changed since the start.
-    fn inspect_disk(&mut self, data: &DataDirectory) -> (Vec<PathBuf>, bool) {
+    fn inspect_disk(&mut self, data: &DataDirectory, has_restarted: bool) -> (Vec<PathBuf>, bool) {
         let entries = walk(data.path(), DATA_ENTRIES_MAX, |_| true);
         // A log that gets an fsync is a write-ahead log, whatever it looks like.
         let operations = data.mounted().map(|it| it.observer.shapes()).unwrap_or_default();
@@ -131,8 +131,12 @@ impl Footprint {
         self.is_disk_used |= is_active;
         for (path, metadata) in &entries {
             if !is_active && metadata.is_file() && may_be_data(path) {
-                self.is_disk_used = true;
-                is_active = self.has_changed(metadata);
+                // A log of text is weak evidence, and none if it grows only when the server starts.
+                let (is_log, has_changed) =
+                    (head_of_text_log(path).is_some(), self.has_changed(metadata));
+                self.is_disk_used |=
+                    !is_log || metadata.len() == 0 || has_changed && !has_restarted;
+                is_active = has_changed && !is_log;
             }
         }
         (entries.into_iter().filter(|(_, it)| it.is_symlink()).map(|it| it.0).collect(), is_active)
@@ -201,7 +205,7 @@ impl Footprint {
 
     pub(super) fn locate(&mut self, data: &DataDirectory) -> DataLocation {
         if !self.is_disk_used {
-            self.inspect_disk(data);
+            self.inspect_disk(data, true);
         }
         self.read_events();
         let show = |path: &Path| {
@@ -215,11 +219,15 @@ impl Footprint {
     }
 }
 
-/// Returns the working directory of a process, the paths in its arguments, and the files that it has open for writing.
+/// Returns the working directory of a process, the paths in its arguments and its own variables, and the files that
+/// it has open for writing.
 fn paths_of(process: &Path) -> Vec<PathBuf> {
     let Ok(directory) = process.join("cwd").read_link() else { return Vec::new() };
     let arguments = fs::read_to_string(process.join("cmdline")).unwrap_or_default();
-    let named = arguments.split(['\0', '=']).chain(["."]).map(|it| directory.join(it));
+    let environment = fs::read_to_string(process.join("environ")).unwrap_or_default();
+    let variables = environment.split('\0').filter_map(|it| it.split_once('='));
+    let own = variables.filter(|(name, _)| std::env::var_os(name).is_none()).map(|it| it.1);
+    let named = arguments.split(['\0', '=']).chain(own).chain(["."]).map(|it| directory.join(it));
     // The permissions of these links show the access mode.
     let descriptors = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
     let writable = descriptors.filter(|it| it.metadata().is_ok_and(|it| it.mode() & 0o200 != 0));
@@ -253,12 +261,17 @@ fn is_named(path: &Path, pattern: &Regex) -> bool {
 
 /// Whether a file is neither a PID, lock or configuration file, nor a log of text messages.
 fn may_be_data(path: &Path) -> bool {
+    let has_messages = |head: String| is_named(path, &MESSAGES_NAME) || MESSAGE.is_match(&head);
+    !is_named(path, &AUXILIARY_NAME) && !head_of_text_log(path).is_some_and(has_messages)
+}
+
+/// Returns the beginning of a file that is named like a log, unless it is binary.
+fn head_of_text_log(path: &Path) -> Option<String> {
     if !is_named(path, &LOG_NAME) {
-        return !is_named(path, &AUXILIARY_NAME);
+        return None;
     }
     let mut head = Vec::new();
     // A file that has just been removed is classified by its name.
     let _ = File::open(path).and_then(|it| it.take(256).read_to_end(&mut head));
-    head.contains(&0)
-        || !(is_named(path, &MESSAGES_NAME) || MESSAGE.is_match(&String::from_utf8_lossy(&head)))
+    (!head.contains(&0)).then(|| String::from_utf8_lossy(&head).into_owned())
 }

@@ -107,7 +107,8 @@ fn an_enumeration_clears_sqlite() {
 #[ignore = "slow tier"]
 fn an_enumeration_without_file_operations_is_unknown() {
     let line = "crash-points suite.yaml --window 100ms";
-    let (_, printed) = until_decided(2, |_| (prepare(&suite(1, ":", "")), line.to_owned()));
+    let (_, printed) =
+        until_decided(2, |_| (prepare(&suite(1, "echo 1 > {{data}}/db", "")), line.to_owned()));
     assert_has(&printed.err, "no matching file operation");
 }
 

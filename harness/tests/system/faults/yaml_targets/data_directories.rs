@@ -48,8 +48,12 @@ fn a_wipe_does_not_cross_a_mount_point() {
 fn a_fault_that_misses_the_data_names_the_file() {
     require::fuse();
     for (fault, script, file) in [
-        ("power-loss", "echo $$ > $d/pid; echo started >> $d/db.log; append db", "/db; keep"),
-        ("power-loss", "echo 1 > $d/version; recover db.log", "/db.log, which"),
+        ("power-loss", "echo $$ > $d/pid; echo hello >> $d/db.log; append db", "/db; keep"),
+        (
+            "power-loss",
+            "echo 1 > $d/version; append $d/requests.log; recover db.log",
+            "/db.log, which",
+        ),
         ("power-loss", "recover $d/db; exec 3>> wal; recover wal", "/wal, which"),
         ("rollback", "recover $d/db; recover $h/wal", "/n1/wal, which"),
         (
