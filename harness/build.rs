@@ -10,9 +10,10 @@ use std::path::Path;
 
 const SOURCE: &str = "src/cluster/skew/shim.c";
 
-/// Without symbol versions the library also loads into images with musl or an older glibc.
+/// Without symbol versions the library also loads into images with musl or an older glibc. The latter has
+/// `dlsym` in libdl, which a minimal image of a newer one lacks. An auxiliary library is loaded only if it exists.
 const PORTABLE: &[&str] =
-    &["-U_FORTIFY_SOURCE", "-nostdlib", "-lgcc", "-Wl,--no-as-needed", "-l:libdl.so.2"];
+    &["-U_FORTIFY_SOURCE", "-nostdlib", "-lgcc", "-Wl,--auxiliary=libdl.so.2"];
 
 fn main() -> std::io::Result<()> {
     println!("cargo::rerun-if-changed={SOURCE}");

@@ -15,8 +15,7 @@ server -static -o static
 # subdirectory that one of them is seeded with.
 mkdir -p image root/backup root/var/lib/sets/wal
 touch root/var/lib/sets/wal/log
-# The library that schism preloads to skew clocks needs libdl.
-server -DSTOP_SIGNAL=SIGUSR1 -Wl,--no-as-needed -l:libdl.so.2 -o root/server
+server -DSTOP_SIGNAL=SIGUSR1 -o root/server
 ldd root/server | grep -o '/[^ ]*' | xargs cp --parents -t root
 tar -cf image/layer.tar -C root .
 cd image
