@@ -82,7 +82,6 @@ rows:
   # Processes
   - { fault: kill, defect: saves-only-at-shutdown, found-by: lost-writes, survives: restart }
   - { fault: restart, defect: checkpoint-off-by-one, found-by: lost-writes, survives: kill }
-  # On a busy machine most kills come before the server runs, so this row needs many.
   - { fault: crash-loop, seconds: 3, defect: recovery-removes-log-early, found-by: lost-writes, survives: kill }
   - { fault: slow-start, defect: eintr-aborts-recovery, found-by: crashes, survives: kill }
   - { fault: pause, defect: eintr-is-fatal, found-by: crashes, launches: [dynamic] }

@@ -1,4 +1,4 @@
-//! Faults that kill a node repeatedly, each time before it has finished its start.
+//! Faults that kill a node repeatedly, at different stages of its start.
 //!
 //! During a start a node does much disk work that is not finished: the log is half replayed, or a
 //! manifest was just written. A supervisor that restarts a process which does not answer kills it
@@ -8,13 +8,15 @@ use std::time::Duration;
 
 use super::prelude::*;
 
-/// The shortest mean duration. A storm kills about twenty times a second, and may last only half of
+/// The shortest mean duration. The second kill comes after 50 ms, and a fault may last only half of
 /// its mean.
 const STORM_MIN: Duration = Duration::from_millis(200);
 
 pub(super) struct Storm {
     node: Vec<String>,
     kills: u64,
+    /// Polls since the last kill, which come about every 50 ms.
+    polls: u64,
 }
 
 impl Fault for Storm {
@@ -23,8 +25,8 @@ impl Fault for Storm {
 
     const ENTRY: Entry = Entry {
         kind: "storm",
-        what: "A node is killed about twenty times per second, each time before it has finished \
-            starting.",
+        what: "A node is killed and restarted again and again. It lives for 50, 100, 50, 200, 50, 100, \
+            50, 400 ms and so on, so that kills hit the recovery of quick and slow servers alike.",
         parameters: &[NODES],
         evidence: "how often it was killed",
         example: "crash-loop: { every: 4s, lasting: 500ms }",
@@ -46,7 +48,7 @@ impl Fault for Storm {
     }
 
     fn action(node: String) -> impl FaultAction {
-        Storm { node: vec![node], kills: 0 }
+        Storm { node: vec![node], kills: 0, polls: 0 }
     }
 }
 
@@ -73,6 +75,12 @@ impl FaultAction for Storm {
     }
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        self.polls += 1;
+        // With a fixed lifetime, a server that takes longer to load would never reach its files.
+        if self.polls < 1 << self.kills.max(1).trailing_zeros() {
+            return Ok(());
+        }
+        self.polls = 0;
         self.kill_and_start(cx).await
     }
 
