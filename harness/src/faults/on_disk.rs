@@ -90,6 +90,10 @@ impl FaultAction for OnDisk {
         self.action.is_over()
     }
 
+    fn give_up(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        self.verify(cx.cluster, cx.evidence)
+    }
+
     async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let FaultContext { fault, cluster, evidence } = cx;
         self.action.measure(FaultContext { fault, cluster, evidence }).await?;

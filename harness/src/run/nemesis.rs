@@ -289,6 +289,8 @@ impl Nemesis {
         let standings = catch_up::ask(&cluster.probes()).await;
         let left: Vec<_> = self.behind.extract_if(.., |_, state| !state.ends_by_itself()).collect();
         left.into_iter().try_for_each(|(_, mut state)| {
+            let (action, context) = state.on(cluster);
+            action.give_up(context)?;
             let standing = state.started.first().and_then(|node| standings.get(node));
             let asked =
                 if state.fault.act.moves_keys() { "caught up" } else { "after its restart" };

@@ -35,6 +35,12 @@ pub(crate) trait FaultAction: Send + 'static {
     async fn measure(&mut self, _: FaultContext<'_>) -> Result<()> {
         Ok(())
     }
+
+    /// Takes the place of [`FaultAction::measure`] if the nodes are not back in time. They may still
+    /// come back, so the run can be valid.
+    fn give_up(&mut self, _: FaultContext<'_>) -> Result<()> {
+        Ok(())
+    }
 }
 
 /// What a fault works on.
