@@ -300,7 +300,7 @@ impl NodeProcess {
         // A process that was started while the others were listed to be stopped shows itself the
         // next time.
         let must_look_twice = self.is_contained && signal == Signal::SIGSTOP;
-        let mut before = None;
+        let (mut before, mut stuck_since) = (None, Instant::now());
         loop {
             self.require_running(doing)?;
             self.signal(doing, signal)?;
@@ -312,7 +312,12 @@ impl NodeProcess {
             if Instant::now() > deadline {
                 return Err(self.no_effect(doing));
             }
-            if !is_reached {
+            // A parent in vfork(2) cannot stop until its child, which has stopped, calls exec.
+            if must_look_twice && !is_reached && stuck_since.elapsed() > EVIDENCE_DEADLINE / 10 {
+                self.signal(doing, Signal::SIGCONT)?;
+                stuck_since = Instant::now();
+                sleep(LOOK_AGAIN * 20).await;
+            } else if !is_reached {
                 sleep(LOOK_AGAIN).await;
             }
             before = is_reached.then_some(seen);
