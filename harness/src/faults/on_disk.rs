@@ -19,11 +19,12 @@ impl OnDisk {
     fn verify(&self, cluster: &mut Cluster, evidence: &mut Evidence) -> Result<()> {
         let mut unused = Vec::new();
         for node in &self.nodes {
-            let DataLocation { is_disk_used, written_elsewhere, recovered_from } =
+            let DataLocation { is_disk_used, written_elsewhere, written_instead, recovered_from } =
                 cluster.locate_data(node)?;
             if let Some(file) = recovered_from {
                 let why = format!(
-                    "{node} recovered from {file}, which disk faults do not reach; {REMEDY}"
+                    "{node} recovered from {file}, which disk faults do not reach; {REMEDY}. \
+                     If it holds no data, list it in the target's `files`"
                 );
                 evidence.note(FaultWindow::NOT_COMPLETE, why);
                 evidence.set_effective(false);
@@ -35,6 +36,10 @@ impl OnDisk {
                     "{node} had written nothing to {{{{data}}}} except logs, PID or configuration files{instead}; \
                      {REMEDY}. For a server without files, use `kill`"
                 ));
+            } else if let Some(file) = written_instead
+                && !has_storage_role(cluster)?
+            {
+                unused.push(format!("{node} changed nothing in {{{{data}}}} while it served, but wrote {file}; {REMEDY}"));
             } else if let Some(file) = written_elsewhere {
                 evidence.note_unchecked(&format!(
                     "disk faults did not reach files outside {{{{data}}}}, such as {file}"

@@ -196,6 +196,10 @@ impl RollingRestart {
         self.stopping = None;
         self.exits.insert(node.clone(), shutdown.exit.to_string());
         cx.evidence.note_each("exit", &self.exits);
+        if shutdown.exit.code.is_some_and(|code| (1..128).contains(&code)) {
+            cx.evidence
+                .note_unchecked(&format!("whether {node} shut down cleanly: it {}", shutdown.exit));
+        }
         match failure(&shutdown) {
             Some(why) => cx.evidence.note(FaultWindow::NOT_COMPLETE, format!("{node} {why}")),
             None => cx.evidence.set_effective(true),
@@ -218,10 +222,8 @@ fn failure(&Shutdown { exit, killed_after }: &Shutdown) -> Option<String> {
     }
     // A shell reports the signal that killed its child as 128 plus its number.
     let signal = Signal::try_from(exit.signal.or(exit.code.map(|it| it - 128))?).ok()?;
-    let is_crash = matches!(
-        signal,
-        Signal::SIGKILL | Signal::SIGABRT | Signal::SIGSEGV | Signal::SIGBUS | Signal::SIGILL
-    );
+    // Only these two ask a process to end even if it has no handler.
+    let is_crash = !matches!(signal, Signal::SIGTERM | Signal::SIGINT);
     is_crash.then(|| {
         format!("{exit} during its shutdown; see its log, and check the target's `stop-signal`")
     })

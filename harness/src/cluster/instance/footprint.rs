@@ -57,6 +57,8 @@ pub(crate) struct DataLocation {
     pub(crate) is_disk_used: bool,
     /// The largest file elsewhere that changed while the server was serving, unless it is named like a log.
     pub(crate) written_elsewhere: Option<String>,
+    /// A file elsewhere that the server changed, if no data in its data directory ever changed while it was serving.
+    pub(crate) written_instead: Option<String>,
     /// A file elsewhere that the server has read back after a restart.
     pub(crate) recovered_from: Option<String>,
 }
@@ -70,11 +72,14 @@ pub(super) struct Footprint {
     /// When the server last became ready. Older files are part of its installation.
     ready: Option<SystemTime>,
     is_disk_used: bool,
+    has_data_changed: bool,
     /// The files and directories to search at the next start.
     places: BTreeSet<PathBuf>,
     /// An inotify instance, and the file of each of its watches.
     watches: Option<(OwnedFd, BTreeMap<i32, PathBuf>)>,
     written_elsewhere: Option<PathBuf>,
+    /// The largest changed file elsewhere that is certainly the server's, even if it is named like a log.
+    own_elsewhere: Option<PathBuf>,
     recovered_from: Option<PathBuf>,
 }
 
@@ -129,6 +134,7 @@ impl Footprint {
         let mut is_active =
             entries.len() == DATA_ENTRIES_MAX || synced.any(|it| is_named(it.as_ref(), &LOG_NAME));
         self.is_disk_used |= is_active;
+        self.has_data_changed |= is_active;
         for (path, metadata) in &entries {
             if !is_active && metadata.is_file() && may_be_data(path) {
                 // A log of text is weak evidence, and none if it grows only when the server starts.
@@ -136,6 +142,7 @@ impl Footprint {
                     (head_of_text_log(path).is_some(), self.has_changed(metadata));
                 self.is_disk_used |=
                     !is_log || metadata.len() == 0 || has_changed && !has_restarted;
+                self.has_data_changed |= has_changed && !has_restarted;
                 is_active = has_changed && !is_log;
             }
         }
@@ -166,6 +173,11 @@ impl Footprint {
         }
         let files = changed.into_iter().map(|(_, path)| path).collect::<Vec<_>>();
         self.written_elsewhere = files.iter().rfind(|it| !is_named(it, &LOG_NAME)).cloned();
+        let working_directory = std::env::current_dir().unwrap_or_default();
+        let is_own = |file: &&PathBuf| {
+            places.iter().any(|it| *it != working_directory && file.starts_with(it))
+        };
+        self.own_elsewhere = files.iter().rfind(is_own).cloned();
         self.read_events();
         // Without inotify, the report still lists `written_elsewhere` as not checked.
         let Ok(queue) = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK) else { return };
@@ -214,6 +226,11 @@ impl Footprint {
         DataLocation {
             is_disk_used: self.is_disk_used,
             written_elsewhere: self.written_elsewhere.as_deref().map(show),
+            written_instead: self
+                .own_elsewhere
+                .as_deref()
+                .filter(|_| !self.has_data_changed)
+                .map(show),
             recovered_from: self.recovered_from.as_deref().map(show),
         }
     }

@@ -144,8 +144,11 @@ impl Instance {
             }
             Request::PollShutdown => {
                 let exit = self.exit()?;
-                self.shutdown.take_if(|it| exit.is_some() || it.advance());
-                json!(exit)
+                let wrapped = self.shutdown.take_if(|_| exit.is_some());
+                if let Some(shutdown) = &mut self.shutdown {
+                    shutdown.advance();
+                }
+                json!(wrapped.and_then(|it| it.exit).or(exit))
             }
             Request::Hits => json!(self.hits()?),
             Request::CountFileOperations(pattern) => json!(self.observer()?.count(pattern)?),

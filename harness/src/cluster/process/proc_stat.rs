@@ -6,7 +6,9 @@
 
 use std::fs;
 use std::io;
+use std::os::unix::process::ExitStatusExt as _;
 use std::path::{Path, PathBuf};
+use std::process::ExitStatus;
 use std::time::Duration;
 
 use nix::unistd::{Pid, getpid};
@@ -40,6 +42,15 @@ pub(super) fn thread_wait(thread: &Path) -> io::Result<Duration> {
 /// character.
 fn state_of(stat: &str) -> Option<char> {
     stat.rsplit_once(')')?.1.trim_start().chars().next()
+}
+
+/// Returns the wait status of a process that has ended, and that its parent has not reaped.
+pub(super) fn zombie_status(pid: Pid) -> Option<ExitStatus> {
+    const EXIT_CODE_FIELD: usize = 52;
+    let stat = fs::read_to_string(directory_of(pid).ok()?.join("stat")).ok()?;
+    // The third field follows the program's name.
+    let status = stat.rsplit_once(')')?.1.split_whitespace().nth(EXIT_CODE_FIELD - 3)?;
+    status.parse().ok().map(ExitStatus::from_raw)
 }
 
 /// Whether `pid` has a TCP socket that listens on `port`.

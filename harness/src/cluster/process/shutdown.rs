@@ -24,6 +24,8 @@ pub(in crate::cluster) struct WrappedShutdown {
     began: Instant,
     /// `None` once it was sent to the server.
     signal: Option<Signal>,
+    /// How the server ended, unless its wrapper has collected that.
+    pub(in crate::cluster) exit: Option<ExitEvidence>,
 }
 
 impl NodeProcess {
@@ -62,6 +64,7 @@ impl NodeProcess {
                 port,
                 began: Instant::now(),
                 signal: Some(signal),
+                exit: None,
             })
         });
         self.signal("terminate", signal)?;
@@ -71,17 +74,19 @@ impl NodeProcess {
 }
 
 impl WrappedShutdown {
-    /// Signals the server if its wrapper does not. Returns whether the server has ended.
-    pub(in crate::cluster) fn advance(&mut self) -> bool {
+    /// Signals the server if its wrapper does not.
+    pub(in crate::cluster) fn advance(&mut self) {
         if has_ended(self.server) {
-            return signal_each(&[self.init], Signal::SIGCONT).is_ok();
+            self.exit = self.exit.or_else(|| proc_stat::zombie_status(self.server).map(Into::into));
+            // This fails once init has ended.
+            let _ = signal_each(&[self.init], Signal::SIGCONT);
+            return;
         }
         let is_overdue = self.began.elapsed() > FORWARD_TIMEOUT && is_shell(self.wrapper);
         // A server that has closed its port is shutting down, and a second signal might abort that.
         if (is_overdue || has_ended(self.wrapper)) && listens(self.server, self.port) {
             self.signal.take_if(|signal| signal_each(&[self.server], *signal).is_ok());
         }
-        false
     }
 }
 

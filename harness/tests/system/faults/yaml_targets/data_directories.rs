@@ -55,6 +55,7 @@ fn a_fault_that_misses_the_data_names_the_file() {
             "/db.log, which",
         ),
         ("power-loss", "recover $d/db; exec 3>> wal; recover wal", "/wal, which"),
+        ("power-loss", "echo 1 > $d/id; append $h/wal.log", "/n1/wal.log; keep"),
         ("rollback", "recover $d/db; recover $h/wal", "/n1/wal, which"),
         (
             "wipe",

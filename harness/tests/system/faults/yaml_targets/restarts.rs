@@ -38,6 +38,18 @@ fn a_shutdown_that_times_out_is_unknown_and_delays_no_other_node() {
 }
 
 #[test]
+#[ignore = "slow tier"]
+fn a_crash_during_the_shutdown_is_noticed_behind_a_shell() {
+    let program = "-c \"import os, runpy, signal
+signal.signal(signal.SIGTERM, lambda *_: os.kill(os.getpid(), signal.SIGUSR2))
+runpy.run_path('server.py')\"";
+    let serve = SERVE.replace("exec ", "").replace("server.py", program);
+    let mut suite = suite(1, "", RESTART);
+    suite["cluster"]["target"]["start"] = shell(&format!("{serve}; true"));
+    assert_has(&history(&run(&suite, 2)), "(SIGUSR2) during its shutdown");
+}
+
+#[test]
 fn a_stop_signal_must_be_one_that_a_server_can_handle() {
     for signal in ["SIGKILL", "politely"] {
         let mut suite = suite(1, "", RESTART);
