@@ -17,11 +17,12 @@ pub enum OperationKind {
     Update,
     /// Its effect is not known, so it only shows that operations of this name work.
     Named(String),
-    /// A program of a test template.
-    TestCommand {
-        /// Whether it is a driver that runs many times, so that faults can wait for its first run.
-        is_repeated_driver: bool,
-    },
+    /// A parallel or serial driver of a test template.
+    Driver,
+    /// A program of a test template that runs once: a singleton driver or a final check.
+    SingleCommand,
+    /// An `anytime_` program of a test template, which need not use the database.
+    Monitor,
 }
 
 impl OperationKind {
@@ -58,7 +59,8 @@ impl fmt::Display for OperationKind {
             Self::Read => f.write_str("read"),
             Self::Update => f.write_str("update"),
             Self::Named(name) => write!(f, "`{name}`"),
-            Self::TestCommand { .. } => f.write_str("test command"),
+            Self::Driver => f.write_str("driver"),
+            Self::SingleCommand | Self::Monitor => f.write_str("test command"),
         }
     }
 }

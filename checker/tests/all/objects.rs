@@ -103,6 +103,7 @@ fn a_queue_may_lose_only_what_indeterminate_dequeues_explain() {
         "valid = 1 dequeue nil > ok nil; 1 drain nil > ok [2 1 1 4]
         unknown = 1 dequeue nil > ok nil
         unknown = 1 dequeue nil FINAL > ok 1
+        unknown = 1 dequeue nil > ok 1; 1 dequeue nil FINAL > info nil; 2 dequeue nil FINAL > ok nil
         unknown = 1 drain nil > info nil; 2 drain nil > ok []
         unknown = 1 drain nil > ok [1 2]; 1 enqueue 5 > ok 5
         lost element = 1 dequeue nil > ok 1; 1 dequeue nil FINAL > ok nil

@@ -7,7 +7,7 @@ use anyhow::Result;
 use checker::{Budget, Function, History, Operation, Verdict};
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep_until};
-use workloads::{Invocation, Workload};
+use workloads::{Invocation, OperationKind, Workload};
 
 use super::evidence::workload_history::WorkloadHistory;
 use super::final_reads::{FinalReads, Unanswered, Unread};
@@ -36,25 +36,35 @@ impl Conductor<'_> {
                 self.read_transactions(&**workload, load, &history).await?;
                 self.drain(&**workload, load, &history).await?;
             }
+        }
+        let (start, history) = (history.operations().len(), self.history()?);
+        for workload in &self.clients.workloads {
             self.record_early_faults(&**workload, &history)?;
             workload
                 .not_checked(&history)
                 .iter()
                 .try_for_each(|it| self.nemesis.not_checked(it))?;
         }
-        self.record_refusals(history.operations().len())?;
+        self.record_refusals(&history, start)?;
         self.record_crashes()
     }
 
     /// Lists final reads that were refused, unless a checker notices that. `start` is the number of
     /// earlier operations.
-    fn record_refusals(&self, start: usize) -> Result<()> {
+    fn record_refusals(&self, history: &History, start: usize) -> Result<()> {
+        let is_refused = |it: &Operation| it.f == Function::ReadReplica && !it.is_ok();
+        if !self.clients.driver.is_direct() && history.operations()[start..].iter().any(is_refused)
+        {
+            self.progress.note(
+                "some replica reads failed. If only the leader can read, let the client send \
+                 `read_replica` there, or leave `lost-writes` and `convergence` out of `checkers`",
+            );
+        }
         if self.clients.workloads.iter().all(|it| needs_all_replicas(&**it)) {
             return Ok(());
         }
-        let history = self.history()?;
         // A node that is no replica of a key refuses its replica read.
-        let mut unread = unanswered_reads(&history);
+        let mut unread = unanswered_reads(history);
         unread.retain(|it| it.f == Function::ReadReplica);
         if let Some(error) = unread.iter().find_map(|it| it.error.as_ref()) {
             let keys = unread.len();
@@ -116,7 +126,8 @@ impl Conductor<'_> {
         history: &History,
     ) -> Vec<String> {
         let past = WorkloadHistory::new(workload, history);
-        let (serving, peers) = (past.serving_nodes(), past.peers());
+        let serving = past.serving_nodes();
+        let peers = &past.peers(&OperationKind::Read) | &past.peers(&OperationKind::Update);
         let (placed, _) = self.members_by_placement(load);
         if !placed.iter().any(|(name, _)| serving.contains(&**name)) {
             return Vec::new();

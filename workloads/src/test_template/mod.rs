@@ -196,8 +196,13 @@ impl Workload for TestTemplate {
 
     fn classify(&self, _: &Function, key: &str, _: &Value) -> Option<OperationKind> {
         let (_, name) = key.split_once(':').filter(|(_, name)| !name.starts_with(FIRST))?;
-        let is_repeated_driver = name.starts_with(PARALLEL) || name.starts_with(SERIAL);
-        Some(OperationKind::TestCommand { is_repeated_driver })
+        Some(if name.starts_with(PARALLEL) || name.starts_with(SERIAL) {
+            OperationKind::Driver
+        } else if name.starts_with(ANYTIME) {
+            OperationKind::Monitor
+        } else {
+            OperationKind::SingleCommand
+        })
     }
 
     fn quiet_requests(&self) -> Option<&QuietRequests> {

@@ -118,6 +118,12 @@ pub(crate) fn check_delivery(report: &mut Report<'_>, entries: &[&Entry]) -> Res
             )
         });
     }
+    // Otherwise a drain could excuse any loss, by retrying for long enough.
+    let in_drain = queue.indeterminate_dequeues.iter().filter(|it| report.is_final(it)).count();
+    if missing.len() + in_drain > queue.indeterminate_dequeues.len() {
+        let dequeues = count(in_drain, "indeterminate dequeue");
+        return Err(format!("no delivery of {values}, but the final drain had {dequeues}"));
+    }
     queue.require_delivery()
 }
 

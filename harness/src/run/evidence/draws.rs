@@ -5,9 +5,9 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
-use workloads::{Completion, Invocation, OperationKind, Workload};
+use workloads::{Completion, Datatype, Invocation, OperationKind, Workload};
 
-use super::workload_history::is_alike;
+use super::workload_history::stands_for;
 use crate::plan::Plan;
 use crate::run::worker::{SharedGenerator, complete, invoked, lock};
 use crate::run::workers::new_generator;
@@ -20,6 +20,7 @@ pub(super) struct Draws {
     workload: Arc<dyn Workload>,
     generator: SharedGenerator,
     workers: Vec<u32>,
+    tried_keys: BTreeSet<String>,
 }
 
 impl Draws {
@@ -29,13 +30,13 @@ impl Draws {
         let generator = generator
             .unwrap_or_else(|| Arc::new(Mutex::new(new_generator(plan, index, &*workload))));
         let workers = plan.clients.iter().filter(|it| it.workload == index).map(|it| it.client);
-        Draws { workload, generator, workers: workers.collect() }
+        Draws { workload, generator, workers: workers.collect(), tried_keys: BTreeSet::new() }
     }
 
     /// Returns the kinds that the generator produces, up to the first of kind `last`.
     pub(super) fn kinds_until(mut self, last: &OperationKind) -> BTreeSet<OperationKind> {
         let mut kinds = BTreeSet::new();
-        self.find(|kind| {
+        self.find(|kind, _| {
             kinds.insert(kind.clone());
             kind == last
         });
@@ -44,7 +45,15 @@ impl Draws {
 
     /// Returns the next operation of one kind. Its outcome belongs in [`Draws::report`].
     pub(super) fn next_of(&mut self, wanted: &OperationKind) -> Option<Invocation> {
-        self.find(|kind| is_alike(kind, wanted))
+        let mut tried = std::mem::take(&mut self.tried_keys);
+        // A custom operation may be refused by design, such as the second write of an immutable key.
+        let prefers_new_key = self.workload.datatype() == Datatype::Custom;
+        let on_new_key = |kind: &OperationKind, key: &str| {
+            stands_for(kind, wanted) && (!prefers_new_key || tried.insert(key.to_owned()))
+        };
+        let next = self.find(on_new_key).or_else(|| self.find(|kind, _| stands_for(kind, wanted)));
+        self.tried_keys = tried;
+        next
     }
 
     /// Shows the outcome of the last operation to the generator.
@@ -56,7 +65,10 @@ impl Draws {
         generator.observe(&event);
     }
 
-    fn find(&mut self, mut is_wanted: impl FnMut(&OperationKind) -> bool) -> Option<Invocation> {
+    fn find(
+        &mut self,
+        mut is_wanted: impl FnMut(&OperationKind, &str) -> bool,
+    ) -> Option<Invocation> {
         self.workers.first()?;
         for _ in 0..DRAWS_MAX {
             self.workers.rotate_left(1);
@@ -64,7 +76,7 @@ impl Draws {
             if self
                 .workload
                 .classify(&next.f, &next.key, &next.value)
-                .is_some_and(|kind| is_wanted(&kind))
+                .is_some_and(|kind| is_wanted(&kind, &next.key))
             {
                 return Some(next);
             }

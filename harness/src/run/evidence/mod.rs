@@ -21,7 +21,7 @@ use checker::{Checker, Finding, History, Verdict};
 use itertools::Itertools as _;
 use workloads::{OperationKind, Speaks, WorkloadSpec};
 
-use self::workload_history::{WorkloadHistory, required_before_faults};
+use self::workload_history::{WorkloadHistory, is_test_command, required_before_faults};
 use crate::plan::Plan;
 
 /// Returns the findings on whether the run was a meaningful test. None of them is a violation.
@@ -84,8 +84,8 @@ fn had_something_to_lose(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<
     let cause = workload.before_faults(kind).next_back().map(|it| it.describe());
     Err(format!(
         "no {kind} succeeded before the first fault, so there was nothing to lose ({}). Give the \
-         target a `ready` check or raise `timeouts.warm-up`; to test faults during start-up, set \
-         `phases.warm-up: 0s`",
+         target a `ready` check, or raise `timeouts.warm-up` or the workload's `timeout`; to test \
+         faults during start-up, set `phases.warm-up: 0s`",
         cause.as_deref().unwrap_or("none was completed")
     ))
 }
@@ -119,10 +119,10 @@ fn was_served_afterwards(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<
         });
     };
     let cause = workload.after_faults(kind).next_back().map(|it| it.describe());
-    let remedy = match (kind, &cause) {
-        (OperationKind::TestCommand { .. }, _) => "Add an `eventually_` command",
-        (_, Some(_)) => wait_longer,
-        (_, None) => "Lengthen `phases.recovery`",
+    let remedy = match cause {
+        None if is_test_command(kind) => "Add an `eventually_` command",
+        Some(_) => wait_longer,
+        None => "Lengthen `phases.recovery`",
     };
     Err(missing(&kind.to_string(), cause.as_deref().unwrap_or("none was sent"), remedy))
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use anyhow::Result;
 use checker::{Function, History, Operation};
 use itertools::Itertools as _;
-use workloads::{Completion, Invocation, OperationKind, Workload};
+use workloads::{Completion, Datatype, Invocation, OperationKind, Workload};
 
 use super::draws::Draws;
 use super::probe_client::ProbeClient;
@@ -45,6 +45,15 @@ struct Probes<'a, 'p> {
 enum Request<'a> {
     Repeat(&'a Invocation),
     Draw(&'a OperationKind),
+}
+
+impl<'a> Request<'a> {
+    fn kind(self) -> &'a OperationKind {
+        match self {
+            Request::Repeat(_) => &OperationKind::Read,
+            Request::Draw(kind) => kind,
+        }
+    }
 }
 
 enum Outcome {
@@ -87,6 +96,11 @@ impl Conductor<'_> {
                     kinds.extend(Draws::new(plan, index, None).kinds_until(&kind));
                 }
             }
+            // Without faults there is nothing to recover from, so any success is evidence.
+            let is_served = |kind| past.was_served_after_faults(kind);
+            if !past.has_faults() && !plan.suite.must_recover && kinds.iter().all(is_served) {
+                continue;
+            }
             let draws = Draws::new(plan, index, generator);
             let client = self.probe_client(self.clients.connector(&*workload));
             Probes { run: self, workload, history, past, client, draws, nodes, others }
@@ -100,7 +114,7 @@ impl Conductor<'_> {
 impl Probes<'_, '_> {
     /// Probes until something is not served.
     async fn probe_all(&mut self, kinds: &BTreeSet<OperationKind>) -> Result<()> {
-        let (reads, mut kinds) = (self.earlier_reads(), probed_after_faults(kinds));
+        let (reads, kinds) = (self.earlier_reads(), probed_after_faults(kinds));
         let has_read = self.past.was_served_after_faults(&OperationKind::Read);
         self.set_recording(!has_read);
         for read in &reads {
@@ -116,24 +130,33 @@ impl Probes<'_, '_> {
         {
             return Ok(());
         }
-        if self.run.plan.suite.must_recover {
-            self.probe_each_node(&reads).await?;
-        }
         // A test command checks for itself, and may not follow a destructive `finally_`.
         let was_served = |kind: &OperationKind| self.past.was_served_after_faults(kind);
-        let may_run = |kind| !was_served(kind) && self.workload.last().is_empty();
-        kinds = kinds
-            .iter()
-            .filter(|it| **it != OperationKind::Read && (!is_test_command(it) || may_run(it)))
-            .cloned()
-            .collect();
-        self.set_recording(!kinds.iter().all(was_served) && !self.has_final_reads());
-        for kind in &kinds {
+        let may_run =
+            |kind| !is_test_command(kind) || !was_served(kind) && self.workload.last().is_empty();
+        let updates =
+            kinds.iter().filter(|it| **it != OperationKind::Read && may_run(it)).collect_vec();
+        self.set_recording(!updates.iter().all(|it| was_served(it)) && !self.has_final_reads());
+        for kind in updates {
             if !self.probe(Request::Draw(kind)).await? {
-                break;
+                return Ok(());
             }
         }
-        Ok(())
+        if let Some(outage) = self.past.partial_outage() {
+            self.run
+                .nemesis
+                .not_checked(&format!("whether all of the cluster recovered: {outage}"))?;
+        }
+        let is_drawn = |kind: &&OperationKind| {
+            !is_test_command(kind) && (**kind != OperationKind::Read || reads.is_empty())
+        };
+        let drawn = kinds.iter().filter(is_drawn).map(Request::Draw);
+        let requests = reads.iter().map(Request::Repeat).chain(drawn).collect_vec();
+        if self.run.plan.suite.must_recover {
+            self.probe_each_node(&requests).await
+        } else {
+            Ok(())
+        }
     }
 
     /// A script's history must stay minimal, and its probes repeat values that it has written.
@@ -195,16 +218,19 @@ impl Probes<'_, '_> {
             Outcome::ServedBy(node) => Some(node),
             _ => None,
         };
-        // What has never worked says more about the client or the suite than about recovery.
-        if served_by.is_none() && self.past.successes().any(|it| it.kind == *kind) {
+        // What has never worked says more about the client or the suite than about recovery. So does
+        // a custom operation that the healthy server refused too.
+        let is_routine = self.workload.datatype() == Datatype::Custom
+            && !self.past.selective_nodes(kind).is_empty();
+        if served_by.is_none() && !is_routine && self.past.has_worked(kind) {
             self.record_outage(kind, &refusal)?;
         }
         self.record_result(operation, Some(refusal.describe()), served_by)?;
         Ok(false)
     }
 
-    /// Records an outage if a node that must serve reads keeps refusing one.
-    async fn probe_each_node(&mut self, reads: &[Invocation]) -> Result<()> {
+    /// Records an outage if a node that must serve keeps refusing one of `requests`.
+    async fn probe_each_node(&mut self, requests: &[Request<'_>]) -> Result<()> {
         if !self.run.plan.suite.cluster.supports(Capability::ReplicaReads) {
             let gap = "whether every node serves clients again: only the primary does";
             return self.run.nemesis.not_checked(gap);
@@ -212,30 +238,41 @@ impl Probes<'_, '_> {
         self.set_recording(false);
         let members = self.run.members();
         for node @ (name, _) in members.iter().filter(|_| members.len() > 1) {
-            // Behind a user's client, only the leader may serve.
-            let must_serve = self.run.clients.are_built_in && self.run.clients.driver.is_direct()
-                || self.past.peers().contains(&**name);
-            for read in reads {
-                let (node, request) = (std::slice::from_ref(node), Request::Repeat(read));
-                if must_serve {
-                    if let Outcome::Refused(refusal) = self.retry(node, request).await? {
-                        return self.record_outage(&OperationKind::Read, &refusal);
-                    }
-                } else if let Outcome::Refused(refusal) = self.try_each(node, request).await? {
+            for &request in requests {
+                let node = std::slice::from_ref(node);
+                let Outcome::Refused(Refusal { error: Some(error), .. }) =
+                    self.try_each(node, request).await?
+                else {
+                    continue;
+                };
+                if !self.must_serve(name, request) {
                     self.run.nemesis.not_checked(&format!(
-                        "whether {name} has recovered: it refuses reads, but may be a follower ({})",
-                        refusal.describe()
+                        "whether {name} has recovered: it refuses requests, but may be a follower ({error})"
                     ))?;
                     break;
+                }
+                if let Outcome::Refused(refusal) = self.retry(node, request).await? {
+                    return self.record_outage(request.kind(), &refusal);
                 }
             }
         }
         Ok(())
     }
 
+    /// The built-in clients read through any node. Otherwise only the history tells which nodes serve.
+    fn must_serve(&self, node: &str, request: Request<'_>) -> bool {
+        let is_built_in = self.run.clients.are_built_in && self.run.clients.driver.is_direct();
+        is_built_in && matches!(request, Request::Repeat(_))
+            || self.past.peers(request.kind()).contains(node)
+    }
+
     async fn retry(&mut self, nodes: &[Node], request: Request<'_>) -> Result<Outcome> {
-        if matches!(request, Request::Draw(kind) if is_test_command(kind)) {
+        // `slow_start` has repeated the drivers of a template already.
+        if is_test_command(request.kind()) {
             return self.try_each(&nodes[..nodes.len().min(1)], request).await;
+        }
+        if !self.past.has_faults() && !self.past.has_worked(request.kind()) {
+            return self.try_each(nodes, request).await;
         }
         let mut retries = self.run.retries();
         loop {

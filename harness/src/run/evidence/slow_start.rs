@@ -1,15 +1,18 @@
 //! Waits for servers that look ready after a fault, but still refuse requests, as during a log replay.
 //!
 //! This precedes quiescence and the final reads, which would otherwise miss such a server. It sends
-//! only reads, which are not recorded, and none that could repair replicas that will be compared.
+//! reads, which are not recorded, and none that could repair replicas that will be compared. Queues
+//! and test templates have no harmless read, so they get recorded operations that overwrite nothing.
 
 use anyhow::Result;
 use checker::{Function, History};
 use itertools::Itertools as _;
-use workloads::{Completion, Invocation, Workload};
+use workloads::{Completion, Invocation, OperationKind, Workload};
 
+use super::draws::Draws;
 use super::service_probe::repeatable;
 use super::workload_history::WorkloadHistory;
+use crate::plan::targets::Capability;
 use crate::run::final_phase::needs_all_replicas;
 use crate::run::seat::Node;
 use crate::run::{Conductor, owned};
@@ -26,14 +29,54 @@ impl Conductor<'_> {
         }
         self.nemesis.replace_corrupted_disks(&mut self.cluster).await?;
         let history = self.history()?;
-        for workload in self.clients.workloads.clone() {
-            self.await_answers_to(&*workload, &history).await?;
+        for (index, workload) in self.clients.workloads.clone().into_iter().enumerate() {
+            let past = WorkloadHistory::new(&*workload, &history);
+            let (driver, is_script) = (OperationKind::Driver, !self.plan.script.is_empty());
+            let is_drained = !workload.start_drain(&history).is_empty();
+            if !is_script
+                && past.kinds().contains(&driver)
+                && !past.was_served_after_faults(&driver)
+            {
+                self.await_success(index, &driver).await?;
+            } else if !is_script && is_drained && past.serving_nodes().is_empty() {
+                // Each dequeue that timed out would excuse a lost value.
+                self.await_success(index, &OperationKind::Update).await?;
+            } else {
+                self.await_reads(&*workload, &past, &history).await?;
+            }
         }
         Ok(())
     }
 
-    async fn await_answers_to(&mut self, workload: &dyn Workload, history: &History) -> Result<()> {
-        let past = WorkloadHistory::new(workload, history);
+    /// Sends further operations of the workload with this index, until one succeeds.
+    async fn await_success(&mut self, index: usize, kind: &OperationKind) -> Result<()> {
+        let mut draws = Draws::new(self.plan, index, Some(self.generators[index].clone()));
+        let mut client = self.probe_client(self.clients.connector(&*self.clients.workloads[index]));
+        client.recorder = Some(self.recorder.clone());
+        let (placed, others) = self.members_by_placement(&self.plan.suite.workloads[index]);
+        let has_leader = self.plan.suite.cluster.supports(Capability::Leader);
+        let mut retries = self.retries();
+        for node @ (name, _) in placed.iter().chain(others.iter().filter(|_| has_leader)).cycle() {
+            let Some(invocation) = draws.next_of(kind) else { break };
+            let completion = client.send(node, &invocation).await?;
+            draws.report(&invocation, completion.clone());
+            // A driver that fails has found a violation.
+            let is_decided =
+                matches!((&completion, kind), (Completion::Fail(_), OperationKind::Driver));
+            let (Completion::Fail(error) | Completion::Info(error)) = completion else { break };
+            if is_decided || !self.may_retry(&mut retries, &format!("{name}: {error}")).await? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    async fn await_reads(
+        &mut self,
+        workload: &dyn Workload,
+        past: &WorkloadHistory<'_>,
+        history: &History,
+    ) -> Result<()> {
         let serving = past.serving_nodes();
         let mut reads = workload.final_reads(&owned(&history.keys(workload.keyspace())));
         reads.truncate(1);

@@ -4,8 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use checker::{History, Operation};
+use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 use workloads::{OperationKind, Workload};
+
+/// Fewer failures in a row may be chance.
+const PARTIAL_OUTAGE_MIN: usize = 3;
 
 /// The part of a history that one workload has made.
 pub(in crate::run) struct WorkloadHistory<'h> {
@@ -111,7 +115,9 @@ impl<'h> WorkloadHistory<'h> {
         &self,
         kind: &OperationKind,
     ) -> impl DoubleEndedIterator<Item = &Attempt<'h>> {
-        self.attempts.iter().filter(move |it| is_alike(&it.kind, kind) && self.is_after_faults(it))
+        self.attempts
+            .iter()
+            .filter(move |it| stands_for(&it.kind, kind) && self.is_after_faults(it))
     }
 
     fn is_before_faults(&self, attempt: &Attempt<'_>) -> bool {
@@ -121,7 +127,7 @@ impl<'h> WorkloadHistory<'h> {
 
     fn is_after_faults(&self, Attempt { operation, kind }: &Attempt<'_>) -> bool {
         // A singleton driver spans all faults.
-        let is_singleton = *kind == OperationKind::TestCommand { is_repeated_driver: false };
+        let is_singleton = *kind == OperationKind::SingleCommand;
         let time = operation.ended.filter(|_| is_singleton).unwrap_or(operation.began);
         self.faults.as_ref().is_none_or(|faults| time >= faults.end)
     }
@@ -153,23 +159,63 @@ impl<'h> WorkloadHistory<'h> {
         latest.into_keys().collect()
     }
 
+    /// Whether the client can do `kind`, as far as the history tells. One that cannot parse values
+    /// still reads nil, and a short warm-up may have had no read at all.
+    pub(super) fn has_worked(&self, kind: &OperationKind) -> bool {
+        let mut successes = self.successes().filter(|it| it.kind == *kind);
+        if *kind != OperationKind::Read {
+            return successes.next().is_some();
+        }
+        successes.any(|it| it.operation.reply().is_some_and(|reply| !reply.is_nil()))
+            || self.before_faults(kind).all(Attempt::succeeded)
+    }
+
     /// Whether `node` has ever served this workload.
     pub(in crate::run) fn was_served_by(&self, node: &str) -> bool {
         self.successes().any(|it| it.node() == node)
     }
 
-    /// Returns the nodes that served reads side by side before the faults. Where only a leader serves
+    /// Returns the nodes that served `kind` side by side before the faults. Where only a leader serves
     /// there are none, and a node that refuses later may just be a follower.
-    pub(in crate::run) fn peers(&self) -> BTreeSet<&str> {
+    pub(in crate::run) fn peers(&self, kind: &OperationKind) -> BTreeSet<&str> {
+        let answers = self.before_faults(kind).filter(|it| it.operation.is_ok());
+        // Successive leaders have one turn each.
+        let alternating: BTreeSet<_> = answers.map(Attempt::node).dedup().duplicates().collect();
+        Some(&alternating - &self.selective_nodes(kind))
+            .filter(|it| it.len() > 1)
+            .unwrap_or_default()
+    }
+
+    /// Returns the nodes that served `kind` and then refused it, without any fault.
+    pub(super) fn selective_nodes(&self, kind: &OperationKind) -> BTreeSet<&str> {
         let (mut serving, mut refusing) = (BTreeSet::new(), BTreeSet::new());
-        for read in self.before_faults(&OperationKind::Read) {
-            if read.succeeded() {
-                serving.insert(read.node());
-            } else if serving.contains(read.node()) {
-                refusing.insert(read.node());
+        for attempt in self.before_faults(kind) {
+            if attempt.operation.is_ok() {
+                serving.insert(attempt.node());
+            } else if serving.contains(attempt.node()) {
+                refusing.insert(attempt.node());
             }
         }
-        Some(&serving - &refusing).filter(|peers| peers.len() > 1).unwrap_or_default()
+        refusing
+    }
+
+    /// Describes an operation that only failed on one key, while updates succeeded again after the faults.
+    pub(super) fn partial_outage(&self) -> Option<String> {
+        let update = OperationKind::Update;
+        let updates = self.after_faults(&update).skip_while(|it| !it.succeeded());
+        let serving: BTreeSet<_> =
+            self.after_faults(&update).filter(|it| it.succeeded()).map(Attempt::node).collect();
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for it in updates.filter(|it| self.has_faults() && serving.contains(it.node())) {
+            groups.entry((&it.operation.f, it.operation.key.as_deref()?)).or_default().push(it);
+        }
+        let ((f, key), failures) = groups.into_iter().find(|(_, attempts)| {
+            attempts.len() >= PARTIAL_OUTAGE_MIN && !attempts.iter().any(|it| it.operation.is_ok())
+        })?;
+        Some(format!(
+            "every `{f}` of {key} failed after the last fault ({})",
+            failures[0].describe()
+        ))
     }
 }
 
@@ -182,12 +228,15 @@ fn is_named(kind: &OperationKind) -> bool {
 }
 
 pub(super) fn is_test_command(kind: &OperationKind) -> bool {
-    matches!(kind, OperationKind::TestCommand { .. })
+    matches!(kind, OperationKind::Driver | OperationKind::SingleCommand | OperationKind::Monitor)
 }
 
-/// Whether one kind can stand for the other after the faults.
-pub(super) fn is_alike(one: &OperationKind, other: &OperationKind) -> bool {
-    one == other || is_test_command(one) && is_test_command(other)
+/// Whether a success of `kind` after the faults is as good as one of `wanted`. A monitor may succeed
+/// while all drivers hang.
+pub(super) fn stands_for(kind: &OperationKind, wanted: &OperationKind) -> bool {
+    let are_commands = is_test_command(kind) && is_test_command(wanted);
+    kind == wanted
+        || are_commands && (kind, wanted) != (&OperationKind::Monitor, &OperationKind::Driver)
 }
 
 /// Returns those of a workload's `kinds` that must succeed before the first fault: the update, or
@@ -196,8 +245,7 @@ pub(super) fn required_before_faults(kinds: &BTreeSet<OperationKind>) -> Vec<Ope
     if kinds.contains(&OperationKind::Update) {
         return vec![OperationKind::Update];
     }
-    let driver = OperationKind::TestCommand { is_repeated_driver: true };
-    kinds.iter().filter(|kind| is_named(kind) || **kind == driver).cloned().collect()
+    kinds.iter().filter(|kind| is_named(kind) || **kind == OperationKind::Driver).cloned().collect()
 }
 
 /// Returns those of a workload's `kinds` that are probed after the last fault, reads first.
@@ -205,6 +253,6 @@ pub(super) fn probed_after_faults(kinds: &BTreeSet<OperationKind>) -> Vec<Operat
     let has_both = kinds.contains(&OperationKind::Read) && kinds.contains(&OperationKind::Update);
     let mut probed: Vec<_> =
         kinds.iter().filter(|it| !has_both || !is_named(it)).cloned().collect();
-    probed.dedup_by(|one, other| is_alike(one, other));
+    probed.dedup_by(|one, other| is_test_command(one) && is_test_command(other));
     probed
 }

@@ -54,9 +54,9 @@ fn a_store_that_never_serves_again_is_not_valid_unless_the_suite_expects_that() 
 #[test]
 #[ignore = "slow tier"]
 fn a_slow_store_is_waited_for_and_its_losses_are_found() {
-    for workload in ["register", "queue", "unique-ids"] {
+    for (workload, errors) in [("register", "clear"), ("queue", "vague"), ("unique-ids", "clear")] {
         for (memory, code) in [("remembers", 0), ("forgets", 1)] {
-            let mut suite = suite(workload, &["first:.*:1.5", "later:.*:3", memory]);
+            let mut suite = suite(workload, &["first:.*:1.5", "later:.*:3", memory, errors]);
             suite["must-recover"] = json!(true);
             if workload == "queue" {
                 suite["workloads"][0]["workload"]["queue"]["read-ratio"] = json!(0);
@@ -114,4 +114,39 @@ fn crash_points_cuts_the_power_and_demands_recovery_by_default() {
     let output = workspace(&suite).schism("crash-points suite.yaml --depth 1", 1).out;
     assert_has(&output, "power-loss");
     assert_has(&output, "OUTAGE");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_node_that_served_beside_another_must_recover() {
+    let mut suite = suite("queue", &["later:enqueue:inf"]);
+    (suite["cluster"]["nodes"], suite["must-recover"]) = (json!(2), json!(true));
+    (suite["timeouts"], suite["phases"]["warm-up"]) = (json!({"recovery": "1s"}), json!("3s"));
+    let load = &mut suite["workloads"][0];
+    (load["clients"], load["placement"]) = (json!(2), json!("per-node"));
+    assert_has(&run(&suite, 1), "every update through n1 failed");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_client_leaves_a_follower_that_redirects_it() {
+    for leader in 1..=2 {
+        let outage = format!("first:.*:{{{{ 0 if number == {leader} else 'inf' }}}}");
+        let mut suite = suite("unique-ids", &[&outage, "redirects"]);
+        (suite["cluster"]["nodes"], suite["workloads"][0]["placement"]) = (json!(2), json!("any"));
+        suite["faults"] = json!([{"pause": {"at": "0s", "lasting": "100ms"}}]);
+        run(&suite, 0);
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_refusal_by_design_is_no_outage() {
+    let mut suite = suite("custom", &["writes-once"]);
+    suite["must-recover"] = json!(true);
+    suite["workloads"][0]["workload"]["custom"] = json!({
+        "operations": [{"name": "write", "value": "$unique"}, {"name": "read", "final": true}],
+        "keys": 1, "ops-per-key": 2000, "checkers": ["linearizability"],
+    });
+    run(&suite, 0);
 }

@@ -4,7 +4,9 @@
 
 `first:OPERATIONS:SECONDS` refuses the operations that match a pattern for that long after the first
 start, and `later:...` after a restart. With `forgets`, a restart loses all data. With
-`needs-config`, it needs a file that the first start wrote without an fsync.
+`needs-config`, it needs a file that the first start wrote without an fsync. Its errors are
+indeterminate with `vague`, and ask for a new connection with `redirects`. With `writes-once`, it
+refuses to overwrite a register.
 """
 
 import json
@@ -39,8 +41,8 @@ def is_refused(operation):
 
 def serve(request):
     operation, key = request["type"], request["key"]
-    if is_refused(operation):
-        return {"type": "error", "code": 11, "text": "OUTAGE"}
+    if is_refused(operation) or ("writes-once" in habits and operation == "write" and key in values):
+        return {"type": "error", "code": 13 if "vague" in habits else 11, "text": "OUTAGE", "reconnect": "redirects" in habits}
     result = old = values.get(key)
     match operation:
         case "write":

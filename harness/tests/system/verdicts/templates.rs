@@ -113,3 +113,21 @@ fn a_quiet_period_heals_faults_and_does_not_prevent_all_of_them() {
         assert_has(&workspace.schism("run good.yaml", code).out, "1 with evidence");
     }
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn drivers_that_hang_after_the_faults_are_retried_and_no_monitor_excuses_them() {
+    for (later_runs, timeout, code) in [("true", "1m", 0), ("false", "1s", 2)] {
+        let driver =
+            format!("mkdir 1 || {{ ! mkdir 2 && ! mkdir 3 && {later_runs}; }} || sleep 600");
+        let workspace = template(&[("parallel_driver_test", &driver), ("anytime_a", "true")]);
+        std::fs::remove_file(workspace.path("good.template/finally_test")).unwrap();
+        edit_suite(&workspace, "good.template", "good.template, seconds: 2");
+        edit_suite(&workspace, "faults: 0s, recovery: 0s", "faults: 100ms, recovery: 3s");
+        let keys = format!(
+            "faults: [kill: {{ at: 0s, lasting: 100ms }}]\ntimeouts: {{ recovery: {timeout} }}\nphases:"
+        );
+        edit_suite(&workspace, "phases:", &keys);
+        workspace.schism("run good.yaml --seed 1", code);
+    }
+}

@@ -77,6 +77,9 @@ pub(super) struct CommandClient {
     timeout: Duration,
     datatype: Datatype,
     is_usable: bool,
+    has_sent: bool,
+    /// Whether the node refused the first request with `reconnect`, so that reconnecting to it is futile.
+    is_elsewhere: bool,
     broken: Option<BrokenClient>,
 }
 
@@ -132,7 +135,16 @@ impl CommandConnector {
             // The node cannot be reached, so another may be tried.
             return Err(io::Error::new(ErrorKind::ConnectionRefused, reply.text));
         }
-        Ok(CommandClient { program, channel, timeout, datatype, is_usable: true, broken: None })
+        Ok(CommandClient {
+            program,
+            channel,
+            timeout,
+            datatype,
+            is_usable: true,
+            has_sent: false,
+            is_elsewhere: false,
+            broken: None,
+        })
     }
 
     /// Sends `init` on a new channel. The program's first reply decides whether its process is shared.
@@ -167,7 +179,14 @@ impl CommandClient {
         name: &str,
         fields: Json,
     ) -> Result<Reply, BrokenClient> {
-        self.channel.request(name, fields, self.timeout).await.map_err(|what| self.blame(what))
+        let reply = self
+            .channel
+            .request(name, fields, self.timeout)
+            .await
+            .map_err(|what| self.blame(what))?;
+        let is_first = !std::mem::replace(&mut self.has_sent, true);
+        self.is_elsewhere = is_first && reply.reconnect && matches!(reply.error(), Some((_, true)));
+        Ok(reply)
     }
 
     /// Returns the error of a program that has done `what`.
@@ -267,6 +286,10 @@ impl Client for CommandClient {
 
     fn is_usable(&self) -> bool {
         self.is_usable
+    }
+
+    fn is_elsewhere(&self) -> bool {
+        self.is_elsewhere
     }
 
     fn broken(&self) -> Option<&BrokenClient> {

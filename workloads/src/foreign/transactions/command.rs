@@ -17,6 +17,7 @@ use checker::Value;
 use serde_json::json;
 
 use super::{Attempt, Failure, Session, TransactionConnector, has_writes};
+use crate::client::Client as _;
 use crate::foreign::command::{BrokenClient, CommandClient, CommandConnector, Reply};
 use crate::transactions::micro_op::{self, Action, MicroOp};
 use crate::transactions::{SqlIsolation, Transfer};
@@ -51,6 +52,7 @@ impl CommandSession {
         let reply = self.program.request(name, fields).await.map_err(|it| self.give_up(it))?;
         match reply.error() {
             None => Ok(reply),
+            Some((error, true)) if self.program.is_elsewhere() => Err(Failure::NotPrimary(error)),
             Some((error, true)) if reply.reconnect => Err(Failure::Disconnected(error)),
             Some((said, true)) => Err(Failure::Aborted(said)),
             Some((said, false)) => Err(Failure::Unknown(said)),
