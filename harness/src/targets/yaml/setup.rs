@@ -86,14 +86,16 @@ impl Definition {
     ) -> Result<()> {
         let limit = suite.timeouts.startup.unwrap_or(PREPARE_TIMEOUT);
         let deadline = Instant::now() + limit;
-        let mut reason = "no node answered within `timeouts.connect`".to_owned();
+        let mut reason = "no node answered".to_owned();
+        // NATS ignores requests until it has a metadata leader, so early attempts must be short.
+        let mut attempt_timeout = Duration::from_secs(1);
         for NodeContext { name, address, .. } in nodes.iter().cycle() {
             let prepared = self.client.prepare(*address, nodes.len());
-            match timeout(suite.connect_timeout(), prepared).await {
+            match timeout(attempt_timeout, prepared).await {
                 Ok(Ok(())) => break,
                 Ok(Err(error)) => reason = format!("{name}: {error}"),
                 // An earlier error from a server explains more than a timeout.
-                Err(_) => {}
+                Err(_) => attempt_timeout = (attempt_timeout * 2).min(suite.connect_timeout()),
             }
             if Instant::now() > deadline {
                 bail!(
