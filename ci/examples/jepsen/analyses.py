@@ -1,20 +1,34 @@
-"""Checks that need no search. Each returns the operations of a counterexample, or an empty list."""
+"""The checks of the MySQL suites. An analysis returns a counterexample, or an empty list."""
 
-from collections import defaultdict
+import math
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
 from functools import partial
 from graphlib import CycleError, TopologicalSorter
-from itertools import pairwise, permutations, product
+from itertools import permutations
 from typing import Any
 
-from models import Operation, in_real_time
+
+@dataclass(eq=False)
+class Operation:
+    """`start` and `end` are lines of the history. An indeterminate operation never ends."""
+
+    name: str
+    argument: Any
+    start: int
+    end: float = math.inf
+    result: Any = None
+
+    @property
+    def is_ok(self) -> bool:
+        return self.end < math.inf
+
 
 History = list[Operation]
 # The first operation must precede the second, for the reason between them.
 Edge = tuple[Operation, str, Operation]
 
 ROWS = range(1, 61)
-TAIL_OPERATIONS = 3
 # The dependencies that may form no cycle. A row changes only once, so there is no `ww`.
 LEVELS = {
     "read-uncommitted": [],
@@ -45,29 +59,7 @@ def find_cycle(edges: Iterable[Edge], *, has_snapshots: bool = False) -> History
 
 
 def real_time_edges(history: History) -> list[Edge]:
-    return [(a, "real-time", b) for a, b in permutations(history, 2) if in_real_time(a, b)]
-
-
-def ydb_serializable(history: History) -> History:
-    """Adds real-time order within each list. Schism's `serializable` finds impossible reads."""
-    writers: dict[int, dict[int, Operation]] = defaultdict(dict)
-    reads: dict[int, list[tuple[Operation, list[int]]]] = defaultdict(list)
-    for txn in (it for it in history if it.name == "txn"):
-        for action, key, value in txn.result or txn.argument:
-            if action == "append":
-                writers[key][value] = txn
-            else:
-                reads[key].append((txn, value or []))
-    edges: list[Edge] = []
-    for key in sorted({*writers, *reads}):
-        appends = writers[key]
-        edges += real_time_edges([*appends.values(), *(txn for txn, _ in reads[key])])
-        for reader, elements in (it for it in reads[key] if it[0].is_ok):
-            seen = [appends[it] for it in elements if it in appends]
-            unseen = [txn for it, txn in appends.items() if it not in elements]
-            edges += [(a, "ww", b) for a, b in pairwise(seen)]
-            edges += [(it, "wr", reader) for it in seen] + [(reader, "rw", it) for it in unseen]
-    return find_cycle(edges)
+    return [(a, "real-time", b) for a, b in permutations(history, 2) if a.end < b.start]
 
 
 def versions(row: int) -> tuple[int | None, int | None]:
@@ -112,65 +104,22 @@ def closed_predicate(history: History, level: str) -> History:
     return find_cycle(edges, has_snapshots="snapshot" in level)
 
 
-def monotonic(history: History) -> History:
-    """Each result maps counters to values, which must grow in one order that fits real time."""
-    history = [it for it in history if it.is_ok]
-    return find_cycle(real_time_edges(history) + [
-        (a, "value", b)
-        for a, b in permutations(history, 2)
-        if any(value < b.result.get(key, value) for key, value in a.result.items())
-    ])
-
-
-def table_exists(history: History) -> History:
-    creations = [it for it in history if it.name == "create-table"]
-    misses = [it for it in history if it.result == "no-table"]
-    return next(([a, b] for a, b in product(creations, misses) if in_real_time(a, b)), [])
-
-
-def materialized_view(history: History) -> History:
-    """`assign` takes a row and a value, and `view` returns such pairs, none of them outdated."""
-    assigns = [it for it in history if it.name == "assign"]
-    for view in (it for it in history if it.name == "view" and it.is_ok):
-        sources = [it for it in assigns if it.argument in view.result and it.start < view.end]
-        if len(sources) != len(view.result):
-            return [view]
-        shown = {it.argument[0]: it for it in sources}
-        for assign in (it for it in assigns if in_real_time(it, view)):
-            source = shown.get(assign.argument[0])
-            if source is None or in_real_time(source, assign):
-                return [assign, view]
-    return []
-
-
-def batch_return(history: History) -> History:
-    """A batch returns the row, or null, of each of its updates in order."""
-    for batch in (it for it in history if it.is_ok):
-        pairs = zip(batch.argument, batch.result, strict=False)
-        is_misplaced = any(row not in (None, update["row"]) for update, row in pairs)
-        if is_misplaced or len(batch.argument) != len(batch.result):
-            return [batch]
-    return []
-
-
-def recovered(history: History) -> History:
-    """Takes the operations of all keys. The last ones of each node must have had an answer."""
-    nodes: dict[str, History] = defaultdict(list)
-    for operation in sorted(history, key=lambda it: it.start):
-        nodes[operation.node].append(operation)
-    return [it for sent in nodes.values() for it in sent[-TAIL_OPERATIONS:] if not it.is_ok]
-
-
 # The check, and what a counterexample means.
 ANALYSES: dict[str, tuple[Callable[[History], History], str]] = {
-    "ydb-serializable": (ydb_serializable, "Dependencies and real time by list form a cycle."),
-    "monotonic": (monotonic, "Counter values and real time form a cycle."),
-    "table-exists": (table_exists, "An insert did not find a table that had been created."),
-    "materialized-view": (materialized_view, "A view had a missing, outdated or unwritten row."),
-    "batch-return": (batch_return, "The results of a batch do not correspond to its updates."),
-    "recovered": (recovered, "A node left one of its last operations unanswered."),
-    **{
-        f"closed-{it}": (partial(closed_predicate, level=it), f"These reads violate {it}.")
-        for it in LEVELS
-    },
+    f"closed-{it}": (partial(closed_predicate, level=it), f"These reads violate {it}.")
+    for it in LEVELS
+}
+
+# The operation, a condition on its result, and what a violation means.
+INVARIANTS: dict[str, tuple[str, Callable[[Any], bool], str]] = {
+    "atomic-view": (
+        "view",
+        lambda counts: counts == sorted(counts),
+        "A transaction saw an increment of both rows in one row, and then missed it in the other.",
+    ),
+    "repeatable-read": (
+        "reread",
+        lambda values: values[0] == values[1],
+        "A transaction read two values from a column that it had not changed.",
+    ),
 }

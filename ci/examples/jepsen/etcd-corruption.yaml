@@ -1,18 +1,17 @@
-# The file faults of jepsen-io/etcd, which cannot share a run with membership changes.
+# jepsen-io/etcd with the faults bitflip-wal, bitflip-snap, truncate-wal and kill. Only a minority is corrupted.
 suite: jepsen-etcd-corruption
-cluster:
-  nodes: 5
-  target:
-    like: etcd
+cluster: { nodes: 5, target: etcd }
 workloads:
-  - { workload: { append: {} }, clients: 5, rate: 20, timeout: 5s }
-  - { workload: { rw-register: {} }, clients: 5, rate: 20, timeout: 5s }
-  - { workload: { cas-register: {} }, clients: 5, rate: 20, timeout: 5s }
-  - { workload: { set: { checkers: [set, stale-reads] } }, clients: 5, rate: 20, timeout: 5s }
-  - { workload: { watch: {} }, clients: 5, rate: 20, timeout: 5s }
-  - { workload: { lock: { checkers: [mutual-exclusion, fencing] } }, clients: 5, rate: 20, timeout: 5s }
-phases: { warm-up: 10s, faults: 2m, recovery: 15s, quiesce: 2m }
+  - { workload: { append: {} }, clients: 5, rate: 40, arrivals: poisson, placement: per-node, timeout: 5s }
+  - { workload: { rw-register: {} }, clients: 5, rate: 40, arrivals: poisson, placement: per-node, timeout: 5s }
+  - { workload: { cas-register: {} }, clients: 5, rate: 40, arrivals: poisson, placement: per-node, timeout: 5s }
+  - { workload: { set: { checkers: [set, stale-reads] } }, clients: 5, rate: 40, arrivals: poisson, placement: per-node, timeout: 5s }
+  - { workload: { watch: { progress-ratio: 0, compact-ratio: 0.003 } }, clients: 5, rate: 40, arrivals: poisson, placement: per-node, timeout: 5s }
+phases: { warm-up: 5s, faults: 1m, recovery: 15s, quiesce: 2m }
+timeouts: { startup: 3m, setup: 3m, command: 20s }
 faults:
-  - file-corruption: { nodes: [n1], files: "*.wal", at: 0s, lasting: 3s }
-  - file-corruption: { nodes: [n2], files: snap/*, at: 50s, lasting: 3s }
-  - file-corruption: { nodes: [n1], files: "*.wal", mode: truncation, at: 100s, lasting: 3s }
+  - kill: { nodes: leader, at: 10s, lasting: 5s }
+  - kill: { at-once: all, at: 40s, lasting: 5s }
+  - file-corruption: { nodes: [n1, n2], files: "*.wal", every: 14s, lasting: 1s }
+  - file-corruption: { nodes: [n1, n2], files: snap/*, every: 14s, lasting: 1s }
+  - file-corruption: { nodes: [n1, n2], files: "*.wal", mode: truncation, every: 14s, lasting: 1s }

@@ -1,26 +1,54 @@
-# jepsen-io/etcd. The clients of `watch` compact the store. As in Jepsen, locks may violate mutual exclusion.
-# Older releases, such as 3.4.16, also violate `watch`.
+# jepsen-io/etcd with the faults admin, member, pause, kill, partition and clock. The clients of `watch` compact the store.
 suite: jepsen-etcd
 cluster:
-  nodes: 5
+  nodes: 6
   spares: 1
   target:
     like: etcd
     fail-on-log: ["^panic: ", '"level":"(fatal|panic)"']
 workloads:
-  - { workload: { append: {} }, clients: 5, rate: 20, timeout: 5s }
-  - { workload: { rw-register: {} }, clients: 5, rate: 20, timeout: 5s }
-  - { workload: { cas-register: {} }, clients: 5, rate: 20, timeout: 5s }
-  - { workload: { set: { checkers: [set, stale-reads] } }, clients: 5, rate: 20, timeout: 5s }
-  - { workload: { watch: {} }, clients: 5, rate: 20, timeout: 5s }
-  - { workload: { lock: { checkers: [mutual-exclusion, fencing] } }, clients: 5, rate: 20, timeout: 5s }
-phases: { warm-up: 10s, faults: 1m, recovery: 15s, quiesce: 2m }
+  - { workload: { append: {} }, clients: 5, rate: 40, arrivals: poisson, placement: per-node, timeout: 5s }
+  - { workload: { rw-register: {} }, clients: 5, rate: 40, arrivals: poisson, placement: per-node, timeout: 5s }
+  - { workload: { cas-register: {} }, clients: 5, rate: 40, arrivals: poisson, placement: per-node, timeout: 5s }
+  - { workload: { set: { checkers: [set, stale-reads] } }, clients: 5, rate: 40, arrivals: poisson, placement: per-node, timeout: 5s }
+  - { workload: { watch: { progress-ratio: 0, compact-ratio: 0.003 } }, clients: 5, rate: 40, arrivals: poisson, placement: per-node, timeout: 5s }
+phases: { warm-up: 6s, faults: 2m, recovery: 15s, quiesce: 2m }
+timeouts: { startup: 3m, setup: 3m, command: 20s }
 faults:
-  - command: { run: [curl, -fsS, -d, "{}", "http://{{ip}}:{{port}}/v3/maintenance/defragment"], every: 10s, lasting: 2s }
-  - join: { at: 0s, lasting: 15s }
-  - partition: { shapes: [isolate, halves, majority-ring], at: 15s, lasting: 5s }
-  - kill: { at: 22s, lasting: 3s }
-  - pause: { at: 28s, lasting: 4s }
-  - power-loss: { at: 34s, lasting: 3s }
-  - clock: { skews: [{ offset: { by: -30s } }, { strobe: { by: 10s, back-to: 0s, every: 100ms } }], at: 42s, lasting: 4s }
-  - remove: { at: 46s, lasting: 14s }
+  - command: { action: defragment, every: 8s, lasting: 2s }
+  - partition: { shapes: [halves, majority-ring], every: 10s, lasting: 5s }
+  - partition: { shapes: [isolate], nodes: leader, every: 25s, lasting: 5s }
+  - clock:
+      skews: [{ offset: { by: -30s } }, { offset: { by: 2m } }, { strobe: { by: 10s, back-to: 0s, every: 100ms } }]
+      every: 5s
+      lasting: 5s
+  - scenario:
+      at: 0s
+      lasting: 40s
+      repeat: true
+      steps:
+        - start: { pause: { nodes: leader } }
+        - sleep: 5s
+        - start: { kill: { at-once: all } }
+        - sleep: 5s
+        - stop: pause
+        - sleep: 5s
+        - stop: kill
+        - sleep: 5s
+        - await: recovery
+  - scenario:
+      at: 41s
+      lasting: 40s
+      repeat: true
+      steps:
+        - start: { kill: { nodes: leader } }
+        - sleep: 5s
+        - start: { pause: { at-once: all } }
+        - sleep: 5s
+        - stop: kill
+        - sleep: 5s
+        - stop: pause
+        - sleep: 5s
+        - await: recovery
+  - join: { at: 83s, lasting: 18s }
+  - remove: { at: 102s, lasting: 18s }

@@ -1,6 +1,7 @@
 """Extends the built-in MongoDB client: in the keyspace `handoff`, a transaction changes drivers."""
 
 import random
+import threading
 from argparse import Namespace
 from contextlib import nullcontext
 from typing import Any
@@ -8,7 +9,10 @@ from typing import Any
 from adapter import Message, serve
 from mongodb_client import MongoDb, pool
 
-DRIVERS = 3
+DRIVER_COUNT = 3
+# All connections share these, because each driver has threads that monitor every member.
+DRIVERS: list[Any] = []
+DRIVERS_LOCK = threading.Lock()
 CONCERNS = Namespace(
     write_concern="majority", read_concern="linearizable", transaction_read_concern="snapshot"
 )
@@ -17,15 +21,13 @@ CONCERNS = Namespace(
 class Handoff(MongoDb):  # type: ignore[misc, unused-ignore]
     def __init__(self, host: str, port: int, timeout: float) -> None:
         super().__init__(CONCERNS, host, port, timeout)
-        self.drivers = [pool.__wrapped__(host, port, timeout, False) for _ in range(DRIVERS)]
-
-    def close(self) -> None:
-        for driver in self.drivers:
-            driver.close()
+        with DRIVERS_LOCK:
+            while len(DRIVERS) < DRIVER_COUNT:
+                DRIVERS.append(pool.__wrapped__(host, port, timeout, False))
 
     def change_driver(self) -> None:
         # PyMongo has no public way to continue a session in another driver.
-        self.session._client = self.cluster = random.choice(self.drivers)
+        self.session._client = self.cluster = random.choice(DRIVERS)
         self.items: Any = self.cluster.schism.item.with_options(
             read_concern=self.items.read_concern, write_concern=self.items.write_concern
         )

@@ -1,48 +1,51 @@
-# jepsen-io/mysql, on a primary with binlog replicas. Clients use every node, and replicas refuse their writes.
+# jepsen-io/mysql, on a MySQL primary with binlog replicas. Clients use every node, and replicas refuse their writes.
 suite: jepsen-mysql-replicas
 cluster:
   nodes: 3
   target:
     like: mysql
-    program: mariadbd
     files:
       more.cnf: |
         server_id = {{number}}
         log_bin = binlog
         sync_binlog = 1
         relay_log = relay
+        relay_log_recovery = ON
+        gtid_mode = ON
+        enforce_gtid_consistency = ON
         read_only = {{ 1 if role == "replica" else 0 }}
-      replication.sql: |
-        GRANT REPLICATION SLAVE ON *.* TO schism;
-        {% if role == "replica" %}
-        CHANGE MASTER TO MASTER_HOST='{{roles.primary[0].ip}}', MASTER_USER='schism', MASTER_CONNECT_RETRY=1, MASTER_USE_GTID=slave_pos;
-        START SLAVE;
-        {% endif %}
+      init.sql: |
+        SET sql_log_bin = 0;
+        CREATE DATABASE IF NOT EXISTS schism;
+        CREATE USER IF NOT EXISTS schism;
+        GRANT ALL ON schism.* TO schism;
+        GRANT REPLICATION SLAVE, REPLICATION_SLAVE_ADMIN ON *.* TO schism;
       start.sh: |
         set -eu
-        server=$(readlink -f "$(command -v {{program|quote}})")
-        base=${server%/*/*}
         cd {{home|quote}}
         cat base.cnf more.cnf > my.cnf
-        if [ ! -e data/mysql ]; then
-          "$base/bin/mariadb-install-db" --defaults-file=./base.cnf --basedir="$base" --datadir=./data --skip-test-db
-          find data/ -exec sync {} +
-        fi
-        echo 'SET sql_log_bin = 0;' | cat - init.sql replication.sql > all.sql
-        exec "$server" --defaults-file="$PWD/my.cnf" --basedir="$base" --skip-slave-start --init-file="$PWD/all.sql"
+        server=$(readlink -f "$(command -v {{program|quote}})")
+        if [ ! -e data/mysql ]; then "$server" --defaults-file="$PWD/base.cnf" --initialize-insecure; fi
+        exec "$server" --defaults-file="$PWD/my.cnf" --init-file="$PWD/init.sql"
+      replicate.sh: |
+        set -eu
+        sql() { mysql --no-defaults -h "$host" -u schism -e "$1"; }
+        for host in{% for m in roles.replica %} {{m.ip}}{% endfor %}; do
+          sql "CHANGE REPLICATION SOURCE TO SOURCE_HOST='{{roles.primary[0].ip}}', SOURCE_USER='schism',
+            SOURCE_AUTO_POSITION=1, SOURCE_CONNECT_RETRY=1, SOURCE_RETRY_COUNT=86400; START REPLICA"
+          # The primary creates this table last, so the initial rows have arrived.
+          until sql 'SELECT 1 FROM schism.item'; do sleep 1; done
+        done
     roles:
       - name: primary
         nodes: [n1]
         setup: [sh, -c, &run 'PYTHONPATH="$0:$PYTHONPATH" exec python3 -B sql_client.py "$@"', "{{clients}}", "{{ip}}", "{{port}}"]
-      - name: replica
-        nodes: [n2, n3]
-        # The setup creates this table last, so the initial rows have arrived.
-        ready: { command: [mariadb, --no-defaults, -h, "{{ip}}", -u, schism, -e, SELECT 1 FROM schism.item LIMIT 1] }
-    setup: ["true"]
+      - { name: replica, nodes: [n2, n3] }
+    setup: [sh, "{{home}}/replicate.sh"]
     client: { command: [sh, -c, *run, "{{clients}}", serializable] }
 workloads:
-  - { workload: { append: { isolation: serializable } }, clients: 6, rate: 20, timeout: 5s, placement: per-node }
-  - { workload: { predicate: { isolation: serializable } }, clients: 6, rate: 20, timeout: 5s, placement: per-node }
+  - { workload: { append: { isolation: serializable } }, clients: 6, rate: 450, arrivals: poisson, timeout: 5s, placement: per-node }
+  - { workload: { predicate: { isolation: serializable } }, clients: 6, rate: 450, arrivals: poisson, timeout: 5s, placement: per-node }
   - workload:
       custom:
         keyspace: closed-predicate
@@ -64,7 +67,7 @@ workloads:
                 - [*step, *step, *step]
                 - [*step, *step, *step, *step]
     clients: 6
-    rate: 15
+    rate: 30
     arrivals: poisson
     timeout: 5s
     placement: per-node
@@ -77,7 +80,7 @@ workloads:
           - { name: increment, value: { $one-of: [[0, 1], [1, 0]] } }
           - { name: view }
     clients: 6
-    rate: 15
+    rate: 30
     arrivals: poisson
     timeout: 5s
     placement: per-node
@@ -91,15 +94,43 @@ workloads:
           - { name: erase }
           - { name: reread, weight: 2 }
     clients: 6
-    rate: 15
+    rate: 30
     arrivals: poisson
     timeout: 5s
     placement: per-node
-phases: { warm-up: 10s, faults: 1m, recovery: 15s, quiesce: 2m }
+phases: { warm-up: 10s, faults: 2m, recovery: 30s, quiesce: 2m }
 timeouts: { startup: 3m, setup: 3m, command: 20s }
 faults:
-  - clock: { skews: [{ offset: { by: -30s } }, { strobe: { by: 10s, back-to: 0s, every: 100ms } }], at: 0s, lasting: 3s }
-  - pause: { at: 4s, lasting: 2s }
-  - partition: { shapes: [isolate], at: 8s, lasting: 7s }
-  - kill: { at: 22s, lasting: 2s }
-  - power-loss: { at: 45s, lasting: 2s }
+  - partition: { shapes: [isolate, halves], every: 20s, lasting: 20s }
+  - clock:
+      skews: [{ offset: { by: -30s } }, { offset: { by: 2m } }, { strobe: { by: 10s, back-to: 0s, every: 100ms } }]
+      every: 20s
+      lasting: 20s
+  - scenario:
+      at: 0s
+      lasting: 120s
+      steps:
+        - start: { kill: {} }
+        - sleep: 8s
+        - start: { pause: { at-once: majority } }
+        - sleep: 8s
+        - stop: kill
+        - sleep: 8s
+        - stop: pause
+        - sleep: 8s
+        - start: { pause: {} }
+        - sleep: 8s
+        - start: { kill: { at-once: all } }
+        - sleep: 8s
+        - stop: pause
+        - sleep: 8s
+        - stop: kill
+        - sleep: 8s
+        - start: { kill: { at-once: majority } }
+        - sleep: 8s
+        - start: { pause: { at-once: all } }
+        - sleep: 8s
+        - stop: kill
+        - sleep: 8s
+        - stop: pause
+        - sleep: 8s

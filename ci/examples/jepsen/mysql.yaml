@@ -1,5 +1,4 @@
 # jepsen-io/mysql, on Galera. Clients use one node, because Galera is not serializable across nodes.
-# Expected verdict: valid. With `repeatable-read` in `client`, all three custom checkers fail.
 suite: jepsen-mysql
 cluster:
   nodes: 3
@@ -9,8 +8,8 @@ cluster:
     setup: [sh, -c, &run 'PYTHONPATH="$0:$PYTHONPATH" exec python3 -B sql_client.py "$@"', "{{clients}}", "{{ip}}", "{{port}}"]
     client: { command: [sh, -c, *run, "{{clients}}", serializable] }
 workloads:
-  - { workload: { append: { isolation: serializable } }, clients: 4, rate: 20, timeout: 5s, placement: { nodes: [n1] } }
-  - { workload: { predicate: { isolation: serializable } }, clients: 4, rate: 20, timeout: 5s, placement: { nodes: [n1] } }
+  - { workload: { append: { isolation: serializable } }, clients: 4, rate: 450, arrivals: poisson, timeout: 5s, placement: { nodes: [n1] } }
+  - { workload: { predicate: { isolation: serializable } }, clients: 4, rate: 450, arrivals: poisson, timeout: 5s, placement: { nodes: [n1] } }
   - workload:
       custom:
         keyspace: closed-predicate
@@ -32,7 +31,7 @@ workloads:
                 - [*step, *step, *step]
                 - [*step, *step, *step, *step]
     clients: 4
-    rate: 15
+    rate: 30
     arrivals: poisson
     timeout: 5s
     placement: { nodes: [n1] }
@@ -45,7 +44,7 @@ workloads:
           - { name: increment, value: { $one-of: [[0, 1], [1, 0]] } }
           - { name: view }
     clients: 4
-    rate: 15
+    rate: 30
     arrivals: poisson
     timeout: 5s
     placement: { nodes: [n1] }
@@ -59,15 +58,43 @@ workloads:
           - { name: erase }
           - { name: reread, weight: 2 }
     clients: 4
-    rate: 15
+    rate: 30
     arrivals: poisson
     timeout: 5s
     placement: { nodes: [n1] }
-phases: { warm-up: 10s, faults: 1m, recovery: 15s, quiesce: 2m }
+phases: { warm-up: 10s, faults: 2m, recovery: 30s, quiesce: 2m }
 timeouts: { startup: 3m, setup: 3m, command: 20s }
 faults:
-  - clock: { skews: [{ offset: { by: -30s } }, { strobe: { by: 10s, back-to: 0s, every: 100ms } }], at: 0s, lasting: 3s }
-  - pause: { at: 4s, lasting: 2s }
-  - partition: { shapes: [isolate], at: 8s, lasting: 7s }
-  - kill: { at: 22s, lasting: 2s }
-  - power-loss: { at: 45s, lasting: 2s }
+  - partition: { shapes: [isolate, halves], every: 20s, lasting: 20s }
+  - clock:
+      skews: [{ offset: { by: -30s } }, { offset: { by: 2m } }, { strobe: { by: 10s, back-to: 0s, every: 100ms } }]
+      every: 20s
+      lasting: 20s
+  - scenario:
+      at: 0s
+      lasting: 120s
+      steps:
+        - start: { kill: {} }
+        - sleep: 8s
+        - start: { pause: { at-once: majority } }
+        - sleep: 8s
+        - stop: kill
+        - sleep: 8s
+        - stop: pause
+        - sleep: 8s
+        - start: { pause: {} }
+        - sleep: 8s
+        - start: { kill: { at-once: all } }
+        - sleep: 8s
+        - stop: pause
+        - sleep: 8s
+        - stop: kill
+        - sleep: 8s
+        - start: { kill: { at-once: majority } }
+        - sleep: 8s
+        - start: { pause: { at-once: all } }
+        - sleep: 8s
+        - stop: kill
+        - sleep: 8s
+        - stop: pause
+        - sleep: 8s

@@ -1,4 +1,4 @@
-"""Adds the operations of the mysql and ydb suites to the built-in MySQL client.
+"""Adds the operations of the MySQL suites to the built-in MySQL client.
 
 `sql_client.py ISOLATION` serves them at that level, and `sql_client.py HOST PORT` creates the tables.
 """
@@ -12,14 +12,11 @@ from adapter import NOT_SUPPORTED, Definite, Message, serve
 from analyses import ROWS, versions
 from mysql_client import SCHEMA, MySql
 
-TABLES = [
-    "cell (db VARBINARY(64), id INT, value INT, touches INT DEFAULT 0, PRIMARY KEY (db, id))",
-    "element (db VARBINARY(64), id INT, version INT, at INT, value INT, PRIMARY KEY (db, id, version, at))",
-]
+TABLE = "cell (db VARBINARY(64), id INT, value INT, touches INT DEFAULT 0, PRIMARY KEY (db, id))"
 CUSTOM = {"isolation": sys.argv[1]}
 DELAY_SECONDS_MAX = 0.005
 # These keys get their initial rows during the setup.
-CLOSED_KEYS = [f"closed-predicate:{it}" for it in range(300)]
+CLOSED_KEYS = [f"closed-predicate:{it}" for it in range(500)]
 PREDICATES = {"row": "id = %s", "equal": "value = %s", "parity": "MOD(value, 2) = %s", "all": "%s"}
 
 
@@ -40,35 +37,6 @@ class Extended(MySql):  # type: ignore[misc, unused-ignore]
     def upsert_cell(self, db: str, row: int, value: int, update: str) -> None:
         insert = "INSERT INTO cell (db, id, value) VALUES (%s, %s, %s)"
         self.query(f"{insert} ON DUPLICATE KEY UPDATE value = {update}", db, row, value, value)
-
-    def elements(self, db: str, key: int) -> list[int]:
-        select = "SELECT value FROM element WHERE db = %s AND id = %s ORDER BY at"
-        return [value for (value,) in self.query(select, db, key)]
-
-    def append_row(self, db: str, key: int, element: int) -> None:
-        insert = "INSERT INTO element VALUES (%s, %s, %s, %s, %s)"
-        old = self.elements(db, key)
-        if db.startswith("rows-with-deletes:"):
-            delete = "DELETE FROM element WHERE db = %s AND id = %s AND version = %s"
-            self.query(delete, db, key, len(old))
-            rows = [(db, key, len(old) + 1, *it) for it in enumerate([*old, element])]
-            self.cursor.executemany(insert, rows)
-        else:
-            self.query(insert, db, key, 0, len(old), element)
-
-    def txn(self, request: Message) -> Any:
-        if not request["key"].startswith("rows"):
-            return super().txn(request)
-        with self.transaction(CUSTOM):
-            for step in request["txn"]:
-                if step[0] == "r":
-                    step[2] = self.elements(request["key"], step[1]) or None
-                else:
-                    self.append_row(request["key"], *step[1:])
-        return {"txn": request["txn"]}
-
-    def ping(self, _: Message) -> None:
-        self.query("SELECT 1")
 
     def set_cell(self, db: str, row: int, value: int | None) -> None:
         if value is None:
@@ -116,8 +84,7 @@ class Extended(MySql):  # type: ignore[misc, unused-ignore]
 
 if sys.argv[2:]:
     cursor = MySql(sys.argv[1], int(sys.argv[2]), 60).cursor
-    for table in TABLES:
-        cursor.execute(f"CREATE TABLE IF NOT EXISTS {table}")
+    cursor.execute(f"CREATE TABLE IF NOT EXISTS {TABLE}")
     cells = [(db, row, versions(row)[0]) for db in CLOSED_KEYS for row in ROWS]
     initial = [it for it in cells if it[2] is not None]
     cursor.executemany("REPLACE INTO cell (db, id, value) VALUES (%s, %s, %s)", initial)
