@@ -222,8 +222,15 @@ fn failure(&Shutdown { exit, killed_after }: &Shutdown) -> Option<String> {
     }
     // A shell reports the signal that killed its child as 128 plus its number.
     let signal = Signal::try_from(exit.signal.or(exit.code.map(|it| it - 128))?).ok()?;
-    // Only these two ask a process to end even if it has no handler.
-    let is_crash = !matches!(signal, Signal::SIGTERM | Signal::SIGINT);
+    let is_crash = match signal {
+        // Only these two ask a process to end even if it has no handler.
+        Signal::SIGTERM | Signal::SIGINT => false,
+        // A shell also reports the signal that it has trapped and passed on.
+        Signal::SIGHUP | Signal::SIGQUIT | Signal::SIGUSR1 | Signal::SIGUSR2 => {
+            exit.signal.is_some()
+        }
+        _ => true,
+    };
     is_crash.then(|| {
         format!("{exit} during its shutdown; see its log, and check the target's `stop-signal`")
     })

@@ -127,7 +127,7 @@ impl Conductor<'_> {
     ) -> Vec<String> {
         let past = WorkloadHistory::new(workload, history);
         let serving = past.serving_nodes();
-        let peers = &past.peers(&OperationKind::Read) | &past.peers(&OperationKind::Update);
+        let peers = past.peers(&OperationKind::Read);
         let (placed, _) = self.members_by_placement(load);
         if !placed.iter().any(|(name, _)| serving.contains(&**name)) {
             return Vec::new();
@@ -161,13 +161,15 @@ impl Conductor<'_> {
         // Several clients of each node start at once, and share the CPUs.
         let default =
             SILENCE_MAX.min(suite.phases.quiesce).max(load.timeout) + self.clients.connect_time * 8;
+        // A server that has been slow since the faults would otherwise let every first attempt time out.
+        let slow_timeout = self.slowest_answer * 8;
         FinalReads {
             recorder: self.recorder.clone(),
             connector: self.clients.final_connector(workload),
             nodes,
             invocations,
-            timeout: suite.timeouts.connect.unwrap_or(load.timeout),
-            patience: suite.timeouts.final_reads.unwrap_or(default),
+            timeout: suite.timeouts.connect.unwrap_or(load.timeout).max(slow_timeout),
+            patience: suite.timeouts.final_reads.unwrap_or(default.max(slow_timeout * 2)),
         }
     }
 

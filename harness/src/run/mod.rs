@@ -114,6 +114,7 @@ async fn conduct(
         recorder,
         generators: Vec::new(),
         clients_stopped: Instant::now(),
+        slowest_answer: Duration::ZERO,
         stalls: StallWatch::start(),
         is_complete: false,
     };
@@ -193,6 +194,8 @@ struct Conductor<'p> {
     generators: Vec<SharedGenerator>,
     /// When the workers ended, once they have.
     clients_stopped: Instant,
+    /// The longest latency with which a server began to answer again after that.
+    slowest_answer: Duration,
     stalls: StallWatch,
     /// Whether the history has all its events.
     is_complete: bool,

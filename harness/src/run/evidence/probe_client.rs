@@ -25,6 +25,8 @@ pub(super) struct ProbeClient {
     /// Doubles after each timeout, up to `timeout_max`, so that a slow server can succeed.
     timeout: Duration,
     timeout_max: Duration,
+    /// The latency of the last successful operation.
+    pub(super) latency: Duration,
     /// `None`: operations stay out of the history.
     pub(super) recorder: Option<Recorder>,
 }
@@ -66,12 +68,14 @@ impl ProbeClient {
         let process = self.recorder.as_ref().map_or(0, Recorder::fresh_process);
         let mut event = invoked(process, name, invocation);
         self.recorder.iter().try_for_each(|it| it.record(&mut event))?;
+        let start = Instant::now();
         let completion = client.invoke(invocation).await;
         complete(&mut event, completion.clone());
         self.recorder.iter().try_for_each(|it| it.record(&mut event))?;
         client.broken().cloned().map_or(Ok(()), Err)?;
         // A new connection may succeed where this one keeps failing.
         if client.is_usable() && matches!(completion, Completion::Ok(..)) {
+            self.latency = start.elapsed();
             self.connections.insert(name.clone(), client);
         }
         Ok(completion)
@@ -94,6 +98,7 @@ impl Conductor<'_> {
             connections: BTreeMap::new(),
             timeout: timeouts.fold(self.clients.timeout, Duration::max),
             timeout_max: suite.recovery_timeout() / 4,
+            latency: Duration::ZERO,
             recorder: None,
         }
     }

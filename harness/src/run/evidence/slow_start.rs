@@ -68,6 +68,7 @@ impl Conductor<'_> {
                 break;
             }
         }
+        self.slowest_answer = self.slowest_answer.max(client.latency);
         Ok(())
     }
 
@@ -107,6 +108,7 @@ impl Conductor<'_> {
                 let (Completion::Fail(error) | Completion::Info(error)) =
                     client.send(node, read).await?
                 else {
+                    self.slowest_answer = self.slowest_answer.max(client.latency);
                     return Ok(());
                 };
                 if self.cluster.is_running(name)

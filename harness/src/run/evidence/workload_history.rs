@@ -178,12 +178,16 @@ impl<'h> WorkloadHistory<'h> {
     /// Returns the nodes that served `kind` side by side before the faults. Where only a leader serves
     /// there are none, and a node that refuses later may just be a follower.
     pub(in crate::run) fn peers(&self, kind: &OperationKind) -> BTreeSet<&str> {
-        let answers = self.before_faults(kind).filter(|it| it.operation.is_ok());
+        // Reads may be too rare to tell, and a node that takes updates takes reads unless it refuses one.
+        let counts = |it: &&Attempt<'_>| it.kind == *kind || *kind == OperationKind::Read;
+        let answers = self.attempts.iter().filter(counts);
+        let answers = answers.filter(|it| it.operation.is_ok() && self.is_before_faults(it));
         // Successive leaders have one turn each.
         let alternating: BTreeSet<_> = answers.map(Attempt::node).dedup().duplicates().collect();
-        Some(&alternating - &self.selective_nodes(kind))
-            .filter(|it| it.len() > 1)
-            .unwrap_or_default()
+        let mut peers = &alternating - &self.selective_nodes(kind);
+        let latest = |node| self.before_faults(kind).rfind(|it| it.node() == node);
+        peers.retain(|node| latest(*node).is_none_or(|it| it.operation.is_ok()));
+        if peers.len() > 1 { peers } else { BTreeSet::new() }
     }
 
     /// Returns the nodes that served `kind` and then refused it, without any fault.
@@ -199,7 +203,7 @@ impl<'h> WorkloadHistory<'h> {
         refusing
     }
 
-    /// Describes an operation that only failed on one key, while updates succeeded again after the faults.
+    /// Describes an operation that only failed, on one key or on all, while updates succeeded again after the faults.
     pub(super) fn partial_outage(&self) -> Option<String> {
         let update = OperationKind::Update;
         let updates = self.after_faults(&update).skip_while(|it| !it.succeeded());
@@ -207,7 +211,9 @@ impl<'h> WorkloadHistory<'h> {
             self.after_faults(&update).filter(|it| it.succeeded()).map(Attempt::node).collect();
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for it in updates.filter(|it| self.has_faults() && serving.contains(it.node())) {
-            groups.entry((&it.operation.f, it.operation.key.as_deref()?)).or_default().push(it);
+            for keys in [self.keyspace.as_str(), it.operation.key.as_deref()?] {
+                groups.entry((&it.operation.f, keys)).or_default().push(it);
+            }
         }
         let ((f, key), failures) = groups.into_iter().find(|(_, attempts)| {
             attempts.len() >= PARTIAL_OUTAGE_MIN && !attempts.iter().any(|it| it.operation.is_ok())
