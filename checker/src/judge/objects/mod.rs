@@ -102,9 +102,9 @@ impl<'h> Report<'h> {
         let keyspace = self.ledger.key(entry).split(':').next();
         let node = entry.node.map(|node| self.ledger.words().str(node));
         let notes = self.history.notes("followers");
-        let note =
+        let latest =
             notes.filter(|it| it.get("keyspace").and_then(|it| it.as_str()) == keyspace).last();
-        let followers = note.and_then(|it| it.get("nodes")?.as_array());
+        let followers = latest.and_then(|it| it.get("nodes")?.as_array());
         followers.is_some_and(|nodes| nodes.iter().any(|it| it.as_str() == node))
     }
 

@@ -21,7 +21,7 @@ use checker::{Checker, Finding, History, Verdict};
 use itertools::Itertools as _;
 use workloads::{OperationKind, Speaks, WorkloadSpec};
 
-use self::workload_history::{WorkloadHistory, is_test_command, required_before_faults};
+use self::workload_history::{Attempt, WorkloadHistory, is_test_command, required_before_faults};
 use crate::plan::Plan;
 
 /// Returns the findings on whether the run was a meaningful test. None of them is a violation.
@@ -74,14 +74,14 @@ fn had_something_to_lose(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<
         return Ok("needs no update before the faults".to_owned());
     }
     let (acknowledged, missing): (Vec<_>, Vec<_>) =
-        required.iter().partition(|kind| workload.before_faults(kind).any(|it| it.succeeded()));
+        required.iter().partition(|kind| workload.before_faults(kind).any(Attempt::succeeded));
     // Of several operations with unknown effects, a rare one may not have had its turn.
     let was_tried = |kind: &OperationKind| workload.before_faults(kind).next().is_some();
     let Some(kind) = missing.into_iter().find(|kind| acknowledged.is_empty() || was_tried(kind))
     else {
         return Ok(format!("{} succeeded before the faults", acknowledged.iter().join(" and ")));
     };
-    let cause = workload.before_faults(kind).next_back().map(|it| it.describe());
+    let cause = workload.before_faults(kind).next_back().map(Attempt::describe);
     Err(format!(
         "no {kind} succeeded before the first fault, so there was nothing to lose ({}). Give the \
          target a `ready` check, or raise `timeouts.warm-up` or the workload's `timeout`; to test \
@@ -118,7 +118,7 @@ fn was_served_afterwards(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<
             kinds => format!("{kinds} succeeded {when}"),
         });
     };
-    let cause = workload.after_faults(kind).next_back().map(|it| it.describe());
+    let cause = workload.after_faults(kind).next_back().map(Attempt::describe);
     let remedy = match cause {
         None if is_test_command(kind) => "Add an `eventually_` command",
         Some(_) => wait_longer,

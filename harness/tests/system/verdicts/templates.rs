@@ -104,7 +104,7 @@ fn a_final_check_is_skipped_after_a_driver_was_stopped() {
 #[test]
 #[ignore = "slow tier"]
 fn a_quiet_period_heals_faults_and_does_not_prevent_all_of_them() {
-    let connect = r#"bash -c ': </dev/tcp/${SCHISM_NODE/://}'"#;
+    let connect = "bash -c ': </dev/tcp/${SCHISM_NODE/://}'";
     for (request, code) in [(r#""$ANTITHESIS_STOP_FAULTS" 3"#, 0), ("true", 1)] {
         let workspace = template(&[("parallel_driver_test", &format!("{request} && {connect}"))]);
         edit_suite(&workspace, "faults: 0s", "faults: 4s");
