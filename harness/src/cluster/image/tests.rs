@@ -158,7 +158,7 @@ fn an_unusable_image_is_refused_with_the_cause_and_not_cached() {
 fn the_first_native_variant_in_the_index_is_used() {
     let (cache, image) = (tempdir().unwrap(), layout(&[&["native"]], |_| {}));
     let write = |file, value: serde_json::Value| {
-        fs::write(image.path().join(file), value.to_string()).unwrap()
+        fs::write(image.path().join(file), value.to_string()).unwrap();
     };
     let mut index: serde_json::Value = manifest::read_json(image.path(), "index.json").unwrap();
     index["manifests"].as_array_mut().unwrap().reverse();
