@@ -114,14 +114,17 @@ pub(super) fn woven(source: &str, file: &str, mutants: &[Mutant]) -> Result<Stri
     places.sort_unstable();
     for pair in places.windows(2) {
         let [one, other] = [pair[0].2, pair[1].2].map(|number| &mutants[number].text);
-        ensure!(pair[0].1 <= pair[1].0, "{file}: `{one}` and `{other}` overlap");
+        ensure!(one == other || pair[0].1 <= pair[1].0, "{file}: `{one}` and `{other}` overlap");
     }
     let (mut text, mut last) = (String::new(), 0);
-    for (from, to, number) in places {
-        let Mutant { text: kept, becomes, .. } = &mutants[number];
+    // One expression may have several replacements.
+    for same in places.chunk_by(|one, other| one.0 == other.0) {
+        let (from, to, _) = same[0];
         text.push_str(&source[last..from]);
-        let either = format!("(if crate::is_lost({number}) {{ {becomes} }} else {{ {kept} }})");
-        text.push_str(&either);
+        text.push_str(&same.iter().fold(source[from..to].to_owned(), |kept, &(.., number)| {
+            let becomes = &mutants[number].becomes;
+            format!("(if crate::is_lost({number}) {{ {becomes} }} else {{ {kept} }})")
+        }));
         last = to;
     }
     text.push_str(&source[last..]);
