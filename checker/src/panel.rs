@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use crate::event::{Event, Function, Process};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
-use crate::judge::objects::{lock, log, watch};
+use crate::judge::objects::counter::InferredCounter;
+use crate::judge::objects::{lock, log, queue, watch};
 use crate::judge::{
     Activity, Convergence, Crashes, Eventual, FalseSiblings, Faults, LostWrites, Overdrafts,
     Pipelines, Quiescence, Reaping, Resurrection, Scaling, Service, SetFull, Starvation,
 };
 use crate::keyspace::Keyspace;
-use crate::ledger::Datum;
 use crate::level::{ClientOrder, Level};
 use crate::model::{Foreign, ModelHints, ModelName, Taken};
 use crate::pipeline;
@@ -32,6 +32,8 @@ pub fn check_all(history: &History, checkers: &[Box<dyn Checker>]) -> Vec<Findin
 /// |---|---|
 /// | anything | `Activity` |
 /// | registers, queues, locks, counters, texts | `Linearizability` |
+/// | counters whose search is long | `counter` instead |
+/// | drained queues with a redelivery or an unsuccessful dequeue | `at-least-once` instead |
 /// | transactions | `Transactions`, as strictly serializable |
 /// | sends and polls; watches | `log`; `watch` |
 /// | locks with leases | `leases`, and `fencing` if there are tokens |
@@ -52,6 +54,11 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
     let mut checkers: Vec<Box<dyn Checker>> = Vec::new();
     for keyspace in keyspaces(history) {
         checkers.extend(for_keyspace(&keyspace, history, terms));
+    }
+    if let Some(ledger) = history.revisions().map(History::ledger)
+        && ledger.entries().iter().any(|entry| watch::is_watch(ledger, entry))
+    {
+        checkers.push(Promise::Watch.checker(terms));
     }
     if !history.faults().is_empty() {
         checkers.push(Box::new(Faults::new()));
@@ -131,15 +138,12 @@ fn of_objects(keyspace: &Keyspace, history: &History) -> &'static [Promise] {
     if entries.clone().any(|it| log::is_log_operation(ledger, it)) {
         return &[Promise::Log];
     }
-    if entries.clone().any(|it| watch::start(ledger, it).is_some()) {
+    if entries.clone().any(|it| watch::is_watch(ledger, it)) {
         return &[Promise::Watch];
     }
     let acquires = entries.filter(|it| lock::is_leased(ledger, it));
-    // A token that was recorded as text makes `fencing` unknown, which is better than unchecked.
-    let is_token = |it: Datum| {
-        it.number().or_else(|| ledger.words().str(it.spelling()?).parse().ok()).is_some()
-    };
-    match acquires.map(|it| is_token(it.reply)).max() {
+    // A token that is no integer makes `fencing` unknown, which is better than unchecked.
+    match acquires.map(lock::has_token).max() {
         Some(true) => &[Promise::Leases, Promise::Fencing],
         Some(false) => &[Promise::Leases],
         None => &[],
@@ -172,7 +176,7 @@ fn for_keyspace(keyspace: &Keyspace, history: &History, terms: &Terms) -> Vec<Bo
         let checkers = properties.iter().map(|it| it.checker_of(keyspace.clone(), 0, terms));
         std::iter::once(activity).chain(checkers).collect()
     } else {
-        for_model(keyspace, &signs, terms)
+        for_model(keyspace, history, &signs, terms)
     };
     if signs.asks(&Function::ReadReplica) {
         checkers.push(Box::new(Convergence::new(keyspace.clone())));
@@ -184,7 +188,12 @@ fn for_keyspace(keyspace: &Keyspace, history: &History, terms: &Terms) -> Vec<Bo
 }
 
 /// Returns the checkers for the model that `terms` name or `signs` suggest.
-fn for_model(keyspace: &Keyspace, signs: &ModelHints<'_>, terms: &Terms) -> Vec<Box<dyn Checker>> {
+fn for_model(
+    keyspace: &Keyspace,
+    history: &History,
+    signs: &ModelHints<'_>,
+    terms: &Terms,
+) -> Vec<Box<dyn Checker>> {
     let taken = terms.model.map_or_else(|| signs.taken(), Taken::For);
     let replicas = signs.asks(&Function::ReadReplica);
     let (is_set, is_siblings) = (taken == Taken::For(ModelName::Set), taken == Taken::Siblings);
@@ -194,6 +203,8 @@ fn for_model(keyspace: &Keyspace, signs: &ModelHints<'_>, terms: &Terms) -> Vec<
     }
     let mut checkers: Vec<Box<dyn Checker>> = vec![Box::new(activity)];
     let is_counter = taken == Taken::For(ModelName::Counter);
+    let is_drained =
+        taken == Taken::DrainedQueue || taken == Taken::Queue && signs.has_final_reads();
     if let Some(Promise::Isolation(level)) = of_several_keys(taken, signs) {
         checkers.push(Box::new(terms.transactions(keyspace.clone(), level)));
     } else if of_several_keys(taken, signs) == Some(Promise::Bank) {
@@ -203,6 +214,13 @@ fn for_model(keyspace: &Keyspace, signs: &ModelHints<'_>, terms: &Terms) -> Vec<
         // A client that reads again after all is at rest waits for replicas to converge, so the
         // store promises no more than that.
         checkers.push(Box::new(Eventual::new(keyspace.clone())));
+    } else if is_counter && terms.model.is_none() {
+        checkers.push(Box::new(InferredCounter {
+            keyspace: keyspace.clone(),
+            budget: terms.budget.clone(),
+        }));
+    } else if is_drained && queue::may_redeliver(history, keyspace) {
+        checkers.push(Promise::AtLeastOnce.checker_of(keyspace.clone(), 0, terms));
     } else if is_set && signs.asks(&Function::Remove) || !is_set && !is_siblings {
         checkers.push(Box::new(terms.linearizability(keyspace.clone())));
     } else if is_set && !replicas {

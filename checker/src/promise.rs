@@ -66,7 +66,7 @@ pub enum Promise {
     Uninterrupted,
     /// Each record of a log has one offset, and polls return the records in order and without gaps.
     Log,
-    /// Each read of a counter lies between the lowest and the highest sum possible during it.
+    /// Each read of a counter includes all earlier adds, and otherwise only whole adds that may have happened.
     Counter,
     /// A queue delivers every acknowledged value, and only values that were enqueued.
     AtLeastOnce,

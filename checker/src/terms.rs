@@ -37,6 +37,8 @@ pub struct Terms {
     pub budget: Budget,
     /// The total and the accounts of banks.
     pub bank: BankSetup,
+    /// Whether a log is valid although no poll reached its last records.
+    pub allows_unpolled: bool,
 }
 
 impl Promise {
@@ -105,7 +107,11 @@ impl Promise {
 
     /// Returns the checker of this promise, for all keys.
     pub fn checker(self, terms: &Terms) -> Box<dyn Checker> {
-        terms.excusing(self.strict_checker(terms))
+        match self {
+            // An initial value would have no revision.
+            Promise::Watch => self.strict_checker(terms),
+            _ => terms.excusing(self.strict_checker(terms)),
+        }
     }
 
     fn strict_checker(self, terms: &Terms) -> Box<dyn Checker> {
@@ -125,6 +131,8 @@ impl Promise {
         terms: &Terms,
     ) -> Box<dyn Checker> {
         let (all, budget) = (keyspace, terms.budget.clone());
+        let per_key =
+            |keyspace, check_key| Box::new(PerKey { property: self, keyspace, check_key });
         match self {
             Promise::Linearizability => Box::new(terms.linearizability(all)),
             Promise::Sequential => Box::new(Sequential::new(all).of_each_key().within(budget)),
@@ -148,15 +156,17 @@ impl Promise {
             }
             Promise::TotalAvailability => Box::new(Availability::total(all)),
             Promise::Uninterrupted => Box::new(Uninterrupted::new(all, OUTAGE_MAX)),
-            Promise::Log => Box::new(log::Log(all)),
-            Promise::Watch => Box::new(PerKey(self, all, watch::check)),
-            Promise::Counter => Box::new(PerKey(self, all, counter::check)),
-            Promise::AtLeastOnce => Box::new(PerKey(self, all, queue::check_delivery)),
-            Promise::AtMostOnce => Box::new(PerKey(self, all, queue::check_duplicates)),
-            Promise::Fifo => Box::new(PerKey(self, all, queue::check_order)),
-            Promise::Leases => Box::new(PerKey(self, all, lock::check_leases)),
-            Promise::Fencing => Box::new(PerKey(self, all, lock::check_tokens)),
-            Promise::MutualExclusion => Box::new(PerKey(self, all, lock::check_exclusion)),
+            Promise::Log => {
+                Box::new(log::Log { keyspace: all, allows_unpolled: terms.allows_unpolled })
+            }
+            Promise::Watch => Box::new(watch::Watches(all)),
+            Promise::Counter => per_key(all, counter::check),
+            Promise::AtLeastOnce => per_key(all, queue::check_at_least_once),
+            Promise::AtMostOnce => per_key(all, queue::check_at_most_once),
+            Promise::Fifo => per_key(all, queue::check_fifo),
+            Promise::Leases => per_key(all, lock::check_leases),
+            Promise::Fencing => per_key(all, lock::check_fencing),
+            Promise::MutualExclusion => per_key(all, lock::check_mutual_exclusion),
             Promise::Bank => Box::new(terms.bank(all)),
             Promise::ConstantSum => {
                 Box::new(terms.bank(all).where_overdrafts_are(Overdrafts::Allowed))

@@ -4,8 +4,8 @@ use crate::format::options::Format;
 use crate::format::{log, plume};
 
 /// The supported formats, for error messages.
-const KNOWN: &str = "a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), or a log of \
-                     Jepsen (`0 :invoke :read nil`)";
+const KNOWN: &str = "a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), a log of \
+                     Jepsen (`0 :invoke :read nil`), or Plume's text (`w(1,2,0,1)`)";
 
 /// Detects the format of a file that begins with `head`. An error says what the file is instead.
 ///

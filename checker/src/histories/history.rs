@@ -6,7 +6,7 @@
 //! ends before that line and has a [warning](History::warnings).
 
 use std::collections::BTreeSet;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use crate::event::{Event, FINAL, Function, Kind, Note, Process, Value};
 use crate::fault::{self, FaultWindow};
@@ -29,6 +29,7 @@ pub struct History {
     lines: u32,
     warnings: Vec<String>,
     times_go_back: bool,
+    revisions: Option<Arc<History>>,
     events: OnceLock<Vec<Event>>,
     operations: OnceLock<Vec<Operation>>,
 }
@@ -98,6 +99,16 @@ impl History {
     /// Returns this history with the warnings of the parser.
     pub(crate) fn with_warnings(self, warnings: Vec<String>) -> History {
         History { warnings, ..self }
+    }
+
+    pub(crate) fn with_revisions(self, revisions: History) -> History {
+        History { revisions: Some(Arc::new(revisions)), ..self }
+    }
+
+    /// Returns the updates and watches of an etcd report with their revisions, for the `watch`
+    /// checker. The other checkers see the report's keys as registers.
+    pub(crate) fn revisions(&self) -> Option<&History> {
+        self.revisions.as_deref()
     }
 
     /// Returns this history, of whose file the times contradict the order of the lines.

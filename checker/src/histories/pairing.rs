@@ -356,15 +356,15 @@ fn is_dequeue_of_drain(ledger: &Ledger, number: u32, line: Line) -> bool {
 fn complete(ledger: &mut Ledger, at: u32, number: u32, line: Line) -> Result<Stage, String> {
     let functions = ledger.functions();
     let asked = ledger.entry(number);
-    // A completion may lack the final marker that its invocation has.
+    // The final marker may be on only one of the two events.
     let is_same =
         asked.f == line.f || functions[usize::from(asked.f)] == functions[usize::from(line.f)];
     if !is_same || asked.key != line.key {
         return Err(mismatch(ledger, number, line));
     }
+    let f = if ledger.is_final(asked) { asked.f } else { line.f };
     let entry = ledger.entry_mut(number);
-    entry.completed = at;
-    entry.ended_at = line.time;
+    (entry.f, entry.completed, entry.ended_at) = (f, at, line.time);
     entry.reply = line.value;
     entry.node = entry.node.or(line.node);
     entry.ended = match line.kind {
@@ -374,7 +374,8 @@ fn complete(ledger: &mut Ledger, at: u32, number: u32, line: Line) -> Result<Sta
     };
     let ended = entry.ended;
     ledger.add_aside(number, line.aside);
-    Ok(if ended == Ended::Info { Stage::Crashed } else { Stage::Idle })
+    let has_crashed = ended == Ended::Info && !ledger.is_kafka(ledger.entry(number));
+    Ok(if has_crashed { Stage::Crashed } else { Stage::Idle })
 }
 
 /// Explains why `line` cannot be the completion of operation `number`.

@@ -422,12 +422,12 @@ fn what_is_no_history_is_told_what_it_is() {
         all.map(|bytes| History::read(bytes, &Options::default()).unwrap_err().to_string());
     insta::assert_snapshot!(refused.join("\n"), @r#"
     line 1: the file is truncated here, in the middle of an event
-    a zip archive, unpack it first: a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), or a log of Jepsen (`0 :invoke :read nil`)
+    a zip archive, unpack it first: a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), a log of Jepsen (`0 :invoke :read nil`), or Plume's text (`w(1,2,0,1)`)
     line 1: the file is truncated here, in the middle of an event
-    binary, not text: a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), or a log of Jepsen (`0 :invoke :read nil`)
+    binary, not text: a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), a log of Jepsen (`0 :invoke :read nil`), or Plume's text (`w(1,2,0,1)`)
     line 1, column 2: an event without process
-    not a history, it begins with "hello, world": a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), or a log of Jepsen (`0 :invoke :read nil`)
-    a Jepsen binary store; pass its history.edn instead: a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), or a log of Jepsen (`0 :invoke :read nil`)
+    not a history, it begins with "hello, world": a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), a log of Jepsen (`0 :invoke :read nil`), or Plume's text (`w(1,2,0,1)`)
+    a Jepsen binary store; pass its history.edn instead: a history is JSON (history.jsonl), EDN as Jepsen stores it (history.edn), a log of Jepsen (`0 :invoke :read nil`), or Plume's text (`w(1,2,0,1)`)
     "#);
     let mut folder = std::fs::File::open(env!("CARGO_MANIFEST_DIR")).unwrap();
     assert!(folder.read(&mut [0]).is_err());

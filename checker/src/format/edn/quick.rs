@@ -10,7 +10,7 @@ use crate::format::text::scan::Scan;
 use crate::format::usual::{DEEPEST, FastEvent, Field, Member, Plain, Seen, Syntax};
 
 /// The names of the known fields; others are skipped.
-const NAMES: [&[u8]; 11] = [
+const NAMES: [&[u8]; 13] = [
     b":index",
     b":time",
     b":type",
@@ -22,6 +22,8 @@ const NAMES: [&[u8]; 11] = [
     b":version",
     b":error",
     b":final?",
+    b":seek-to-beginning?",
+    b":rebalance-log",
 ];
 
 /// The syntax of vectors and sets in EDN.

@@ -1,7 +1,7 @@
-//! Requests and responses as etcd's robustness tests store them, limited to the fields that matter
-//! for a register.
+//! Requests, responses and watches as etcd's robustness tests store them, limited to the fields that
+//! are checked.
 //!
-//! Source: etcd, `tests/robustness/model/types.go`.
+//! Source: etcd, `tests/robustness/model`.
 
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -39,6 +39,7 @@ pub(super) struct Range {
     pub(super) start: String,
     pub(super) end: String,
     pub(super) revision: i64,
+    pub(super) keys_only: bool,
 }
 
 #[derive(Deserialize)]
@@ -51,6 +52,7 @@ pub(super) struct Lease {
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct Transaction {
+    pub(super) conditions: Option<Vec<IgnoredAny>>,
     pub(super) operations_on_success: Option<Vec<Step>>,
     pub(super) operations_on_failure: Option<Vec<Step>>,
     /// The steps in the form of early 2023, which is not supported.
@@ -60,7 +62,7 @@ pub(super) struct Transaction {
 #[derive(Clone, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct Step {
-    pub(super) r#type: String,
+    pub(super) r#type: StepType,
     #[serde(default)]
     pub(super) range: Range,
     #[serde(default)]
@@ -99,6 +101,7 @@ pub(super) struct Response {
     pub(super) client_error: String,
     pub(super) persisted: bool,
     pub(super) error: String,
+    pub(super) revision: i64,
 }
 
 #[derive(Default, Deserialize)]
@@ -113,13 +116,74 @@ pub(super) struct Results {
 pub(super) struct Found {
     #[serde(rename = "KVs")]
     pub(super) pairs: Option<Vec<Pair>>,
+    pub(super) deleted: i64,
 }
 
-#[derive(Clone, Deserialize)]
-#[serde(rename_all = "PascalCase")]
+#[derive(Clone, Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
 pub(super) struct Pair {
+    pub(super) key: String,
+    pub(super) value: Stored,
+    pub(super) mod_revision: i64,
+    pub(super) version: i64,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+pub(super) enum StepType {
+    #[serde(rename = "range-operation")]
+    Range,
+    #[serde(rename = "put-operation")]
+    Put,
+    #[serde(rename = "delete-operation")]
+    Delete,
+}
+
+/// An object of `watch.json`. An unknown field may change which events are due, and is refused.
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase", deny_unknown_fields)]
+pub(super) struct Watch {
+    pub(super) request: WatchRequest,
+    pub(super) responses: Option<Vec<WatchResponse>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default, deny_unknown_fields)]
+pub(super) struct WatchRequest {
+    pub(super) key: String,
+    pub(super) revision: i64,
+    pub(super) with_prefix: bool,
+    with_progress_notify: IgnoredAny,
+    #[serde(rename = "WithPrevKV")]
+    with_prev_kv: IgnoredAny,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default, deny_unknown_fields)]
+pub(super) struct WatchResponse {
+    pub(super) events: Option<Vec<WatchEvent>>,
+    pub(super) is_progress_notify: bool,
+    pub(super) revision: i64,
+    pub(super) time: u64,
+    error: IgnoredAny,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub(super) struct WatchEvent {
+    pub(super) r#type: EventType,
+    pub(super) key: String,
     #[serde(default)]
     pub(super) value: Stored,
+    pub(super) revision: i64,
+    pub(super) is_create: Option<bool>,
+    pub(super) prev_value: Option<Pair>,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum EventType {
+    PutOperation,
+    DeleteOperation,
 }
 
 impl Stored {

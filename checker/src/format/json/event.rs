@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use super::form::{parse_exact, with_exact_numbers};
 use crate::format::syntax;
-use crate::format::syntax::{Fields, Form, ParsedEvent};
+use crate::format::syntax::{ConsumerFields, Fields, Form, ParsedEvent};
 
 /// The fields of an event; unknown ones are ignored.
 #[derive(Deserialize)]
@@ -32,6 +32,10 @@ struct Raw<'t> {
     error: Form<'t>,
     #[serde(borrow, default, rename = "final?")]
     is_final: Form<'t>,
+    #[serde(borrow, default, rename = "seek-to-beginning?")]
+    seek_to_beginning: Form<'t>,
+    #[serde(borrow, default, rename = "rebalance-log")]
+    rebalance_log: Form<'t>,
 }
 
 /// Parses the object that begins on `line`. An error has its offset in the object, and a message.
@@ -47,8 +51,7 @@ pub(in crate::format) fn parse_event(
 
 fn convert(raw: Raw<'_>, line: usize) -> Result<ParsedEvent<'_>, (usize, String)> {
     let fields = || -> Result<ParsedEvent<'_>, syntax::Fault> {
-        let Raw { time, process, client, kind, f, key, value, node, version, error, is_final } =
-            raw;
+        let Raw { time, process, client, kind, f, key, value, node, version, error, .. } = raw;
         let is_said = |form: &Form<'_>| *form != Form::Nil;
         let process = if is_said(&process) { process } else { client };
         let fields = Fields {
@@ -61,7 +64,11 @@ fn convert(raw: Raw<'_>, line: usize) -> Result<ParsedEvent<'_>, (usize, String)
             node,
             version,
             error,
-            is_final: is_final == Form::Bool(true),
+            is_final: syntax::is_final(&raw.is_final, 0)?,
+            consumer: ConsumerFields {
+                seek_to_beginning: raw.seek_to_beginning,
+                rebalance_log: raw.rebalance_log,
+            },
         };
         fields.whole(0)
     };

@@ -13,6 +13,7 @@
 
 mod deeds;
 mod etcd;
+mod etcd_revisions;
 mod event;
 mod form;
 mod objects;
@@ -150,6 +151,10 @@ pub(super) fn read_operations(reader: impl Read) -> Result<History, HistoryError
         let taken = operations.take(objects.text());
         taken.map_err(|(at, message)| objects.mistake(at, message))?;
     }
-    operations.write(&mut importer)?;
-    importer.finish()
+    // A truncated file would swallow the watches of all files after it.
+    let parts = &objects.parts;
+    if porcupine::is_watch(&parts.text[parts.at..]) {
+        return Err(parts.mistake(parts.at, "a file of the report is truncated here".to_owned()));
+    }
+    operations.finish(importer)
 }

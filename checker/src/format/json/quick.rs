@@ -9,9 +9,20 @@ use crate::format::text::scan::Scan;
 use crate::format::usual::{FastEvent, Field, Member, Plain, Seen, Syntax};
 
 /// The names of the known fields; others are skipped.
-const NAMES: [&[u8]; 11] = [
-    b"time", b"process", b"type", b"f", b"key", b"value", b"node", b"version", b"error", b"waited",
+const NAMES: [&[u8]; 13] = [
+    b"time",
+    b"process",
+    b"type",
+    b"f",
+    b"key",
+    b"value",
+    b"node",
+    b"version",
+    b"error",
+    b"waited",
     b"final?",
+    b"seek-to-beginning?",
+    b"rebalance-log",
 ];
 
 /// The syntax of lists in JSON.

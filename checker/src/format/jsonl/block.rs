@@ -163,13 +163,14 @@ fn slow(
 }
 
 /// Whether a line has something that schism never writes: a map or a fraction as a value, or a
-/// marker for final reads.
+/// field of Jepsen that affects the verdict.
 fn needs_any_layout(event: &serde_json::Result<Event>, text: &[u8]) -> bool {
     match event {
         Ok(event) if event.process == Process::Nemesis => false,
         Ok(event) => {
+            let fields = ["\"final?\"", "\"seek-to-beginning?\"", "\"rebalance-log\""];
             matches!(event.value, Value::Note(_))
-                || memchr::memmem::find(text, b"\"final?\"").is_some()
+                || fields.iter().any(|field| memchr::memmem::find(text, field.as_bytes()).is_some())
         }
         // A number beyond the range of an `f64` counts as a syntax error.
         Err(error) => !error.is_eof(),
@@ -197,6 +198,9 @@ fn in_any_layout(
 /// The fields of an event. Unknown ones, such as Jepsen's `index`, are ignored.
 #[derive(Deserialize)]
 struct Fields {
+    /// Only its type is checked here.
+    #[serde(rename = "final?")]
+    _is_final: Option<bool>,
     time: Option<u64>,
     process: Process,
     #[serde(rename = "type")]
@@ -214,7 +218,7 @@ struct Fields {
 
 /// Parses an event. If it has no time, the line number is stored instead.
 pub(super) fn event(text: &[u8], line: usize) -> serde_json::Result<Event> {
-    let Fields { time, process, kind, f, key, value, node, version, error, waited } =
+    let Fields { time, process, kind, f, key, value, node, version, error, waited, .. } =
         serde_json::from_slice(text)?;
     let time = time.map_or(UNTIMED | line as u64, |time| time & !UNTIMED);
     let error = error.map(|error| match error {

@@ -11,6 +11,7 @@
 use std::borrow::Cow;
 
 use super::form::Form;
+use super::kafka::ConsumerFields;
 use super::lexer::{Fault, Lexer, Token, unexpected};
 use crate::event::{FINAL, Kind, Process};
 
@@ -47,6 +48,7 @@ pub(crate) struct Fields<'t> {
     pub(crate) version: Form<'t>,
     pub(crate) error: Form<'t>,
     pub(crate) is_final: bool,
+    pub(crate) consumer: ConsumerFields<'t>,
 }
 
 impl<'t> ParsedEvent<'t> {
@@ -99,7 +101,9 @@ impl<'t> Fields<'t> {
             b":node" => self.node = Form::read(lexer)?,
             b":version" => self.version = Form::read(lexer)?,
             b":error" => self.error = reason(lexer)?,
-            b":final?" => self.is_final = Form::read(lexer)? == Form::Bool(true),
+            b":final?" => self.is_final = is_final(&Form::read(lexer)?, at)?,
+            b":seek-to-beginning?" => self.consumer.seek_to_beginning = Form::read(lexer)?,
+            b":rebalance-log" => self.consumer.rebalance_log = Form::read(lexer)?,
             _ => lexer.skip()?,
         }
         Ok(())
@@ -124,6 +128,7 @@ impl<'t> Fields<'t> {
         if process != Process::Nemesis && self.f == Form::Nil {
             return Err(missing(":f"));
         }
+        let value = self.consumer.merge_into(self.f.name(), self.value);
         Ok(ParsedEvent {
             line: 0,
             time: self.time,
@@ -136,7 +141,7 @@ impl<'t> Fields<'t> {
             },
             key_literal: if self.key == Form::Nil { None } else { self.key.literal() },
             key: written(self.key),
-            value: self.value,
+            value,
             node: written(self.node),
             version: written(self.version),
             error: written(self.error),
@@ -194,6 +199,17 @@ pub(crate) fn time(form: &Form<'_>, at: usize) -> Result<Option<i64>, Fault> {
             if time.is_finite() { Ok(Some(time as i64)) } else { Err(wrong()) }
         }
         _ => Err(wrong()),
+    }
+}
+
+/// Returns the value of `:final?`.
+pub(crate) fn is_final(form: &Form<'_>, at: usize) -> Result<bool, Fault> {
+    match form {
+        Form::Nil => Ok(false),
+        Form::Bool(is_final) => Ok(*is_final),
+        _ => {
+            Err(Fault::wrong(at, format!("{form:#} as :final?, where true or false was expected")))
+        }
     }
 }
 

@@ -2,11 +2,13 @@
 
 mod event;
 mod form;
+mod kafka;
 pub(super) mod lexer;
 mod string;
 
-pub(crate) use event::{Fields, ParsedEvent, kind, kind_of, process, time, written};
+pub(crate) use event::{Fields, ParsedEvent, is_final, kind, kind_of, process, time, written};
 pub(crate) use form::Form;
+pub(crate) use kafka::ConsumerFields;
 pub(crate) use lexer::Fault;
 
 use lexer::{Lexer, Token};

@@ -100,6 +100,23 @@ impl Ledger {
         self.finals.contains(&entry.f)
     }
 
+    /// Whether `entry` stands for a drain whose dequeues were recorded one by one. It is then an
+    /// empty dequeue by the complement of their process number.
+    pub(crate) fn is_itemized_drain(&self, entry: &Entry) -> bool {
+        !entry.process < entry.process && self.functions.contains(&Function::Drain)
+    }
+
+    /// Whether `entry` belongs to Jepsen's Kafka workload, whose consumers may continue after `info`.
+    pub(crate) fn is_kafka(&self, entry: &Entry) -> bool {
+        let first = |list| self.words().members(list)?.first().copied();
+        let step = first(entry.argument).and_then(first).and_then(Datum::spelling);
+        let step = step.map(|name| self.words().str(name).trim_start_matches(':'));
+        matches!(
+            (self.function(entry).name(), step),
+            ("assign" | "subscribe", _) | ("send" | "poll" | "txn", Some("send" | "poll"))
+        )
+    }
+
     /// Whether `entry` certainly changed nothing: it failed, or it was a conditional operation (a
     /// compare-and-set, a lock) with the reply `false`.
     pub fn was_declined(&self, entry: &Entry) -> bool {
@@ -218,9 +235,10 @@ impl Ledger {
     fn reply(&self, entry: &Entry) -> Value {
         let mut reply = self.value(entry.reply);
         let is_appended = self.functions.contains(&Function::Append);
-        let is_pair = *self.function(entry) == Function::Cas;
+        let is_one_value =
+            matches!(self.function(entry), Function::Cas | Function::Enqueue | Function::Dequeue);
         if let Value::Set(elements) = &mut reply
-            && !(is_appended || is_pair)
+            && !(is_appended || is_one_value)
         {
             elements.sort_unstable();
         }

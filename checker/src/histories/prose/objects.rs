@@ -14,7 +14,10 @@ pub fn object_operation(operation: &Operation) -> Option<String> {
         })
     };
     Some(match (f, &operation.argument, reply) {
-        ("send", Value::Int(value), Some(Value::Int(offset))) => format!("send {value} → {offset}"),
+        ("send", value, Some(Value::Int(offset))) => format!("send {} → {offset}", shown(value)),
+        ("assign" | "subscribe", ..) if field("seek-to-beginning?")? == "true" => {
+            format!("{f} {} from the beginning", field("keys")?)
+        }
         ("poll", Value::Int(offset), Some(records @ (Value::List(_) | Value::Set(_)))) => {
             format!("poll {offset} → {}", head(records))
         }
@@ -23,7 +26,7 @@ pub fn object_operation(operation: &Operation) -> Option<String> {
             format!("read at {} and write {}{result}", field("read_revision")?, field("value")?)
         }
         ("watch", _, Some(result)) => {
-            format!("watch from {} → {}", field("revision")?, head(result))
+            format!("watch from {} → {}", field("revision")?, head(&without_details(result)))
         }
         ("send" | "poll" | "txn", argument, _) => {
             let steps = items(reply.unwrap_or(argument))?.iter().map(step);
@@ -47,6 +50,7 @@ fn step(step: &Value) -> Option<String> {
     let (name, arguments) = items(step)?.split_first()?;
     match (key(name).as_str(), arguments) {
         ("send", [log, record]) => Some(format!("send({}, {})", key(log), shown(record))),
+        ("rebalance", [logs]) => Some(format!("rebalance({})", shown(logs))),
         ("poll", _) => {
             let batches = arguments.iter().filter_map(items).flatten().filter_map(|it| {
                 let [log, records] = items(it)? else { return None };
@@ -56,6 +60,16 @@ fn step(step: &Value) -> Option<String> {
         }
         _ => None,
     }
+}
+
+/// Reduces the events of a watch to their revisions and values.
+fn without_details(result: &Value) -> Value {
+    let shorten = |event: &Value| match items(event) {
+        Some([revision, value, _]) => Value::List(vec![revision.clone(), value.clone()]),
+        _ => event.clone(),
+    };
+    items(result)
+        .map_or_else(|| result.clone(), |events| Value::List(events.iter().map(shorten).collect()))
 }
 
 /// Formats the beginning of a list of records, where a consumer resumes.

@@ -144,7 +144,7 @@ impl Seen {
         let steps = [entry.argument, entry.reply].map(|it| words.members(it).unwrap_or_default());
         for step in steps.into_iter().flatten() {
             let is_read = matches!(words.members(*step), Some([Datum::Text(name) | Datum::Literal(name), ..])
-                if matches!(words.str(*name), "r" | ":r" | "read" | ":read" | "select" | ":select"));
+                if matches!(words.str(*name), "r" | ":r" | "read" | ":read" | "select" | ":select" | "poll" | ":poll"));
             if is_read { &mut self.reads } else { &mut self.updates }.add(ledger, entry);
         }
     }

@@ -196,6 +196,9 @@ impl<'l> ModelHints<'l> {
                 self.reads_number |= *f == Function::Read;
                 self.splits_batch |= *f == Function::Dequeue && self.batched.contains(&reply);
             }
+            Some(Datum::Literal(text)) if !self.ledger.words().str(text).starts_with(':') => {
+                self.reads_number |= *self.ledger.function(entry) == Function::Read;
+            }
             Some(reply @ Datum::List(_)) => match self.ledger.function(entry) {
                 Function::Read => {
                     self.reads_list = true;

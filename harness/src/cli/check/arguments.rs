@@ -36,6 +36,9 @@ pub(crate) struct CheckArguments {
     /// A failed compare-and-set proves that the register held another value; by default it proves nothing
     #[arg(long)]
     pub(super) failed_cas_observes: bool,
+    /// Accept a log whose last records no poll reached, which is otherwise unknown
+    #[arg(long, conflicts_with = "verify")]
+    allow_unpolled: bool,
     /// Execute the checker commands of a run directory that you trust
     #[arg(long, conflicts_with_all = ["promises", "verify"])]
     pub(super) run_checkers: bool,
@@ -206,6 +209,12 @@ impl CheckArguments {
                 || self.promises.is_empty() && is_order_judged,
             ONLY_BANKS
         );
+        anyhow::ensure!(
+            !self.allow_unpolled
+                || asks(Promise::Log)
+                || self.promises.is_empty() && is_order_judged,
+            "--allow-unpolled only affects logs: it needs -p log"
+        );
         if self.certificate.is_some() {
             self.certified()?;
         }
@@ -253,6 +262,7 @@ impl CheckArguments {
             is_initial_unknown: self.initial.is_none(),
             budget: budget.clone(),
             bank: self.bank(),
+            allows_unpolled: self.allow_unpolled,
         }
     }
 }

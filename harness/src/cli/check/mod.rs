@@ -160,6 +160,9 @@ fn check_one<'a>(path: &'a Path, arguments: &CheckArguments) -> Result<Judged<'a
     let mut reading = reading::read(&source.files, format, tuples).map_err(Failure::usage)?;
     reading.history = arguments.starting(reading.history);
     let mut warnings = reading.history.warnings().to_vec();
+    warnings.extend(
+        source.unread.iter().map(|file| format!("{} is empty or was not read", file.display())),
+    );
     let warn = |warning: &str| print_error(&format!("warning: {}: {warning}", path.display()));
     for warning in &warnings {
         warn(warning);

@@ -21,14 +21,15 @@ pub(super) struct Source {
     pub(super) files: Vec<PathBuf>,
     /// The run directory, if the history was recorded by schism.
     pub(super) run: Option<RunDirectory>,
+    /// The other files of an etcd report's clients.
+    pub(super) unread: Vec<PathBuf>,
 }
 
 impl Source {
     /// Finds the history that `path` names.
     pub(super) fn at(path: &Path) -> Result<Source> {
         if !path.is_dir() {
-            ensure_is_whole(path)?;
-            return Ok(Source::file(path.to_owned()));
+            return Ok(Source { unread: rest_of_report(path)?, ..Source::file(path.to_owned()) });
         }
         // The directory of a suite holds many runs, and a link to the newest.
         let latest = path.join("latest");
@@ -42,14 +43,14 @@ impl Source {
     }
 
     fn file(path: PathBuf) -> Source {
-        Source { files: vec![path], run: None }
+        Source { files: vec![path], run: None, unread: Vec::new() }
     }
 
     fn in_directory(path: &Path) -> Result<Option<Source>> {
         let run = RunDirectory::open(path)?;
         let own = run.history();
         if own.exists() {
-            return Ok(Some(Source { files: vec![own], run: Some(run) }));
+            return Ok(Some(Source { run: Some(run), ..Source::file(own) }));
         }
         if let Some(history) = of_jepsen(path) {
             return Ok(Some(Source::file(history)));
@@ -64,8 +65,16 @@ impl Source {
                     \"{path}\")) writes history.edn beside it"
             );
         }
-        let files = operations(path);
-        Ok((!files.is_empty()).then_some(Source { files, run: None }))
+        let (mut files, mut unread): (Vec<_>, _) = client_files(path)
+            .into_iter()
+            .partition(|file| is_operations(file) || is_watches(file));
+        // etcd writes this file only for a client that has watched.
+        let is_empty = |file: &Path| file.metadata().is_ok_and(|metadata| metadata.len() == 0);
+        unread.extend(files.extract_if(.., |file| is_watches(file) && is_empty(file)));
+        // The first object decides the format.
+        files.sort_by_key(|file| is_watches(file));
+        let has_operations = files.iter().any(|file| is_operations(file));
+        Ok(has_operations.then_some(Source { files, run: None, unread }))
     }
 }
 
@@ -112,32 +121,42 @@ fn runs_inside(path: &Path, depth: usize) -> Vec<PathBuf> {
     runs
 }
 
-/// Returns the files with the operations of each client in a report of etcd's robustness tests.
-fn operations(report: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(report).into_iter().flatten().flatten();
-    let clients = entries.filter(|entry| is_client(&entry.path()));
-    let mut files: Vec<PathBuf> = clients
-        .map(|entry| entry.path().join("operations.json"))
-        .filter(|it| it.exists())
-        .collect();
+/// Returns the files of all clients in a report of etcd's robustness tests.
+fn client_files(report: &Path) -> Vec<PathBuf> {
+    let list =
+        |path: PathBuf| std::fs::read_dir(path).into_iter().flatten().flatten().map(|it| it.path());
+    let mut files: Vec<_> =
+        list(report.to_owned()).filter(|path| is_client(path)).flat_map(list).collect();
     files.sort();
     files
+}
+
+fn is_operations(file: &Path) -> bool {
+    file.ends_with("operations.json")
+}
+
+fn is_watches(file: &Path) -> bool {
+    file.ends_with("watch.json")
 }
 
 fn is_client(path: &Path) -> bool {
     path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("client-"))
 }
 
-/// Returns an error if `path` has the operations of only one of several clients of etcd's tests. That client also read
-/// what the others wrote, so the values would seem to come from nowhere.
-fn ensure_is_whole(path: &Path) -> Result<()> {
-    let client = path.parent().filter(|client| is_client(client));
-    let Some(report) = client.and_then(Path::parent) else { return Ok(()) };
+/// Returns the other files of the etcd report that `path` belongs to, if it does. Fails if they have
+/// operations, whose values would seem to come from nowhere.
+fn rest_of_report(path: &Path) -> Result<Vec<PathBuf>> {
+    let whole = std::path::absolute(path)?;
+    let client = whole.parent().filter(|client| is_client(client));
+    let report = client.and_then(Path::parent).filter(|_| is_operations(path) || is_watches(path));
+    let Some(report) = report else { return Ok(Vec::new()) };
+    let mut rest = client_files(report);
+    rest.retain(|file| *file != whole);
     ensure!(
-        !path.ends_with("operations.json") || operations(report).len() < 2,
+        !rest.iter().any(|file| is_operations(file)),
         "{} has the operations of only one client: check the whole report, {}",
         path.display(),
-        report.display()
+        path.ancestors().nth(2).filter(|given| given.is_dir()).unwrap_or(report).display()
     );
-    Ok(())
+    Ok(rest)
 }

@@ -135,17 +135,36 @@ fn the_clients_of_an_etcd_report_are_judged_together() {
     let four = r#"{"Range":{"KVs":[{"Key":"a","Value":{"Value":"4"}}],"Count":1},"Revision":2}"#;
     let none = r#"{"Range":{"KVs":[],"Count":0},"Revision":2}"#;
     let (wrote, read) = (operation(1, put, done, 100), operation(2, get, four, 200));
+    let watch = r#"{"Request":{"Key":"a","Revision":1},"Responses":[{"IsProgressNotify":true,"Revision":2}]}"#;
     let scratch = files(&[
+        ("missed/client-1/watch.json", watch),
+        ("missed/client-2/operations.json", &wrote),
+        ("fine/client-1/watch.json.gz", ""),
         ("fine/client-1/operations.json", &wrote),
         ("fine/client-2/operations.json", &read),
         ("lost/client-1/operations.json", &wrote),
         ("lost/client-2/operations.json", &operation(2, get, none, 200)),
     ]);
-    assert_eq!(check(scratch.path(), "fine").code, Some(0));
+    for incomplete in ["fine", "missed/client-2/operations.json"] {
+        let result = check(scratch.path(), incomplete);
+        assert_eq!(result.code, Some(0));
+        assert!(result.errors.contains("watch.json"), "{}", result.errors);
+    }
+    assert_eq!(check(scratch.path(), "missed").code, Some(1));
     assert_eq!(check(scratch.path(), "lost").code, Some(1));
     let told = check(scratch.path(), "fine/client-2/operations.json");
     assert_eq!(told.code, Some(254));
     assert!(told.errors.contains("only one client") && told.errors.contains("fine"));
+}
+
+#[test]
+fn records_that_no_poll_reached_are_accepted_only_on_request() {
+    let log = "0 :invoke :send 1\n0 :ok :send 0\n0 :invoke :poll 0\n0 :ok :poll [[0 1]]\n\
+               0 :invoke :send 2\n0 :ok :send 1\n";
+    let scratch = files(&[("log.txt", log)]);
+    let codes = ["log.txt", "log.txt --allow-unpolled", "log.txt --allow-unpolled -p fifo"]
+        .map(|arguments| check(scratch.path(), arguments).code);
+    assert_eq!(codes, [Some(2), Some(0), Some(254)]);
 }
 
 #[test]

@@ -1,31 +1,38 @@
 //! Checks append-only logs whose records have offsets, such as the partitions of Kafka.
 //!
-//! Acknowledged sends and polls together show which record is at which offset. Offsets may have gaps, so a
-//! poll skips a record only if some operation saw one in the gap. Polls may lag, except the final ones.
+//! Committed sends and all polls together show which record is at which offset. Offsets may have
+//! gaps, so a poll skips a record only if some operation saw one in the gap. Polls may lag, except
+//! the final ones.
 //!
-//! Source: `jepsen.tests.kafka`, for the history format and the anomalies. Dependency cycles between
-//! transactions are not checked.
+//! Source: `jepsen.tests.kafka`, for the history format and the anomalies.
 
+mod consumer;
+mod contents;
+mod end;
 mod parse;
-
-use std::collections::BTreeMap;
+mod partition;
+mod transactions;
 
 use hashbrown::{HashMap, HashSet};
 
+use self::contents::Contents;
+use self::end::LOST;
 pub(crate) use self::parse::is_log_operation;
-use self::parse::{Partition, Poll, Send, Start};
-use super::{Report, Writers, last_by_node, show};
+use self::partition::{Partition, Poll, Rebalance, Record, Start};
+use super::frontier::Mark;
+use super::values::show;
+use super::{Decided, Report};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::ledger::{Datum, Entry};
-use crate::verdict::tally::Tally;
-
-const LOST: &str = "lost record";
 
 /// Checks the logs of a keyspace.
-pub(crate) struct Log(pub(crate) Keyspace);
+pub(crate) struct Log {
+    pub(crate) keyspace: Keyspace,
+    /// Whether records that no poll reached are only counted.
+    pub(crate) allows_unpolled: bool,
+}
 
 impl Checker for Log {
     fn name(&self) -> &'static str {
@@ -33,234 +40,158 @@ impl Checker for Log {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let partitions = match parse::partitions(history.ledger(), &self.0) {
-            Ok(partitions) => partitions,
-            Err(why) => {
-                return Finding::new(self.name(), Verdict::Unknown, why).in_keyspace(&self.0);
-            }
+        let unknown =
+            |why| Finding::new(self.name(), Verdict::Unknown, why).in_keyspace(&self.keyspace);
+        let mut report = Report::new(history);
+        let logs = match parse::partitions(&report, &self.keyspace) {
+            Ok(logs) => logs,
+            Err(why) => return unknown(why),
         };
-        let (blank, committed) = (Report::new(history), proven_commits(&partitions));
-        let keys = partitions.iter().map(|log| {
-            let operations = log.sends.len() + log.polls.len();
-            blank.for_key(&log.name, operations, |report| check(report, log, &committed))
-        });
-        let mut finding = Tally::of(keys).finding(self.name(), &self.0, "valid");
-        let mut polls = partitions.iter().flat_map(|it| &it.polls);
-        if finding.verdict == Verdict::Valid && polls.all(|it| it.records.is_empty()) {
-            finding.verdict = Verdict::Unknown;
-            finding.summary = "nothing was checked: no successful poll returned a record".into();
+        let reads = transactions::reads_from(&logs);
+        // One polled record shows that its transaction committed, so the others must appear too.
+        let proven = reads.iter().filter(|read| !read.writer.is_ok());
+        let proven = proven.map(|read| read.writer.invoked).collect();
+        let cycle = transactions::find_cycle(&reads, history.ledger().has_real_time());
+        for (index, log) in logs.iter().enumerate() {
+            if let Some(cycle) = cycle.as_ref().filter(|cycle| cycle[0].log == index) {
+                transactions::report_cycle(&mut report, cycle);
+            }
+            let decided = self.check_log(&mut report, log, &proven);
+            report.finish_key(&log.name, log.sends.len() + log.polls.len(), decided);
+        }
+        let finding = report.finding(self.name(), &self.keyspace, "valid");
+        if finding.verdict == Verdict::Valid && reads.is_empty() {
+            return unknown("nothing was checked: no poll returned a record".to_owned());
         }
         finding
     }
 }
 
-/// Returns the invocation lines of the indeterminate operations of which a record was polled. They have
-/// committed, so their other records must appear too.
-fn proven_commits(partitions: &[Partition<'_>]) -> HashSet<u32> {
-    let mut committed = HashSet::new();
-    for log in partitions.iter().filter(|it| it.sends.iter().any(|it| !it.entry.is_ok())) {
-        let mut sole_senders = HashMap::new();
-        for send in log.sends.iter().filter(|it| it.entry.may_have_happened()) {
-            let line = (!send.entry.is_ok()).then_some(send.entry.invoked);
-            sole_senders.entry(send.value).and_modify(|it| *it = None).or_insert(line);
+impl Log {
+    fn check_log(
+        &self,
+        report: &mut Report<'_>,
+        log: &Partition<'_>,
+        proven: &HashSet<u32>,
+    ) -> Decided {
+        let contents = Contents::new(report, log, proven);
+        for poll in &log.polls {
+            polled_records_are_committed(report, &contents, poll);
         }
-        let records = log.polls.iter().flat_map(|it| &it.records);
-        committed.extend(records.filter_map(|it| *sole_senders.get(&it.1)?));
+        sends_append(report, &contents);
+        for poll in &log.polls {
+            poll_is_contiguous(report, &contents, poll);
+        }
+        consumers_pass_no_record(report, &contents, &log.polls);
+        end::check(report, &contents, log)?;
+        contents.writers.require_unique(report.ledger)?;
+        self.require_polls(report, &contents)
     }
-    committed
-}
 
-/// The records of one log that sends and polls have shown, indexed by offset and by value.
-#[derive(Default)]
-struct Contents<'h> {
-    writers: Writers<'h>,
-    /// The value at each offset, and an operation that saw it there.
-    by_offset: BTreeMap<i64, (Datum, &'h Entry)>,
-    by_value: HashMap<Datum, (i64, &'h Entry)>,
-    polled: HashSet<Datum>,
-}
-
-fn check(
-    report: &mut Report<'_>,
-    log: &Partition<'_>,
-    proven: &HashSet<u32>,
-) -> Result<(), String> {
-    let mut contents = Contents::default();
-    for send in &log.sends {
-        contents.writers.add(send.value, send.entry);
-    }
-    let committed =
-        log.sends.iter().filter(|it| it.entry.is_ok() || proven.contains(&it.entry.invoked));
-    for send in committed.clone() {
-        let Some(offset) = send.offset else { continue };
-        contents.place(report, send.entry, offset, send.value);
-    }
-    contents.polled.extend(&log.uncommitted_reads);
-    for poll in &log.polls {
-        contents.add_poll(report, poll);
-    }
-    contents.check_send_order(report, committed.clone());
-    for poll in &log.polls {
-        contents.check_continuity(report, poll);
-    }
-    contents.check_consumers(report, &log.polls);
-    contents.check_end(report, &log.polls)?;
-    contents.writers.require_unique(report.ledger)?;
-    match committed.filter(|it| !contents.polled.contains(&it.value)).count() {
-        0 => Ok(()),
-        unseen => Err(format!("no poll reached {}", count(unseen, "committed record"))),
+    /// Fails if committed records were never polled, so that they may be lost.
+    fn require_polls(&self, report: &mut Report<'_>, contents: &Contents<'_>) -> Decided {
+        let sends = &contents.committed_sends;
+        let unpolled = sends.iter().filter(|send| contents.is_unconsumed(send.value)).count();
+        if unpolled > 0 && !self.allows_unpolled {
+            let advice = if report.is_run() { "" } else { "; --allow-unpolled accepts that" };
+            return Err(format!("no poll reached {}{advice}", count(unpolled, "committed record")));
+        }
+        report.count("committed records that no poll reached", unpolled);
+        let excused = contents.maybe_consumed.difference(&contents.consumed).count();
+        report.excuse("unconsumed records excused by indeterminate polls", excused, sends.len())
     }
 }
 
-impl<'h> Contents<'h> {
-    /// Records that `entry` saw `value` at `offset`.
-    fn place(&mut self, report: &mut Report<'_>, entry: &'h Entry, offset: i64, value: Datum) {
-        let ledger = report.ledger;
-        let (other, first) = *self.by_offset.entry(offset).or_insert((value, entry));
-        if other != value {
-            report.add("conflicting offsets", &[first, entry], &|it| {
-                let [other, value] = [other, value].map(|it| show(ledger, it));
-                format!(
-                    "Then {} has {other} at offset {offset}. However {} has {value} there",
-                    it[0], it[1]
-                )
+fn polled_records_are_committed(report: &mut Report<'_>, contents: &Contents<'_>, poll: &Poll<'_>) {
+    for &Record { offset, value } in &poll.records {
+        contents.writers.check_origin(report, poll.entry, value);
+        if contents.writers.are_unique() && contents.writers.of(value) == Some(poll.entry) {
+            report.add("precommitted read", [poll.entry], |[txn]| {
+                format!("Then {txn} polled its own record at offset {offset}. However it had not committed yet")
             });
         }
-        let (other, first) = *self.by_value.entry(value).or_insert((offset, entry));
-        if other != offset && self.writers.repeated.is_none() {
-            report.add("duplicate record", &[first, entry], &|it| {
+    }
+}
+
+/// A record follows its producer's earlier ones, and all that were known when its send began.
+fn sends_append(report: &mut Report<'_>, contents: &Contents<'_>) {
+    let mut last_sends = HashMap::new();
+    for send in &contents.committed_sends {
+        let polled = contents.by_value.get(&send.value).filter(|_| contents.writers.are_unique());
+        let Some(offset) = send.offset.or(polled.map(|it| it.record.offset)) else { continue };
+        let own =
+            last_sends.insert(send.entry.process, Mark { entry: send.entry, position: offset });
+        let known =
+            contents.end.reached_before(send.entry).filter(|_| report.ledger.has_real_time());
+        if let Some(earlier) = own.into_iter().chain(known).find(|mark| mark.position > offset) {
+            report.add("reordered sends", [earlier.entry, send.entry], |[first, second]| {
                 format!(
-                    "Then {} has {} at offset {other}, and it was not sent again. However {} has it at \
-                     offset {offset}",
-                    it[0],
-                    show(ledger, value),
-                    it[1]
+                    "Then {first} has a record at offset {}. However a record that {second} sent \
+                     afterwards got the lower offset {offset}",
+                    earlier.position
                 )
             });
         }
     }
+}
 
-    fn add_poll(&mut self, report: &mut Report<'_>, poll: &Poll<'h>) {
-        let may_send =
-            report.ledger.function(poll.entry).name() == "txn" && self.writers.repeated.is_none();
-        for &(offset, value) in &poll.records {
-            self.place(report, poll.entry, offset, value);
-            self.polled.insert(value);
-            report.check_origin(&self.writers, poll.entry, value);
-            if may_send && self.writers.first.get(&value) == Some(&poll.entry) {
-                report.add("precommitted read", &[poll.entry], &|it| {
-                    format!(
-                        "Then {} polled its own record at offset {offset}. However it had not committed yet",
-                        it[0]
-                    )
-                });
-            }
-        }
-    }
-
-    /// Checks that the offsets of each producer increase. Polls supply those that sends did not return.
-    fn check_send_order(&self, report: &mut Report<'_>, sends: impl Iterator<Item = &'h Send<'h>>) {
-        let mut last_sends = HashMap::new();
-        for send in sends {
-            let polled =
-                || self.by_value.get(&send.value).filter(|_| self.writers.repeated.is_none());
-            let Some(offset) = send.offset.or_else(|| Some(polled()?.0)) else { continue };
-            let last = last_sends.insert(send.entry.process, (offset, send.entry));
-            if let Some((higher, earlier)) = last.filter(|it| it.0 > offset) {
-                report.add("reordered sends", &[earlier, send.entry], &|it| {
-                format!(
-                    "Then {} got offset {higher}. However the same producer's next record, in {}, got the \
-                     lower offset {offset}",
-                    it[0], it[1]
-                )
-            });
-            }
-        }
-    }
-
-    /// Checks that `poll` neither goes back nor leaves out a known record.
-    fn check_continuity(&self, report: &mut Report<'_>, poll: &Poll<'h>) {
-        let (ledger, mut position) = (report.ledger, poll.start);
-        for &(offset, _) in &poll.records {
-            let start = std::mem::replace(&mut position, Start::After(poll.entry, offset));
-            let (previous, verb, at, next) = match start {
-                Start::Unknown => continue,
-                Start::Requested(at) => (poll.entry, "asked for", at, Some(at)),
-                Start::After(previous, at) => (previous, "reached", at, at.checked_add(1)),
-            };
-            let Some(next) = next.filter(|next| *next <= offset) else {
-                report.add("nonmonotonic poll", &[previous, poll.entry], &|it| {
-                    format!(
-                        "Then {} {verb} offset {at}. However {} continued with offset {offset}",
-                        it[0], it[1]
-                    )
-                });
+/// A poll neither goes back nor leaves out a known record, except where a rebalance put it.
+fn poll_is_contiguous(report: &mut Report<'_>, contents: &Contents<'_>, poll: &Poll<'_>) {
+    let (ledger, mut position) = (report.ledger, (poll.start, poll.rebalance));
+    for &Record { offset, .. } in &poll.records {
+        let after = (Start::After { poll: poll.entry, offset }, Rebalance::Impossible);
+        let (start, rebalance) = std::mem::replace(&mut position, after);
+        let Some(next) = start.next_offset().filter(|next| *next != offset) else { continue };
+        let (skipped, needed) = if offset < next {
+            (None, Rebalance::Backwards)
+        } else {
+            let Some((_, skipped)) = contents.by_offset.range(next..offset).next() else {
                 continue;
             };
-            if next < offset
-                && let Some((gap, &(value, source))) = self.by_offset.range(next..offset).next()
-            {
-                let name = if self.polled.contains(&value) { "skipped record" } else { LOST };
-                report.add(name, &[previous, poll.entry, source], &|it| {
-                    format!(
-                        "Then {} {verb} offset {at}, and {} continued with offset {offset}. However {} \
-                         has {} at offset {gap}",
-                        it[0],
-                        it[1],
-                        it[2],
-                        show(ledger, value)
-                    )
-                });
-            }
+            (Some(skipped), Rebalance::Anywhere)
+        };
+        if rebalance >= needed {
+            report.count("jumps excused by rebalances", 1);
+            continue;
         }
-    }
-
-    /// Checks that consumers, whose positions the system chooses, have together left out no record.
-    fn check_consumers(&self, report: &mut Report<'_>, polls: &[Poll<'h>]) {
-        let unpolled = self.by_offset.iter().find(|(_, it)| !self.polled.contains(&it.0));
-        let Some((offset, &(value, send))) = unpolled else { return };
-        let mut polls = polls.iter().filter(|it| !matches!(it.start, Start::Requested(_)));
-        if let Some(poll) = polls.find(|it| it.records.iter().any(|it| it.0 > *offset)) {
-            let value = show(report.ledger, value);
-            report.add(LOST, &[send, poll.entry], &|it| {
-                format!(
-                    "Then {} committed {value} at offset {offset}, and {} read past that. However no poll \
-                     returned {value}",
-                    it[0], it[1]
-                )
+        let (previous, action) = match start {
+            Start::After { poll, offset } => (poll, format!("reached offset {offset}")),
+            Start::Beginning { seek } => (seek, "went to the beginning".to_owned()),
+            _ => (poll.entry, format!("asked for offset {next}")),
+        };
+        let Some(skipped) = skipped else {
+            report.add("nonmonotonic poll", [previous, poll.entry], |[previous, poll]| {
+                format!("Then {previous} {action}. However {poll} continued with offset {offset}")
             });
-        }
-    }
-
-    /// Checks that the final polls reach the last known record. It is lost if they do on no node.
-    fn check_end(&self, report: &mut Report<'_>, polls: &[Poll<'h>]) -> Result<(), String> {
-        let Some((&last, &(value, source))) = self.by_offset.last_key_value() else {
-            return Ok(());
+            continue;
         };
-        let finals = polls.iter().filter(|it| report.is_final(it.entry));
-        let ends = last_by_node(finals.filter_map(|it| match it.start {
-            Start::Requested(at) => Some((it.entry, it.records.is_empty().then_some(at))),
-            _ => None,
-        }));
-        if ends.iter().all(|it| it.1.is_none()) && report.final_phase.is_some() {
-            return Err("no final poll reached its end".to_owned());
-        }
-        let is_short = |it: &&(&Entry, Option<i64>)| {
-            it.1.is_some_and(|end| end <= last) && source.precedes(it.0)
-        };
-        let short: Vec<_> = ends.iter().filter(is_short).collect();
-        let Some((poll, _)) = short.first() else { return Ok(()) };
-        if short.len() < ends.len() {
-            return Err(format!("the final polls of some nodes end before offset {last}"));
-        }
-        let value = show(report.ledger, value);
-        report.add(LOST, &[source, poll], &|it| {
+        let name =
+            if contents.is_unconsumed(skipped.record.value) { LOST } else { "skipped record" };
+        report.add(name, [previous, poll.entry, skipped.entry], |[previous, poll, source]| {
             format!(
-                "Then {} has {value} at offset {last}. However the final poll {} found that the log ends \
-                 before it, as did every node that answered",
-                it[0], it[1]
+                "Then {previous} {action}, and {poll} continued with offset {offset}. However \
+                 {source} has {} at offset {}",
+                show(ledger, skipped.record.value),
+                skipped.record.offset
             )
         });
-        Ok(())
+    }
+}
+
+/// Consumers, whose positions the system chooses, together leave out no record.
+fn consumers_pass_no_record(report: &mut Report<'_>, contents: &Contents<'_>, polls: &[Poll<'_>]) {
+    let mut known = contents.by_offset.values();
+    let Some(missing) = known.find(|it| contents.is_unconsumed(it.record.value)) else { return };
+    let Record { offset, value } = missing.record;
+    let mut polls = polls.iter().filter(|poll| poll.entry.is_ok() && !poll.names_offset());
+    if let Some(poll) = polls.find(|poll| poll.records.iter().any(|record| record.offset > offset))
+    {
+        let value = show(report.ledger, value);
+        report.add(LOST, [missing.entry, poll.entry], |[source, poll]| {
+            format!(
+                "Then {source} has {value} at offset {offset}, and {poll} read past that. However no \
+                 successful poll returned {value}"
+            )
+        });
     }
 }

@@ -1,4 +1,4 @@
-//! Tests the checkers of logs, queues, counters and leased locks.
+//! Small histories with the names of their anomalies, and inputs that the simulators do not produce.
 
 use checker::{Finding, History, Options, Promise, Terms, Verdict};
 
@@ -22,7 +22,7 @@ pub(crate) fn history(text: &str) -> History {
 }
 
 /// Returns the names of the anomalies, or else the verdict.
-fn outcome(findings: &[Finding]) -> String {
+pub(super) fn outcome(findings: &[Finding]) -> String {
     let names: Vec<_> = findings.iter().flat_map(|it| &it.anomalies).map(|it| &*it.name).collect();
     let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
     if names.is_empty() { verdict.to_string() } else { names.join(", ") }
@@ -59,6 +59,13 @@ fn a_log_is_checked_against_the_offsets_that_polls_ask_for() {
         conflicting offsets = 1 send 3 > ok 20
         duplicate record = 1 poll 21 > ok [[30 2]]
         reordered sends = 0 send 3 > ok 15
+        lost record = 1 poll 0 > ok [[10 1] [20 2]]; 1 poll 0 FINAL > ok []; 2 poll 21 FINAL > ok []
+        unknown = 1 poll 0 > ok [[10 1] [20 2]]; 1 poll 0 FINAL > ok [[10 1]]
+        unknown = 1 poll 0 > ok [[10 1] [20 2]]; 1 poll 0 FINAL > fail nil
+        reordered sends = 1 send 3 > ok 15
+        valid = 1 send [:poll 1] > ok 30; 1 poll 0 > ok [[10 1] [20 2] [30 [:poll 1]]]
+        unknown = 1 poll 0 > ok [[10 1] [20.5 2]]
+        lost record = 1 poll 20 FINAL > ok []; 1 send 3 > ok 30
         valid = 0 send 3 > info 3; 2 send 4 > ok 30; 1 poll 0 > ok [[10 1] [20 2] [30 4] [40 3]]
         aborted read = 0 send 3 > fail 3; 1 poll 21 > ok [[30 3]]
         read from the future = 1 poll 21 > ok [[30 3]]; 0 send 3 > ok 30
@@ -78,14 +85,38 @@ fn the_consumers_of_a_kafka_history_continue_where_they_left_off() {
         lost record = 2 POLL [4 3] END
         skipped record = 1 POLL [4 3] END; 2 POLL [2 2] END
         nonmonotonic poll = 1 POLL [0 1] END
-        valid = 1 assign [7] > ok [7]; 1 POLL [0 1] [2 2] [4 3] END
-        valid = 1 subscribe [7] > ok [7]; 1 POLL [4 3] END; 1 POLL [2 2] END
-        valid = 1 poll [[:poll]] > fail [[:poll {7 [[2 2]]}]]; 1 POLL [4 3] END
+        nonmonotonic poll = 1 assign [7 8] > ok [7 8]; 1 POLL [0 1] [2 2] [4 3] END
+        valid = 1 assign [8] > ok [8]; 1 assign [7] > ok [7]; 1 POLL [0 1] [2 2] [4 3] END
+        nonmonotonic poll = 1 assign [8] > fail [8]; 1 POLL [0 1] END
+        valid = 1 SEEK; 1 POLL END; 1 POLL [0 1] [2 2] [4 3] END
+        skipped record = 2 SEEK; 2 POLL [2 2] [4 3] END
+        unknown = 1 POLL [2 2] [4 3] END; 2 SEEK; 2 POLL [0 1] END; 2 POLL END
+        lost record = 1 POLL [2 2] [4 3] END; 2 SEEK; 2 POLL [0 1] END; 2 POLL END FINAL
+        unknown = 1 POLL [2 2] [4 3] END; 2 assign [7] :seek-to-beginning? 1 > ok [7]
+        skipped record = 1 subscribe [7] > ok [7]; 1 POLL [4 3] END; 2 POLL [2 2] END
+        nonmonotonic poll = 1 subscribe [7] > ok [7]; 1 POLL [0 1] END
+        valid = 1 subscribe [7] > ok [7]; 1 POLL [2 2] END; 1 POLL [2 2] [4 3] END
+        valid = 1 subscribe [7] > ok [7]; 2 subscribe [7] > ok [7]; 1 POLL [4 3] END; 2 POLL [2 2] END
+        skipped record = 1 subscribe [7] > ok [7]; 1 POLL [4 3] END; 2 subscribe [7] > ok [7]; 2 POLL [2 2] END
+        valid = 1 POLL [0 1] [2 2] [4 3] END :rebalance-log [{:keys [7]}]
+        nonmonotonic poll = 1 POLL [0 1] [2 2] [4 3] END :rebalance-log [{:keys [8]}]
+        unknown = 1 POLL [2 2] [4 3] END :rebalance-log [7]
+        lost record = 1 txn [[:poll]] > fail [[:poll {7 [[2 2]]}]]; 1 POLL [4 3] END
+        valid = 1 txn [[:poll]] > fail [[:poll {7 [[2 2]]}]]; 1 POLL [2 2] [4 3] END
+        valid = 1 txn [[:poll]] > info [[:poll {7 [[2 2]]}]]; 2 POLL [4 3] END
+        unknown = 1 txn [[:poll]] > info [[:poll {7 [[2 2] [4 3]]}]]
+        duplicate record = 2 txn [[:poll]] > fail [[:poll {7 [[9 1]]}]]
+        unknown = 1 POLL [2 2] [4 3] END; 2 SEEK; 2 POLL [0 1] END FINAL
+        valid = 1 txn [[:poll]] > info [[:poll {7 [[2 2]]}]]; 1 POLL [2 2] [4 3] END
+        valid = 1 assign [8] > info [8]; 1 POLL [0 1] [2 2] [4 3] END
+        G1c = 2 txn [[:send 8 1] [:poll]]; 3 txn [[:send 9 1] [:poll]] > ok [[:send 9 [0 1]] [:poll {8 [[0 1]]}]]; 2 txn > ok [[:send 8 [0 1]] [:poll {9 [[0 1]]}]]
+        G1c-realtime = 2 txn [[:send 8 1] [:poll]]; 3 poll [[:poll]] > ok [[:poll {8 [[0 1]]}]]; 3 send [[:send 9 1]] > ok [[:send 9 [0 1]]]; 2 txn > ok [[:send 8 [0 1]] [:poll {9 [[0 1]]}]]
         precommitted read = 2 txn [[:send 8 1] [:poll]] > ok [[:send 8 [0 1]] [:poll {8 [[0 1]]}]]
         reordered sends = 3 txn [[:send 7 4] [:send 7 5]] > info nil; 1 POLL [2 2] [4 3] [5 5] [6 4] END
         valid = TORN; 2 POLL [2 2] [4 3] END
         lost record = TORN; 2 POLL [2 2] [4 3] [6 5] END";
     let expand = |text: &str| {
+        let text = text.replace("SEEK", "assign [7] :seek-to-beginning? true > ok [7]");
         text.replace("POLL", "poll [[:poll]] > ok [[:poll {7 [").replace("END", "]}]]").replace(
             "TORN",
             "3 txn [[:send 7 4] [:send 7 5]] > info [[:send 7 [5 4]] [:send 7 [6 5]]]",
@@ -111,6 +142,13 @@ fn a_queue_may_lose_only_what_indeterminate_dequeues_explain() {
         lost element = 1 dequeue nil > info nil; 2 drain nil > ok []
         unknown = 1 dequeue nil > info nil; 2 dequeue nil > info nil; 3 drain nil > ok []
         unknown = 1 drain nil > ok []; 1 dequeue nil > ok 1
+        lost element = 1 drain nil > ok [1]; 1 dequeue nil > info nil; 2 drain nil > info nil
+        lost element = 1 drain nil > ok [1]; 1 dequeue nil > info nil; 2 drain nil > ok []
+        lost element = 1 drain nil > ok [1]; 1 enqueue 5 > ok 5
+        valid = 1 enqueue {:a [1]} > ok nil; 1 enqueue [5 6] > ok nil; 1 drain nil > ok [1 2 [5 6] {:a [1]}]
+        read of a value never written = 1 enqueue {:a 1 :b 2} > ok nil; 1 dequeue nil > ok {:a 1}
+        unknown = 1 enqueue [5 6] > ok nil; 1 drain nil > ok [1 2 5 6]
+        unknown = 1 dequeue nil > ok [1 2]
         aborted read = 1 dequeue nil > ok 3",
     );
 }
@@ -124,6 +162,7 @@ fn duplicates_and_order_are_separate_properties_of_a_queue() {
         "valid = 1 dequeue nil > ok 2; 1 dequeue nil > ok 1
         unknown = 0 enqueue 2 > ok 2; 1 drain nil > ok [2 2]
         unknown = 1 dequeue nil > ok nil
+        read of a value never written = 1 drain nil > ok [1 9]
         double dequeue = 1 dequeue nil > ok 2; 1 dequeue nil > ok 2",
     );
     assert_cases(
@@ -132,7 +171,12 @@ fn duplicates_and_order_are_separate_properties_of_a_queue() {
         "valid = 1 dequeue nil > ok 1; 1 dequeue nil > ok 2; 1 dequeue nil > ok 1; 1 dequeue nil > ok 3
         valid = 2 dequeue nil; 1 dequeue nil > ok 2; 2 dequeue > ok 1
         unknown = 1 dequeue nil > ok nil
-        unknown = 1 drain nil > ok [2 1]
+        unknown = 1 drain nil > ok [2 3 1]
+        unknown = 1 drain nil > ok #{1 2}
+        reordered dequeue = 0 enqueue 4 > ok 4; 2 dequeue nil > info nil; 1 dequeue nil > ok 4; 1 drain nil > ok [1 2]
+        read of a value never written = 1 drain nil > ok [1 9]
+        reordered dequeue = 1 dequeue nil > ok 2; 2 dequeue nil > info nil; 1 dequeue nil > ok 1
+        reordered dequeue = 1 dequeue nil > ok 3; 1 dequeue nil > ok 2; 1 dequeue nil > ok 1
         valid = 2 dequeue nil > info nil; 1 dequeue nil > ok 2; 1 dequeue nil > ok 1
         reordered dequeue = 1 dequeue nil > ok 2; 1 dequeue nil > ok 1; 2 dequeue nil > info nil
         reordered dequeue = 1 dequeue nil > ok 2; 1 dequeue nil > ok 3; 1 dequeue nil > ok 1",
@@ -146,6 +190,11 @@ fn a_counter_stays_within_its_possible_sums() {
         "0 add 11 > ok 11; 0 add -1 > ok -1; 0 add 50 > fail 50; 0 add -2 > info -2; 1 add 3;",
         "valid = 2 read nil > ok 13; 2 read nil; 1 add > ok 3; 2 read > ok 8
         unknown = 2 read nil > fail nil
+        unknown = 2 read nil > ok :ten
+        impossible sum = 2 read nil > ok 9
+        impossible sum = 2 read nil > ok 10.5
+        valid = 2 add 0.1 > ok nil; 2 add 0.2 > ok nil; 2 read nil > ok 10.299999999999999
+        impossible sum = 2 add 0.1 > ok nil; 2 add 0.2 > ok nil; 2 read nil > ok 10.29
         counter below its adds = 2 read nil > ok 7
         counter below its adds = 1 add > ok 3; 2 read nil > ok 10
         counter above its adds = 2 read nil > ok 14; 2 add 1 > ok 1",
@@ -172,12 +221,17 @@ fn a_lock_changes_hands_only_after_a_release_or_the_end_of_its_lease() {
         overlapping leases = 0 release A > fail A; 0 renew A > ok true; 1 acquire B > ok 6
         unknown = 0 release A > ok true; 1 acquire B > ok 6; 0 renew A > ok true
         unknown = 1 acquire B > info B; 2 renew B > ok true
+        overlapping leases = WAIT; 1 acquire B > ok 6; 0 release A > ok true
+        unknown = 0 release A > ok 0; 1 acquire B > ok 6
+        unknown = 0 release A > ok true; WAIT; WAIT; WAIT
+        valid = WAIT; WAIT; WAIT
         duplicate fencing token = WAIT; 1 acquire B > ok 5
         nonmonotonic fencing token = WAIT; 1 acquire B > ok 4
         unknown = WAIT; 1 acquire B > ok true";
     assert_cases(None, &prefix, &expand(leases));
     let late_reply =
-        "valid = 1 acquire B; 0 acquire A > ok 5; 0 renew A > ok true; 1 acquire > ok 4";
+        "overlapping leases = 1 acquire B; 0 acquire A > ok 5; 0 renew A > ok true; 1 acquire > ok 4
+        valid = 2 acquire B; WAIT; WAIT; 0 acquire A > ok 5; 0 renew A > ok true; 2 acquire > ok 4";
     assert_cases(None, "", &expand(late_reply));
     assert_cases(None, "", &expand(r#"unknown = 0 acquire A > ok "5""#));
     let plain = "valid = 0 acquire A > ok A; 0 release nil > ok nil; 1 acquire B > ok B";
@@ -224,6 +278,15 @@ fn watches_and_historical_reads_agree_with_the_revisions_of_updates() {
         conflicting revisions = 1 watch {:revision 31} > ok [[31 2]]
         conflicting revisions = 1 watch {:revision 30} > ok [[30 nil]]
         nonmonotonic revision = 1 write 3 > ok 25
+        nonmonotonic revision = 1 write 3 :key 2 > ok 25 :key 2
+        valid = 1 write {:value 1} > ok 40; 1 write 2 > ok 50; 1 watch {:revision 31} > ok [[40 {:value 1}] [50 2]]
+        wrong historical read = 1 watch {:revision 31} > ok [[39]]; 1 read-at 35 > ok :future
+        unknown = 1 watch {:revision 20} > info [[30 2] 7]
+        unknown = 1 write :future > ok 40
+        delete of an absent value = 1 delete nil > ok 40; 1 delete nil > ok 50; 2 write 3 > info 3
+        delete missed a value = 2 delete nil > info nil; 1 delete nil > ok nil; 1 read-at 31 > ok :future
+        missed event = 1 watch {:revision 20} > info [[30 2]]
+        valid = 2 write 3 > info 3; 1 write 4 > ok 50; 1 read-at 40 > ok 3
         wrong historical read = 1 read-at 20 > ok 1
         unknown = 1 read-at 0 > ok 2
         unknown = 1 watch {:revision 0} > ok [[30]]
@@ -262,4 +325,122 @@ fn a_watch_with_an_initial_value_is_unknown() {
     let history =
         history("1 watch {:revision 1} > ok [[1 0]]").starting_with(&checker::Value::Int(0));
     assert_eq!(Promise::Watch.checker(&Terms::default()).check(&history).verdict, Verdict::Unknown);
+}
+
+#[test]
+fn a_store_may_number_the_revisions_of_each_key_separately() {
+    let key = "0 write 1 KEY > ok 1 KEY; 0 write 2 KEY > ok 2 KEY; 0 watch {:revision 2} KEY > ok [[2 2]] KEY";
+    let [first, second] = [":key 1", ":key 2"].map(|name| key.replace("KEY", name));
+    assert_cases(None, "", &format!("valid = {first}; {second}"));
+}
+
+#[test]
+fn waiting_owners_and_refused_releases_hide_no_violation() {
+    let cases = "nonmonotonic fencing token = 1 acquire B; 0 acquire A > ok 9; 0 release A > ok true; 1 acquire > ok 3
+        valid = 1 acquire B; 0 acquire A > ok 9; 0 release A > ok true; 1 acquire > ok 10
+        overlapping leases = 0 acquire A > ok 1; 0 release A > ok false; 1 acquire B > ok 2
+        valid = 0 acquire A > ok 1; 0 release A > info nil; 2 release A > ok false; 1 acquire B > ok 2
+        nonmonotonic fencing token = 0 acquire A > ok 1; 0 release A > ok true; 0 acquire A > ok 3; 0 release A > ok true; 1 acquire B > ok 2
+        nonmonotonic fencing token = 2 acquire {:owner 3 :lease_ms 1}; 0 acquire A > ok 3; 0 release A > ok true; 1 acquire B > ok 1; 2 acquire > ok 2
+        valid = 1 acquire B; 0 acquire A > ok 9; 0 release A > ok true; 1 acquire > ok 3; 1 release B > ok false
+        overlapping leases = 0 acquire A > ok 1; 0 renew A > ok false; 0 release A > ok nil; 1 acquire B > ok 2
+        unknown = 0 acquire A > ok 1; 1 acquire B > ok false; 1 release B > ok true
+        unknown = 0 acquire A > ok 1; 1 acquire B > ok :busy
+        unknown = 0 acquire A > ok {:token 1}";
+    let cases = cases.replace('A', "{:owner 1 :lease_ms 5000}");
+    assert_cases(None, "", &cases.replace('B', "{:owner 2 :lease_ms 5000}"));
+}
+
+#[test]
+fn overlapping_leases_show_a_renewal_only_if_the_proof_needs_it() {
+    let counterexample = |start: &str| {
+        let text = format!("{start}; 1 acquire > ok 2; 1 renew B > ok true");
+        let text =
+            text.replace('A', "{:owner 1 :lease_ms 900}").replace('B', "{:owner 2 :lease_ms 5}");
+        let finding = Promise::Leases.checker(&Terms::default()).check(&history(&text));
+        finding.anomalies[0].witness.iter().map(|it| it.f.to_string()).collect::<Vec<_>>()
+    };
+    assert_eq!(counterexample("0 acquire A > ok 1; 1 acquire B"), ["acquire", "acquire"]);
+    assert_eq!(counterexample("1 acquire B; 0 acquire A > ok 1"), ["acquire", "acquire", "renew"]);
+}
+
+#[test]
+fn the_default_property_fits_logs_brokers_and_counters() {
+    let timeouts: Vec<_> =
+        (1..=21).map(|at| format!("{at} add {} > info nil", 3_i64.pow(at) + 1)).collect();
+    let cases = "lost record = 0 send 1 > ok 0; 1 poll 0 FINAL > ok []
+        valid = 0 enqueue 1 > ok 1; 1 dequeue nil > ok 1; 1 drain nil > ok [1]
+        valid = 0 enqueue 1 > ok 1; 1 dequeue nil > info nil; 2 dequeue nil > ok nil; 2 drain nil > ok [1]
+        unknown = 1 dequeue nil > info nil; 0 enqueue 1 > ok 1; 2 drain nil > ok []
+        valid = 0 add 5 > ok 5; 0 add 0.5 > ok 0.5; 0 read nil > ok 5.5
+        lost update = 0 add 5 > ok 5; 0 read nil FINAL > ok 2.5
+        lost update = 0 add 500 > ok 500; TIMEOUTS; 0 read nil FINAL > ok 3
+        unknown = 0 add 5 > ok 5; 0 read nil > ok 5; 0 read nil FINAL > ok \"0\"
+        unknown = 0 add 5 > ok 5; 0 read nil FINAL > ok \"0\"";
+    assert_cases(None, "", &cases.replace("TIMEOUTS", &timeouts.join(";")));
+}
+
+#[test]
+fn the_summary_counts_what_was_excused() {
+    let summary = |property: Promise, text: &str| {
+        let terms = Terms { allows_unpolled: true, ..Terms::default() };
+        property.checker(&terms).check(&history(text)).summary
+    };
+    let queue = "5 dequeue nil > info nil; 6 dequeue nil > info nil; 0 enqueue 1 > ok 1; 0 enqueue 2 > ok 2; 0 enqueue 3 > ok 3";
+    let summaries = [
+        summary(Promise::AtLeastOnce, &format!("{queue}; 0 drain nil > ok [1 2 2]")),
+        summary(Promise::AtLeastOnce, &format!("{queue}; 0 drain nil > ok [3]")),
+        summary(Promise::Fifo, &format!("{queue}; 0 dequeue nil > ok 2; 0 dequeue nil > ok 1")),
+        summary(Promise::Counter, "0 add 1 > info 1; 1 read nil > ok 0; 1 read nil > ok 1"),
+        summary(Promise::Log, "0 send 1 > ok 0; 0 send 2 > ok 1; 0 poll 0 > ok [[0 1]]"),
+        summary(
+            Promise::Leases,
+            "0 acquire {:owner 1 :lease_ms 900} > ok 1; 0 release {:owner 1} > info nil; 1 acquire {:owner 2 :lease_ms 900} > ok 2",
+        ),
+        summary(
+            Promise::Watch,
+            "0 write 1 > ok 1; 0 watch {:revision 1} > ok [[1 1]]; 0 delete nil > info nil; 1 read-at 2 > ok nil",
+        ),
+    ];
+    assert_eq!(
+        summaries.map(|summary| summary.split_once(": ").unwrap().1.to_owned()),
+        [
+            "all valid; redeliveries: 1; undelivered values excused by indeterminate dequeues: 1",
+            "0 valid, 1 unknown (too many undelivered values excused by indeterminate dequeues: 2 of 3)",
+            "all valid; overtaken values excused by indeterminate dequeues: 1",
+            "all valid; reads excused by indeterminate adds: 1",
+            "all valid; committed records that no poll reached: 1",
+            "all valid; early handovers excused by indeterminate releases: 1",
+            "all valid; unwatched changes excused by indeterminate updates: 1",
+        ]
+    );
+}
+
+/// This is why such a loss is unknown, and not invalid.
+#[test]
+fn a_linearizable_queue_can_give_its_values_to_dequeues_that_timed_out_earlier() {
+    let history = history(
+        "5 dequeue nil > info nil; 6 dequeue nil > info nil; 7 dequeue nil > info nil;
+         0 enqueue 1 > ok 1; 0 enqueue 2 > ok 2; 0 enqueue 3 > ok 3; 0 enqueue 4 > ok 4;
+         1 dequeue nil > ok 1; 1 dequeue nil FINAL > ok nil",
+    );
+    let terms = Terms { model: Some(checker::model::ModelName::FifoQueue), ..Terms::default() };
+    let verdict = |property: Promise| property.checker(&terms).check(&history).verdict;
+    assert_eq!(verdict(Promise::Linearizability), Verdict::Valid);
+    assert_eq!(verdict(Promise::AtLeastOnce), Verdict::Unknown);
+}
+
+#[test]
+fn json_has_the_fields_of_kafka_events_too() {
+    let text = r#"{"time":1,"process":0,"type":"invoke","f":"send","value":[["send",7,1]]}
+        {"time":2,"process":0,"type":"ok","f":"send","value":[["send",7,[0,1]]]}
+        {"time":3,"process":0,"type":"invoke","f":"assign","value":[7],"seek-to-beginning?":true}
+        {"time":4,"process":0,"type":"ok","f":"assign","value":[7]}
+        {"time":5,"process":0,"type":"invoke","f":"poll","value":[["poll"]],"final?":true}
+        {"time":6,"process":0,"type":"ok","f":"poll","value":[["poll",{}]]}
+        "#;
+    let read = |text: &str| History::read(text.replace("  ", "").as_bytes(), &Options::default());
+    let finding = Promise::Log.checker(&Terms::default()).check(&read(text).unwrap());
+    assert_eq!(outcome(&[finding]), "lost record");
+    assert!(read(&text.replace(r#""final?":true"#, r#""final?":"true""#)).is_err());
 }
