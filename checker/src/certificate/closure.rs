@@ -12,7 +12,8 @@
 //! - *set*: an element of which an update is left out is removed from all replies too, so no
 //!   remaining operation may have that element as its argument.
 //! - *queue*: the witness has all operations on a value or none, and every dequeue that may have
-//!   taken any value. What remains is the queue of the other values.
+//!   taken any value, unless its own dequeues return all that it enqueues.
+//!   What remains is the queue of the other values.
 //! - *counter*, *lock*: on every update that may have happened before the last of the few had
 //!   ended.
 //!
@@ -115,6 +116,8 @@ struct Seen<'f> {
     few: &'f [&'f Operation],
     /// The values that the few operations enqueued or dequeued.
     values: Vec<Value>,
+    /// Whether the few operations enqueue some value more often than they dequeue it.
+    has_undelivered_value: bool,
 }
 
 impl<'f> Seen<'f> {
@@ -127,7 +130,13 @@ impl<'f> Seen<'f> {
             .iter()
             .filter(|_| matches!(kind, Kind::Queue | Kind::UnorderedQueue))
             .filter_map(of_queue);
-        Seen { kind, time, few, values: values.collect() }
+        let values: Vec<Value> = values.collect();
+        let is_undelivered = |value: &Value| {
+            let calls = |f: Function| few.iter().filter(move |it| it.f == f);
+            calls(Function::Enqueue).filter(|it| it.argument == *value).count()
+                > calls(Function::Dequeue).filter(|it| it.reply() == Some(value)).count()
+        };
+        Seen { kind, time, few, has_undelivered_value: values.iter().any(is_undelivered), values }
     }
 
     fn depends_on(&self, operation: &Operation) -> bool {
@@ -144,7 +153,9 @@ impl<'f> Seen<'f> {
                 few.any(|one| saw(one, &written) && !self.was_over(operation, one))
             }
             (Kind::Queue | Kind::UnorderedQueue, Function::Dequeue) => {
-                operation.reply().is_none_or(|taken| self.values.contains(taken) && !taken.is_nil())
+                operation.reply().map_or(self.has_undelivered_value, |taken| {
+                    self.values.contains(taken) && !taken.is_nil()
+                })
             }
             (Kind::Queue | Kind::UnorderedQueue, _) => self.values.contains(argument),
             (Kind::UniqueIds, _) => false,

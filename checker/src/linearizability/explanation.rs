@@ -17,6 +17,9 @@ use crate::shrink::{self, gallop};
 
 /// The parts of an explanation that depend on the model.
 pub(crate) trait Explained: Model {
+    /// The weaker properties to suggest when the search gives up, as an argument of `-p`.
+    const WEAKER_PROPERTIES: Option<&'static str> = None;
+
     /// Returns an anomaly of `all` that can be recognised without a search, if there is one.
     fn find_without_search(
         &self,

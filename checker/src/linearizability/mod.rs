@@ -2,6 +2,7 @@
 
 pub(crate) mod custom;
 pub(crate) mod explanation;
+pub(crate) mod fifo;
 pub mod model;
 pub(crate) mod naming;
 pub(crate) mod origin;

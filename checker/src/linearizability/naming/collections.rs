@@ -17,6 +17,8 @@ use crate::model::{Lock, Queue, lock, queue};
 use crate::operation::Operation;
 
 impl Explained for Queue {
+    const WEAKER_PROPERTIES: Option<&'static str> = Some("at-least-once,fifo");
+
     fn named(&self, witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
         double(witness).or_else(|| reordered(witness)).or_else(|| lost(witness))
     }

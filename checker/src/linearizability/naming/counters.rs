@@ -12,6 +12,8 @@ use crate::search::Interval;
 type Member = (crate::Operation, Interval<counter::Call>);
 
 impl Explained for Counter {
+    const WEAKER_PROPERTIES: Option<&'static str> = Some("counter");
+
     /// Returns the first read to end whose result no sum of adds explains, independent of other
     /// reads.
     fn find_without_search(

@@ -31,6 +31,8 @@ pub(crate) const DOUBLE_DEQUEUE: &str = "double dequeue";
 type Seen<'i> = &'i Interval<Call>;
 
 impl Explained for UnorderedQueue {
+    const WEAKER_PROPERTIES: Option<&'static str> = Some("at-least-once");
+
     fn find_without_search(&self, ledger: &Ledger, all: &[Interval<Call>]) -> Option<Anomaly> {
         double(ledger, all).or_else(|| lost(ledger, all))
     }

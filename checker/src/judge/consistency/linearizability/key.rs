@@ -4,6 +4,7 @@ use super::way::By;
 use crate::finding::Anomaly;
 use crate::ledger::Ledger;
 use crate::linearizability::explanation::{Explained, explain};
+use crate::linearizability::fifo::QueueHistory;
 use crate::linearizability::naming::{DOUBLE_DEQUEUE, lost};
 use crate::linearizability::origin;
 use crate::model::{FailedCas, Queue, Register, UnorderedQueue};
@@ -34,6 +35,15 @@ impl Ruling {
         Ruling { judgement: Judgement::Open(why), by: By::Sight, order: None }
     }
 
+    /// Returns the result for a queue of unspecified order that only violates FIFO order.
+    fn needs_queue_model(anomaly: &Anomaly) -> Ruling {
+        Ruling::open(format!(
+            "an unordered queue allows this, a FIFO queue does not ({}): pass -m unordered-queue \
+             or -m fifo-queue",
+            anomaly.name
+        ))
+    }
+
     pub(super) fn broken(anomaly: Anomaly, by: By) -> Ruling {
         Ruling { judgement: Judgement::Broken(vec![anomaly]), by, order: None }
     }
@@ -57,9 +67,37 @@ impl Key<'_> {
         }
     }
 
+    /// Checks a FIFO queue, without a search if its values are unique.
+    pub(super) fn judge_fifo_queue(&self) -> Ruling {
+        self.check_unique_queue(|_, anomaly| Ruling::broken(anomaly, By::Sight))
+            .unwrap_or_else(|| self.judge_as(Queue::of(self.ledger, self.entries)))
+    }
+
+    /// Checks a FIFO queue without a search; `None` if that is not possible.
+    fn check_unique_queue(
+        &self,
+        on_violation: impl FnOnce(&QueueHistory<'_>, Anomaly) -> Ruling,
+    ) -> Option<Ruling> {
+        let intervals = recorded(&Queue::default(), self.ledger, self.entries).ok()?;
+        let queue = QueueHistory::of(&intervals)?;
+        if let Some(violation) = queue.violation() {
+            return Some(on_violation(&queue, queue.explain(self.ledger, violation)));
+        }
+        let order = self.wants_order.then(|| queue.order());
+        Some(Ruling { judgement: Judgement::Kept, by: By::Sight, order })
+    }
+
     /// Checks a queue whose order is unspecified. A violation for an unordered queue is also one
     /// for a FIFO queue.
     pub(super) fn judge_queue(&self) -> Ruling {
+        self.check_unique_queue(|queue, anomaly| match queue.unordered_violation() {
+            Some(violation) => Ruling::broken(queue.explain(self.ledger, violation), By::Sight),
+            None => Ruling::needs_queue_model(&anomaly),
+        })
+        .unwrap_or_else(|| self.search_both_queue_models())
+    }
+
+    fn search_both_queue_models(&self) -> Ruling {
         let unordered = self.judge_as(UnorderedQueue::of(self.ledger, self.entries));
         if let Judgement::Broken(_) = unordered.judgement {
             return unordered;
@@ -67,12 +105,7 @@ impl Key<'_> {
         let ordered = self.judge_as(Queue::of(self.ledger, self.entries));
         match (&ordered.judgement, unordered.judgement) {
             (Judgement::Broken(anomalies), Judgement::Kept) => {
-                let name = anomalies.first().map(|anomaly| anomaly.name.as_str());
-                Ruling::open(format!(
-                    "an unordered queue allows this, a FIFO queue does not ({}): pass -m \
-                     unordered-queue or -m fifo-queue",
-                    name.unwrap_or_default()
-                ))
+                Ruling::needs_queue_model(&anomalies[0])
             }
             (Judgement::Broken(_), open) => Ruling { judgement: open, ..ordered },
             _ => ordered,
@@ -91,8 +124,8 @@ impl Key<'_> {
         match intervals.map(|all| lost(self.ledger, &all)) {
             Ok(Some(lost)) => Ruling::broken(lost, By::Sight),
             _ => Ruling::open(format!(
-                "a value was delivered more than once ({DOUBLE_DEQUEUE}), and nothing was lost: \
-                 pass -m unordered-queue if it had to be delivered only once"
+                "a value was delivered more than once ({DOUBLE_DEQUEUE}): pass -p at-least-once \
+                 if redelivery is allowed, or -m unordered-queue if it is not"
             )),
         }
     }
@@ -127,12 +160,14 @@ impl Key<'_> {
                 Ruling { judgement: Judgement::Kept, by, order }
             }
             Found::Order => Ruling { judgement: Judgement::Kept, by, order: None },
-            Found::Spent(spent, line) => Ruling {
-                by,
-                ..Ruling::open(format!(
-                    "the search gave up {spent}; linearizable up to line {line}"
-                ))
-            },
+            Found::Spent(spent, line) => {
+                let advice = M::WEAKER_PROPERTIES
+                    .map(|names| format!("; -p {names} is a weaker check that needs no search"))
+                    .unwrap_or_default();
+                let why =
+                    format!("the search gave up {spent}; linearizable up to line {line}{advice}");
+                Ruling { by, ..Ruling::open(why) }
+            }
             Found::None(stuck) => {
                 Ruling::broken(explain(model, self.ledger, &intervals, &stuck, self.budget), by)
             }

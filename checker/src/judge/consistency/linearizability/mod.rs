@@ -3,7 +3,9 @@
 //!
 //! A history is linearizable exactly if its part on each key is, so keys are checked separately and
 //! in parallel. A register with unique values is decided by its [`zones`](crate::zones), without a
-//! search. Any other key passes three checks in this order: every value shown has an origin; no
+//! search, and so is a FIFO queue with unique values, by `linearizability::fifo`.
+//!
+//! Any other key passes three checks in this order: every value shown has an origin; no
 //! register shows a value that had certainly been replaced; and the search finds a valid order. If
 //! there is no valid order, the history of the key is reduced to the fewest operations that have
 //! none, and these get the established name of their anomaly, if there is one.
@@ -28,8 +30,8 @@ use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Ledger, OfKey};
 use crate::model::{
-    Counter, FailedCas, Foreign, KeyValue, Lock, ModelHints, ModelName, Queue, Register, Set,
-    Taken, Text, UnorderedQueue, lacks_values,
+    Counter, FailedCas, Foreign, KeyValue, Lock, ModelHints, ModelName, Register, Set, Taken, Text,
+    UnorderedQueue, lacks_values,
 };
 use crate::operation::Operation;
 use crate::promise::Promise;
@@ -220,7 +222,7 @@ impl Linearizability {
                 };
                 key.judge(&Counter { only_grows, initial })
             }
-            ModelName::FifoQueue => key.judge_as(Queue::of(ledger, entries)),
+            ModelName::FifoQueue => key.judge_fifo_queue(),
             ModelName::UnorderedQueue => key.judge_as(UnorderedQueue::of(ledger, entries)),
             ModelName::UniqueIds => key.judge_ids(),
             ModelName::Lock => key.judge(&Lock::of_holders(ledger, entries)),

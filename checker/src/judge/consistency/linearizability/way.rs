@@ -6,7 +6,7 @@ use crate::search::Effort;
 /// The method that decided a key.
 #[derive(Clone, Copy)]
 pub(super) enum By {
-    /// The functions, the origins of values, or a value that had certainly been replaced.
+    /// A direct check, such as the origins of values or the patterns of a queue.
     Sight,
     /// The zones of a register with unique values.
     Zones,
