@@ -20,10 +20,12 @@ pub(crate) mod amount;
 pub(crate) mod bank_setup;
 mod components;
 mod cycle;
+mod effort;
 mod evidence;
 mod explanation;
 mod graph;
 mod misread;
+mod plan;
 mod predicate;
 mod proof;
 mod reads_from;
@@ -37,10 +39,11 @@ mod violation;
 
 use std::collections::BTreeMap;
 
+use self::effort::Effort;
 use self::evidence::Evidence;
 use self::misread::MisreadKind;
 use self::refutation::Refutation;
-use self::schedule::{Effort, Schedule};
+use self::schedule::Schedule;
 use self::table::Txn;
 pub(crate) use self::table::{Access, Key, Table, Unwritten};
 use self::violation::Violation;
@@ -52,61 +55,23 @@ use crate::search::Budget;
 /// How many anomalies of one name are explained.
 const EXPLAINED_OF_A_NAME: usize = 3;
 
-/// Above this many transactions, a check of causal or a weaker isolation decides no stronger one, which
-/// would take most of its time and memory.
-const ALL_LEVELS_UP_TO: u32 = 200_000;
-
 /// The verdicts on some transactions, with the anomalies behind them.
 pub(crate) struct Analysis<'l> {
     table: Table<'l>,
+    /// The requested level.
+    wanted: Level,
     evidence: Evidence,
     /// The worst first, and the shortest among equals.
     violations: Vec<Violation>,
     /// The levels with an execution that explains all reads but the ambiguous ones.
     allowed: Vec<Level>,
-    /// The levels for which a search was run.
+    /// The levels for which a bounded search was run.
     searched: Vec<Level>,
     /// The analysis in which each ambiguous read saw its likeliest write, if there are such reads.
     guessed: Option<Box<Analysis<'l>>>,
 }
 
 impl<'l> Analysis<'l> {
-    /// Analyses `table` as far as it takes to decide `wanted`, which may use up the time budget.
-    pub(crate) fn of(mut table: Table<'l>, wanted: Level, budget: &Budget) -> Analysis<'l> {
-        let is_polynomial = Isolation::Causal.implies(wanted.isolation);
-        table.needs_anti_dependencies = !is_polynomial || table.len() <= ALL_LEVELS_UP_TO;
-        let mut analysis = Analysis::without_search(table, wanted, budget);
-        // More constraints make an execution easier to find, and fewer choices a refutation.
-        let is_easier = |it: &Level| !is_polynomial || it.isolation == wanted.isolation;
-        let stronger = Level::all().rev().filter(|it| it.implies(wanted)).filter(is_easier);
-        let weaker = Level::all()
-            .rev()
-            .filter(|it| wanted.implies(*it) && Isolation::Causal.implies(it.isolation));
-        for level in stronger.chain(weaker) {
-            if analysis.verdict(wanted) == Verdict::Unknown {
-                analysis.decide(level, budget, Effort::Bounded);
-            }
-        }
-        if is_polynomial || budget.stop.is_some() && !analysis.table.guesses_sources {
-            analysis.decide(wanted, budget, Effort::Unbounded);
-        }
-        analysis.violations.sort_by_cached_key(Violation::rank);
-        analysis
-    }
-
-    /// Decides the levels besides `wanted`, as far as bounded searches can.
-    pub(crate) fn decide_others(&mut self, wanted: Level, budget: &Budget) {
-        if let Some(guessed) = &mut self.guessed {
-            guessed.decide_others(wanted, budget);
-        }
-        for level in Level::all().rev() {
-            if self.table.needs_anti_dependencies || wanted.isolation.implies(level.isolation) {
-                self.decide(level, budget, Effort::Bounded);
-            }
-        }
-        self.violations.sort_by_cached_key(Violation::rank);
-    }
-
     /// Finds the misreads and cycles of `table`, and analyses a guess for its ambiguous reads.
     fn without_search(mut table: Table<'l>, wanted: Level, budget: &Budget) -> Analysis<'l> {
         let evidence = Evidence::of(&table);
@@ -127,50 +92,86 @@ impl<'l> Analysis<'l> {
             }
             Violation::Misread(key, misread)
         });
-        let cycles = shortest::cycles(&table, &evidence.graph).into_iter().map(Violation::Cycle);
+        let cycles =
+            shortest::cycles(&table, &evidence.graph, wanted).into_iter().map(Violation::Cycle);
         let violations = misreads.chain(cycles).collect();
-        Analysis { table, evidence, violations, allowed: Vec::new(), searched: Vec::new(), guessed }
+        Analysis {
+            table,
+            wanted,
+            evidence,
+            violations,
+            allowed: Vec::new(),
+            searched: Vec::new(),
+            guessed,
+        }
     }
 
     /// Decides `level`, unless its verdict follows from what is known.
-    fn decide(&mut self, mut level: Level, budget: &Budget, effort: Effort) {
-        if !self.table.has_real_time() {
-            level.order = level.order.min(ClientOrder::Process);
-        }
-        let is_futile = self.has_two_orders() || self.table.guesses_sources && !self.is_complete();
-        if self.verdict(level) != Verdict::Unknown || self.has_execution(level) || is_futile {
-            return;
-        }
-        if !self.needs_search(level) {
-            return self.allowed.push(level);
-        }
-        if effort == Effort::Bounded && self.searched.contains(&level) {
-            return;
-        }
-        self.searched.push(level);
-        let search = || schedule::search(&self.table, &self.evidence, level, budget, effort);
-        match self.known_counterexample(level, budget).unwrap_or_else(search) {
-            Schedule::Found(_) => self.allowed.push(level),
-            Schedule::Impossible(txns, links) if !self.table.guesses_sources => {
-                let graph = &self.evidence.graph;
-                let txns = refutation::witness(&self.table, graph, level, (txns, links), budget);
-                // What was found for a stronger level says less.
-                self.violations.retain(|known| {
-                    !matches!(known, Violation::NoOrder(stronger) if stronger.level.implies(level))
-                });
-                self.violations.push(Violation::NoOrder(Refutation::of(&self.table, level, txns)));
-            }
-            Schedule::Impossible(..) | Schedule::Undecided => {}
+    fn decide(&mut self, level: Level, budget: &Budget, effort: Effort<'_>) {
+        let level = self.checkable(level);
+        if let Some(Schedule::Impossible(txns, links)) = self.search(level, budget, effort)
+            && !self.table.guesses_sources
+        {
+            // A counterexample that will be shown is worth a full reduction.
+            let effort =
+                if self.wanted.implies(level) { Effort::Bounded } else { effort.bounded() };
+            let graph = &self.evidence.graph;
+            let refutation =
+                Refutation::of(&self.table, graph, level, (txns, links), budget, effort);
+            // What was found for a stronger level says less.
+            self.violations.retain(|known| {
+                !matches!(known, Violation::NoOrder(stronger) if stronger.level.implies(level))
+            });
+            self.violations.push(Violation::NoOrder(refutation));
         }
     }
 
+    /// Returns `level` without real-time order if the history has none.
+    fn checkable(&self, mut level: Level) -> Level {
+        if !self.table.has_real_time() {
+            level.order = level.order.min(ClientOrder::Process);
+        }
+        level
+    }
+
+    /// Allows the checkable `level` if an execution is found. Returns `None` if no search was needed.
+    fn search(&mut self, level: Level, budget: &Budget, effort: Effort<'_>) -> Option<Schedule> {
+        let is_futile = self.has_two_orders() || self.table.guesses_sources && !self.is_complete();
+        if !self.is_open(level) || is_futile {
+            return None;
+        }
+        if !self.needs_search(level) {
+            self.allowed.push(level);
+            return None;
+        }
+        if effort != Effort::Unbounded && self.searched.contains(&level) {
+            return None;
+        }
+        self.searched.extend((effort == Effort::Bounded).then_some(level));
+        let search = || schedule::search(&self.table, &self.evidence, level, budget, effort);
+        let schedule = self.known_counterexample(level, budget, effort).unwrap_or_else(search);
+        self.allowed.extend(matches!(schedule, Schedule::Found(_)).then_some(level));
+        Some(schedule)
+    }
+
     /// Returns a refutation of another level that also refutes `level`, which saves a search.
-    fn known_counterexample(&self, level: Level, budget: &Budget) -> Option<Schedule> {
+    fn known_counterexample(
+        &self,
+        level: Level,
+        budget: &Budget,
+        effort: Effort<'_>,
+    ) -> Option<Schedule> {
         self.violations.iter().find_map(|violation| {
             let Violation::NoOrder(Refutation { txns, .. }) = violation else { return None };
-            let is_impossible = refutation::is_impossible(&self.table, txns, level, budget)?;
+            let is_impossible =
+                refutation::is_impossible(&self.table, txns, level, budget, effort)?;
             is_impossible.then(|| Schedule::Impossible(txns.iter().copied().collect(), Vec::new()))
         })
+    }
+
+    /// Whether a search could still add to what is known about `level`.
+    fn is_open(&self, level: Level) -> bool {
+        self.verdict(level) == Verdict::Unknown && !self.has_execution(level)
     }
 
     fn has_execution(&self, level: Level) -> bool {

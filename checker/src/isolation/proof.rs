@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use super::effort::Effort;
 use super::graph::{Edge, Link};
 use super::table::{Access, Table, Txn};
 use super::versions::{Basis, Versions};
@@ -56,12 +57,18 @@ pub(super) fn assumptions(cycle: &[Fact]) -> BTreeSet<Pair> {
 
 /// Returns cycles that `level` forbids, such that every commit order meets the assumptions of one.
 /// `None` if that takes too long.
-pub(super) fn cases(table: &Table<'_>, level: Level) -> Option<Vec<Vec<Fact>>> {
+pub(super) fn cases(table: &Table<'_>, level: Level, effort: Effort<'_>) -> Option<Vec<Vec<Fact>>> {
     if table.len() > TRANSACTIONS_MOST {
         return None;
     }
-    let mut prover =
-        Prover { isolation: level.isolation, facts: Vec::new(), open: BTreeMap::new(), work: 0 };
+    let max_work = effort.limit(WORK_MOST);
+    let mut prover = Prover {
+        isolation: level.isolation,
+        facts: Vec::new(),
+        open: BTreeMap::new(),
+        work: 0,
+        max_work,
+    };
     let keys: Vec<Versions> =
         table.keys.iter().map(|key| Versions::infer(table, key, false)).collect();
     for (key, versions) in keys.iter().enumerate() {
@@ -87,7 +94,9 @@ pub(super) fn cases(table: &Table<'_>, level: Level) -> Option<Vec<Vec<Fact>>> {
         prover.add_versions(key, versions, table.keys[key].is_list, &committed)?;
     }
     prover.add_implied();
-    prover.split(0)
+    let cases = prover.split(0);
+    effort.spend(prover.work);
+    cases
 }
 
 struct Prover {
@@ -96,6 +105,7 @@ struct Prover {
     /// For writers of one key in an unknown order, the edges that follow from each order.
     open: BTreeMap<Pair, Vec<Fact>>,
     work: usize,
+    max_work: usize,
 }
 
 impl Prover {
@@ -187,7 +197,7 @@ impl Prover {
 
     fn spend(&mut self, work: usize) -> Option<()> {
         self.work += work;
-        (self.work < WORK_MOST).then_some(())
+        (self.work < self.max_work).then_some(())
     }
 
     /// Returns the cases under the current assumptions. The facts before index `new` have no cycle.

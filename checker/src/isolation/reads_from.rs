@@ -7,6 +7,9 @@ use rayon::prelude::*;
 use super::table::{Key, Table, Txn};
 use super::versions::Versions;
 
+/// Keeps the few keys of a counterexample on one thread, because waking another would take longer.
+pub(super) const MIN_KEYS_PER_THREAD: usize = 32;
+
 /// A read that shows the initial version of a key, or one of another transaction.
 #[derive(Clone, Copy)]
 pub(super) struct Read {
@@ -44,7 +47,13 @@ impl ReadsFrom {
             let writers = versions.all.iter().filter_map(|version| version.writer).collect();
             KeyReads { writers, reads: reads.collect() }
         };
-        let keys: Vec<KeyReads> = table.keys.par_iter().enumerate().map(of_key).collect();
+        let keys: Vec<KeyReads> = table
+            .keys
+            .par_iter()
+            .with_min_len(MIN_KEYS_PER_THREAD)
+            .enumerate()
+            .map(of_key)
+            .collect();
         ReadsFrom { keys, by_txn: OnceLock::new() }
     }
 

@@ -17,6 +17,9 @@ use crate::level::{Isolation, Level};
 /// How many edges are followed for one level after its first cycle is found.
 const WORK_MOST: usize = 2_000_000;
 
+/// Replaces [`WORK_MOST`] for a level whose cycles are only named, and not explained.
+const WORK_FOR_NAMING: usize = 10_000;
+
 /// Cycles of up to this many edges are collected even if a shorter one is known, because they may be
 /// another anomaly. A long fork has four.
 const ALWAYS_WANTED: u32 = 4;
@@ -25,8 +28,9 @@ const ALWAYS_WANTED: u32 = 4;
 pub(super) const SHORT: usize = 12;
 
 /// Returns cycles of `graph`. If the view of a level has a cycle, the level forbids one of them,
-/// except under cursor stability and prefix, which use [`closed_walk`].
-pub(super) fn cycles(table: &Table<'_>, graph: &Graph) -> Vec<Cycle> {
+/// except under cursor stability and prefix, which use [`closed_walk`]. The cycles of levels that
+/// `explained` implies are searched longest.
+pub(super) fn cycles(table: &Table<'_>, graph: &Graph, explained: Level) -> Vec<Cycle> {
     let whole = graph.view(Level::STRICT_SERIALIZABLE);
     let mut cyclic: Vec<Node> = cyclic_components(whole, 0..table.len(), |_| true).concat();
     if cyclic.is_empty() {
@@ -49,7 +53,9 @@ pub(super) fn cycles(table: &Table<'_>, graph: &Graph) -> Vec<Cycle> {
             let view = graph.view(level);
             let roots = cyclic.iter().copied();
             let components = cyclic_components(view, roots, |node| is_cyclic[node as usize]);
-            cycles.extend(Search { table, view, work: 0, longest: u32::MAX }.of_all(components));
+            let max_work = if explained.implies(level) { WORK_MOST } else { WORK_FOR_NAMING };
+            let search = Search { table, view, work: 0, longest: u32::MAX };
+            cycles.extend(search.of_all(components, max_work));
         }
     }
     let mut seen = HashSet::new();
@@ -78,14 +84,14 @@ struct Search<'g> {
 type Reached = (u32, Vertex, Option<Edge>);
 
 impl Search<'_> {
-    fn of_all(mut self, mut components: Vec<Vec<Vertex>>) -> Vec<Cycle> {
+    fn of_all(mut self, mut components: Vec<Vec<Vertex>>, max_work: usize) -> Vec<Cycle> {
         components.sort_by_key(Vec::len);
         let mut cycles = Vec::new();
         for component in &components {
             let mut members: HashSet<Vertex> = component.iter().copied().collect();
             let graph = self.view.graph;
             for origin in component.iter().take_while(|vertex| graph.is_transaction(**vertex)) {
-                if self.work > WORK_MOST && !cycles.is_empty() {
+                if self.work > max_work && !cycles.is_empty() {
                     return cycles;
                 }
                 if let Some(walk) = self.through(*origin, &members) {

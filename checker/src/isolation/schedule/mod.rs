@@ -27,7 +27,8 @@ use smallvec::SmallVec;
 
 use self::decision::{Conflict, Decision, Rival, sources};
 use self::order::{Order, Path};
-use self::visibility::{Miss, Round};
+use self::visibility::{Checked, Miss, Round};
+use super::effort::Effort;
 use super::evidence::{Evidence, UnorderedWrite};
 use super::graph::{Link, Vertex, View};
 use super::reads_from::ReadsFrom;
@@ -38,6 +39,9 @@ use crate::search::Budget;
 
 /// The work allowed for each vertex, besides the configurations of the budget.
 const WORK_PER_VERTEX: usize = 1_000;
+
+/// The steps that it takes to check a view for cycles and to order it, for each vertex.
+const SETUP_STEPS_PER_VERTEX: usize = 16;
 
 /// The memory of conflicts after which the search of a short history first restarts.
 const FIRST_RESTART_BYTES: usize = 1 << 16;
@@ -53,21 +57,13 @@ pub(super) enum Schedule {
     Undecided,
 }
 
-/// When a search gives up, besides when the caller stops it.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Effort {
-    /// After an amount of work that grows with the history.
-    Bounded,
-    Unbounded,
-}
-
 /// Searches for an execution under `level`. *Requires* that no misread of `evidence` rules it out.
 pub(super) fn search(
     table: &Table<'_>,
     evidence: &Evidence,
     level: Level,
     budget: &Budget,
-    effort: Effort,
+    effort: Effort<'_>,
 ) -> Schedule {
     let view = evidence.graph.view(level);
     // Most stores that ignore real time do so only for read-only transactions, which read old snapshots.
@@ -78,7 +74,7 @@ pub(super) fn search(
     {
         let view = View { has_fresh_writers: true, ..view };
         if let found @ Schedule::Found(_) =
-            search_view(table, evidence, view, budget, Effort::Bounded)
+            search_view(table, evidence, view, budget, effort.bounded())
         {
             return found;
         }
@@ -91,19 +87,18 @@ fn search_view(
     evidence: &Evidence,
     view: View<'_>,
     budget: &Budget,
-    effort: Effort,
+    effort: Effort<'_>,
 ) -> Schedule {
+    if effort.reserve(SETUP_STEPS_PER_VERTEX * view.len() as usize).is_none() {
+        return Schedule::Undecided;
+    }
     if let Some(links) = shortest::closed_walk(table, view) {
         return Schedule::Impossible(links.iter().map(|link| link.to).collect(), links);
     }
     let clock = evidence.clock.get_or_init(|| clock::estimate(table, &evidence.graph));
     let order = Order::of(table, view, clock);
-    let work_most = match effort {
-        Effort::Bounded => {
-            budget.configurations.saturating_add(WORK_PER_VERTEX * view.len() as usize)
-        }
-        Effort::Unbounded => usize::MAX,
-    };
+    let work_most =
+        effort.limit(budget.configurations.saturating_add(WORK_PER_VERTEX * view.len() as usize));
     let after = vec![SmallVec::new(); table.len() as usize];
     let mut search = Search {
         table,
@@ -122,7 +117,8 @@ fn search_view(
         | Isolation::ReadAtomic
         | Isolation::Causal
         | Isolation::ParallelSnapshot => {
-            search.repeat(|search| search.settle_reads(evidence.reads_from(table)))
+            let mut checked = None;
+            search.repeat(|search| search.settle_reads(evidence.reads_from(table), &mut checked))
         }
         Isolation::CursorStability
         | Isolation::Prefix
@@ -133,6 +129,7 @@ fn search_view(
             search.repeat(|search| keys.iter_mut().try_for_each(|rivals| search.settle(rivals)))
         }
     };
+    effort.spend(search.order.work);
     result.err().unwrap_or_else(|| Schedule::Found(search.order.transactions()))
 }
 
@@ -184,8 +181,13 @@ impl<'a> Search<'a> {
     }
 
     /// Repairs the reads that miss a write in the current order.
-    fn settle_reads(&mut self, reads: &'a ReadsFrom) -> Result<(), Schedule> {
-        let mut round = Round::of(self.table, self.view, reads, &self.order);
+    fn settle_reads(
+        &mut self,
+        reads: &'a ReadsFrom,
+        checked: &mut Option<Checked>,
+    ) -> Result<(), Schedule> {
+        let mut round =
+            Round::of(self.table, self.view, reads, &self.order, checked.take().as_ref());
         while let Some(misses) = round.next_batch() {
             misses.into_iter().try_for_each(|miss| self.repair(miss, &mut round))?;
             self.order.work += std::mem::take(&mut round.work);
@@ -193,6 +195,7 @@ impl<'a> Search<'a> {
                 return Err(Schedule::Undecided);
             }
         }
+        *checked = round.finish();
         Ok(())
     }
 

@@ -10,6 +10,7 @@
 //! Only a *stale* read can miss a write: one whose key is written again between its version and its
 //! transaction. In a good order these are few and close to that write. So reachability is computed on
 //! demand, for 128 reads in one sweep, instead of by vector clocks, which grow with the processes.
+//! Unless visibility depends on the order, later rounds check only the reads that repairs have affected.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -20,7 +21,7 @@ use smallvec::SmallVec;
 
 use super::order::{ABSENT, Order};
 use crate::isolation::graph::{Node, View};
-use crate::isolation::reads_from::{KeyReads, Read, ReadsFrom};
+use crate::isolation::reads_from::{KeyReads, MIN_KEYS_PER_THREAD, Read, ReadsFrom};
 use crate::isolation::table::{Table, Txn};
 use crate::level::{ClientOrder, Isolation};
 
@@ -45,6 +46,27 @@ struct StaleRead {
     newer: Range<usize>,
 }
 
+/// What a complete round has established.
+pub(super) struct Checked {
+    positions: Vec<u32>,
+    /// For each transaction, whether one of its reads missed a write.
+    has_miss: Vec<bool>,
+}
+
+impl Checked {
+    /// Whether `reader`, which read the version of `source`, is known to see none of `writers`.
+    fn covers(
+        &self,
+        reader: Txn,
+        source: Option<Txn>,
+        mut writers: impl Iterator<Item = Txn>,
+    ) -> bool {
+        let position = |txn: Txn| self.positions[txn as usize];
+        let checked = source.map_or(0, position)..position(reader);
+        !self.has_miss[reader as usize] && writers.all(|writer| checked.contains(&position(writer)))
+    }
+}
+
 /// One pass over the stale reads of a copy of the order.
 pub(super) struct Round<'a> {
     table: &'a Table<'a>,
@@ -58,6 +80,7 @@ pub(super) struct Round<'a> {
     overwritten: Vec<SmallVec<[Txn; 4]>>,
     /// The reads that are left, the earliest last.
     stale: Vec<StaleRead>,
+    has_miss: Vec<bool>,
     /// How many nodes were visited.
     pub(super) work: usize,
 }
@@ -68,10 +91,21 @@ impl<'a> Round<'a> {
         view: View<'a>,
         reads: &'a ReadsFrom,
         order: &Order<'_>,
+        previous: Option<&Checked>,
     ) -> Round<'a> {
         let (nodes, positions) = (order.vertices.clone(), order.positions.clone());
-        let of_key = |key| stale_reads(reads, key, &positions);
-        let (commits, stale): (Vec<_>, Vec<_>) = reads.keys.par_iter().map(of_key).unzip();
+        let of_key = |key| {
+            let (commits, mut stale) = stale_reads(reads, key, &positions);
+            if let Some(previous) = previous {
+                stale.retain(|StaleRead { read, newer }| {
+                    let writers = commits[newer.clone()].iter().map(|it| nodes[*it as usize]);
+                    !previous.covers(read.txn, reads.sources(read).last().copied(), writers)
+                });
+            }
+            (commits, stale)
+        };
+        let (commits, stale): (Vec<_>, Vec<_>) =
+            reads.keys.par_iter().with_min_len(MIN_KEYS_PER_THREAD).map(of_key).unzip();
         let mut stale: Vec<StaleRead> = stale.into_iter().flatten().collect();
         stale.sort_by_cached_key(|it| !positions[it.read.txn as usize]);
         let mut overwritten = Vec::new();
@@ -81,8 +115,15 @@ impl<'a> Round<'a> {
                 overwritten[nodes[pair[1] as usize] as usize].push(nodes[pair[0] as usize]);
             }
         }
-        let work = 4 * nodes.len();
-        Round { table, view, reads, nodes, positions, commits, overwritten, stale, work }
+        let (work, has_miss) = (4 * nodes.len(), vec![false; table.len() as usize]);
+        Round { table, view, reads, nodes, positions, commits, overwritten, stale, has_miss, work }
+    }
+
+    /// Returns what the next round may rely on. *Requires* that all batches were taken.
+    pub(super) fn finish(self) -> Option<Checked> {
+        let is_visibility_fixed = self.view.level.isolation != Isolation::ParallelSnapshot;
+        is_visibility_fixed
+            .then_some(Checked { positions: self.positions, has_miss: self.has_miss })
     }
 
     /// Returns the misses of the next batch of stale reads; `None` after the last.
@@ -107,6 +148,9 @@ impl<'a> Round<'a> {
             self.work += stale.newer.len();
         }
         self.work += masks.map_or(0, |masks| masks.len());
+        for miss in &misses {
+            self.has_miss[miss.reader as usize] = true;
+        }
         Some(misses)
     }
 

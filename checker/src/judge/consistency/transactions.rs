@@ -103,7 +103,7 @@ impl Checker for Transactions {
     fn check(&self, history: &History) -> Finding {
         let mut analysis = self.analyse(history);
         if let Ok(analysis) = &mut analysis {
-            analysis.decide_others(self.level, &self.budget);
+            analysis.decide_others(&self.budget);
         }
         self.finding(&analysis)
     }
