@@ -14,11 +14,11 @@ use smallvec::SmallVec;
 
 use super::graph::{Edge, Fan, Graph, Link};
 use super::misread::Misread;
-use super::reads_from::ReadsFrom;
+use super::reads_from::{KeyReads, ReadsFrom};
 use super::table::{Access, Table, Txn};
 use super::versions::{Succession, Versions};
 use crate::finding::DependencyKind;
-use crate::level::ClientOrder;
+use crate::level::{ClientOrder, Isolation};
 
 /// How many keys one thread takes at a time.
 const KEYS_AT_A_TIME: usize = 256;
@@ -53,6 +53,7 @@ pub(super) struct Evidence {
 struct Part {
     links: Vec<Link>,
     fans: Vec<Fan>,
+    reads: Vec<KeyReads>,
     misreads: Vec<(usize, Misread)>,
     unordered: Vec<Vec<UnorderedWrite>>,
     doubts: Vec<(usize, String)>,
@@ -60,33 +61,40 @@ struct Part {
 }
 
 impl Evidence {
-    pub(super) fn of(table: &Table<'_>) -> Evidence {
+    /// Collects the evidence of `table`. It serves every isolation, and `likely` the fastest.
+    pub(super) fn of(table: &Table<'_>, likely: Isolation) -> Evidence {
+        let needs_reads = (Isolation::MonotonicAtomicView..=Isolation::Causal).contains(&likely);
         let chunks = table.keys.par_chunks(KEYS_AT_A_TIME).enumerate();
         let parts = chunks.map(|(chunk, keys)| {
             let mut part = Part::default();
             for (index, key) in (chunk * KEYS_AT_A_TIME..).zip(keys) {
-                part.add(index, Versions::of(table, key));
+                let versions = Versions::of(table, key);
+                part.reads.extend(needs_reads.then(|| KeyReads::of(index, key, &versions)));
+                part.add(index, versions);
             }
             part
         });
         let (mut all, mut links) = (Part::default(), Vec::new());
         for part in parts.collect::<Vec<Part>>() {
             links.push(part.links);
+            all.reads.extend(part.reads);
             all.fans.extend(part.fans);
             all.misreads.extend(part.misreads);
             all.unordered.extend(part.unordered);
             all.doubts.extend(part.doubts);
             all.ambiguous.extend(part.ambiguous);
         }
-        let Part { fans, misreads, unordered, doubts, ambiguous, .. } = all;
+        let Part { fans, reads, misreads, unordered, doubts, ambiguous, .. } = all;
         let graph = Graph::of(table, links, &fans);
+        // Ambiguous reads are yet to be removed from the table.
+        let has_reads = needs_reads && ambiguous.is_empty();
         Evidence {
             graph,
             misreads,
             unordered,
             doubts,
             ambiguous,
-            reads_from: OnceLock::new(),
+            reads_from: if has_reads { ReadsFrom::of_keys(reads).into() } else { OnceLock::new() },
             clock: OnceLock::new(),
         }
     }

@@ -169,6 +169,10 @@ impl Graph {
         node < self.transactions
     }
 
+    fn edges_to(&self, node: Node) -> &[Edge] {
+        &self.edges[self.starts[node as usize]..self.starts[node as usize + 1]]
+    }
+
     /// Returns the part of the graph that `level` respects.
     pub(super) fn view(&self, level: Level) -> View<'_> {
         View { graph: self, level, has_fresh_writers: false }
@@ -234,6 +238,14 @@ impl<'g> View<'g> {
             }
     }
 
+    /// Returns the nodes that directly precede `node` in the order of clients.
+    pub(super) fn client_predecessors(self, node: Node) -> impl Iterator<Item = Node> + use<'g> {
+        let edges = self.graph.edges_to(node).iter();
+        edges
+            .filter(move |it| it.order != ClientOrder::Any && self.respects(**it))
+            .map(|it| it.from)
+    }
+
     /// Returns the vertices that directly precede `vertex`, each with its edge. The start of a
     /// transaction precedes its commit without one.
     pub(super) fn predecessors(
@@ -241,10 +253,10 @@ impl<'g> View<'g> {
         vertex: Vertex,
     ) -> impl Iterator<Item = (Vertex, Option<Edge>)> + use<'g> {
         let node = self.node(vertex);
-        let Graph { starts, edges, .. } = self.graph;
-        let edges = edges[starts[node as usize]..starts[node as usize + 1]].iter();
-        let edges = edges.filter_map(move |edge| {
+        let is_split = self.is_split();
+        let edges = self.graph.edges_to(node).iter().filter_map(move |edge| {
             let (from, to) = match edge.kind {
+                _ if !is_split => (edge.from, node),
                 DependencyKind::ReadWrite => (edge.from, self.commit(node)),
                 DependencyKind::WriteWrite if !edge.is_update => {
                     (self.commit(edge.from), self.overwrite(node))

@@ -74,7 +74,7 @@ pub(crate) struct Analysis<'l> {
 impl<'l> Analysis<'l> {
     /// Finds the misreads and cycles of `table`, and analyses a guess for its ambiguous reads.
     fn without_search(mut table: Table<'l>, wanted: Level, budget: &Budget) -> Analysis<'l> {
-        let evidence = Evidence::of(&table);
+        let evidence = Evidence::of(&table, wanted.isolation);
         let guessed = (!evidence.ambiguous.is_empty() && !table.guesses_sources).then(|| {
             let mut table = table.clone();
             table.guesses_sources = true;

@@ -111,7 +111,8 @@ impl<'l> Analysis<'l> {
         }
         if !self.table.needs_anti_dependencies && self.table.len() <= ALL_LEVELS_UP_TO {
             self.table.needs_anti_dependencies = true;
-            let Evidence { graph, unordered, .. } = Evidence::of(&self.table);
+            let Evidence { graph, unordered, .. } =
+                Evidence::of(&self.table, Isolation::Serializable);
             (self.evidence.graph, self.evidence.unordered) = (graph, unordered);
         }
         let explained = Level { isolation: Isolation::Serializable, ..self.wanted };

@@ -28,6 +28,19 @@ pub(super) struct KeyReads {
     pub(super) reads: Vec<Read>,
 }
 
+impl KeyReads {
+    /// Collects the reads of `key`, which has `index` in its table.
+    pub(super) fn of(index: usize, key: &Key, versions: &Versions) -> KeyReads {
+        let reads = versions.reads.iter().map(|(read, version)| {
+            let writer = versions.all[*version].writer.filter(|_| !key.is_list);
+            let (is_direct, source) = (writer.is_some(), writer.unwrap_or(*version as u32));
+            Read { txn: read.txn, step: read.step, key: index as u32, is_direct, source }
+        });
+        let writers = versions.all.iter().filter_map(|version| version.writer).collect();
+        KeyReads { writers, reads: reads.collect() }
+    }
+}
+
 /// The reads of a table.
 pub(super) struct ReadsFrom {
     pub(super) keys: Vec<KeyReads>,
@@ -37,16 +50,7 @@ pub(super) struct ReadsFrom {
 
 impl ReadsFrom {
     pub(super) fn of(table: &Table<'_>) -> ReadsFrom {
-        let of_key = |(index, key): (usize, &Key)| {
-            let versions = Versions::infer(table, key, false);
-            let reads = versions.reads.iter().map(|(read, version)| {
-                let writer = versions.all[*version].writer.filter(|_| !key.is_list);
-                let (is_direct, source) = (writer.is_some(), writer.unwrap_or(*version as u32));
-                Read { txn: read.txn, step: read.step, key: index as u32, is_direct, source }
-            });
-            let writers = versions.all.iter().filter_map(|version| version.writer).collect();
-            KeyReads { writers, reads: reads.collect() }
-        };
+        let of_key = |(index, key)| KeyReads::of(index, key, &Versions::infer(table, key, false));
         let keys: Vec<KeyReads> = table
             .keys
             .par_iter()
@@ -54,21 +58,30 @@ impl ReadsFrom {
             .enumerate()
             .map(of_key)
             .collect();
+        ReadsFrom::of_keys(keys)
+    }
+
+    pub(super) fn of_keys(keys: Vec<KeyReads>) -> ReadsFrom {
         ReadsFrom { keys, by_txn: OnceLock::new() }
     }
 
     fn sort_by_txn(&self) -> (Vec<u32>, Vec<Read>) {
-        let mut reads: Vec<Read> = self.keys.iter().flat_map(|key| &key.reads).copied().collect();
-        reads.sort_unstable_by_key(|read| u64::from(read.txn) << 16 | u64::from(read.step));
-        let mut starts = Vec::new();
-        for (at, read) in (0..).zip(&reads) {
-            starts.resize(read.txn as usize + 1, at);
+        let all = || self.keys.iter().flat_map(|key| &key.reads);
+        let mut reads: Vec<Read> = all().copied().collect();
+        // A counting sort. Filling each range from its end leaves its start behind.
+        let mut starts = vec![0; all().map(|read| read.txn as usize + 2).max().unwrap_or(0)];
+        all().for_each(|read| starts[read.txn as usize] += 1);
+        for txn in 1..starts.len() {
+            starts[txn] += starts[txn - 1];
         }
-        starts.push(reads.len() as u32);
+        for read in all() {
+            starts[read.txn as usize] -= 1;
+            reads[starts[read.txn as usize] as usize] = *read;
+        }
         (starts, reads)
     }
 
-    /// Returns the reads of `txn` in their order; none for a node that is no transaction.
+    /// Returns the reads of `txn` in any order; none for a node that is no transaction.
     pub(super) fn of_txn(&self, txn: Txn) -> &[Read] {
         let (starts, reads) = self.by_txn.get_or_init(|| self.sort_by_txn());
         let range = starts.get(txn as usize..txn as usize + 2);

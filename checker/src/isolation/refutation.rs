@@ -84,7 +84,7 @@ pub(super) fn is_impossible(
 ) -> Option<bool> {
     effort.reserve(STEPS_PER_TRANSACTION * txns.len())?;
     let part = table.part(txns);
-    let evidence = Evidence::of(&part);
+    let evidence = Evidence::of(&part, level.isolation);
     match schedule::search(&part, &evidence, level, budget, effort.bounded()) {
         Schedule::Found(_) => Some(false),
         Schedule::Impossible(..) => Some(true),

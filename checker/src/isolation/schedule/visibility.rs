@@ -23,7 +23,7 @@ use super::order::{ABSENT, Order};
 use crate::isolation::graph::{Node, View};
 use crate::isolation::reads_from::{KeyReads, MIN_KEYS_PER_THREAD, Read, ReadsFrom};
 use crate::isolation::table::{Table, Txn};
-use crate::level::{ClientOrder, Isolation};
+use crate::level::Isolation;
 
 /// One bit for each read of a batch.
 type Mask = u128;
@@ -237,12 +237,12 @@ impl<'a> Round<'a> {
     /// Returns the nodes that `node` read from or follows in the order of clients. Those before position
     /// `first` may be left out.
     fn observed(&self, node: Node, first: u32) -> impl Iterator<Item = Node> {
-        let edges = self.view.predecessors(node).filter_map(|(_, edge)| edge);
-        let of_clients = edges.filter(|edge| edge.order != ClientOrder::Any).map(|edge| edge.from);
-        of_clients.chain(self.reads.of_txn(node).iter().flat_map(move |read| {
-            let sources = self.reads.sources(read).iter().rev().copied();
-            sources.take_while(move |source| self.positions[*source as usize] >= first)
-        }))
+        self.view.client_predecessors(node).chain(self.reads.of_txn(node).iter().flat_map(
+            move |read| {
+                let sources = self.reads.sources(read).iter().rev().copied();
+                sources.take_while(move |source| self.positions[*source as usize] >= first)
+            },
+        ))
     }
 
     fn overwritten(&self, node: Node) -> impl Iterator<Item = Txn> {
