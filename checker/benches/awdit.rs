@@ -7,6 +7,7 @@
 #![expect(clippy::print_stdout, reason = "a benchmark prints what it measured")]
 #![expect(clippy::unwrap_used, reason = "a benchmark stops at the first error")]
 
+mod cpu_time;
 #[expect(dead_code, reason = "this benchmark measures processes from outside")]
 mod process;
 
@@ -17,6 +18,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use checker::{History, Options, Promise, Terms};
+use cpu_time::cpu_of_children;
 use process::{JUDGE, Removed, load, memory_of};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
@@ -98,13 +100,6 @@ fn measure(command: &mut Command, verdict: &str) -> [f64; 3] {
     let output = String::from_utf8(child.wait_with_output().unwrap().stdout).unwrap();
     assert!(output.lines().any(|line| line == verdict), "{command:?}: {output}");
     [started.elapsed().as_secs_f64(), cpu_of_children() - cpu, peak as f64]
-}
-
-/// Returns `cutime` plus `cstime` of proc(5), in seconds.
-fn cpu_of_children() -> f64 {
-    let stat = std::fs::read_to_string("/proc/self/stat").unwrap();
-    let fields = stat.rsplit_once(") ").unwrap().1.split(' ');
-    fields.skip(13).take(2).map(|ticks| ticks.parse::<f64>().unwrap() / 100.0).sum()
 }
 
 fn report(name: &str, [wall, cpu, memory]: [f64; 3], reference: Option<[f64; 3]>) {
