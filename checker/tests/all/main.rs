@@ -11,6 +11,8 @@ mod corpus;
 #[cfg(test)]
 mod custom;
 #[cfg(test)]
+mod fifo;
+#[cfg(test)]
 mod foreign;
 #[cfg(test)]
 mod formats;
@@ -42,6 +44,9 @@ mod service;
 mod sessions;
 #[cfg(test)]
 mod siblings;
+#[cfg(test)]
+#[path = "../../benches/simulator.rs"]
+mod simulator;
 #[cfg(test)]
 mod staleness;
 #[cfg(test)]

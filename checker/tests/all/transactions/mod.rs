@@ -9,6 +9,7 @@ mod large;
 mod oracle;
 mod plume;
 mod random;
+mod unrequested;
 mod weak_levels;
 
 use checker::{Checker, Event, Finding, History, Keyspace, Level, Options, Transactions};
