@@ -14,7 +14,7 @@ use crate::command::{cargo, nice};
 /// Arguments of `cargo test` for each phase: those that run in turn, and those that run beside them.
 const PHASES: [(&[&str], &str); 2] = [
     (
-        &["--lib --test all --test reports -- --ignored", "--test benchmarks --"],
+        &["--lib --test all --test engine --test reports -- --ignored", "--test benchmarks --"],
         "--release --test system --test simulation --no-run --",
     ),
     // Unoptimized nodes would starve each other when several long runs share the machine.

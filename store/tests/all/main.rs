@@ -4,7 +4,6 @@
 
 mod anti_entropy;
 mod cluster;
-mod engine;
 mod loopback;
 mod metrics;
 mod resp;

@@ -61,7 +61,7 @@ fn writer_process() {
 /// number.
 fn run_and_kill(directory: &Path, round: usize, wanted: usize) -> usize {
     let mut writer = Command::new(std::env::current_exe().unwrap())
-        .args(["engine::kill::writer_process", "--exact", "--nocapture"])
+        .args(["kill::writer_process", "--exact", "--nocapture"])
         .env(DIRECTORY, directory)
         .env("ENGINE_KILL_ROUND", round.to_string())
         .stdout(Stdio::piped())

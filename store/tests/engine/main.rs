@@ -1,4 +1,8 @@
 //! Integration tests of the storage engine: correctness, damage, crashes and killed processes.
+//!
+//! They have their own binary, so that CI can optimize it and try every crash point.
+
+#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::path::Path;
 use std::sync::mpsc;
