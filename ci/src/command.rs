@@ -1,6 +1,6 @@
 //! Runs cargo and other programs, and turns their failures into errors.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -11,6 +11,11 @@ pub(crate) fn cargo(directory: &Path, line: &str) -> Command {
     command.args(line.split_whitespace()).current_dir(directory);
     remove_package_variables(&mut command);
     command
+}
+
+/// Returns the directory in which cargo builds the workspace at `root`.
+pub(crate) fn target_directory(root: &Path) -> PathBuf {
+    root.join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
 }
 
 /// Returns `command` with the lowest priority.
@@ -34,16 +39,23 @@ fn remove_package_variables(command: &mut Command) {
 
 pub(crate) fn run(command: &mut Command) -> Result<()> {
     let status = command.status().with_context(|| format!("failed to start {command:?}"))?;
-    ensure!(status.success(), "{command:?} ended with {status}");
+    ensure!(status.success(), "`{}` ended with {status}", command_line(command));
     Ok(())
 }
 
 pub(crate) fn output(command: &mut Command) -> Result<String> {
     let output = command.output().with_context(|| format!("failed to start {command:?}"))?;
     if !output.status.success() {
-        bail!("{command:?} ended with {}", output.status);
+        bail!("`{}` ended with {}", command_line(command), output.status);
     }
     Ok(String::from_utf8_lossy(&output.stdout).trim_end().to_owned())
+}
+
+/// Returns the program's name and its arguments. `Debug` would also list each removed variable.
+fn command_line(command: &Command) -> String {
+    let program = Path::new(command.get_program()).file_name();
+    let words = program.into_iter().chain(command.get_args());
+    words.map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]

@@ -2,15 +2,15 @@
 //!
 //! [`gate`] lists the checks that must pass, the fastest first. [`tidy`] has the rules that no
 //! other tool checks, such as which crate may import which. [`mutants`] tests whether the tests of
-//! the checker notice when a checker loses a condition. [`slow`] and [`soak`] run the tests that
+//! the checker notice when a checker loses a condition. [`slow`] and [`nightly`] run the tests that
 //! `cargo test` leaves out.
 
 mod command;
 pub mod gate;
 pub mod manifest;
 pub mod mutants;
+pub mod nightly;
 pub mod package;
 pub mod semver;
 pub mod slow;
-pub mod soak;
 pub mod tidy;

@@ -23,9 +23,9 @@ fn main() -> ExitCode {
             Ok(())
         }
         ["slow", ..] => ci::slow::run(root, &arguments[1..]),
-        ["soak", ..] => ci::soak::run(root, &arguments[1..], report),
+        ["nightly", ..] => ci::nightly::run(root, &arguments[1..], report),
         ["mutants", ..] => ci::mutants::run(root, &arguments[1..], report),
-        ["semver"] => ci::semver::run(root),
+        ["semver", ..] => ci::semver::run(root, &arguments[1..]),
         ["package", ..] => build_package(root, &words[1..]),
         _ => match words.iter().find(|word| STEPS.iter().all(|step| step.name != **word)) {
             None => run_checks(root, &words),
@@ -50,12 +50,18 @@ fn usage() -> String {
         "\
 cargo ci [CHECK…]                      runs these checks, or all: {}
 cargo ci slow [FILTER] [OPTION…]       runs the slow tier of tests, with the options of libtest
-cargo ci soak [PART…]                  runs these long tests, or all: {}
+cargo ci nightly [STAGE[=FILTER,…]…]   runs these stages, or all
+    --short                            with fewer seeds, kills and seconds, and without RocksDB
 cargo ci mutants [WORD…]               removes conditions from the checkers, and expects tests to fail
-cargo ci semver                        compares the public Rust API with earlier releases
-cargo ci package [PROFILE] [--static]  builds an archive of the program; the default profile is {PROFILE}",
+    --quick                            unoptimized, with sampled cases
+    --test=FILTER                      runs these tests instead of the listed ones
+cargo ci semver [CRATE…] [BASELINE…]   compares the public Rust API with earlier releases
+cargo ci package [PROFILE] [--static]  builds an archive of the program; the default profile is {PROFILE}
+
+Nightly stages:
+{}",
         checks.join(", "),
-        ci::soak::PARTS.join(", "),
+        ci::nightly::help(),
     )
 }
 

@@ -15,7 +15,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::command::{cargo, output, run};
+use crate::command::{cargo, output, run, target_directory};
 
 /// The cargo profile of packages: link-time optimisation, and no debug symbols.
 pub const PROFILE: &str = "dist";
@@ -40,7 +40,7 @@ pub fn static_package(root: &Path, profile: &str) -> Result<PathBuf> {
 }
 
 fn pack_build(root: &Path, profile: &str) -> Result<PathBuf> {
-    let target = root.join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()));
+    let target = target_directory(root);
     let folder = match profile {
         "dev" | "test" => "debug",
         "bench" => "release",

@@ -33,29 +33,58 @@ const BREAKS_FOUND: i32 = 100;
 const RUSTDOC_FLAGS: &str = "-Zunstable-options --output-format=json --cap-lints=allow \
     --document-private-items --document-hidden-items";
 
+/// The crates and baselines to compare.
+struct Scope {
+    crates: Vec<&'static str>,
+    baselines: Vec<&'static str>,
+}
+
+impl Scope {
+    fn parse(names: &[String]) -> Result<Scope> {
+        let known = [&CRATES[..], &BASELINES].concat();
+        for name in names {
+            ensure!(known.contains(&name.as_str()), "`{name}` is none of {}", known.join(", "));
+        }
+        let select = |all: &[&'static str]| {
+            let mut named = all.to_vec();
+            named.retain(|it| names.iter().any(|name| name == it));
+            if named.is_empty() { all.to_vec() } else { named }
+        };
+        Ok(Scope { crates: select(&CRATES), baselines: select(&BASELINES) })
+    }
+
+    /// Returns whether every comparison that could need `exception` is in scope.
+    fn covers(&self, exception: &str) -> bool {
+        let is_omitted = |krate| exception.starts_with(krate) && !self.crates.contains(&krate);
+        self.baselines == BASELINES && !CRATES.into_iter().any(is_omitted)
+    }
+}
+
 /// Compares the library crates of the workspace at `root` with those of each earlier release.
+/// `names` may restrict the crates, the baselines or both.
 ///
 /// Returns an error that lists every break without an exception and every stale exception.
-pub fn run(root: &Path) -> Result<()> {
+pub fn run(root: &Path, names: &[String]) -> Result<()> {
+    let scope = Scope::parse(names)?;
     command::output(&mut cargo(root, "semver-checks --version")).context(TOOL_MISSING)?;
     let text = fs::read_to_string(root.join(EXCEPTIONS))
         .with_context(|| format!("failed to read {EXCEPTIONS}"))?;
     let exceptions = parse_exceptions(&text)?;
     let scratch = root.join("target/semver");
-    let current = document(root, &scratch.join("current"))?;
+    let current = document(root, &scratch.join("current"), &scope.crates)?;
     let mut breaks = Vec::new();
-    for commit in BASELINES {
+    for &commit in &scope.baselines {
         let source = scratch.join(commit);
         export(root, commit, &source)?;
-        let baseline = document(&source, &source.join("target"))?;
-        for krate in CRATES {
+        let baseline = document(&source, &source.join("target"), &scope.crates)?;
+        for krate in &scope.crates {
             let report = compare(root, krate, &baseline, &current)?;
             breaks.extend(parse_report(&report).iter().filter_map(|(lint, item)| {
                 Some((commit, format!("{krate} {}", describe(lint, item)?)))
             }));
         }
     }
-    let violations = violations(&breaks, &exceptions);
+    let violations = violations(&breaks, &exceptions, &scope);
     ensure!(
         violations.is_empty(),
         "the public API has changed; add aliases to `compat.rs`, or see {EXCEPTIONS}:\n{}",
@@ -75,8 +104,14 @@ fn export(root: &Path, commit: &str, folder: &Path) -> Result<()> {
 }
 
 /// Builds the rustdoc JSON of the workspace at `source`, and returns the folder that holds it.
-fn document(source: &Path, target: &Path) -> Result<PathBuf> {
-    let mut doc = cargo(source, "doc --locked --workspace --exclude ci --lib --no-deps");
+fn document(source: &Path, target: &Path, crates: &[&str]) -> Result<PathBuf> {
+    let mut doc = cargo(source, "doc --locked --lib --no-deps");
+    // The package of `harness` has been renamed, and depends on all others anyway.
+    if crates.contains(&"harness") {
+        doc.args(["--workspace", "--exclude", "ci"]);
+    } else {
+        doc.args(crates.iter().flat_map(|krate| ["--package", krate]));
+    }
     // JSON output is unstable. The tool enables it in the same way.
     doc.env("RUSTC_BOOTSTRAP", "1").env("RUSTDOCFLAGS", RUSTDOC_FLAGS);
     doc.env("CARGO_PROFILE_DEV_OPT_LEVEL", "0").env("CARGO_PROFILE_DEV_DEBUG", "false");
@@ -166,8 +201,13 @@ fn parse_exceptions(text: &str) -> Result<Exceptions<'_>> {
 }
 
 /// Returns a line for each unlisted break and each stale exception. A break is a baseline and an entry.
-fn violations(breaks: &[(&str, String)], exceptions: &Exceptions<'_>) -> Vec<String> {
+fn violations(
+    breaks: &[(&str, String)],
+    exceptions: &Exceptions<'_>,
+    scope: &Scope,
+) -> Vec<String> {
     let mut stale = &exceptions.extensible | &exceptions.broken;
+    stale.retain(|entry| scope.covers(entry));
     let mut lines = BTreeSet::new();
     for (commit, entry) in breaks {
         let entry = entry.as_str();
@@ -238,6 +278,16 @@ Failed in:
     }
 
     #[test]
+    fn an_exception_is_stale_only_if_its_crate_was_compared_with_all_baselines() {
+        let exceptions = parse_exceptions("[broken]\nstore a => b\nchecker c => d").unwrap();
+        let stale =
+            |name: &str| violations(&[], &exceptions, &Scope::parse(&[name.into()]).unwrap());
+        assert_eq!(stale("checker"), ["stale exception: checker c"]);
+        assert!(stale(BASELINES[2]).is_empty());
+        assert!(Scope::parse(&["other".into()]).is_err());
+    }
+
+    #[test]
     fn unlisted_breaks_later_breaks_and_stale_exceptions_are_violations() {
         let text = "[extensible]\nstore gains_fields A => new\n[broken]\nlisted => a\nfixed => b";
         let [old, new, _] = BASELINES;
@@ -245,7 +295,7 @@ Failed in:
             [(old, "listed"), (old, "other"), (new, "listed"), (new, "store gains_fields A")];
         let breaks = breaks.map(|(commit, entry)| (commit, entry.to_owned()));
         assert_eq!(
-            violations(&breaks, &parse_exceptions(text).unwrap()),
+            violations(&breaks, &parse_exceptions(text).unwrap(), &Scope::parse(&[]).unwrap()),
             ["breaks 97ef80c: listed", "breaks f72168b: other", "stale exception: fixed"]
         );
     }

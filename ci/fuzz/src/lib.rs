@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! cargo install cargo-fuzz
-//! cargo ci soak fuzz
+//! cargo ci nightly fuzz
 //! ```
 //!
 //! A fuzzer cannot guess a checksum. Where the first byte of an input is odd, `log` and `manifest` seal

@@ -31,17 +31,54 @@ use programs::{Outcome, Programs};
 /// Path of the list.
 const LIST: &str = "checker/tests/mutants.txt";
 
-/// Disables each condition that contains one of `words` (all, if there are none), and reports to
-/// `say` which test noticed. *Errors*: no test noticed, or the list does not match the sources.
-pub fn run(root: &Path, words: &[String], mut say: impl FnMut(&str)) -> Result<()> {
-    let all = read(root)?;
-    let chosen = |mutant: &Mutant| words.is_empty() || words.iter().any(|w| mutant.speaks_of(w));
-    let chosen: Vec<(usize, &Mutant)> =
-        all.iter().enumerate().filter(|(_, mutant)| chosen(mutant)).collect();
-    ensure!(!chosen.is_empty(), "no condition in {LIST} speaks of {}", words.join(" or "));
+/// The command line of `cargo ci mutants`.
+#[derive(Default)]
+struct Options<'a> {
+    /// Selects the conditions whose checker, description or path contains one of these.
+    words: Vec<&'a str>,
+    /// Replaces the test filters of the list.
+    tests: Vec<String>,
+    /// Builds without optimization, so that tests try a sample of their cases.
+    is_quick: bool,
+}
+
+impl Options<'_> {
+    fn parse(arguments: &[String]) -> Options<'_> {
+        let mut options = Options::default();
+        for argument in arguments {
+            match argument.strip_prefix("--test=") {
+                Some(filter) => options.tests.push(filter.to_owned()),
+                None if argument == "--quick" => options.is_quick = true,
+                None => options.words.push(argument),
+            }
+        }
+        options
+    }
+
+    /// Returns the selected mutants with their positions in `all`. Each word must match.
+    fn select(&self, all: &[Mutant]) -> Result<Vec<(usize, Mutant)>> {
+        for word in &self.words {
+            ensure!(all.iter().any(|it| it.speaks_of(word)), "no entry of {LIST} matches `{word}`");
+        }
+        let mut selected = Vec::new();
+        for (number, mutant) in all.iter().enumerate() {
+            if self.words.is_empty() || self.words.iter().any(|word| mutant.speaks_of(word)) {
+                let tests = if self.tests.is_empty() { &mutant.tests } else { &self.tests };
+                selected.push((number, Mutant { tests: tests.clone(), ..mutant.clone() }));
+            }
+        }
+        Ok(selected)
+    }
+}
+
+/// Disables each condition that `arguments` select (all by default), and reports to `say` which
+/// test noticed. *Errors*: no test noticed, or the list does not match the sources.
+pub fn run(root: &Path, arguments: &[String], mut say: impl FnMut(&str)) -> Result<()> {
+    let (options, all) = (Options::parse(arguments), read(root)?);
+    let chosen = options.select(&all)?;
     say(&format!("{} of {} conditions; one build first", chosen.len(), all.len()));
     let copy = weave::copy(root, &all)?;
-    let tests = Programs::build(&copy, &all)?;
+    let tests = Programs::build(&copy, &all, if options.is_quick { "dev" } else { "soak" })?;
     let filters = chosen.iter().flat_map(|(_, mutant)| &mutant.tests).cloned().collect::<Vec<_>>();
     let started = Instant::now();
     if let Outcome::Noticed(by) = tests.run(&filters, None)? {
@@ -71,6 +108,21 @@ fn read(root: &Path) -> Result<Vec<Mutant>> {
 #[cfg(test)]
 mod fits {
     use super::*;
+
+    #[test]
+    fn a_path_selects_entries_and_a_filter_replaces_their_tests() {
+        let all = list::parse("== c: listed\nx\na.rs: x\n=> 0\ny\nb.rs: y\n=> 0").unwrap();
+        let select = |line: &str| {
+            let arguments: Vec<String> = line.split(' ').map(str::to_owned).collect();
+            let selected = Options::parse(&arguments).select(&all).ok()?;
+            let rows =
+                selected.iter().map(|(number, it)| format!("{number} {}", it.tests.concat()));
+            Some(rows.collect::<Vec<_>>())
+        };
+        assert_eq!(select("--quick").unwrap(), ["0 listed", "1 listed"]);
+        assert_eq!(select("b.rs --test=other").unwrap(), ["1 other"]);
+        assert_eq!(select("b.rs d.rs"), None);
+    }
 
     #[test]
     fn every_condition_of_the_list_is_found_once_in_its_file() {

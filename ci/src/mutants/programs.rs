@@ -38,10 +38,9 @@ impl fmt::Display for Outcome {
 
 impl Programs {
     /// Builds the programs. An error names the conditions that do not compile.
-    pub(super) fn build(copy: &Copy, mutants: &[Mutant]) -> Result<Programs> {
-        let mut command =
-            cargo(&copy.tree, "test --profile soak --package checker --lib --tests --no-run");
-        command.env("CARGO_TARGET_DIR", &copy.target);
+    pub(super) fn build(copy: &Copy, mutants: &[Mutant], profile: &str) -> Result<Programs> {
+        let mut command = cargo(&copy.tree, "test --package checker --lib --tests --no-run");
+        command.args(["--profile", profile]).env("CARGO_TARGET_DIR", &copy.target);
         let built = command.output().context("cargo could not be started")?;
         let said = String::from_utf8_lossy(&built.stderr);
         if !built.status.success() {

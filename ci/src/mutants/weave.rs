@@ -14,6 +14,7 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 
 use super::list::Mutant;
+use crate::command::target_directory;
 
 /// Environment variable with the number of the disabled condition.
 pub(super) const LOST: &str = "SCHISM_LOST";
@@ -62,7 +63,7 @@ pub(super) struct Copy {
 
 /// Copies all files of `root` that git does not ignore, with all `mutants` inserted.
 pub(super) fn copy(root: &Path, mutants: &[Mutant]) -> Result<Copy> {
-    let own = std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), Into::into);
+    let own = target_directory(root);
     let copy = Copy { tree: own.join("mutants/tree"), target: own.join("mutants/target") };
     let by_file = by_file(mutants);
     let roots: Vec<String> = by_file.keys().filter_map(|file| crate_root(file)).collect();
@@ -101,7 +102,7 @@ pub(super) fn by_file(mutants: &[Mutant]) -> BTreeMap<String, Vec<usize>> {
 }
 
 /// Returns `source` with all mutants of `file` inserted. Each expression must occur exactly once,
-/// and must not overlap with another.
+/// and must not overlap with a different one.
 pub(super) fn woven(source: &str, file: &str, mutants: &[Mutant]) -> Result<String> {
     let mut places = Vec::new();
     for (number, mutant) in mutants.iter().enumerate().filter(|(_, own)| own.file == file) {
@@ -117,14 +118,16 @@ pub(super) fn woven(source: &str, file: &str, mutants: &[Mutant]) -> Result<Stri
         ensure!(one == other || pair[0].1 <= pair[1].0, "{file}: `{one}` and `{other}` overlap");
     }
     let (mut text, mut last) = (String::new(), 0);
-    // One expression may have several replacements.
-    for same in places.chunk_by(|one, other| one.0 == other.0) {
-        let (from, to, _) = same[0];
+    for replacements in places.chunk_by(|(one, ..), (other, ..)| one == other) {
+        let (from, to, _) = replacements[0];
+        let mut expression = source[from..to].to_owned();
+        for (_, _, number) in replacements {
+            let becomes = &mutants[*number].becomes;
+            expression =
+                format!("(if crate::is_lost({number}) {{ {becomes} }} else {{ {expression} }})");
+        }
         text.push_str(&source[last..from]);
-        text.push_str(&same.iter().fold(source[from..to].to_owned(), |kept, &(.., number)| {
-            let becomes = &mutants[number].becomes;
-            format!("(if crate::is_lost({number}) {{ {becomes} }} else {{ {kept} }})")
-        }));
+        text.push_str(&expression);
         last = to;
     }
     text.push_str(&source[last..]);
@@ -177,6 +180,16 @@ mod tests {
             "(if crate::is_lost(0) { true } else { b() })",
         ];
         assert_eq!(woven, format!("if {a} && {b} {{}}"));
+    }
+
+    #[test]
+    fn an_expression_may_have_several_replacements() {
+        let woven = woven("!a;", "a/src/b.rs", &[mutant("a", "true"), mutant("a", "false")]);
+        let inner = "(if crate::is_lost(0) { true } else { a })";
+        assert_eq!(
+            woven.unwrap(),
+            format!("!(if crate::is_lost(1) {{ false }} else {{ {inner} }});")
+        );
     }
 
     #[test]

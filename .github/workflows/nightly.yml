@@ -1,0 +1,48 @@
+# The checks that are too long for each commit, with one job for each stage of `cargo ci nightly`.
+name: nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  stage:
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [cases, simulation, kills, semver, mutants, fuzz, peers, targets, findings]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    # The findings name releases that Debian 12 packages. Clusters need namespaces and FUSE.
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          # The API check reads earlier releases from the history.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: apt-get update && apt-get install -y --no-install-recommends default-jre-headless iproute2 libclang-dev python3-pip
+      - uses: mamba-org/setup-micromamba@v2
+      - if: matrix.stage == 'kills'
+        run: bash .ci/install /tmp/tools && echo BASH_ENV=/tmp/tools/env >>"$GITHUB_ENV"
+      - if: matrix.stage == 'semver'
+        run: cargo install cargo-semver-checks --version 0.51.0 --locked
+      - if: matrix.stage == 'fuzz'
+        run: cargo install cargo-fuzz --locked
+      - run: cargo ci nightly ${{ matrix.stage }}
+      # Artifacts cannot hold every file name and file type of a run directory.
+      - if: failure()
+        run: tar -czf failure.tar.gz --ignore-failed-read ci/fuzz/artifacts target/old-releases/runs
+      - if: failure()
+        uses: actions/upload-artifact@v6
+        with:
+          name: ${{ matrix.stage }}
+          path: failure.tar.gz
