@@ -78,7 +78,7 @@ fn compare_queue(operations: i64, fastlin: Option<&str>) {
 }
 
 fn time_counter() {
-    let workload = Workload { seed: 1, operations: 2_000, clients: 10, timeouts: 0.063 };
+    let workload = Workload { seed: 1, operations: 2_000, clients: 10, timeouts: 0.075 };
     let events = workload.run(Counter::default());
     let adds = events.iter().filter(|it| it.f == Function::Add && it.kind == checker::Kind::Info);
     println!("counter, {} operations, {} indeterminate adds", workload.operations, adds.count());
