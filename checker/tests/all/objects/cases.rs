@@ -341,7 +341,8 @@ fn waiting_owners_and_refused_releases_hide_no_violation() {
         overlapping leases = 0 acquire A > ok 1; 0 release A > ok false; 1 acquire B > ok 2
         valid = 0 acquire A > ok 1; 0 release A > info nil; 2 release A > ok false; 1 acquire B > ok 2
         nonmonotonic fencing token = 0 acquire A > ok 1; 0 release A > ok true; 0 acquire A > ok 3; 0 release A > ok true; 1 acquire B > ok 2
-        nonmonotonic fencing token = 2 acquire {:owner 3 :lease_ms 1}; 0 acquire A > ok 3; 0 release A > ok true; 1 acquire B > ok 1; 2 acquire > ok 2
+        nonmonotonic fencing token = 2 acquire {:owner 3 :lease_ms 1}; 0 acquire A > ok 3; 0 release A > ok true; 1 acquire B > ok 1; 1 release B > ok true; 2 acquire > ok 2
+        overlapping leases = 0 acquire {:owner 1 :lease_ms 25} > ok 1; 0 renew A > ok true; 1 acquire B > ok 2
         valid = 1 acquire B; 0 acquire A > ok 9; 0 release A > ok true; 1 acquire > ok 3; 1 release B > ok false
         overlapping leases = 0 acquire A > ok 1; 0 renew A > ok false; 0 release A > ok nil; 1 acquire B > ok 2
         unknown = 0 acquire A > ok 1; 1 acquire B > ok false; 1 release B > ok true
