@@ -282,6 +282,8 @@ fn watches_and_historical_reads_agree_with_the_revisions_of_updates() {
         valid = 1 write {:value 1} > ok 40; 1 write 2 > ok 50; 1 watch {:revision 31} > ok [[40 {:value 1}] [50 2]]
         wrong historical read = 1 watch {:revision 31} > ok [[39]]; 1 read-at 35 > ok :future
         unknown = 1 watch {:revision 20} > info [[30 2] 7]
+        valid = 2 delete nil > info nil; 3 write 3 > info 3; 1 delete nil > ok nil; 1 delete nil > ok 40
+        delete of an absent value = 2 delete nil > info nil; 1 delete nil > ok nil; 1 delete nil > ok 40; 3 write 3 > info 3
         unknown = 1 write :future > ok 40
         delete of an absent value = 1 delete nil > ok 40; 1 delete nil > ok 50; 2 write 3 > info 3
         delete missed a value = 2 delete nil > info nil; 1 delete nil > ok nil; 1 read-at 31 > ok :future

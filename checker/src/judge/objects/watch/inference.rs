@@ -5,6 +5,7 @@
 //! Requests are then matched to changes by deadline.
 
 use std::collections::BTreeMap;
+use std::ops::{Range, RangeInclusive};
 
 use hashbrown::HashMap;
 
@@ -113,7 +114,13 @@ pub(super) fn empty_deletes_find_no_value<'h>(
         let mut possible = later.take_while(|change| change.earliest_revision < ceiling);
         if let Some(known) = possible.find(|change| change.is_delete()) {
             known.needed_by.get_or_insert(delete);
-        } else if let Some(gap) = last_gap(key, timeline, floor.position, ceiling) {
+        } else if let Some(gap) = last_gap(key, timeline, floor.position..ceiling, true) {
+            if last_gap(key, timeline, floor.position..ceiling, false).is_none() {
+                let (_, next) =
+                    timeline.changes.range(gap.end()..).next().expect("a delete follows");
+                let revisions = gap.start() + 1..=gap.end() + 1;
+                timeline.insert(Change::new(next.source, Evidence::Delete, None, revisions));
+            }
             let change = Change::new(delete, Evidence::EmptyDelete, Some(Datum::Nil), gap);
             timeline.insert(Change { needed_by: Some(delete), ..change });
         } else if key.writers.are_unique() || key.indeterminate_updates.len() < 2 {
@@ -156,28 +163,29 @@ fn ceilings<'h>(key: &Key<'h>, timeline: &Timeline<'h>) -> Vec<Ceiling<'h>> {
     ceilings
 }
 
-/// Returns the last revisions at which an unseen delete would leave the key absent somewhere from
-/// `floor` to below `ceiling`. Later deletes that find nothing can then share it.
+/// Returns the last revisions at which an unseen delete would leave the key absent within `window`.
+/// Later deletes that find nothing can then share it. With `may_add_write`, it may come right before
+/// another delete, and leaves a revision for a write between them.
 fn last_gap(
     key: &Key<'_>,
     timeline: &Timeline<'_>,
-    floor: i64,
-    ceiling: i64,
-) -> Option<std::ops::RangeInclusive<i64>> {
+    window: Range<i64>,
+    may_add_write: bool,
+) -> Option<RangeInclusive<i64>> {
+    let Range { start: floor, end: ceiling } = window;
     key.indeterminate_updates.iter().find(|update| update.value.is_nil())?;
-    let has_indeterminate_write =
-        key.indeterminate_updates.iter().any(|update| !update.value.is_nil());
+    let may_add_write =
+        may_add_write && key.indeterminate_updates.iter().any(|update| !update.value.is_nil());
     let mut next = timeline.changes.range(ceiling..).next().map(|(_, change)| *change);
     loop {
         let end = next.map_or(i64::MAX, |change| change.revision.saturating_sub(1));
         if end < floor {
             return None;
         }
-        // A delete that follows needs a write in between.
         let needs_write = next.is_some_and(|change| change.is_delete());
         if let Some(gap) = timeline.unobserved_up_to(end)
             && *gap.start() < ceiling
-            && (!needs_write || has_indeterminate_write && *gap.end() > floor.max(*gap.start()))
+            && (!needs_write || may_add_write && *gap.end() > floor.max(*gap.start()))
         {
             return Some(*gap.start()..=gap.end() - i64::from(needs_write));
         }
