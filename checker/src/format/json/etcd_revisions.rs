@@ -191,7 +191,7 @@ impl Revisions {
         for (number, response) in (0..).zip(responses) {
             for event in response.events.into_iter().flatten() {
                 start.get_or_insert(event.revision);
-                notifications.push(notification(event, number, has_create_flags));
+                notifications.push(notification(event, number, response.time, has_create_flags));
             }
             if response.is_progress_notify {
                 start.get_or_insert(response.revision.saturating_add(1));
@@ -207,9 +207,17 @@ impl Revisions {
     }
 }
 
-fn notification(event: WatchEvent, response: i64, has_create_flags: bool) -> Form<'static> {
+fn notification(
+    event: WatchEvent,
+    response: i64,
+    time: u64,
+    has_create_flags: bool,
+) -> Form<'static> {
     let mut details =
         vec![field("key", Form::Text(event.key.into())), field("response", Form::Int(response))];
+    if time > 0 {
+        details.push(field("time", Form::Int(time.cast_signed())));
+    }
     if has_create_flags {
         details.push(field("created", Form::Bool(event.is_create == Some(true))));
     }

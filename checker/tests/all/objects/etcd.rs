@@ -34,7 +34,7 @@ fn watch() -> Value {
     let previous = json!({"Value": {"Value": "x"}, "ModRevision": 4, "Version": 2});
     json!({"Request": {"Key": "", "WithPrefix": true, "Revision": 1}, "Responses": [
         {"Events": [create("a", "x", 2), create("b", "7", 2)], "Time": 100},
-        {"Events": [create("c", "y", 3)]},
+        {"Events": [create("c", "y", 3)], "Time": 100},
         {"Events": [{"Type": "put-operation", "Key": "a", "Value": {"Value": "x"}, "Revision": 4}]},
         {"Events": [{"Type": "delete-operation", "Key": "a", "Revision": 5, "PrevValue": previous}]},
         {"Events": [{"Type": "delete-operation", "Key": "b", "Revision": 6}]},
@@ -76,6 +76,7 @@ fn each_guarantee_of_a_watch_is_checked() {
         ("nonmonotonic watch", "/Responses/1/Events", json!([event(1, 0), event(1, 0)])),
         ("nonmonotonic watch", "/Responses/5/Revision", json!(5)),
         ("early progress notification", "/Responses/5/Revision", json!(7)),
+        ("read from the future", "/Responses/1/Time", json!(15)),
         ("split revision", "/Responses", split),
         ("read of a value never written", "/Responses/1/Events/0/Value/Value", json!("z")),
         ("wrong create flag", "/Responses/1/Events/0/IsCreate", json!(false)),

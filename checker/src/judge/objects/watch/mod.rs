@@ -18,6 +18,7 @@ use super::frontier::{Frontier, Mark};
 use super::values::field;
 use super::{Decided, Report};
 use crate::finding::{Checker, Finding, Verdict};
+use crate::histories::prose::ms;
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Entry, Ledger};
@@ -123,6 +124,7 @@ fn check_key<'h>(
     report.count("unverified replies that a revision was compacted", key.compacted_replies);
     let mut timeline = Timeline::new(watches);
     returned_values_were_written(report, key);
+    events_follow_their_writes(report, key);
     revisions_have_one_change(report, key, &mut timeline);
     watches_miss_no_change(report, key, watches, &timeline);
     revisions_follow_real_time(report, key, revisions);
@@ -148,6 +150,21 @@ fn returned_values_were_written(report: &mut Report<'_>, key: &Key<'_>) {
     let returned = key.changes().chain(key.reads.iter().copied());
     for version in returned.filter(|version| !version.value.is_nil()) {
         key.writers.check_origin(report, version.entry, version.value);
+    }
+}
+
+fn events_follow_their_writes(report: &mut Report<'_>, key: &Key<'_>) {
+    for event in &key.events {
+        if let Some(write) = key.writers.of(event.version.value)
+            && let Some(time) = event.time.filter(|time| *time < write.began_at)
+        {
+            report.add("read from the future", [event.version.entry, write], |[watch, write]| {
+                format!(
+                    "Then {watch} had the event of {write} by {}. However {write} began later",
+                    ms(time)
+                )
+            });
+        }
     }
 }
 

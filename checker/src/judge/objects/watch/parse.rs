@@ -9,7 +9,7 @@
 //!
 //! Watches and reads may always return "compacted", because operators and the store itself compact
 //! too. The reader of etcd's reports adds `prefix` and `gapless` to a watch, and a map to each event
-//! with `key`, `response`, `created` and `previous`. Its `read-change REVISION -> VALUE` is a read
+//! with `key`, `response`, `time`, `created` and `previous`. Its `read-change REVISION -> VALUE` is a read
 //! that returned the revision of its value.
 
 use std::collections::BTreeMap;
@@ -88,6 +88,8 @@ pub(super) struct Event<'h> {
     pub(super) version: Version<'h>,
     /// The number of the response that carried the event.
     pub(super) response: Option<i64>,
+    /// When that response arrived, in nanoseconds.
+    pub(super) time: Option<u64>,
     pub(super) is_create: Option<bool>,
     pub(super) previous: Option<Previous>,
 }
@@ -160,7 +162,8 @@ fn event<'h>(ledger: &'h Ledger, version: Version<'h>, details: &[Datum]) -> Opt
     };
     let response = field(ledger, details, "response").and_then(Datum::number);
     let is_create = field(ledger, details, "created").map(|flag| flag == Datum::Bool(true));
-    Some(Event { key, version, response, is_create, previous })
+    let time = field(ledger, details, "time").and_then(|time| time.number()?.try_into().ok());
+    Some(Event { key, version, response, time, is_create, previous })
 }
 
 fn lists_notifications(ledger: &Ledger, watch: &Entry) -> bool {
