@@ -262,7 +262,11 @@ fn the_searches_agree_on_longer_histories() {
     ];
     for kind in kinds {
         let (mut good, mut bad, mut undecided) = (0, 0, 0);
-        for seed in 0..quick_or_full(6, 40) {
+        for seed in 0..40 {
+            // A quick run ends as soon as it has also seen a violation.
+            if !IS_FULL && seed >= 6 && bad >= 1 {
+                break;
+            }
             let lies = [0, 8][seed as usize % 2];
             let tale = Tale { kind, operations: 80, clients: 4, info: 4, lies };
             let history = tale.tell(&mut rng(seed));
@@ -279,7 +283,7 @@ fn the_searches_agree_on_longer_histories() {
                 bad += usize::from(found[0] == Some(false));
             }
         }
-        let plenty = good >= quick_or_full(3, 20) && (bad >= 1 || !IS_FULL) && undecided <= 4;
+        let plenty = good >= quick_or_full(3, 20) && bad >= 1 && undecided <= 4;
         assert!(plenty, "{kind:?}: {good} linearizable, {bad} not, {undecided} undecided");
     }
 }

@@ -11,7 +11,7 @@ use checker::zones::{Unfit, Violation, Zoned, judge};
 use checker::{Event, Function, History, Kind, Operation, Outcome, Process, Value, canonical};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
-use test_size::{quick_or_full, sample, scaled};
+use test_size::{sample, scaled};
 
 use crate::support::rng;
 
@@ -362,7 +362,7 @@ fn agree(seeds: std::ops::Range<u64>) -> [usize; 3] {
 fn registers_are_judged_as_by_every_order() {
     let [good, bad, unfit] = agree(0..120_000);
     assert!(
-        good > scaled(80_000) && bad > scaled(20_000) && unfit < quick_or_full(300, 10_000),
+        good > scaled(80_000) && bad > scaled(20_000) && unfit < (good + bad) / 11,
         "{good} good, {bad} bad, {unfit} unfit"
     );
 }

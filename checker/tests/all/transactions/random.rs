@@ -82,28 +82,38 @@ fn falsify(step: &mut Vec<Value>, all: &[Event], data: Data, rng: &mut ChaCha8Rn
     };
 }
 
+fn is_answered(history: &History) -> bool {
+    history.operations().iter().any(checker::Operation::is_ok)
+}
+
+/// Checks `history`, and asserts that each level gets the oracle's verdict.
+fn compare_with_oracle(seed: u64, history: &History, has_lists: bool) -> checker::Finding {
+    let finding = judge(history, Level::STRICT_SERIALIZABLE);
+    let has_two_orders = finding.anomalies.iter().any(|it| it.name == "incompatible order");
+    assert_eq!(finding.levels.len(), 30, "seed {seed}: {finding:#?}");
+    for (own, is_allowed) in finding.levels.iter().zip(oracle::allowed(history, has_lists)) {
+        let expected = if is_allowed { Verdict::Valid } else { Verdict::Invalid };
+        let may_be_open = has_two_orders && own.level.isolation == Isolation::ReadUncommitted;
+        assert!(
+            own.verdict == expected && !(may_be_open && is_allowed)
+                || may_be_open && own.verdict == Verdict::Unknown,
+            "seed {seed}: {} is {expected}\n{}\n{own:?}",
+            own.level,
+            shown(history)
+        );
+    }
+    finding
+}
+
 #[test]
 fn every_level_is_judged_as_the_oracle_does_on_random_histories() {
     let (mut names, mut verdicts) = (BTreeMap::<String, usize>::new(), BTreeMap::new());
     let histories = (0..).map(|seed| (seed, small(seed)));
-    let is_answered =
-        |history: &History| history.operations().iter().any(checker::Operation::is_ok);
     for (seed, (history, has_lists)) in
         histories.filter(|it| is_answered(&it.1.0)).take(quick_or_full(2_000, 100_000))
     {
-        let finding = judge(&history, Level::STRICT_SERIALIZABLE);
-        let has_two_orders = finding.anomalies.iter().any(|it| it.name == "incompatible order");
-        assert_eq!(finding.levels.len(), 30, "seed {seed}: {finding:#?}");
-        for (own, is_allowed) in finding.levels.iter().zip(oracle::allowed(&history, has_lists)) {
-            let expected = if is_allowed { Verdict::Valid } else { Verdict::Invalid };
-            let may_be_open = has_two_orders && own.level.isolation == Isolation::ReadUncommitted;
-            assert!(
-                own.verdict == expected && !(may_be_open && is_allowed)
-                    || may_be_open && own.verdict == Verdict::Unknown,
-                "seed {seed}: {} is {expected}\n{}\n{own:?}",
-                own.level,
-                shown(&history)
-            );
+        let finding = compare_with_oracle(seed, &history, has_lists);
+        for own in &finding.levels {
             *verdicts.entry((own.level, own.verdict)).or_insert(0) += 1;
         }
         for anomaly in finding.anomalies {
@@ -122,6 +132,14 @@ fn every_level_is_judged_as_the_oracle_does_on_random_histories() {
     }
     let snapshot = quick_or_full("anomalies_in_a_sample", "anomalies_in_random_histories");
     insta::assert_debug_snapshot!(snapshot, names);
+
+    // The snapshot needs fixed seeds. A quick run also samples those that it has left out.
+    for seed in sample(quick_or_full(2_000, 100_000)..100_000) {
+        let (history, has_lists) = small(seed);
+        if is_answered(&history) {
+            compare_with_oracle(seed, &history, has_lists);
+        }
+    }
 }
 
 #[test]

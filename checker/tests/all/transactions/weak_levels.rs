@@ -6,7 +6,7 @@ use checker::certificate::verify;
 use checker::{History, Isolation, Level, Operation, Promise, Terms, Verdict};
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
-use test_size::quick_or_full;
+use test_size::sample;
 
 use super::certificates::{invalid, verified};
 use super::random::shown;
@@ -65,7 +65,7 @@ fn certified(history: &History, level: Level) -> Verdict {
 #[test]
 fn checker_verifier_and_oracle_agree_on_stores_with_partial_views() {
     let mut separated = BTreeSet::new();
-    for seed in 0..quick_or_full(400, 40_000) {
+    for seed in sample(0..40_000) {
         let (history, has_lists) = partial_views(seed, false);
         let wanted = Level::all().nth(seed as usize % 30).unwrap();
         let (finding, allowed) = (judge(&history, wanted), oracle::allowed(&history, has_lists));
@@ -89,8 +89,8 @@ fn checker_verifier_and_oracle_agree_on_stores_with_partial_views() {
             context()
         );
     }
-    // The full run has a history that separates each pair of isolations.
-    for kept in Isolation::all().skip(1).filter(|_| test_size::IS_FULL) {
+    // Some history separates each pair of isolations.
+    for kept in Isolation::all().skip(1) {
         for other in Isolation::all() {
             assert_eq!(
                 separated.contains(&(kept, other)),
@@ -103,8 +103,9 @@ fn checker_verifier_and_oracle_agree_on_stores_with_partial_views() {
 
 #[test]
 fn repeated_values_and_deletes_get_the_verdict_of_the_oracle_or_rarely_none() {
-    let (histories, mut undecided) = (quick_or_full(300, 30_000), 0);
-    for seed in 0..histories {
+    let (mut histories, mut undecided) = (0, 0);
+    for seed in sample(0..30_000) {
+        histories += 1;
         let (history, _) = partial_views(seed, true);
         let wanted = Level::all().nth(seed as usize % 30).unwrap();
         let lines: Vec<usize> = history.operations().iter().map(Operation::line).collect();
