@@ -253,7 +253,8 @@ fn cut_starts(left: &ModelDisk, sync: Sync, known: &Known, cut: u64) -> usize {
         let disk = ModelDisk::from_files(left.files());
         disk.cut_after(second);
         let opened = open_on(&disk, sync).map(drop);
-        for remains in Remains::all().step_by(quick_or_full(29, 7)) {
+        // The quick outcomes are a subset of the full ones, so a full run covers every sample.
+        for remains in Remains::all().step_by(quick_or_full(28, 7)) {
             let at =
                 format!("cut before operation {cut}, then before {second} of the start, {remains}");
             check(&disk.after_power_loss(remains), sync, known, &at);

@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use bytes::BufMut;
 use proptest::prelude::*;
-use test_size::quick_or_full;
 
 use super::super::format::{RECORD_HEADER_BYTES, put_record, seal};
 use super::super::vfs::{Data, ModelDisk, Names, Remains, SystemDisk};
@@ -588,7 +587,7 @@ fn a_power_loss_at_any_operation_loses_nothing_that_was_synced() {
 fn a_power_loss_during_recovery_loses_nothing_that_was_synced() {
     let whole = ModelDisk::new();
     workload(&whole, &mut 0).unwrap();
-    for operation in (0..whole.operations()).step_by(quick_or_full(19, 3)) {
+    for operation in 0..whole.operations() {
         let disk = ModelDisk::new();
         disk.cut_after(operation);
         let mut acked = 0;
