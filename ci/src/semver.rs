@@ -46,9 +46,9 @@ impl Scope {
             ensure!(known.contains(&name.as_str()), "`{name}` is none of {}", known.join(", "));
         }
         let select = |all: &[&'static str]| {
-            let mut named = all.to_vec();
-            named.retain(|it| names.iter().any(|name| name == it));
-            if named.is_empty() { all.to_vec() } else { named }
+            let mut chosen = all.to_vec();
+            chosen.retain(|it| names.iter().any(|name| name == it));
+            if chosen.is_empty() { all.to_vec() } else { chosen }
         };
         Ok(Scope { crates: select(&CRATES), baselines: select(&BASELINES) })
     }

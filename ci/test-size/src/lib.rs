@@ -74,7 +74,7 @@ mod tests {
         assert_eq!(cases("0"), [0, 47, 94]);
         assert_eq!(cases("1"), [0, 1, 47, 48, 94, 95]);
         assert_eq!(cases("46"), [0, 46, 47, 93, 94]);
-        assert_eq!(cases("all"), Vec::from_iter(0..100));
+        assert_eq!(cases("all"), (0..100).collect::<Vec<_>>());
     }
 
     #[test]
