@@ -78,7 +78,7 @@ impl Operations {
                 return Err((0, why.to_owned()));
             }
             ("txn", _, Some(txn), _) => {
-                self.transaction(commit, txn, output.txn.unwrap_or_default())
+                self.transaction(commit, txn, output.txn.unwrap_or_default());
             }
             ("leaseRevoke", _, _, Some(lease)) => {
                 self.revoked.push((when, lease.id));

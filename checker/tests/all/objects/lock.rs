@@ -69,7 +69,7 @@ impl<const WAITS_FOR_CLIENTS: bool> System for LockService<WAITS_FOR_CLIENTS> {
         match call.action {
             Action::Acquire if !call.is_granted => return !world.always("blocks"),
             Action::Release if call.is_granted || world.sometimes("lets anyone release") => {
-                self.holder = None
+                self.holder = None;
             }
             _ if call.is_granted => self.expires_ms = world.now_ms + call.lease_ms,
             _ => {}

@@ -100,7 +100,7 @@ impl Model {
 fn has_order(
     ops: &[Op<Call>],
     is_ordered: bool,
-    may_return: &dyn Fn(&Model, &Op<Call>, Option<i64>) -> bool,
+    may_return: impl Fn(&Model, &Op<Call>, Option<i64>) -> bool,
 ) -> bool {
     let step = |mut model: Model, op: &Op<Call>| match op.call {
         Call::Enqueue(value) => {
@@ -124,14 +124,14 @@ fn has_order(
 fn loses_nothing(ops: &[Op<Call>]) -> bool {
     let finals = ops.iter().rev().filter(|op| op.is_final && op.is_ok());
     let end = finals.take_while(|op| op.call == Call::Dequeue(None)).last();
-    has_order(ops, false, &|model, op, value| match value {
+    has_order(ops, false, |model, op, value| match value {
         Some(value) => model.waiting.contains(&value) || model.delivered.contains(&value),
         None => end.is_none_or(|end| op.invoked_ms != end.invoked_ms) || model.waiting.is_empty(),
     })
 }
 
 fn repeats_nothing(ops: &[Op<Call>]) -> bool {
-    has_order(ops, false, &|model, _, value| {
+    has_order(ops, false, |model, _, value| {
         value.is_none_or(|value| model.waiting.contains(&value))
     })
 }
@@ -141,7 +141,7 @@ fn keeps_order(ops: &[Op<Call>]) -> bool {
         |value| ops.iter().any(|op| op.is_ok() && op.call == Call::Dequeue(Some(value)));
     let mut kept = ops.to_vec();
     kept.retain(|op| !matches!(op.call, Call::Enqueue(value) if !is_returned(value)));
-    has_order(&kept, true, &|model, _, value| {
+    has_order(&kept, true, |model, _, value| {
         value.is_none_or(|value| {
             model.waiting.first() == Some(&value) || model.delivered.contains(&value)
         })

@@ -99,10 +99,10 @@ impl System for Store {
         match call {
             Call::Update { value: None, revision } if world.chance(0.5) => *revision = None,
             Call::Update { revision, .. } => {
-                *revision = Some(world.between(1, revision.unwrap_or(3) + 2))
+                *revision = Some(world.between(1, revision.unwrap_or(3) + 2));
             }
             Call::Read { value, is_future, .. } => {
-                (*value, *is_future) = (world.any_value(), world.chance(0.2))
+                (*value, *is_future) = (world.any_value(), world.chance(0.2));
             }
             Call::Watch { events, .. } if world.chance(0.5) => world.garble_list(events),
             Call::Watch { start, events, .. } => {

@@ -132,7 +132,7 @@ impl<'h> Parser<'h> {
         let mut consumer = self.consumers.remove(&id).unwrap_or_default();
         match (self.ledger.function(entry).name(), entry.argument) {
             ("assign" | "subscribe", _) if entry.may_have_happened() => {
-                self.assign(&mut consumer, entry, pass)?
+                self.assign(&mut consumer, entry, pass)?;
             }
             ("send", value) if !has_steps(self.ledger, entry) => {
                 let offset = if entry.is_ok() { Some(entry.reply.number()?) } else { None };
@@ -140,7 +140,7 @@ impl<'h> Parser<'h> {
                 self.partitions[log].sends.push(Send { entry, value, offset });
             }
             ("send" | "poll" | "txn", Datum::List(_)) => {
-                self.add_steps(&mut consumer, entry, pass)?
+                self.add_steps(&mut consumer, entry, pass)?;
             }
             ("poll", Datum::Int(offset)) => {
                 let cursor = Cursor { start: Start::Requested(offset), ..Cursor::default() };
@@ -234,7 +234,7 @@ impl<'h> Parser<'h> {
                     self.add_send(entry, key, *sent, result)?;
                 }
                 ("poll", &[batches]) => {
-                    polled.extend(self.add_batches(consumer, entry, pass, batches)?)
+                    polled.extend(self.add_batches(consumer, entry, pass, batches)?);
                 }
                 ("poll", []) | ("rebalance", [_]) => {}
                 _ => return None,
@@ -279,8 +279,8 @@ impl<'h> Parser<'h> {
     ) -> Option<Vec<usize>> {
         let mut polled = Vec::new();
         for batch in self.ledger.words().members(batches)? {
-            let [key, list] = pair(self.ledger, *batch)?;
-            let (log, records) = (self.index(entry, key), records(self.ledger, list)?);
+            let [key, pairs] = pair(self.ledger, *batch)?;
+            let (log, records) = (self.index(entry, key), records(self.ledger, pairs)?);
             let Some(last) = records.last() else { continue };
             self.add_poll(log, entry, consumer.advance(log, entry, last.offset), pass, records);
             polled.push(log);

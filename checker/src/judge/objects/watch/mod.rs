@@ -44,8 +44,8 @@ impl Checker for Watches {
         let mut report = Report::new(history.revisions().unwrap_or(history));
         let store = Store::parse(report.ledger, &self.0);
         let is_per_key = !is_etcd_report && numbers_each_key_separately(&store);
-        let mut revisions =
-            known_revisions(&Vec::from_iter(store.keys.values()), &Vec::from_iter(&store.watches));
+        let keys: Vec<_> = store.keys.values().collect();
+        let mut revisions = known_revisions(&keys, &store.watches.iter().collect::<Vec<_>>());
         let mut requests = HashMap::new();
         for (name, key) in &store.keys {
             let watches: Vec<_> = key.watches.iter().map(|index| &store.watches[*index]).collect();

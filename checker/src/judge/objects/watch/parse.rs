@@ -224,7 +224,7 @@ impl<'h> Key<'h> {
                 self.add_update(ledger, Update { entry, value })?;
             }
             ("delete", Datum::Nil) => {
-                self.add_update(ledger, Update { entry, value: Datum::Nil })?
+                self.add_update(ledger, Update { entry, value: Datum::Nil })?;
             }
             ("watch" | "read-at", _) if status == Some("compacted") => self.compacted_replies += 1,
             // A watch that broke off may list what it had received.
@@ -257,7 +257,7 @@ impl<'h> Key<'h> {
         match entry.replied() {
             None => self.indeterminate_updates.extend(entry.may_have_happened().then_some(update)),
             Some(Datum::Int(revision)) => {
-                self.acked_updates.push(Version { entry, revision, value })
+                self.acked_updates.push(Version { entry, revision, value });
             }
             Some(Datum::Nil) if value.is_nil() => self.empty_deletes.push(entry),
             Some(_) => return Err(unsupported(ledger, entry) + "; expected a revision"),

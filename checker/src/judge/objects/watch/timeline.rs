@@ -76,17 +76,17 @@ pub(super) struct Timeline<'h> {
 
 impl<'h> Timeline<'h> {
     pub(super) fn new(watches: &[&Watch<'_>]) -> Timeline<'h> {
-        let mut watched: Vec<_> = watches.iter().map(|watch| watch.start..=watch.end).collect();
-        watched.retain(|range| !range.is_empty());
-        watched.sort_by_key(|range| *range.start());
-        watched.dedup_by(|next, merged| {
+        let mut ranges: Vec<_> = watches.iter().map(|watch| watch.start..=watch.end).collect();
+        ranges.retain(|range| !range.is_empty());
+        ranges.sort_by_key(|range| *range.start());
+        ranges.dedup_by(|next, merged| {
             let is_adjacent = next.start() - 1 <= *merged.end();
             if is_adjacent {
                 *merged = *merged.start()..=*merged.end().max(next.end());
             }
             is_adjacent
         });
-        Timeline { watched, ..Timeline::default() }
+        Timeline { watched: ranges, ..Timeline::default() }
     }
 
     pub(super) fn insert(&mut self, change: Change<'h>) {
