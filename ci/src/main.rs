@@ -24,6 +24,7 @@ fn main() -> ExitCode {
         }
         ["slow", ..] => ci::slow::run(root, &arguments[1..]),
         ["nightly", ..] => ci::nightly::run(root, &arguments[1..], report),
+        ["soak", ..] => ci::nightly::run(root, &ci::nightly::soak_stages(&words[1..]), report),
         ["mutants", ..] => ci::mutants::run(root, &arguments[1..], report),
         ["semver", ..] => ci::semver::run(root, &arguments[1..]),
         ["package", ..] => build_package(root, &words[1..]),

@@ -66,6 +66,13 @@ pub fn run(root: &Path, arguments: &[String], report: impl Fn(&str)) -> Result<(
     run_jobs(&select(root, STAGES, arguments, &report)?, &report)
 }
 
+/// Returns the stages for these parts of `cargo ci soak`, the command's earlier name.
+pub fn soak_stages(parts: &[&str]) -> Vec<String> {
+    let parts = if parts.is_empty() { &["seeds", "kills", "mutants", "fuzz"] } else { parts };
+    let stages = parts.iter().map(|&part| if part == "seeds" { "cases simulation" } else { part });
+    stages.flat_map(str::split_whitespace).map(str::to_owned).collect()
+}
+
 fn select<'a>(
     root: &'a Path,
     stages: &'a [Stage],
@@ -163,6 +170,12 @@ mod tests {
     #[test]
     fn an_unknown_stage_is_refused_before_any_runs() {
         assert_eq!(nightly("passes other"), (false, Vec::new()));
+    }
+
+    #[test]
+    fn the_parts_of_a_soak_are_stages() {
+        assert_eq!(soak_stages(&["seeds", "fuzz"]), ["cases", "simulation", "fuzz"]);
+        assert_eq!(select(Path::new("."), STAGES, &soak_stages(&[]), &|_| ()).unwrap().len(), 5);
     }
 
     #[test]
