@@ -36,7 +36,7 @@ pub(crate) struct CheckArguments {
     /// A failed compare-and-set proves that the register held another value; by default it proves nothing
     #[arg(long)]
     pub(super) failed_cas_observes: bool,
-    /// Accept a log whose last records no poll reached, which is otherwise unknown
+    /// Accept a log whose last records no poll reached
     #[arg(long, conflicts_with = "verify")]
     allow_unpolled: bool,
     /// Execute the checker commands of a run directory that you trust

@@ -46,7 +46,7 @@ impl Checker for InferredCounter {
             }
             sums.summary += "; linearizability was not decided: -p linearizability tries harder";
         }
-        sums
+        if sums.verdict == Verdict::Unknown { searched } else { sums }
     }
 }
 
