@@ -53,7 +53,7 @@ impl Request<'_> {
     }
 }
 
-/// What an owner has requested so far.
+/// The parser's state for one owner.
 #[derive(Default)]
 struct Owner<'h> {
     /// The index of its latest hold.

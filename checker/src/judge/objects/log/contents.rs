@@ -18,7 +18,7 @@ pub(super) struct Sighting<'h> {
     pub(super) entry: &'h Entry,
 }
 
-/// What the operations show of one log.
+/// The records of one log, indexed by offset and by value.
 pub(super) struct Contents<'h> {
     pub(super) writers: Writers<'h>,
     pub(super) committed_sends: Vec<&'h Send<'h>>,

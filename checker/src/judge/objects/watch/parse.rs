@@ -94,7 +94,7 @@ pub(super) struct Event<'h> {
     pub(super) previous: Option<Previous>,
 }
 
-/// What an event replaced.
+/// The version of a key that an event replaced.
 #[derive(Clone, Copy)]
 pub(super) struct Previous {
     pub(super) value: Datum,

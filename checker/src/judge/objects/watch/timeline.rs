@@ -64,7 +64,7 @@ impl<'h> Change<'h> {
     }
 }
 
-/// What is known about one key. It starts without a value.
+/// The changes and reads of one key, by revision. The key starts without a value.
 #[derive(Default)]
 pub(super) struct Timeline<'h> {
     pub(super) changes: BTreeMap<i64, Change<'h>>,
