@@ -150,7 +150,7 @@ mod tests {
     async fn jobs_run_with_a_low_priority() {
         let background = Background::start().unwrap();
         let priority = || rustix::process::getpriority_process(None).unwrap();
-        assert_eq!(background.run(priority).await.unwrap(), priority() + NICENESS);
+        assert_eq!(background.run(priority).await.unwrap(), (priority() + NICENESS).min(19));
         background.run(|| panic!("a job that panics")).await.unwrap_err();
         for _ in 0..=THREADS {
             assert_eq!(background.run(|| 7).await.unwrap(), 7, "the threads go on");

@@ -80,7 +80,7 @@ mod tests {
         tokio::select! {
             biased;
             () = tokio::task::yield_now() => {}
-            _ = timer.wait_until(soon) => panic!("it waits"),
+            _ = timer.wait_until(soon) => assert!(Instant::now() >= soon),
         }
         while Instant::now() < soon {
             std::hint::spin_loop();

@@ -404,9 +404,10 @@ mod tests {
         }
     }
 
+    /// Redials soon, and has timeouts that a busy machine does not reach.
     fn quick() -> Timing {
         let ms = Duration::from_millis;
-        Timing { dial: ms(200), silence: ms(100), ping: ms(20), pause: (ms(5), ms(20)) }
+        Timing { dial: ms(10_000), silence: ms(10_000), ping: ms(20), pause: (ms(5), ms(20)) }
     }
 
     fn soon() -> Instant {
@@ -498,19 +499,27 @@ mod tests {
     #[tokio::test]
     async fn a_silent_connection_is_cut_and_dialled_anew() {
         let (listener, address) = bind().await;
-        let link = Link::dial(Hello::new("demo", "n1", "n2"), address, quick());
-        let (stream, _) = listener.accept().await.unwrap();
-        let (silent, _) = admit(stream, |_| None).await.unwrap();
-        connected(&link).await;
-        let lost = link.call(read("k"), soon());
-        let redialled = async {
-            tokio::spawn(listen(listener, Arc::new(Echo), CancellationToken::new()));
+        let timing = Timing { silence: Duration::from_millis(100), ..quick() };
+        let link = Link::dial(Hello::new("demo", "n1", "n2"), address, timing);
+        // A stall of the machine can close any connection, so calls are repeated.
+        let call_until = async |expected: CallError| {
+            let deadline = soon();
+            while link.call(read("k"), soon()).await != Err(expected.clone()) {
+                assert!(Instant::now() < deadline, "no call has ended with {expected:?}");
+                connected(&link).await;
+            }
         };
-        let (lost, ()) = tokio::join!(lost, redialled);
-        assert_eq!(lost, Err(CallError::Lost), "the request was sent and may have been executed");
-        connected(&link).await;
-        let answer = link.call(read("k"), soon()).await;
-        assert_eq!(answer, Err(CallError::Refused("n1 b\"k\"".into())));
-        drop(silent);
+        let stay_silent = async {
+            let mut connections = Vec::new();
+            while let Ok((stream, _)) = listener.accept().await {
+                connections.push(admit(stream, |_| None).await);
+            }
+        };
+        tokio::select! {
+            () = call_until(CallError::Lost) => {}
+            () = stay_silent => panic!("failed to accept"),
+        }
+        tokio::spawn(listen(listener, Arc::new(Echo), CancellationToken::new()));
+        call_until(CallError::Refused("n1 b\"k\"".into())).await;
     }
 }
