@@ -168,7 +168,7 @@ fn for_keyspace(keyspace: &Keyspace, history: &History, terms: &Terms) -> Vec<Bo
     let entries = ledger.by_key(keyspace).into_iter().flat_map(|of| of.entries);
     let signs = ModelHints::of(ledger, entries);
     let is_pipelined = signs.asks(&pipeline::function())
-        && signs.asks_only(&[pipeline::function(), Function::ReadReplica]);
+        && signs.asks_only(&[pipeline::function(), pipeline::observe(), Function::ReadReplica]);
     let mut checkers: Vec<Box<dyn Checker>> = if is_pipelined {
         vec![Box::new(Activity::new(keyspace.clone())), Box::new(Pipelines::new(keyspace.clone()))]
     } else if let (None, properties @ [_, ..]) = (terms.model, of_objects(keyspace, history)) {

@@ -3,6 +3,9 @@
 //! Each operation has four keys of its own, `KEY/a` to `KEY/d`, and sends a random sequence of `SET`, `GET`, `DEL`,
 //! `EXISTS`, `MSET` and `MGET` for them. Intervals of time cannot express the order within a connection, so
 //! [`Pipelines`] judges whole sequences. Keys are never used again, which also makes the data of a store grow.
+//!
+//! Only a second client can notice that commands on different keys were reordered. An `observe` therefore sends
+//! `GET`s for the keys of the latest pipeline.
 
 use std::sync::Arc;
 
@@ -13,6 +16,7 @@ use rand::seq::SliceRandom;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::driver::ClientOptions;
 use crate::generator::{Generator, Invocation};
 use crate::operation_kind::OperationKind;
 use crate::options::{self, OptionsError};
@@ -33,11 +37,29 @@ pub struct PipelineOptions {
     /// The most commands in one pipeline.
     #[schemars(range(min = 1, max = 1000))]
     pub depth: u64,
+    /// The share of operations that read the keys of another client's pipeline, from 0 to 1. Needs a
+    /// linearizable keyspace.
+    #[schemars(range(min = 0, max = 1))]
+    #[serde(skip_serializing_if = "is_zero")]
+    pub observe_ratio: f64,
+    /// Whether `SET` has a distant expiry time, and `UNLINK` replaces `DEL`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub expiry: bool,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_zero(ratio: &f64) -> bool {
+    *ratio == 0.0
 }
 
 impl Default for PipelineOptions {
     fn default() -> PipelineOptions {
-        PipelineOptions { keyspace: "pipeline".into(), depth: 16 }
+        PipelineOptions {
+            keyspace: "pipeline".into(),
+            depth: 16,
+            observe_ratio: 0.0,
+            expiry: false,
+        }
     }
 }
 
@@ -45,6 +67,7 @@ impl PipelineOptions {
     /// Rejects invalid options.
     pub fn validate(&self) -> Result<(), OptionsError> {
         options::keyspace(&self.keyspace)?;
+        options::ratio("observe-ratio", self.observe_ratio)?;
         options::count("depth", self.depth, 1000)
     }
 }
@@ -88,7 +111,12 @@ impl Workload for Pipeline {
     }
 
     fn operations(&self) -> Vec<Function> {
-        vec![Function::named("pipeline"), Function::ReadReplica]
+        let observe = (self.0.observe_ratio > 0.0).then(|| Function::named("observe"));
+        [Function::named("pipeline"), Function::ReadReplica].into_iter().chain(observe).collect()
+    }
+
+    fn client_options(&self) -> ClientOptions {
+        ClientOptions { expiry: self.0.expiry, ..ClientOptions::default() }
     }
 
     /// A pipeline succeeds as soon as its first command does.
@@ -116,6 +144,15 @@ struct PipelineGenerator {
 }
 
 impl PipelineGenerator {
+    /// An operation on the keys of the latest pipeline.
+    fn invocation(&self, f: &str, commands: &[String]) -> Invocation {
+        Invocation {
+            f: Function::named(f),
+            key: format!("{}:{}", self.options.keyspace, self.pipelines),
+            value: Value::Text(commands.join(Pipelines::SEPARATOR)),
+        }
+    }
+
     /// Draws a command. What it writes follows from `number`, so that no two commands write the same.
     fn command(&mut self, number: u64, is_plain: bool) -> String {
         let mut keys = KEYS;
@@ -135,17 +172,22 @@ impl PipelineGenerator {
 
 impl Generator for PipelineGenerator {
     fn next(&mut self, _worker: u32) -> Option<Invocation> {
+        let ratio = self.options.observe_ratio;
+        if self.pipelines > 0 && ratio > 0.0 && self.rng.random_bool(ratio) {
+            let mut keys = KEYS;
+            keys.shuffle(&mut self.rng);
+            // Twice, so that each key is read after each other one.
+            let reads: Vec<String> =
+                keys.iter().chain(&keys).map(|key| format!("GET {key}")).collect();
+            return Some(self.invocation("observe", &reads));
+        }
         self.pipelines += 1;
         let depth = self.rng.random_range(1..=self.options.depth);
         // Servers have fast paths for batches of nothing but `SET` and `GET`.
         let is_plain = self.rng.random();
         let commands: Vec<String> =
             (0..depth).map(|number| self.command(number, is_plain)).collect();
-        Some(Invocation {
-            f: Function::named("pipeline"),
-            key: format!("{}:{}", self.options.keyspace, self.pipelines),
-            value: Value::Text(commands.join(Pipelines::SEPARATOR)),
-        })
+        Some(self.invocation("pipeline", &commands))
     }
 
     fn observe(&mut self, _event: &Event) {}

@@ -1,4 +1,4 @@
-//! How a history records a pipeline: several commands, sent at once on keys that no other operation uses.
+//! How a history records a pipeline: several commands, sent at once on keys that no other operation writes.
 //!
 //! ```text
 //! invoke pipeline "SET a 1; MGET a b; DEL a b; GET a"
@@ -6,6 +6,7 @@
 //! ```
 //!
 //! The replies end before the first error, because that command may take effect at any later time.
+//! An `observe` with the same key is a pipeline of `GET`s from another client.
 
 use crate::event::{Function, Value};
 use crate::operation::Operation;
@@ -21,10 +22,15 @@ pub(crate) fn function() -> Function {
     Function::named("pipeline")
 }
 
-/// Returns the commands of `operation`, or `None` if it is no pipeline.
+/// Returns the `f` of an observation.
+pub(crate) fn observe() -> Function {
+    Function::named("observe")
+}
+
+/// Returns the commands of `operation`, or `None` if it is neither a pipeline nor an observation.
 pub(crate) fn commands(operation: &Operation) -> Option<impl Iterator<Item = &str> + Clone> {
     let Value::Text(commands) = &operation.argument else { return None };
-    (operation.f == function()).then(|| commands.split(SEPARATOR))
+    (operation.f == function() || operation.f == observe()).then(|| commands.split(SEPARATOR))
 }
 
 /// Whether `operation` is a pipeline that deletes [`READ_KEY`].

@@ -33,7 +33,7 @@ pub(crate) fn connector(operations: &Operations) -> Arc<dyn Connector> {
         }
         Datatype::Siblings => Arc::new(RespConnector(siblings::MvRegisterProtocol)),
         _ if operations.functions.iter().any(is_pipeline) => {
-            Arc::new(RespConnector(pipeline::PipelineProtocol))
+            Arc::new(RespConnector(pipeline::PipelineProtocol { expiry: options.expiry }))
         }
         Datatype::Counter | Datatype::Lock => Arc::new(RespConnector(objects::ObjectProtocol)),
         _ => Arc::new(RespConnector(register::RegisterProtocol { options, deletes: 0 })),
@@ -41,5 +41,5 @@ pub(crate) fn connector(operations: &Operations) -> Arc<dyn Connector> {
 }
 
 fn is_pipeline(f: &Function) -> bool {
-    f.name() == "pipeline"
+    matches!(f.name(), "pipeline" | "observe")
 }

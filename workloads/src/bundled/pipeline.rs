@@ -3,13 +3,16 @@
 use checker::{Function, Pipelines, Value};
 use store::client::resp::Reply;
 
+use super::register::CENTURY;
 use crate::connection::Connection;
 use crate::generator::Invocation;
 use crate::resp_client::{Answer, Protocol, Step, read_replica, unknown};
 use crate::trouble::Trouble;
 
 #[derive(Clone)]
-pub(super) struct PipelineProtocol;
+pub(super) struct PipelineProtocol {
+    pub(super) expiry: bool,
+}
 
 impl Protocol for PipelineProtocol {
     async fn speak(
@@ -24,7 +27,15 @@ impl Protocol for PipelineProtocol {
                 Ok((value.unwrap_or(Value::Nil), Some(version)))
             }
             Invocation { key, value: Value::Text(commands), .. } => {
-                let replies = connection.pipeline(&requests(key, commands)).await?;
+                let mut requests = requests(key, commands);
+                for request in requests.iter_mut().filter(|_| self.expiry) {
+                    match request[0].as_str() {
+                        "SET" => request.extend(["EX", CENTURY].map(str::to_owned)),
+                        "DEL" => "UNLINK".clone_into(&mut request[0]),
+                        _ => {}
+                    }
+                }
+                let replies = connection.pipeline(&requests).await?;
                 if let Some(Reply::Error(error)) = replies.first() {
                     // Later commands may have had an effect, so no error is definite.
                     return Err(Trouble::Refused(format!("first command: {error}")).into());

@@ -22,7 +22,7 @@ use crate::trouble::Trouble;
 use crate::{ClientOptions, filler};
 
 /// A time to live in seconds that outlasts every run, even with skewed clocks.
-const CENTURY: &str = "3155760000";
+pub(super) const CENTURY: &str = "3155760000";
 
 /// The requests for registers.
 #[derive(Clone)]

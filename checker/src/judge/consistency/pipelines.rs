@@ -1,7 +1,10 @@
 //! Checks that the commands of a pipeline took effect in their order.
 //!
-//! No other operation uses the keys of a pipeline, so a map is all that it takes to know each reply. A final
-//! `read-replica` must return what a pipeline without errors has left.
+//! No other operation writes the keys of a pipeline, so a map is all that it takes to know each reply. A final
+//! `read-replica` must return what a pipeline without errors has left. An `observe` must see the states of
+//! such a pipeline in their order.
+
+mod observations;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,6 +44,9 @@ impl Pipelines {
                 }
                 validate_commands(key, operation)?;
             }
+            if operation.f == pipeline::observe() && self.keyspace.covers(key) {
+                observations::validate(key, operation)?;
+            }
             let is_readable = match &operation.outcome {
                 Outcome::Ok(Value::Nil) => operation.f == Function::ReadReplica,
                 Outcome::Ok(reply) => matches!(reply, Value::Text(_)),
@@ -68,6 +74,7 @@ impl Checker for Pipelines {
             return self.finding(Verdict::Unknown, format!("nothing was checked: {why}"));
         }
         let (mut anomalies, mut complete) = (Vec::new(), BTreeMap::new());
+        let mut observed = BTreeMap::<_, Vec<_>>::new();
         for operation in history.operations() {
             let key = operation.key.as_deref().filter(|key| self.keyspace.covers(key));
             let (key, reply) = match (key, &operation.outcome) {
@@ -81,6 +88,11 @@ impl Checker for Pipelines {
                 let differing = complete.get(key).filter(|(_, left)| *left != reply);
                 anomalies
                     .extend(differing.map(|&(pipeline, left)| lost(pipeline, left, operation)));
+            } else if operation.f == pipeline::observe() {
+                observed
+                    .entry(key)
+                    .or_default()
+                    .extend((!reply.is_empty()).then_some((operation, reply)));
             } else {
                 match replay(operation, reply) {
                     Ok(left) => complete.extend(left.map(|left| (key, (operation, left)))),
@@ -88,8 +100,25 @@ impl Checker for Pipelines {
                 }
             }
         }
+        let (attempted, mut checked) = (observed.len(), 0);
+        for (key, observations) in observed {
+            if let Some((pipeline, _)) = complete.get(key) {
+                checked += observations.len();
+                anomalies.extend(observations::check(pipeline, &observations));
+            }
+        }
         let (verdict, summary) = match (anomalies.len(), complete.len()) {
             (0, 0) => (Verdict::Unknown, "no pipeline was answered without an error".to_owned()),
+            (0, _) if attempted > 0 && checked == 0 => {
+                (Verdict::Unknown, "no observed pipeline was answered without an error".to_owned())
+            }
+            (0, all) if checked > 0 => {
+                let (all, checked) = (count(all, "pipeline"), count(checked, "observation"));
+                (
+                    Verdict::Valid,
+                    format!("{all} took effect in order, also in {checked} by other clients"),
+                )
+            }
             (0, all) => {
                 (Verdict::Valid, format!("{} took effect in order", count(all, "pipeline")))
             }
@@ -149,7 +178,7 @@ fn anomaly(name: &str, witness: &[&Operation], because: String) -> Anomaly {
 }
 
 /// What the keys of one pipeline hold.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Map<'o>(BTreeMap<&'o str, &'o str>);
 
 impl<'o> Map<'o> {
