@@ -288,6 +288,14 @@ bugs! {
     ExpiryUncoversValue "expiry-uncovers-value"
         "A replica answers reads as if an expired record did not exist: an older value from another replica returns."
         "Cassandra's documentation on tombstones and TTL"
+
+    // The expectations of Redis clients.
+    DeleteNeedsValue "delete-needs-value"
+        "DEL writes no tombstone if its read finds nothing: with R + W <= N, it misses an acknowledged write, which then stays for good."
+        "this store, at commit 3c3ef07"
+    PipelineUnordered "pipeline-unordered"
+        "Pipelined commands on different linearizable keys run concurrently: another client sees a lock released before the write in front of it."
+        "this store, at commit 3c3ef07"
 }
 
 impl Bug {

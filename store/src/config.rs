@@ -89,13 +89,16 @@ pub struct Config {
     pub listen: Listen,
     /// Users and their rights. Without it, every client may send every command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(deserialize_with = "security::not_null")]
+    #[serde(deserialize_with = "security::auth")]
     pub auth: Option<Auth>,
     /// TLS for clients and between nodes.
     #[serde(default, skip_serializing_if = "is_default")]
     #[serde(deserialize_with = "security::not_null")]
     pub tls: Tls,
 }
+
+/// The longest key or value, so that a record fits into a message between nodes.
+pub(crate) const VALUE_BYTES_MAX: usize = 8 << 20;
 
 /// Limits on requests, hints and memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

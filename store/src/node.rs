@@ -34,12 +34,14 @@ mod ports;
 mod readiness;
 mod recovery;
 mod repair;
+mod seal;
 mod settings;
 mod warnings;
 
 pub use check::{ConfigError, check};
 pub use error::{EndError, StartError};
-pub use recovery::recover;
+pub use recovery::{Recovery, recover, recover_directory};
+pub use seal::SEAL_FILE;
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;

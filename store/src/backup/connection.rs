@@ -52,9 +52,12 @@ impl Connection {
         }
     }
 
-    /// Sends ordinary commands together. Fails if any of them does.
+    /// Sends ordinary commands, which may run concurrently. Fails if any of them does.
     pub(super) fn pipeline(&mut self, requests: &[Vec<Bytes>]) -> Result<Vec<Reply>> {
-        self.write(requests).map_err(|error| self.fail(error))?;
+        // An earlier release replies with an error, and orders nothing anyway.
+        let sent = self.write(&[vec!["CLIENT", "PIPELINE", "UNORDERED"]]);
+        let sent = sent.and_then(|()| self.write(requests)).and_then(|()| self.read());
+        sent.map_err(|error| self.fail(error))?;
         requests.iter().map(|_| self.reply()).collect()
     }
 

@@ -13,6 +13,7 @@ use super::loader::Loader;
 use super::protocol::{BATCH_KEYS, KeyValues, Load, PAGE_BYTES};
 use super::{BackupError, Cluster, Result, size};
 use crate::client::resp::Reply;
+use crate::operation::has_expired;
 use crate::replication::version::{Kind, RECORD_BYTES};
 
 /// The number of keys whose siblings are read at once; each may have a megabyte of them.
@@ -24,13 +25,19 @@ pub struct Import {
     connection: Connection,
     batch: BTreeMap<Bytes, (Vec<Bytes>, Option<u64>)>,
     batch_bytes: usize,
+    expired: u64,
 }
 
 impl Import {
     /// Begins an import.
     pub fn new(cluster: Cluster) -> Import {
         let connection = Connection::to(&cluster.endpoint);
-        Import { cluster, connection, batch: BTreeMap::new(), batch_bytes: 0 }
+        Import { cluster, connection, batch: BTreeMap::new(), batch_bytes: 0, expired: 0 }
+    }
+
+    /// The number of values that were skipped, because they had expired before the import began.
+    pub fn expired(&self) -> u64 {
+        self.expired
     }
 
     /// Fails if the cluster would refuse these values, or keep only some of them.
@@ -75,6 +82,11 @@ impl Import {
         expires_ms: Option<u64>,
     ) -> Result<()> {
         self.check_expiring(&key, &values, expires_ms)?;
+        // Writing it would delete the key's current value.
+        if has_expired(expires_ms, self.cluster.description.now_ms.unwrap_or(0)) {
+            self.expired += 1;
+            return Ok(());
+        }
         self.batch_bytes += size(&key, &values);
         self.batch.insert(key, (values, expires_ms));
         if self.batch.len() >= BATCH_KEYS || self.batch_bytes >= PAGE_BYTES {

@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 use std::io::Read;
 
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
 use super::loader::Loader;
 use super::protocol::{BATCH_KEYS, KeyValues, Load, PAGE_BYTES};
 use super::snapshot::split;
 use super::version::is_restored;
 use super::{ArchiveReader, BackupError, Cluster, ClusterSnapshot, Entry, Result, quoted, size};
-use crate::operation::has_expired;
+use crate::replication::version::Kind;
 
 /// What a restore accepts.
 #[derive(Clone, Debug, Default)]
@@ -30,6 +32,8 @@ pub struct Restore {
     archive: u64,
     keys: u64,
     reads_first: bool,
+    /// Hashes of the pairs under `consensus`, whose versions do not tell who wrote them.
+    proposed: BTreeSet<u64>,
 }
 
 impl Restore {
@@ -39,7 +43,14 @@ impl Restore {
         archive: ArchiveReader<impl Read>,
         options: RestoreOptions,
     ) -> Result<Restore> {
-        let mut restore = Restore { cluster, options, archive: 0, keys: 0, reads_first: false };
+        let mut restore = Restore {
+            cluster,
+            options,
+            archive: 0,
+            keys: 0,
+            reads_first: false,
+            proposed: BTreeSet::new(),
+        };
         let keyspaces = restore.check_archive(archive)?;
         restore.check_cluster(&keyspaces)?;
         Ok(restore)
@@ -102,6 +113,9 @@ impl Restore {
             if is_allowed {
                 self.cluster.check_fits(&key, &values, expires_ms)?;
             }
+            if target_kind == Kind::Consensus && !self.options.merge {
+                self.proposed.extend(values.iter().map(|value| hash_pair(&key, value)));
+            }
             moves.insert((is_allowed, (keyspace, kind), (&target.name, target_kind)));
             self.keys += 1;
         }
@@ -137,8 +151,8 @@ impl Restore {
             }
             self.reads_first = true;
             let now_ms = self.cluster.description.now_ms.unwrap_or(0);
-            if record.has_value()
-                && !has_expired(record.expires_ms(), now_ms)
+            if let Some(item) = record.record().item().filter(|item| item.is_live(now_ms))
+                && !self.proposed.contains(&hash_pair(&key, &item.value))
                 && !is_restored(self.archive, &record.record())
             {
                 return Err(BackupError::Refused(format!(
@@ -150,4 +164,8 @@ impl Restore {
         }
         Ok(())
     }
+}
+
+fn hash_pair(key: &[u8], value: &[u8]) -> u64 {
+    xxh3_64_with_seed(value, xxh3_64(key))
 }

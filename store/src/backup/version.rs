@@ -10,7 +10,7 @@ use crate::cluster::ring::NodeId;
 use crate::replication::version::{Actor, Branches, Kind, Nonce, Record, Siblings, Stamp, Tag};
 
 /// The smallest valid node name, which loses every tie.
-fn writer() -> NodeId {
+pub(crate) fn writer() -> NodeId {
     NodeId::new("-").expect("the name is valid")
 }
 

@@ -1,8 +1,8 @@
 //! The client port of a node: accepts connections, decodes commands for a [`Service`], and sends
 //! its replies.
 //!
-//! Each connection has one task. Its requests are executed as if one after the other; independent
-//! ones run concurrently (see `batch`). Replies are sent in the order of the requests, and the
+//! Each connection has one task. Its requests run concurrently only where that cannot change
+//! their order (see `batch`). Replies are sent in the order of the requests, and the
 //! replies to requests that arrived together are sent together. When the node shuts down, each
 //! connection finishes the requests it has read, answers them, and closes. All connections share
 //! one memory budget (see `budget`).
@@ -39,6 +39,7 @@ mod users;
 
 pub(crate) use access::Access;
 pub(crate) use account::Reservation;
+pub use batch::Sequencing;
 pub(crate) use budget::Budget;
 
 use account::{ACCOUNT, Account};
@@ -51,6 +52,12 @@ pub trait Service: Send + Sync + 'static {
     /// Executes independent commands concurrently, and returns a reply for each, in their order.
     /// The commands continue even if the client disconnects.
     fn execute(&self, commands: Vec<Command>) -> impl Future<Output = Vec<Reply>> + Send;
+
+    /// How `command` is ordered among the pipelined commands on other keys.
+    fn sequencing(&self, command: &Command) -> Sequencing {
+        let _ = command;
+        Sequencing::Unordered
+    }
 
     /// Called for each request that was refused as invalid, with the error sent to its client.
     fn refused(&self, error: &str) {
@@ -86,7 +93,11 @@ impl Limits {
         // The replies to a pipeline must fit into the budget even if all values are of full size.
         let window =
             (config.client_bytes / Limits::memory_bytes_min(config)).clamp(1, limits.window);
-        Limits { memory_bytes: config.client_bytes, window, ..limits }
+        // A value within `pair-bytes` gets a reply, even if it is too long to replicate.
+        let bulk_bytes =
+            config.pair_bytes.clamp(limits.request.bulk_bytes, limits.request.total_bytes);
+        let request = resp::Limits { bulk_bytes, ..limits.request };
+        Limits { memory_bytes: config.client_bytes, window, request, ..limits }
     }
 
     /// The memory with which one client can write and read the largest value.

@@ -38,6 +38,7 @@ mod spare;
 
 pub use error::IdentityError;
 pub use file::{IdentityFile, NAME as FILE_NAME, ReadError, read};
+pub(crate) use maps::format_for;
 pub(crate) use spare::read_spare;
 
 use std::collections::BTreeMap;
@@ -55,7 +56,7 @@ use crate::cluster::topology::{Loss, Topology};
 /// The latest format of data directories. Format 1 had no identity. A directory gets a higher format than
 /// 2 only when it needs one: earlier releases would ignore its map, sites, token seeds or keyspaces, and look for
 /// keys on other nodes.
-pub const FORMAT: u32 = 7;
+pub const FORMAT: u32 = 8;
 
 /// The format of directories without a map.
 const FORMAT_WITHOUT_MAP: u32 = 2;
@@ -69,6 +70,8 @@ const FORMAT_WITHOUT_KEYSPACES: u32 = 5;
 const FORMAT_WITH_KEYSPACES: u32 = 6;
 /// The format of a directory whose map has had host names.
 pub(crate) const FORMAT_WITH_HOST_NAMES: u32 = 7;
+/// The format of a directory whose map has had a conversion, which earlier releases would take for a purge.
+const FORMAT_WITH_CONVERSION: u32 = 8;
 
 /// The lowest format whose releases place keys as `topology` says.
 fn format_of(topology: &Topology) -> u32 {
@@ -139,7 +142,8 @@ pub struct Identity {
     /// The start before this one, while the directory is trusted to have seen all of them.
     #[serde(skip)]
     pub previous_boot: Option<u64>,
-    /// The `ctime` of the lock file in nanoseconds, which no copy of the files can preserve.
+    /// The `ctime` of the lock file in nanoseconds, which reveals a copy of a directory without a
+    /// [seal](crate::node::SEAL_FILE).
     #[serde(rename = "lock-ctime", default, skip_serializing_if = "Option::is_none")]
     pub lock_ctime: Option<i64>,
     /// The addresses at which the node has listened for other nodes, the current one last.
@@ -412,7 +416,7 @@ mod tests {
         }
         identity.format = FORMAT + 1;
         let why = identity.check("demo", &node("n1")).unwrap_err().to_string();
-        assert!(why.contains("format 8, and this release knows formats up to 7"), "{why}");
+        assert!(why.contains("format 9, and this release knows formats up to 8"), "{why}");
     }
 
     /// The files were written by nodes: of format 2 to 6 by earlier releases, of format 7 by this one.
@@ -425,6 +429,7 @@ mod tests {
             (include_str!("../../testdata/identity/format-5.yaml"), 5),
             (include_str!("../../testdata/identity/format-6.yaml"), 2),
             (include_str!("../../testdata/identity/format-7.yaml"), 2),
+            (include_str!("../../testdata/identity/format-8.yaml"), 3),
         ] {
             let identity: Identity = serde_yaml::from_str(text).unwrap();
             assert_eq!(identity.check(&identity.cluster, &identity.node), Ok(()));

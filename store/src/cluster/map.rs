@@ -285,7 +285,9 @@ impl ClusterMap {
         if let Some(keyspaces) = &change.keyspaces {
             self.keyspaces = Some(keyspaces.to.clone());
         }
-        if !change.purged().is_empty() || !self.members.iter().all(|it| stays(&name(it))) {
+        let replaces_records =
+            !change.purged().is_empty() || (is_switch && !change.converted().is_empty());
+        if replaces_records || !self.members.iter().all(|it| stays(&name(it))) {
             self.change = Some(Change { phase: Phase::Leave, ..change });
         }
     }

@@ -238,11 +238,11 @@ pub struct Loss {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use super::*;
 
     /// A cluster of n1, n2 … with these weights, seen from n1.
-    pub(in crate::cluster) fn config(weights: &[u32], keyspaces: &str) -> Config {
+    pub(crate) fn config(weights: &[u32], keyspaces: &str) -> Config {
         let member = |(i, weight): (usize, &u32)| {
             let (i, port) = (i + 1, 7000 + 2 * i);
             let next = port + 1;
@@ -259,7 +259,7 @@ pub(super) mod tests {
     }
 
     /// A keyspace `a` of registers.
-    pub(in crate::cluster) fn a(n: usize, r: usize, w: usize) -> String {
+    pub(crate) fn a(n: usize, r: usize, w: usize) -> String {
         format!("a: {{policy: register, n: {n}, r: {r}, w: {w}}}")
     }
 

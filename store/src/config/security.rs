@@ -11,7 +11,7 @@ use super::PasswordHash;
 
 /// Authentication settings: users, their passwords and their rights.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "`users` and `anonymous`")]
 #[non_exhaustive]
 pub struct Auth {
     /// The users by name. `AUTH password` logs in as `default`.
@@ -24,7 +24,7 @@ pub struct Auth {
 
 /// An account for clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a user with `passwords` and `rights`")]
 #[non_exhaustive]
 pub struct User {
     /// The valid passwords: one, or two during a rotation.
@@ -110,6 +110,20 @@ pub(super) fn not_null<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
 ) -> Result<T, D::Error> {
     Option::deserialize(deserializer)?.ok_or_else(|| {
         Error::custom("a section of `auth` or `tls` is empty; fill it in or remove it")
+    })
+}
+
+/// Parses the section `auth`. Its errors quote nothing, because any word may be a misplaced password.
+pub(super) fn auth<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Auth>, D::Error> {
+    not_null(deserializer).map_err(|error| {
+        let message = error.to_string();
+        let start = [", expected ", "missing field"].iter().find_map(|it| message.rfind(it));
+        match start.map(|start| message[start..].trim_start_matches(", ")) {
+            Some(rest) => {
+                Error::custom(format!("invalid `auth` (see docs/store/security.md): {rest}"))
+            }
+            None => error,
+        }
     })
 }
 

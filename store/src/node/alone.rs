@@ -1,4 +1,4 @@
-//! The local fast path: `GET` and `SET` of keys whose only replica is this node.
+//! The local fast path: `GET` and `SET` of keys whose only replica is this node, and `GET` with R=1.
 //!
 //! For such a key, the quorum is this node's own copy, and a request has no other node to ask, to
 //! wait for or to repair. Creating one would cost several times as much as the lookup. So packets
@@ -26,7 +26,7 @@ use crate::replication::layout::Place;
 use crate::replication::quorum::WriteQuorum;
 use crate::replication::replica::{Overwrite, WriteReceiver};
 use crate::replication::request::{Failure, Shortfall};
-use crate::replication::shortcut::is_local;
+use crate::replication::shortcut::{is_local, is_local_read};
 use crate::turn::yield_to_ready_tasks;
 
 /// A command that can use the fast path.
@@ -49,13 +49,13 @@ impl ClientHandler {
         if self.coordinator.placement.write_refusal().is_some() {
             return None;
         }
-        let start = Instant::now();
         // One command is stored inline, because many clients send one at a time.
         let placement = self.coordinator.placement.get();
         let mut simple = SmallVec::<[Simple<'_>; 1]>::with_capacity(commands.len());
         for command in commands {
             simple.push(self.simple(&placement, command)?);
         }
+        let start = Instant::now();
         let Coordinator { replica, stats, clock, nonces, grace, .. } = &*self.coordinator;
         replica.expect_at(simple.iter().map(|it| &it.place));
         let mut replies = Vec::with_capacity(simple.len());
@@ -106,7 +106,9 @@ impl ClientHandler {
             _ => return None,
         };
         let spot = placement.locate(key);
-        let is_simple = is_local(spot.home, || self.coordinator.replica.answers(spot.home).is_ok())
+        let answers = || self.coordinator.replica.answers(spot.home).is_ok();
+        let is_simple = (is_local(spot.home, answers)
+            || (value.is_none() && is_local_read(spot.home) && answers()))
             && placement.fence(key).is_none()
             && self.coordinator.fits(key, value).is_ok();
         let place = || layout::place(&spot.home.keyspace, spot.token, key);

@@ -1,8 +1,6 @@
 //! Opens a data directory for a node: checks its identity, and determines which data may be
 //! missing.
 
-use std::os::unix::fs::MetadataExt;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,9 +18,9 @@ use crate::replication::replica::ReplicaError;
 use crate::storage::engine::{Engine, EngineError};
 use crate::storage::lsm::Lsm;
 
-use super::claim;
 use super::incarnation::Incarnation;
 use super::settings::{Settings, own_entry};
+use super::{claim, seal};
 
 /// Refuses the identity of another node.
 pub(super) fn check_owner(identity: &Identity, config: &Config) -> Result<(), ReplicaError> {
@@ -31,12 +29,6 @@ pub(super) fn check_owner(identity: &Identity, config: &Config) -> Result<(), Re
     }
     let node = NodeId::new(&config.node).expect("the names were validated");
     Ok(identity.check(&config.cluster, &node)?)
-}
-
-/// See [`Identity::lock_ctime`].
-pub(super) fn lock_ctime(path: &Path) -> Option<i64> {
-    let lock = std::fs::metadata(path.join("LOCK")).ok()?;
-    Some(lock.ctime().wrapping_mul(1_000_000_000).wrapping_add(lock.ctime_nsec()))
 }
 
 /// Distrusts an identity that vouches for other files than those of `engine`: they were deleted, or
@@ -99,7 +91,7 @@ pub(super) async fn enter(
         .enter(now, boot, |keyspace| used.contains(keyspace) || holds_any(&**engine, keyspace))?;
     identity.keyspaces = Some(keyspaces);
     identity.checkpoint.get_or_insert(Checkpoint::new(epoch ^ boot));
-    identity.lock_ctime = lock_ctime(&config.data);
+    identity.lock_ctime = seal::lock_ctime(&config.data);
     push_latest(&mut identity.addresses, own_entry(config).peer);
     if let Some(map) = map.filter(|map| identity.map.as_ref() != Some(map)) {
         identity.use_map(map);
@@ -117,6 +109,7 @@ pub(super) async fn enter(
         claim::remember(&**engine, &[(layout::BORN, identity.born)]).await?;
     }
     let file = IdentityFile::create(engine.clone(), identity.clone())?;
+    seal::maintain(engine, &config.data, boot);
     if engine.get(&layout::meta(layout::WHOLE))?.is_some() {
         // Replaced by the identity from now on, and soon outdated.
         claim::forget(&**engine, layout::WHOLE).await?;

@@ -60,7 +60,7 @@ fn way_on(source: &ReplicaError) -> &'static str {
         }
         ReplicaError::Moved { .. } | ReplicaError::Kind { .. } => {
             ". Start it with the keyspaces that it had before, and change them with `schism store keyspace`. \
-             If the other members have taken writes with the new ones, `schism store recover` converts these records"
+             Or keep the new ones: `schism store recover` tells which records it can convert"
         }
         _ => "",
     }

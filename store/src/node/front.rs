@@ -6,13 +6,15 @@
 
 mod members;
 mod operations;
+mod sequencing;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
-use futures_util::{StreamExt, stream};
+use futures_util::{FutureExt, StreamExt, stream};
+use smallvec::SmallVec;
 
 use super::info::Info;
 use super::maps::Maps;
@@ -20,7 +22,7 @@ use super::{fail_stop, repair};
 use crate::bug::Bug;
 use crate::client::command::{Command, Keys, Pairs, Touched};
 use crate::client::resp::Reply;
-use crate::client::server::{Budget, Limits, Service};
+use crate::client::server::{Budget, Limits, Sequencing, Service};
 use crate::config::Level;
 use crate::metrics::{Histogram, Request, Requests};
 use crate::replication::anti_entropy::AntiEntropy;
@@ -53,7 +55,7 @@ enum Begun<'a> {
     Finished(Result<Outcome, Failure>, &'a Histogram),
     /// One request, which waits for replies.
     Waits(coordinator::Begun, &'a Histogram),
-    /// Several requests, or another kind of command; not started yet.
+    /// Several requests, or another kind of command.
     Other(BoxFuture<'a, Reply>),
 }
 
@@ -72,13 +74,16 @@ impl Service for ClientHandler {
             let keys = touched.iter().flat_map(Touched::keys).copied();
             self.coordinator.replica.expect(keys);
         }
-        let mut begun: Vec<Begun<'_>> =
+        let mut begun: SmallVec<[Begun<'_>; 1]> =
             commands.into_iter().map(|command| self.begin(command)).collect();
         if begun.iter().any(Begun::has_queued_writes) {
             // Yields first, so that other tasks can add their writes to the same commit.
             yield_to_ready_tasks().await;
             self.coordinator.replica.lead();
             begun.iter_mut().for_each(Begun::look);
+        } else if begun.iter().any(|it| matches!(it, Begun::Other(_))) {
+            // Their own yield before a commit was used up by the first poll.
+            yield_to_ready_tasks().await;
         }
         if begun.iter().all(|it| matches!(it, Begun::Finished(..))) {
             // The clock is read once, because all commands finished together.
@@ -93,6 +98,10 @@ impl Service for ClientHandler {
             return vec![self.end(alone, start, now_ms).await];
         }
         join_all(begun.into_iter().map(|it| self.end(it, start, now_ms))).await
+    }
+
+    fn sequencing(&self, command: &Command) -> Sequencing {
+        sequencing::of(command, &self.coordinator)
     }
 
     fn outage(&self) -> Option<String> {
@@ -120,7 +129,7 @@ impl Begun<'_> {
 }
 
 impl ClientHandler {
-    /// Begins a command; a command with one key, as most have, starts its request at once.
+    /// Begins a command. A plain `GET` or `SET` needs no future for that.
     fn begin(&self, command: Command) -> Begun<'_> {
         let (begun, latency) = match command {
             Command::Get { mut keys, many: false } if keys.len() == 1 => {
@@ -134,7 +143,12 @@ impl ClientHandler {
                 let change = Change { value: Some(value), ..Change::default() };
                 (self.coordinator.begin_write(key, change), latency)
             }
-            other => return Begun::Other(Box::pin(self.carry_out(other))),
+            other => {
+                let mut reply = self.carry_out(other).boxed();
+                // Polled once, so that all commands begin in their order.
+                let early = reply.as_mut().now_or_never();
+                return Begun::Other(early.map_or(reply, |it| std::future::ready(it).boxed()));
+            }
         };
         match begun {
             coordinator::Begun::Over(result) => Begun::Finished(result, latency),

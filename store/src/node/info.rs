@@ -91,6 +91,8 @@ impl Info {
     fn words(&self, section: Section, members: &[(NodeId, Health)]) -> Fields {
         match section {
             Section::Server => vec![
+                // Libraries choose their commands by this.
+                ("redis_version", "7.0.0".to_owned()),
                 ("schism_version", env!("CARGO_PKG_VERSION").to_owned()),
                 ("node", self.node.clone()),
                 ("cluster", self.cluster.clone()),

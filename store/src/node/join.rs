@@ -7,6 +7,7 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use super::StartError;
+use super::maps::anonymous_rights;
 use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::map::ClusterMap;
 use crate::cluster::topology::Topology;
@@ -59,7 +60,10 @@ pub(super) async fn query(
 ) -> Result<Option<ClusterState>, StartError> {
     let hello = Hello {
         joins: Some(String::new()),
-        introduction: Some(introduction),
+        introduction: Some(Introduction {
+            anonymous_rights: Some(anonymous_rights(config)),
+            ..introduction
+        }),
         ..Hello::new(&config.cluster, &config.node, node)
     };
     match request(transport, address, &hello, limit).await {
@@ -96,6 +100,7 @@ pub(super) async fn ask(config: &Config, transport: &Transport) -> Result<Cluste
                 accepts_loss: config.accept_loss,
                 introduction: Some(Introduction {
                     keyspaces: Keyspaces::of(config).digest(),
+                    anonymous_rights: Some(anonymous_rights(config)),
                     ..Introduction::default()
                 }),
                 ..Hello::new(&config.cluster, &config.node, &other.node)

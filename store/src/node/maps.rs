@@ -18,6 +18,7 @@ mod dissent;
 mod error;
 mod keyspaces;
 mod known;
+mod protection;
 mod reopening;
 mod status;
 mod strangers;
@@ -25,6 +26,7 @@ mod upkeep;
 
 pub(super) use admission::{OTHER_KEYSPACES, has_joined};
 pub(super) use adoption::dialled_members;
+pub(super) use protection::anonymous_rights;
 pub(super) use status::introduction;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,8 +40,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::settings::own_entry;
-use crate::cluster::identity::FORMAT_WITH_HOST_NAMES;
-use crate::cluster::identity::{IdentityFile, State};
+use crate::cluster::identity::{FORMAT_WITH_HOST_NAMES, IdentityFile, State, format_for};
 use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
 use crate::cluster::roster::{Roster, is_routable};
@@ -293,18 +294,16 @@ impl Maps {
             .then_some(next)
     }
 
-    /// A member that could not parse the host names in `map`, according to its last report.
+    /// A member that would misread `map`, according to its last report.
     fn too_old_for(&self, map: &ClusterMap) -> Option<NodeId> {
-        let peers = &self.coordinator.peers;
+        let needed = Some(format_for(map)).filter(|it| *it >= FORMAT_WITH_HOST_NAMES)?;
         let is_old = |node: &NodeId| {
-            self.volatile().reports.get(node).is_some_and(|report| {
-                report.status.as_ref().is_none_or(|it| it.format < FORMAT_WITH_HOST_NAMES)
-            })
+            let reports = &self.volatile().reports;
+            reports
+                .get(node)
+                .is_some_and(|it| it.status.as_ref().is_none_or(|it| it.format < needed))
         };
-        peers
-            .nodes()
-            .into_iter()
-            .find(|it| map.has_host_names() && !map.dead.contains(it) && is_old(it))
+        self.coordinator.peers.nodes().into_iter().find(|it| !map.dead.contains(it) && is_old(it))
     }
 
     /// Whether this node should propose `next`, which could have been decided since `waited`. Only

@@ -68,6 +68,18 @@ pub(super) async fn set_aside(
     Ok(true)
 }
 
+/// Calls `visit` with each mismatched record and its key.
+pub(super) fn for_each(
+    engine: &Lsm,
+    placement: &Placement,
+    mut visit: impl FnMut(&[u8], &Record),
+) -> Result<(), ReplicaError> {
+    for page in pages(engine, placement) {
+        page?.iter().filter(|it| !it.matches).for_each(|it| visit(&it.key, &it.record));
+    }
+    Ok(())
+}
+
 /// Whether each keyspace with records has some of its configured policy.
 fn has_records_of_each_policy(engine: &Lsm, placement: &Placement) -> Result<bool, ReplicaError> {
     let (mut matching, mut others) = (BTreeSet::new(), BTreeSet::new());

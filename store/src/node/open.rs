@@ -11,18 +11,18 @@ use super::conversion::{Conversion, convert_from};
 use super::incarnation::Incarnation;
 use super::mismatched::Certainty;
 use super::settings::{Settings, own_entry};
-use super::{claim, directory, incarnation, leftovers, maps, mismatched};
+use super::{claim, directory, incarnation, leftovers, maps, mismatched, seal};
 use crate::bug::Bug;
 use crate::clock::Clock;
 use crate::cluster::current::CurrentPlacement;
 use crate::cluster::identity::{self, Identity, IdentityFile, State};
 use crate::cluster::placement::Placement;
 use crate::cluster::ring::NodeId;
-use crate::cluster::topology::Topology;
 use crate::config::{Config, Sync};
 use crate::metrics::stats::Stats;
 use crate::peer::frame::Hello;
 use crate::peer::gossip::View;
+use crate::peer::message::Introduction;
 use crate::peer::{Peers, Timing, Transport};
 use crate::replication::coordinator::{Coordinator, Nonces, PLACES};
 use crate::replication::handoff::Hints;
@@ -87,15 +87,18 @@ pub(super) async fn coordinator(
     clock: Arc<dyn Clock>,
     random: &mut ChaCha8Rng,
 ) -> Result<(Arc<Coordinator>, Arc<IdentityFile>), ReplicaError> {
-    let mut topology = Topology::of(config);
-    if let Some(map) = &settings.map {
-        topology = map.topology(&topology);
-    }
+    let topology = settings.topology(config);
     let placement = Placement::with(config, &topology).expect("the names were validated");
     let placement = CurrentPlacement::from(Arc::new(placement));
     let me = placement.me().clone();
     if let Some(identity) = &mut settings.found {
         directory::check_files(identity, engine, sync_mode(config))?;
+        if seal::has_lost_writes(&config.data, engine) {
+            tracing::warn!(
+                "the log has lost durable writes: the node catches up with the other replicas"
+            );
+            identity.distrust();
+        }
     }
     let last_boot = settings.found.as_ref().map_or(0, |identity| identity.boot);
     let life = incarnation::begin(&**engine, &*clock, random, last_boot).await?;
@@ -190,13 +193,15 @@ fn dial(
     };
     let weak = Arc::downgrade(file);
     let own = own_entry(config).peer_address();
+    let anonymous_rights = Some(maps::anonymous_rights(config));
     let introduce = move |hello: &mut Hello, listed| {
         if own.host.is_some() {
             hello.named_address = own.to_string();
         }
         let Some(file) = weak.upgrade() else { return vec![listed] };
         file.read(|identity| {
-            hello.introduction = Some(maps::introduction(identity, &hello.to));
+            hello.introduction =
+                Some(Introduction { anonymous_rights, ..maps::introduction(identity, &hello.to) });
             identity.roster.addresses_of(&hello.to, listed)
         })
     };

@@ -2,23 +2,51 @@
 
 use std::collections::BTreeSet;
 
+use super::conversion::Conversion;
 use super::machine::Machine;
 use super::settings::Settings;
-use super::{ConfigError, StartError, check, open};
+use super::{ConfigError, StartError, check, mismatched, open};
 use crate::cluster::identity::IdentityFile;
+use crate::cluster::keyspaces::Keyspaces;
+use crate::cluster::placement::Placement;
 use crate::cluster::ring::NodeId;
 use crate::config::Config;
 use crate::peer::Transport;
 use crate::replication::replica::ReplicaError;
+use crate::replication::version::Kind;
 use crate::storage::engine::Engine;
 
+/// The effects of a recovery on the next start.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Recovery {
+    /// The members that are dropped.
+    pub dropped: BTreeSet<NodeId>,
+    /// The number of keys that get another keyspace or policy, and keep their values.
+    pub converted: u64,
+    /// The number of keys that are moved to a file, because they would lose siblings or an expiry time.
+    pub set_aside: u64,
+    /// Whether replicated records become siblings or stop being siblings, which loses the order of some versions.
+    pub needs_equal_replicas: bool,
+    /// How the keyspaces that the node will use differ from those of its file; empty if they do not.
+    pub keyspace_difference: String,
+}
+
+/// Calls [`recover_directory`], and returns the members that are dropped.
+pub async fn recover(config: &Config, accepts_loss: bool) -> Result<BTreeSet<NodeId>, StartError> {
+    Ok(recover_directory(config, accepts_loss).await?.dropped)
+}
+
 /// Makes the next start of the node use the members and keyspaces of `config`, whatever the cluster had
-/// agreed on. Unless it `accepts_loss`, this only checks. *Returns* the members that are dropped.
+/// agreed on. Unless it `accepts_loss`, this only checks.
 ///
 /// # Errors
 ///
 /// If the node is running or has no data, or if a member that `config` leaves out still answers.
-pub async fn recover(config: &Config, accepts_loss: bool) -> Result<BTreeSet<NodeId>, StartError> {
+pub async fn recover_directory(
+    config: &Config,
+    accepts_loss: bool,
+) -> Result<Recovery, StartError> {
     check(config)?;
     let transport = Transport::load(config).map_err(|why| ConfigError(vec![why]))?;
     let (disk, path) = (Machine::default().disk, &config.data);
@@ -27,13 +55,33 @@ pub async fn recover(config: &Config, accepts_loss: bool) -> Result<BTreeSet<Nod
     let mut identity = found.ok_or_else(|| StartError::NothingToRecover(path.clone()))?;
     let engine = open::engine(config, disk).await.map_err(unusable)?;
     identity.accept_loss = true;
-    Settings::resolve(config, &transport, Some(identity.clone())).await?;
+    let settings = Settings::resolve(config, &transport, Some(identity.clone())).await?;
     let members = identity.topologies.last().into_iter().flat_map(|it| it.members.keys());
     let is_dropped = |node: &&NodeId| config.members.iter().all(|it| it.node != node.as_str());
-    let dropped = members.filter(is_dropped).cloned().collect();
+    let mut recovery =
+        Recovery { dropped: members.filter(is_dropped).cloned().collect(), ..Recovery::default() };
+    let active = settings.config(config);
+    let placement =
+        Placement::with(&active, &settings.topology(&active)).expect("the names were validated");
+    recovery.keyspace_difference =
+        Keyspaces::of(&active).describe_difference(&Keyspaces::of(config));
+    let conversion = Conversion::new(&placement, &identity, config);
+    let counted = mismatched::for_each(&engine, &placement, |key, record| {
+        let home = placement.home(key);
+        let kinds = [record.kind(), Kind::of(&home.settings)];
+        recovery.needs_equal_replicas |= config.members.len() > 1
+            && kinds[0] != kinds[1]
+            && kinds.iter().any(|kind| matches!(kind, Kind::Siblings | Kind::Branches));
+        if conversion.is_lossless(key, record) {
+            recovery.converted += u64::from(record.has_value());
+        } else {
+            recovery.set_aside += 1;
+        }
+    });
+    counted.map_err(unusable)?;
     if accepts_loss {
         IdentityFile::create(engine.clone(), identity).map_err(|error| unusable(error.into()))?;
     }
     engine.close().map_err(|error| unusable(error.into()))?;
-    Ok(dropped)
+    Ok(recovery)
 }

@@ -9,7 +9,7 @@ use futures_util::future::try_join_all;
 
 use super::join::{self, ANSWER_TIMEOUT, CONNECT_TIMEOUT, ClusterState};
 use super::mismatched::Certainty;
-use super::{StartError, check, directory, maps};
+use super::{StartError, check, maps, seal};
 use crate::cluster::identity::Identity;
 use crate::cluster::keyspaces::{self, Keyspaces, StoredKeyspaces};
 use crate::cluster::map::ClusterMap;
@@ -58,6 +58,12 @@ impl Settings {
         active.as_ref().unwrap_or(&self.keyspaces.current).applied_to(file)
     }
 
+    /// The placement of keys, for the result of [`Settings::config`].
+    pub(super) fn topology(&self, config: &Config) -> Topology {
+        let of_file = Topology::of(config);
+        self.map.as_ref().map(|map| map.topology(&of_file)).unwrap_or(of_file)
+    }
+
     fn for_new_directory(file: &Config, running: &Running) -> Result<Settings, StartError> {
         let (wanted, in_use) = (Keyspaces::of(file), keyspaces_of(running));
         let mut keyspaces = keyspaces::choose(&wanted, None, &in_use);
@@ -86,8 +92,7 @@ impl Settings {
         mut identity: Identity,
     ) -> Result<Settings, StartError> {
         identity.previous_boot = Some(identity.boot).filter(|boot| *boot > 0);
-        let is_copy =
-            identity.lock_ctime.is_some_and(|it| Some(it) != directory::lock_ctime(&file.data));
+        let is_copy = seal::is_restored(&file.data, &identity);
         if is_copy {
             tracing::warn!(
                 "the data directory is a copy, and may lack writes: it catches up with the other replicas"
@@ -226,7 +231,8 @@ async fn query_members(
     // In a new cluster the others are starting too, and may be unable to answer yet.
     let limit = if identity.is_some() || file.join { ANSWER_TIMEOUT } else { CONNECT_TIMEOUT };
     let queries = targets.into_iter().map(|(node, address)| async move {
-        let introduction = Introduction { checkpoint, ..Introduction::default() };
+        let is_unproven = identity.is_none_or(Identity::is_unproven);
+        let introduction = Introduction { checkpoint, is_unproven, ..Introduction::default() };
         let state = join::query(file, transport, (node, &address), introduction, limit).await?;
         Ok::<_, StartError>(state.map(|state| (node.to_owned(), state)))
     });

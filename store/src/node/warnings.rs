@@ -1,15 +1,18 @@
-//! Warns at the start about settings that may have been chosen by mistake.
+//! Warns about settings that may have been chosen by mistake.
 
 use crate::cluster::identity::Identity;
 use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::topology::Replication;
-use crate::config::{Causality, Config, Policy, Sync};
+use crate::config::{Causality, Config, Policy, Sync, VALUE_BYTES_MAX};
 
 /// Logs the warnings for a node that has entered `identity`, and whose file says `file`.
 pub(super) fn log(file: &Config, identity: &Identity) {
     let (Some(stored), Some(topology)) = (&identity.keyspaces, identity.topologies.last()) else {
         return;
     };
+    if file.limits.pair_bytes > VALUE_BYTES_MAX {
+        tracing::warn!("despite `pair-bytes`, a value has at most {VALUE_BYTES_MAX} bytes");
+    }
     let difference = stored.current.describe_difference(&Keyspaces::of(file));
     if !difference.is_empty() {
         tracing::warn!(
@@ -42,5 +45,17 @@ pub(super) fn log(file: &Config, identity: &Identity) {
                 centres.len()
             );
         }
+    }
+}
+
+/// Logs which commands a single node loses when a second one joins.
+pub(super) fn log_growth(keyspaces: &Keyspaces) {
+    for (name, _) in
+        keyspaces.iter().filter(|(_, it)| matches!(it.policy, Policy::Lww | Policy::Register))
+    {
+        tracing::warn!(
+            "with a second node, INCR and conditional writes in keyspace `{name}` need \
+             `schism store keyspace alter ADDRESS {name} --policy consensus`, which keeps its values"
+        );
     }
 }

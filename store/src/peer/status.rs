@@ -35,6 +35,10 @@ pub struct Introduction {
     /// The latest format of records that it can read; 0 means 1.
     #[prost(uint32, tag = "9")]
     pub record_format: u32,
+    /// The rights of its clients without a password, one bit for each. Only in handshakes, and absent
+    /// from those of earlier releases.
+    #[prost(uint32, optional, tag = "10")]
+    pub anonymous_rights: Option<u32>,
 }
 
 impl Introduction {

@@ -183,6 +183,12 @@ pub fn is_local(home: &Home, answers: impl FnOnce() -> bool) -> bool {
     home.is_only_replica && answers()
 }
 
+/// Whether this node's copy of an `lww` key is a read quorum by itself.
+pub(crate) fn is_local_read(home: &Home) -> bool {
+    home.settings.policy == Policy::Lww
+        && Agreement::for_read(home, home.settings.r, <[NodeId]>::is_empty).is_some()
+}
+
 /// A new value for a key whose only replica is this node.
 #[derive(Clone, Copy, Debug)]
 pub struct LocalWrite<'a> {

@@ -37,6 +37,18 @@ pub struct Batch {
     pub entries: Vec<(Bytes, Option<Bytes>)>,
 }
 
+/// A page of a [range scan](Engine::scan_range).
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct RangePage {
+    /// Keys and values in ascending order. There may be none, even if the range continues.
+    pub pairs: Vec<(Bytes, Bytes)>,
+    /// The number of removed keys that were skipped.
+    pub skipped: usize,
+    /// The key after which the scan continues; `None` at the end of the range.
+    pub resume_after: Option<Bytes>,
+}
+
 /// A durable key-value store, ordered by key.
 pub trait Engine: Send + Sync + 'static {
     /// Returns the value of `key` as of the last durable write.
@@ -65,6 +77,15 @@ pub trait Engine: Send + Sync + 'static {
     }
     /// Returns up to `limit` pairs with keys at or after `from`, in ascending order.
     fn scan(&self, from: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, EngineError>;
+    /// Examines up to `limit` keys at or after `from` and before `end`. Removed keys count too, so that the
+    /// work is bounded.
+    fn scan_range(&self, from: &[u8], end: &[u8], limit: usize) -> Result<RangePage, EngineError> {
+        let mut pairs = self.scan(from, limit)?;
+        pairs.retain(|(key, _)| key < end);
+        let resume_after =
+            pairs.last().filter(|_| pairs.len() == limit).map(|(key, _)| key.clone());
+        Ok(RangePage { pairs, skipped: 0, resume_after })
+    }
     /// Begins to load many keys that the engine does not have, about this many bytes. `None` if it cannot do
     /// that now; then they must be written.
     fn begin_load(&self, bytes: u64) -> Result<Option<Box<dyn Load + '_>>, EngineError> {

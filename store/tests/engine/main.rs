@@ -23,6 +23,7 @@ mod kill;
 mod laws;
 mod repair;
 mod steps;
+mod tombstones;
 
 /// Longer than any write takes; a test reaches it only if a write is never answered.
 const PATIENCE: Duration = Duration::from_secs(20);

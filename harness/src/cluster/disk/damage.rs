@@ -75,9 +75,9 @@ pub(super) fn cut(file: &File, offset: u64) -> io::Result<u64> {
     Ok(bytes)
 }
 
-/// The identity file is text without a checksum, which an operator may edit. A flipped bit would be
-/// a valid edit, so it is never damaged.
-const IDENTITY: &str = "identity.yaml";
+/// These files of the bundled store are text without a checksum, and hold no client's data. A flipped bit
+/// would be a valid edit, so they are never damaged.
+const SPARED: [&str; 2] = ["identity.yaml", "SEAL"];
 
 /// Returns the files below `data` ordered by name, each with the end of its content.
 pub(super) fn files_with_content(data: &Path) -> io::Result<Vec<(PathBuf, u64)>> {
@@ -90,7 +90,10 @@ pub(super) fn files_with_content(data: &Path) -> io::Result<Vec<(PathBuf, u64)>>
             continue;
         }
         // The ledger of unsynced writes belongs to the harness.
-        if about.is_file() && !path.ends_with(IDENTITY) && !path.starts_with(data.join(ROOM)) {
+        if about.is_file()
+            && !SPARED.iter().any(|name| path.ends_with(name))
+            && !path.starts_with(data.join(ROOM))
+        {
             let content = content(&File::open(&path)?)?;
             files.push((path, content));
         }

@@ -28,6 +28,7 @@ pub const EMBEDDED: &[Embedded] = embedded!("":
     "minority-majority"
     "tombstones"
     "consensus"
+    "redis-clients"
     "permanent-loss"
     "sloppy-two-disks"
     "restarts"
@@ -175,6 +176,8 @@ pub const OF_BUGS: &[Embedded] = embedded!("bugs/":
     "ballot-reused"
     "retry-applied-twice"
     "expiry-uncovers-value"
+    "delete-needs-value"
+    "pipeline-unordered"
 );
 
 impl Embedded {

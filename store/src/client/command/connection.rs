@@ -54,6 +54,11 @@ pub enum ConnectionCommand {
     Reset,
     /// `QUIT`.
     Quit,
+    /// `CLIENT PIPELINE ORDERED` or `UNORDERED`.
+    Pipeline {
+        /// Whether commands on different linearizable keys take effect in their order.
+        is_ordered: bool,
+    },
 }
 
 /// Parses the command `name`; `None` if it does not concern the connection.
@@ -133,6 +138,14 @@ fn client(arguments: &[Bytes]) -> Result<ConnectionCommand, Refused> {
         "setname" => match arguments {
             [name] => Ok(ConnectionCommand::SetName(client_name(name)?)),
             _ => Err(Refused::Arity("client|setname".to_owned())),
+        },
+        "pipeline" => match arguments {
+            [mode] => match &mode.to_ascii_lowercase()[..] {
+                b"ordered" => Ok(ConnectionCommand::Pipeline { is_ordered: true }),
+                b"unordered" => Ok(ConnectionCommand::Pipeline { is_ordered: false }),
+                _ => Err(Refused::Syntax),
+            },
+            _ => Err(Refused::Arity("client|pipeline".to_owned())),
         },
         "getname" => arity(arguments.is_empty(), ConnectionCommand::GetName),
         "setinfo" => arity(arguments.len() == 2, ConnectionCommand::SetInfo),

@@ -10,6 +10,8 @@ use crate::operation::{
 };
 
 const SECOND_MS: u64 = 1000;
+/// A longer time to live could overflow when the current time is added.
+const TIME_TO_LIVE_MS_MAX: i64 = i64::MAX - (1 << 42);
 
 /// An operation on one key.
 #[derive(Clone, Debug, PartialEq)]
@@ -186,9 +188,12 @@ fn expiry(command: &'static str, unit: &[u8], time: &[u8]) -> Result<Expiry, Ref
     let ms = |unit_ms: u64| {
         integer(time)?.checked_mul(unit_ms.cast_signed()).ok_or(Refused::ExpireTime(command))
     };
+    let after = |ms| {
+        (ms <= TIME_TO_LIVE_MS_MAX).then_some(Expiry::After(ms)).ok_or(Refused::ExpireTime(command))
+    };
     match &unit.to_ascii_uppercase()[..] {
-        b"EX" => ms(SECOND_MS).map(Expiry::After),
-        b"PX" => ms(1).map(Expiry::After),
+        b"EX" => ms(SECOND_MS).and_then(after),
+        b"PX" => ms(1).and_then(after),
         b"EXAT" => ms(SECOND_MS).map(Expiry::At),
         b"PXAT" => ms(1).map(Expiry::At),
         _ => Err(Refused::Syntax),

@@ -94,6 +94,12 @@ pub enum Refused {
     /// The user lacks this right.
     #[error("NOPERM this user has no permissions to run this command: it needs the right '{0}'")]
     NoPermission(&'static str),
+    /// A command for Lua scripts, by which many libraries release their locks.
+    #[error(
+        "ERR unknown command '{0}': scripts are not supported. To release a lock, send \
+         DELEX key IFEQ token; see docs/store/commands.md#locks"
+    )]
+    NoScripts(String),
 }
 
 /// The number of bytes of the arguments that an error shows.
@@ -105,6 +111,9 @@ impl Refused {
         let is_header = name.get(..5).is_some_and(|begin| begin.eq_ignore_ascii_case(b"host:"));
         if is_header || name.eq_ignore_ascii_case(b"post") {
             return Refused::Http;
+        }
+        if ["eval", "evalsha", "script"].iter().any(|it| name.eq_ignore_ascii_case(it.as_bytes())) {
+            return Refused::NoScripts(shown(name, SHOWN_BYTES));
         }
         Refused::unknown_command(name, arguments)
     }

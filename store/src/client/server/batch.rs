@@ -1,11 +1,11 @@
 //! Decides which requests of one connection run concurrently.
 //!
 //! A client that uses pipelining sends requests before it has the first reply. Executed one after
-//! the other, each would wait for the disk or the network alone. Requests that touch different
-//! keys, or only read, have the same results in any order. So they run concurrently, and their
-//! replies are sent in the order of the requests. A request that accesses a key which an earlier
-//! one writes, or writes a key which an earlier one reads, waits for that one: on one connection, a
-//! GET sees the SET before it.
+//! the other, each waits for the disk or the network alone. Two rules limit which may overlap:
+//!
+//! - The client itself must not notice: if either of two requests writes a key that both access, the
+//!   later one waits.
+//! - On linearizable keys, no other client may notice either; see [`Sequencing`].
 
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -22,6 +22,33 @@ const COMMANDS_USUAL: usize = 16;
 /// commands.
 const KEYS_MAX: usize = 128;
 
+/// How a command keeps its place among those of its connection on other keys.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Sequencing {
+    /// It may overtake other such commands, because its keys are not linearizable anyway.
+    #[default]
+    Unordered,
+    /// It takes effect as soon as it begins.
+    LocalRead,
+    /// It enters the node's commit queue as soon as it begins, and takes effect in that order.
+    LocalWrite,
+    /// It runs alone.
+    Serial,
+}
+
+impl Sequencing {
+    /// Whether a command may begin before the `previous` one has finished.
+    fn may_overlap(self, previous: Sequencing) -> bool {
+        use Sequencing::{LocalRead, LocalWrite, Unordered};
+        matches!(
+            (previous, self),
+            (Unordered, Unordered) | (LocalRead, LocalRead | LocalWrite) | (LocalWrite, LocalWrite)
+        ) || Bug::PipelineUnordered.is_planted()
+            || Bug::PipelineByFirstKey.is_planted()
+    }
+}
+
 /// Requests of one connection that run concurrently, in the order of their replies.
 #[derive(Debug, Default)]
 pub(super) struct Batch {
@@ -31,20 +58,27 @@ pub(super) struct Batch {
     keys: Vec<(u64, bool)>,
     /// Whether the batch accepts no further commands.
     is_closed: bool,
+    /// The sequencing of the last command, if there are several.
+    last: Sequencing,
 }
 
 impl Batch {
     /// Adds `command` if it may run concurrently with the others, and returns it otherwise. An
     /// empty batch accepts any command.
-    pub(super) fn offer(&mut self, command: Command) -> Option<Command> {
+    pub(super) fn offer(
+        &mut self,
+        command: Command,
+        sequencing: impl Fn(&Command) -> Sequencing,
+    ) -> Option<Command> {
         if let [first] = &self.commands[..]
             && self.keys.is_empty()
         {
             // The keys of the first command are needed only now that there is a second.
             self.is_closed = !learn(&first.touched(), &mut self.keys);
+            self.last = sequencing(first);
             self.commands.reserve(COMMANDS_USUAL);
         }
-        if !self.commands.is_empty() && !self.admits(&command) {
+        if !self.commands.is_empty() && !self.admits(&command, sequencing(&command)) {
             Mark::PipelineWaits.hit();
             return Some(command);
         }
@@ -55,16 +89,19 @@ impl Batch {
     }
 
     /// Whether `command` may run concurrently with the others. Adds its keys to those known.
-    fn admits(&mut self, command: &Command) -> bool {
+    fn admits(&mut self, command: &Command, sequencing: Sequencing) -> bool {
         if self.is_closed || self.commands.len() >= COMMANDS_MAX || self.keys.len() > KEYS_MAX {
             return false;
         }
         let known = self.keys.len();
-        let is_apart = learn(&command.touched(), &mut self.keys) && {
-            let (before, its) = self.keys.split_at(known);
-            !its.iter().any(|key| before.iter().any(|other| meet(*key, *other)))
-        };
-        if !is_apart {
+        let is_apart =
+            sequencing.may_overlap(self.last) && learn(&command.touched(), &mut self.keys) && {
+                let (before, its) = self.keys.split_at(known);
+                !its.iter().any(|key| before.iter().any(|other| meet(*key, *other)))
+            };
+        if is_apart {
+            self.last = sequencing;
+        } else {
             self.keys.truncate(known);
         }
         is_apart
@@ -118,13 +155,27 @@ mod tests {
         Command::Set { pairs: smallvec![(key.into(), "v".into())] }
     }
 
+    /// Keys that begin with `S` are serial, and those with `L` local.
+    fn sequencing(command: &Command) -> Sequencing {
+        match (command.touched().keys().first(), command) {
+            (Some([b'S', ..]), _) => Sequencing::Serial,
+            (Some([b'L', ..]), Command::Get { .. }) => Sequencing::LocalRead,
+            (Some([b'L', ..]), _) => Sequencing::LocalWrite,
+            _ => Sequencing::Unordered,
+        }
+    }
+
     /// The sizes of the batches into which `commands` are divided.
     fn runs(commands: impl IntoIterator<Item = Command>) -> Vec<usize> {
         let (mut batch, mut runs) = (Batch::default(), Vec::new());
         for command in commands {
-            if let Some(command) = batch.offer(command) {
+            if let Some(command) = batch.offer(command, sequencing) {
                 runs.push(batch.take().len());
-                assert_eq!(batch.offer(command), None, "an empty batch must accept any command");
+                assert_eq!(
+                    batch.offer(command, sequencing),
+                    None,
+                    "an empty batch must accept any command"
+                );
             }
         }
         runs.push(batch.take().len());
@@ -134,6 +185,17 @@ mod tests {
     #[test]
     fn different_keys_and_reads_of_the_same_go_together() {
         assert_eq!(runs([set("a"), set("b"), get(&["c"]), get(&["c", "d"])]), [4]);
+    }
+
+    #[test]
+    fn no_command_overlaps_one_on_a_replicated_linearizable_key() {
+        assert_eq!(runs([set("a"), set("b"), set("S1"), set("c"), set("d")]), [2, 1, 2]);
+        assert_eq!(runs([get(&["S1"]), get(&["S2"]), set("S3")]), [1, 1, 1]);
+    }
+
+    #[test]
+    fn a_local_read_waits_for_the_writes_before_it() {
+        assert_eq!(runs([get(&["L1"]), set("L2"), set("L3"), get(&["L4"]), get(&["L5"])]), [3, 2]);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 
@@ -12,7 +13,7 @@ use super::rights::authorize;
 use super::session::{Next, Session};
 use super::socket::{Socket, SocketError};
 use super::users::Credentials;
-use super::{Limits, Service};
+use super::{Limits, Sequencing, Service};
 use crate::client::command::{Command, ConnectionCommand, Parsed, Refused, parse};
 use crate::client::resp::{Arguments, ProtocolError, Reply};
 use crate::net::Ticket;
@@ -21,6 +22,8 @@ use crate::net::Ticket;
 const ARGUMENT_BYTES: usize = 128;
 /// The arguments of shorter requests are not charged.
 const FREE_ARGUMENTS: usize = 128;
+/// How long replies wait for later ones, so that clients of a long pipeline do not time out.
+const REPLY_DELAY_MAX: Duration = Duration::from_millis(20);
 
 /// One client's connection.
 pub(super) struct Connection {
@@ -122,6 +125,7 @@ impl Connection {
         stopped: &watch::Receiver<bool>,
     ) -> Result<Next, SocketError> {
         let mut batch = Batch::default();
+        let mut waiting_since = None;
         loop {
             let next = match self.socket.decode() {
                 Ok(None) => {
@@ -144,8 +148,11 @@ impl Connection {
             if self.session.rights.is_none() {
                 return Ok(Next::Continue);
             }
-            if self.socket.needs_flush() {
+            let is_overdue = self.socket.has_replies()
+                && waiting_since.get_or_insert_with(Instant::now).elapsed() > REPLY_DELAY_MAX;
+            if self.socket.needs_flush() || is_overdue {
                 self.socket.flush().await?;
+                waiting_since = None;
             }
         }
     }
@@ -192,9 +199,13 @@ impl Connection {
         }
         let answered = match parsed {
             Ok(Parsed::Node(command)) => {
-                if let Some(command) = batch.offer(command) {
+                let is_ordered = self.session.is_ordered;
+                let sequencing = move |command: &Command| {
+                    if is_ordered { service.sequencing(command) } else { Sequencing::Unordered }
+                };
+                if let Some(command) = batch.offer(command, sequencing) {
                     self.carry_out(service, batch).await?;
-                    let refused = batch.offer(command);
+                    let refused = batch.offer(command, sequencing);
                     assert!(refused.is_none(), "an empty batch must accept any command");
                 }
                 if is_long || batch.len() >= self.limits.window {

@@ -19,6 +19,8 @@ pub(super) struct Session {
     /// send one request at a time take an error for "not in a transaction", and would then fail on
     /// every command.
     is_in_transaction: bool,
+    /// False after `CLIENT PIPELINE UNORDERED`.
+    pub(super) is_ordered: bool,
     /// `None` while the client must log in.
     pub(super) rights: Option<Rights>,
     /// The rights after `RESET`.
@@ -37,7 +39,16 @@ pub(super) enum Next {
 impl Session {
     pub(super) fn new(id: i64, peer: SocketAddr, anonymous: Option<Rights>) -> Session {
         let (name, protocol) = (Bytes::new(), Protocol::default());
-        Session { id, peer, name, protocol, is_in_transaction: false, rights: anonymous, anonymous }
+        Session {
+            id,
+            peer,
+            name,
+            protocol,
+            is_in_transaction: false,
+            is_ordered: true,
+            rights: anonymous,
+            anonymous,
+        }
     }
 
     /// The address of the client.
@@ -85,6 +96,10 @@ impl Session {
             }
             ConnectionCommand::GetName if self.name.is_empty() => Reply::Nil,
             ConnectionCommand::GetName => Reply::Bulk(self.name.clone()),
+            ConnectionCommand::Pipeline { is_ordered } => {
+                self.is_ordered = is_ordered;
+                Reply::OK
+            }
             ConnectionCommand::Id => Reply::Integer(self.id),
             ConnectionCommand::Describe => Reply::bulk(self.describe()),
             ConnectionCommand::Commands => Reply::Array(Vec::new()),

@@ -152,6 +152,10 @@ impl Socket {
         Ok(())
     }
 
+    pub(super) fn has_replies(&self) -> bool {
+        !self.outgoing.is_empty()
+    }
+
     pub(super) fn needs_flush(&self) -> bool {
         self.outgoing.len() >= FLUSH_BYTES
     }

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::net::IpAddr;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -132,7 +133,7 @@ impl Users {
         {
             return Ok(user.rights);
         }
-        tracing::debug!(client = %source, "a login failed");
+        log_failure(source);
         sleep_until(start + FAILURE_DELAY).await;
         Err(Refused::WrongPassword)
     }
@@ -154,6 +155,17 @@ impl Users {
             user.check_cached(&login.password).unwrap_or_else(|| user.check_slowly(&login.password))
         };
         tokio::task::spawn_blocking(check).await.unwrap_or(false)
+    }
+}
+
+/// Warns of the first ten failed logins, and then of ever fewer, so that a flood cannot fill the log.
+fn log_failure(client: IpAddr) {
+    static FAILURES: AtomicU64 = AtomicU64::new(0);
+    let failures = FAILURES.fetch_add(1, Relaxed) + 1;
+    if failures.is_multiple_of(10_u64.pow(failures.ilog10())) {
+        tracing::warn!(%client, failures, "a login failed");
+    } else {
+        tracing::debug!(%client, failures, "a login failed");
     }
 }
 

@@ -82,6 +82,7 @@ impl ClusterMap {
         keyspaces: &Topology,
     ) -> Result<ClusterMap, Refusal> {
         let mut next = self.successor();
+        next.withdraw_unused_settings();
         let change = next.change.as_mut().ok_or(Refusal::Nothing)?;
         if !change.cancelled {
             change.reverse()?;

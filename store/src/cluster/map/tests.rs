@@ -152,7 +152,7 @@ fn a_keyspace_is_purged_before_it_goes_unless_that_is_cancelled() {
     let dropped = [(true, closed), (true, Some(Fence::Purging)), (false, closed), (false, None)];
     assert_eq!(states(map.clone()), dropped);
     let cancel = |map: &ClusterMap| map.cancel(BTreeSet::new(), &keyspaces());
-    assert_eq!(states(cancel(&map).unwrap()), [(true, closed), (true, None)]);
+    assert_eq!(states(cancel(&map).unwrap()), [(true, None), (true, None)]);
     assert_eq!(cancel(&map.next().unwrap()), Err(Refusal::Purging("a".to_owned())));
 }
 
@@ -264,4 +264,45 @@ fn reads_of_each_map_find_the_writes_of_those_before_and_after_it() {
         }
     }
     assert!(changes > 200, "only {changes} maps followed each other");
+}
+
+#[test]
+fn a_conversion_changes_the_quorums_first_and_the_policy_while_the_keyspace_is_closed() {
+    let mut map = change_keyspaces(
+        "a: {policy: lww, n: 1, r: 1, w: 1}",
+        "a: {policy: consensus, n: 3, r: 2, w: 2}",
+    );
+    let change = &mut map.change.as_mut().unwrap().keyspaces;
+    *change = change.take().unwrap().into_conversion();
+    let describe = |map: ClusterMap| {
+        let settings = map.active_keyspaces().unwrap().get("a").cloned().unwrap();
+        format!("{} {} {:?}", settings.policy, settings.n, map.fences().get("a"))
+    };
+    let cancelled = map.next().unwrap().cancel(BTreeSet::new(), &keyspaces()).unwrap();
+    assert_eq!(
+        maps(map).map(describe).collect::<Vec<_>>(),
+        ["lww 1 None", "lww 3 Some(Closed)", "consensus 3 Some(Closed)", "consensus 3 None"]
+    );
+    assert_eq!(
+        maps(cancelled).map(describe).collect::<Vec<_>>(),
+        ["lww 3 None", "lww 1 None", "lww 1 None"]
+    );
+}
+
+#[test]
+fn a_cancellation_keeps_the_larger_write_quorum_only_while_reads_rely_on_it() {
+    let copy = change_keyspaces(&a(3, 2, 2), &a(3, 1, 3));
+    let w = |map: &ClusterMap| {
+        map.cancel(BTreeSet::new(), &keyspaces()).unwrap().topology(&keyspaces()).keyspaces["a"].w
+    };
+    assert_eq!([w(&copy), w(&copy.next().unwrap())], [Level::Count(2), Level::All]);
+}
+
+#[test]
+fn local_and_global_majorities_do_not_add_up_to_all_replicas() {
+    let [from, to] = ["LOCAL_QUORUM", "QUORUM"]
+        .map(|it| format!("a: {{policy: register, n: 1, r: {it}, w: {it}}}"));
+    let mut map = change_keyspaces(&from, &to);
+    "west".clone_into(&mut map.members[0].datacentre);
+    assert_eq!(map.topology(&keyspaces()).keyspaces["a"].w, Level::EachQuorum);
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::dissent::Opinion;
+use super::protection::UNPROTECTED;
 use super::{Maps, introduction, text};
 use crate::cluster::identity::Identity;
 use crate::cluster::map::{ClusterMap, Wish};
@@ -11,6 +12,7 @@ use crate::cluster::ring::NodeId;
 use crate::cluster::topology::name;
 use crate::config::Member;
 use crate::node::join::{ClusterState, NOT_YET};
+use crate::node::warnings;
 use crate::peer::frame::{DUPLICATE, Hello, OUTDATED};
 use crate::peer::message::{Ask, Introduction, Ping};
 
@@ -32,6 +34,11 @@ impl Maps {
             self.confirm_settings(hello.epoch);
             return None;
         };
+        if self.is_open_newcomer(&from, introduction)
+            || self.end_if_unprotected(&from, introduction)
+        {
+            return Some(UNPROTECTED.to_owned());
+        }
         if self.is_old_copy(&from, introduction) {
             // Not final, because later reports may overtake a handshake. The node ends once it is dialled.
             return Some(OLD_COPY.to_owned());
@@ -113,6 +120,9 @@ impl Maps {
         if self.is_old_copy(&from, introduction) {
             return Err(format!("{OUTDATED}{OLD_COPY}"));
         }
+        if self.is_open_newcomer(&from, introduction) {
+            return Err(format!("{OUTDATED}{UNPROTECTED}"));
+        }
         let (keyspaces, topology) = (Some(self.keyspaces()), self.identity.topology().digest());
         let is_unproven = self.identity.read(Identity::is_unproven);
         let denies_membership = !self.coordinator.peers.has(&hello.from);
@@ -127,6 +137,9 @@ impl Maps {
         // A certificate proves only the name in the handshake.
         if member.node != hello.from {
             return Err(format!("`{}` cannot join as `{}`", hello.from, member.node));
+        }
+        if self.may_be_more_open(hello.introduction.as_ref()) {
+            return Err(UNPROTECTED.to_owned());
         }
         let current = self.current();
         let has_same_keyspaces = match &hello.introduction {
@@ -152,7 +165,12 @@ impl Maps {
             }
         };
         match self.change(wish, hello.accepts_loss).await {
-            Ok(map) => Ok(text(&map)),
+            Ok(map) => {
+                if current.members.len() == 1 {
+                    warnings::log_growth(&self.keyspaces());
+                }
+                Ok(text(&map))
+            }
             // Its request to another member may have been decided meanwhile.
             Err(error) if error.may_pass() || has_joined(&self.current(), &member) => {
                 Err(format!("{NOT_YET}{error}"))

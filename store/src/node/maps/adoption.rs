@@ -52,7 +52,7 @@ impl Maps {
         if self.must_reopen(&keyspaces) {
             tracing::warn!(
                 epoch,
-                "the cluster was changed without this directory: the node reopens it"
+                "the node reopens its directory to convert it to the cluster's keyspaces"
             );
             self.end(End::Reopen(Box::new(map)));
             return Ok(());

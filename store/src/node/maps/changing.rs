@@ -53,7 +53,7 @@ impl Maps {
             ChangeOfMembers::Weight(node, weight) => Wish::Reweigh(name(node)?, *weight),
             ChangeOfMembers::AddKeyspace(name, settings) => self.add_keyspace(name, settings)?,
             ChangeOfMembers::AlterKeyspace(name, settings) => {
-                self.alter_keyspace(name, settings)?
+                return self.alter_keyspace(name, settings).await;
             }
             ChangeOfMembers::DropKeyspace { name, accepts_loss } => {
                 self.drop_keyspace(name, *accepts_loss)?

@@ -10,7 +10,7 @@ use super::{ChangeError, Maps, blocking, text};
 use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::map::{ClusterMap, KeyspaceChange, Phase, Wish};
 use crate::cluster::topology::{DEFAULT_KEYSPACE, Fence, Replication};
-use crate::config::{Keyspace, Policy};
+use crate::config::{Keyspace, Level, Policy, Quorum};
 use crate::node::check;
 use crate::operation::has_expired;
 use crate::peer::message::TellMap;
@@ -41,13 +41,39 @@ impl Maps {
         Ok(Wish::Keyspaces(KeyspaceChange::new(from, to)))
     }
 
-    pub(super) fn alter_keyspace(&self, name: &str, settings: &str) -> Result<Wish, ChangeError> {
+    /// Begins to alter a keyspace. If it has values, they are converted where that is possible.
+    pub(super) async fn alter_keyspace(
+        self: &Arc<Self>,
+        name: &str,
+        settings: &str,
+    ) -> Result<ClusterMap, ChangeError> {
+        let change = self.alteration(name, settings)?;
+        match (self.change(Wish::Keyspaces(change.clone()), false).await, change.into_conversion())
+        {
+            (Err(ChangeError::NotEmpty(_)), Some(conversion)) => {
+                self.change(Wish::Keyspaces(conversion), false).await
+            }
+            (result, _) => result,
+        }
+    }
+
+    fn alteration(&self, name: &str, settings: &str) -> Result<KeyspaceChange, ChangeError> {
         let (from, changes) = (self.keyspaces(), parse::<Mapping>(settings)?);
         let old = existing(&from, name)?;
         let sets_quorums = ["r", "w", "quorum"].iter().any(|key| changes.contains_key(key));
         let mut fields: Mapping = parse(&text(old))?;
         fields.extend(changes);
-        let new: Keyspace = parse(&text(&fields))?;
+        let mut new: Keyspace = parse(&text(&fields))?;
+        if new.policy == Policy::Consensus
+            && !sets_quorums
+            && (old.policy, old.n) != (new.policy, new.n)
+        {
+            let majority = |level: Level| {
+                if level.of(new.n) == Level::Quorum.of(new.n) { level } else { Level::Quorum }
+            };
+            new =
+                Keyspace { r: majority(new.r), w: majority(new.w), quorum: Quorum::Strict, ..new };
+        }
         let topology = self.identity.topology();
         let overlaps =
             |it: &Keyspace| Replication::from(it).is_consistent(&topology.replicas(it.n));
@@ -59,7 +85,7 @@ impl Maps {
                 "the quorums of {new} would not overlap: give r and w too, such as QUORUM"
             ));
         }
-        Ok(Wish::Keyspaces(KeyspaceChange::new(from.clone(), from.with(name, Some(new)))))
+        Ok(KeyspaceChange::new(from.clone(), from.with(name, Some(new))))
     }
 
     pub(super) fn drop_keyspace(&self, name: &str, accept_loss: bool) -> Result<Wish, ChangeError> {
@@ -68,7 +94,10 @@ impl Maps {
         if name == DEFAULT_KEYSPACE {
             return invalid(format!("keyspace `{name}` cannot be dropped"));
         }
-        Ok(Wish::Keyspaces(KeyspaceChange { to: from.clone().with(name, None), from, accept_loss }))
+        Ok(Wish::Keyspaces(KeyspaceChange {
+            accept_loss,
+            ..KeyspaceChange::new(from.clone(), from.with(name, None))
+        }))
     }
 
     /// Begins the change to the keyspaces of this node's file, once all members run with the same edit.

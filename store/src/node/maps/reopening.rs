@@ -29,7 +29,15 @@ impl Maps {
         self.store_roster().await?;
         let topology = map.topology(&self.identity.topology());
         self.update_identity(|identity| {
-            identity.distrust();
+            // Otherwise the directory has missed steps of the change.
+            if !map.converts_records()
+                || identity
+                    .map
+                    .as_ref()
+                    .is_none_or(|it| it.keyspace_change() != map.keyspace_change())
+            {
+                identity.distrust();
+            }
             identity.adopt(topology);
             identity.use_map(map);
         })

@@ -42,6 +42,7 @@ pub(in crate::node) fn introduction(identity: &Identity, to: &str) -> Introducti
         previous_boot: identity.previous_boot,
         is_unproven: identity.is_unproven(),
         record_format: crate::replication::version::LATEST_RECORD_FORMAT.into(),
+        anonymous_rights: None,
     }
 }
 

@@ -31,6 +31,7 @@ impl Maps {
         };
         if hello.refusal_to_join(self.cluster(), &self.file.node).is_some()
             || self.coordinator.peers.has(&hello.from)
+            || self.end_if_unprotected(&node, introduction)
         {
             return;
         }

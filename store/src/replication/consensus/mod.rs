@@ -2,7 +2,7 @@
 //! and a [`vote`] at each replica. Both are pure, and also run in the simulation.
 //!
 //! ```text
-//! read      only for reads: done if a majority has the same undisputed state
+//! read      only for reads: done if a majority has the same undisputed state; repeated during a write
 //! prepare   a majority promises the ballot, and reports what it has accepted
 //!           the operations are applied to the state with the highest accepted ballot
 //! accept    a majority stores the new state
@@ -15,6 +15,7 @@
 
 mod proposal;
 mod queues;
+mod reading;
 
 pub use proposal::{Proposal, ProposalStep, Results};
 pub(super) use queues::{Queued, Queues};

@@ -3,6 +3,7 @@
 use std::mem;
 use std::time::Duration;
 
+use super::reading::Reading;
 use crate::bug::Bug;
 use crate::cluster::owners::Owners;
 use crate::cluster::ring::NodeId;
@@ -20,6 +21,9 @@ const CALL_MIN: Duration = Duration::from_millis(1);
 /// How far a retry counts ahead for each conflict so far, so that a busy rival does not outrun it.
 const BALLOT_STRIDE: u64 = 64;
 
+/// A read is repeated only while this many calls fit before the deadline, which leaves time for a ballot.
+const RESERVED_CALLS: u32 = 8;
+
 /// The result of each operation of a batch.
 pub type Results = Vec<Result<Applied, Failure>>;
 
@@ -29,16 +33,17 @@ pub type Results = Vec<Result<Applied, Failure>>;
 pub enum ProposalStep {
     /// Send this call to all owners, and pass only its results to [`Proposal::receive`].
     Send(Call),
-    /// Wait for [`Proposal::backoff`], and then call [`Proposal::prepare`].
+    /// Wait for [`Proposal::backoff`], and then call [`Proposal::resume`].
     BackOff,
     /// Answer the clients.
     Finish(Results),
+    /// Wait this long for a writer, and then call [`Proposal::resume`].
+    Wait(Duration),
 }
 
 #[derive(Debug)]
 enum Phase {
-    /// Has the first reply, which all others must equal.
-    Read(Option<Acceptor>),
+    Read(Reading),
     /// Has the join of the replies.
     Prepare(Acceptor),
     /// Has the results, which count once a majority has accepted.
@@ -72,7 +77,7 @@ impl Proposal {
         let highest = own.and_then(|it| it.accepted.as_ref()).map_or(floor, |it| it.counter);
         let mut proposal = Proposal {
             ballot: Tag::above(highest.max(Tag::counter_at(nonce.epoch)), me, nonce),
-            phase: Phase::Read(None),
+            phase: Phase::Read(Reading::default()),
             quorum: WriteQuorum::of(owners.clone(), Level::Quorum),
             errors: Vec::new(),
             attempts: Vec::new(),
@@ -88,6 +93,14 @@ impl Proposal {
         (proposal, step)
     }
 
+    /// Continues after a pause: reads again, or begins the prepare phase.
+    pub fn resume(&mut self, longest_call: Duration, time_left: Duration) -> ProposalStep {
+        if !matches!(self.phase, Phase::Read(_)) || time_left < longest_call * RESERVED_CALLS {
+            return self.prepare();
+        }
+        self.begin_round(Call::Read { known: None })
+    }
+
     /// Begins the prepare phase.
     pub fn prepare(&mut self) -> ProposalStep {
         let message = Acceptor { promised: Some(self.ballot.clone()), ..Acceptor::default() };
@@ -101,7 +114,7 @@ impl Proposal {
         result: Result<Reply, CallError>,
         now_ms: u64,
     ) -> Option<ProposalStep> {
-        let interruption = result.and_then(|reply| self.examine(reply, now_ms));
+        let interruption = result.and_then(|reply| self.examine(from, reply, now_ms));
         let progress = match interruption {
             Ok(Some(step)) => return Some(step),
             Ok(None) => self.quorum.add(from),
@@ -133,7 +146,12 @@ impl Proposal {
     }
 
     /// Returns `None` if the reply counts towards the quorum, or else the step that ends this phase.
-    fn examine(&mut self, reply: Reply, now_ms: u64) -> Result<Option<ProposalStep>, CallError> {
+    fn examine(
+        &mut self,
+        from: &NodeId,
+        reply: Reply,
+        now_ms: u64,
+    ) -> Result<Option<ProposalStep>, CallError> {
         let (state, floor) = match (reply, &self.phase) {
             (Reply::Done, Phase::Accept(_)) => return Ok(None),
             (Reply::Nothing { floor }, _) => (Acceptor::default(), floor),
@@ -143,10 +161,9 @@ impl Proposal {
             _ => return Err(CallError::Confused),
         };
         Ok(match &mut self.phase {
-            Phase::Read(first) => {
-                let agrees = *first.get_or_insert_with(|| state.clone()) == state;
-                (!agrees || !state.is_readable(now_ms)).then(|| self.prepare())
-            }
+            Phase::Read(reading) => reading
+                .add(from, state, &self.owners, now_ms)
+                .map(|mut current| finish(self.apply(&mut current, now_ms))),
             Phase::Prepare(joined) if state.compare_promise(Some(&self.ballot)).is_eq() => {
                 *joined = mem::take(joined).join(state);
                 None
@@ -177,12 +194,16 @@ impl Proposal {
     }
 
     fn complete_phase(&mut self, now_ms: u64) -> ProposalStep {
-        let results = match mem::replace(&mut self.phase, Phase::Read(None)) {
-            Phase::Read(state) => self.apply(&mut state.unwrap_or_default(), now_ms),
-            Phase::Prepare(state) => return self.accept(state, now_ms),
-            Phase::Accept(results) => results,
-        };
-        ProposalStep::Finish(results.into_iter().map(Ok).collect())
+        match &mut self.phase {
+            Phase::Read(reading) => {
+                reading.end_round().map_or_else(|| self.prepare(), ProposalStep::Wait)
+            }
+            Phase::Prepare(joined) => {
+                let state = mem::take(joined);
+                self.accept(state, now_ms)
+            }
+            Phase::Accept(results) => finish(mem::take(results)),
+        }
     }
 
     /// Proposes the next state. Even an unchanged one must be accepted, because it may not be chosen yet.
@@ -196,7 +217,7 @@ impl Proposal {
         // No value was found or sent. An accepted "no value" would erase the key if a wiped node with
         // an outdated list of members mistook itself for a majority.
         if state.accepted.is_none() && self.attempts.is_empty() {
-            return ProposalStep::Finish(results.into_iter().map(Ok).collect());
+            return finish(results);
         }
         let ballot = Some(self.ballot.clone());
         self.send(
@@ -218,8 +239,16 @@ impl Proposal {
 
     fn send(&mut self, phase: Phase, message: Acceptor) -> ProposalStep {
         self.phase = phase;
+        self.begin_round(Call::Propose(Encoded::of(message.into())))
+    }
+
+    fn begin_round(&mut self, call: Call) -> ProposalStep {
         self.quorum = WriteQuorum::of(self.owners.clone(), Level::Quorum);
         self.errors.clear();
-        ProposalStep::Send(Call::Propose(Encoded::of(message.into())))
+        ProposalStep::Send(call)
     }
+}
+
+fn finish(results: Vec<Applied>) -> ProposalStep {
+    ProposalStep::Finish(results.into_iter().map(Ok).collect())
 }

@@ -95,7 +95,11 @@ impl Coordinator {
             }
             _ => Err(unsupported(
                 &home,
-                "cannot read and write a key atomically: use policy `consensus`",
+                &format!(
+                    "cannot read and write a key atomically: use policy `consensus` \
+                     (schism store keyspace alter ADDRESS {} --policy consensus)",
+                    home.keyspace
+                ),
             )),
         }
     }

@@ -169,7 +169,7 @@ impl Question {
         let highest = own.tag_counter().expect("a write begins only if the own copy has a tag");
         let admission =
             self.heard().admission.take().expect("a write keeps its admission until it begins");
-        let record = goal.add_expiry(write.tagged(coordinator.me(), highest));
+        let record = goal.add_expiry(write.tagged(coordinator.me(), goal.highest_counter(highest)));
         let begun = Broadcast::begin(coordinator, key, home, *w, record, *deadline, admission);
         Some(begun.map_or_else(|| self.start_over(), Begun::Broadcast))
     }

@@ -18,6 +18,7 @@ mod atomic;
 mod begun;
 mod broadcast;
 mod calls;
+mod deleting;
 mod digest_read;
 mod mailbox;
 mod proposer;
@@ -44,7 +45,7 @@ use crate::clock::Clock;
 use crate::cluster::current::CurrentPlacement;
 use crate::cluster::placement::Home;
 use crate::cluster::ring::NodeId;
-use crate::config::{Level, Limits, Policy};
+use crate::config::{Level, Limits, Policy, VALUE_BYTES_MAX};
 use crate::metrics::stats::Stats;
 use crate::operation::Operation;
 use crate::peer::Peers;
@@ -272,8 +273,11 @@ impl Coordinator {
     }
 
     pub(crate) fn fits(&self, key: &Bytes, value: Option<&Bytes>) -> Result<(), Failure> {
-        let bytes = key.len() + value.map_or(0, Bytes::len);
-        let limit = self.limits.pair_bytes;
+        let value_bytes = value.map_or(0, Bytes::len);
+        let (bytes, mut limit) = (key.len() + value_bytes, self.limits.pair_bytes);
+        if key.len().max(value_bytes) > VALUE_BYTES_MAX {
+            limit = limit.min(VALUE_BYTES_MAX);
+        }
         if bytes > limit { Err(Failure::TooBig(bytes, limit)) } else { Ok(()) }
     }
 }

@@ -79,8 +79,13 @@ impl Coordinator {
                 ProposalStep::Finish(results) => return Some(results),
                 ProposalStep::BackOff => {
                     self.stats.consensus_conflicts.add();
-                    sleep(proposal.backoff(longest_call, deadline - Instant::now())).await;
-                    proposal.prepare()
+                    ProposalStep::Wait(proposal.backoff(longest_call, deadline - Instant::now()))
+                }
+                ProposalStep::Wait(pause) => {
+                    if !pause.is_zero() {
+                        sleep(pause.min((deadline - Instant::now()) / 2)).await;
+                    }
+                    proposal.resume(longest_call, deadline - Instant::now())
                 }
                 ProposalStep::Send(call) => {
                     let sent = Some(Instant::now()).filter(|now| *now < deadline)?;

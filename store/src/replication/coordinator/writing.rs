@@ -1,4 +1,4 @@
-//! Validates plain writes and deletes, and chooses their path.
+//! Validates plain writes, and chooses their path.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 
 use super::atomic::unsupported;
-use super::{Begun, Broadcast, Change, Coordinator, DigestRead, found, level, parse, written};
+use super::{Begun, Broadcast, Change, Coordinator, DigestRead, level, parse, written};
 use crate::cluster::placement::Home;
 use crate::config::{Level, Policy};
 use crate::operation::{Condition, Operation};
 use crate::peer::message::ReplicaUpdate;
 use crate::replication::request::{Failure, Goal, Write};
-use crate::replication::version::{Context, ContextError, Record, Tag};
+use crate::replication::version::{Context, ContextError, Tag};
 
 impl Coordinator {
     /// Begins to write to `key`; the outcome is [`Written`](super::Outcome::Written).
@@ -31,12 +31,24 @@ impl Coordinator {
             };
             return Ok(self.begin_atomic(key, &home, operation));
         }
-        let deadline = self.deadline();
-        let stamped = (home.settings.policy == Policy::Lww).then(|| write.stamped(self.me()));
         let goal = match expires_ms {
             Some(expires_ms) => Goal::WriteUntil(write, expires_ms),
             None => Goal::Write(write),
         };
+        Ok(self.begin_goal(key, home, goal, (r, w)))
+    }
+
+    /// Begins a validated write, on a fast path if there is one.
+    pub(super) fn begin_goal(
+        self: &Arc<Self>,
+        key: Bytes,
+        home: Arc<Home>,
+        goal: Goal,
+        (r, w): (Level, Level),
+    ) -> Begun {
+        let deadline = self.deadline();
+        let write = goal.write().filter(|_| home.settings.policy == Policy::Lww);
+        let stamped = write.map(|write| write.stamped(self.me()));
         let fast_path = match stamped.map(|record| goal.add_expiry(record)) {
             Some(record) => {
                 let begin = |it| Broadcast::begin(self, &key, &home, w, record, deadline, it);
@@ -47,10 +59,10 @@ impl Coordinator {
             }
             None => None,
         };
-        Ok(fast_path.unwrap_or_else(|| {
+        fast_path.unwrap_or_else(|| {
             let target = self.target(&home, r, w);
             self.begin(key, home, target, goal, deadline)
-        }))
+        })
     }
 
     /// The replicas and settings of `key`, unless this node must not write to it.
@@ -80,33 +92,6 @@ impl Coordinator {
             return Err(Failure::Refused(why.into()));
         }
         Ok((self.write_of(change.value, context), r, w))
-    }
-
-    /// Deletes `key`; returns whether it had a value.
-    pub async fn delete(self: &Arc<Self>, key: Bytes) -> Result<bool, Failure> {
-        if self.is_atomic(&self.placement.home(&key)) {
-            return Ok(self
-                .apply(key, Operation::Delete(Condition::Present), false)
-                .await?
-                .has_written);
-        }
-        let now_ms = self.replica.now_ms();
-        let Some(record) = found(self.begin_read(key.clone(), None).end().await)? else {
-            return Ok(false);
-        };
-        let existed = record.clone().seen_at(now_ms).has_value();
-        // For registers, a quorum holds the tombstone that was read. For other policies it may be
-        // on one replica alone, and a client that was told the key is gone must not see it again.
-        // So those write a tombstone anyway, as does a value that has expired only by some clocks.
-        if !existed && matches!(record, Record::Register { .. }) {
-            return Ok(false);
-        }
-        let context = match &record {
-            Record::Siblings(_) | Record::Branches(_) => record.context().to_text(&key).into(),
-            _ => Bytes::new(),
-        };
-        self.write(key, Change { context, ..Change::default() }).await?;
-        Ok(existed)
     }
 
     /// Executes an update that another node forwarded.

@@ -60,6 +60,10 @@ impl Replica {
                     keys.push(ScannedKey { key, digest: record.digest(), exists });
                 }
             }
+            if walk.skipped >= request.count as usize {
+                last = walk.position().map_or(last, |bucket| bucket.min(last));
+            }
+            walk.end_with(last);
         }
         Ok(last)
     }

@@ -1,9 +1,7 @@
 //! Iterates over the records of adjacent buckets, page by page.
 //!
-//! The engine's scan takes a number of pairs, not an end, so a page may contain pairs beyond the
-//! last bucket, which are discarded. Pages begin small and double: a bucket of fifteen keys costs
-//! one small scan, a whole keyspace few large ones, and the discarded pairs are hardly more than the
-//! useful ones. A caller that knows better says what it [expects](Walk::expect). While a node works, pages stay small, because its requests wait for each.
+//! Pages begin small and double, unless the caller says what it [expects](Walk::expect). They stay small,
+//! because requests wait for each. Removed keys count against a page, so it can be empty before the end.
 
 use std::ops::RangeInclusive;
 
@@ -12,7 +10,7 @@ use bytes::Bytes;
 use super::ReplicaError;
 use crate::replication::layout;
 use crate::replication::merkle::Bucket;
-use crate::storage::engine::Engine;
+use crate::storage::engine::{Engine, RangePage};
 
 /// The number of records in the first page, and the maximum.
 const PAGE: RangeInclusive<usize> = 32..=128;
@@ -28,6 +26,8 @@ pub(super) struct Walk<'a> {
     /// The first storage key beyond the last bucket.
     end: Bytes,
     page: usize,
+    /// The number of removed keys so far.
+    pub(super) skipped: usize,
 }
 
 impl<'a> Walk<'a> {
@@ -51,11 +51,19 @@ impl<'a> Walk<'a> {
         let start = layout::bucket_start(keyspace, *buckets.start());
         let after = after.map(|key| layout::after(&layout::data(keyspace, key)));
         let from = Some(after.map_or(start.clone(), |after| after.max(start)));
-        let end = match buckets.end().0.checked_add(1) {
-            Some(next) => layout::bucket_start(keyspace, Bucket(next)),
-            None => layout::keyspace_end(keyspace),
-        };
-        Walk { engine, keyspace, from, end, page: *PAGE.start() }
+        let end = bucket_end(keyspace, *buckets.end());
+        Walk { engine, keyspace, from, end, page: *PAGE.start(), skipped: 0 }
+    }
+
+    /// Ends the iteration early, after this bucket.
+    pub(super) fn end_with(&mut self, bucket: Bucket) {
+        self.end = bucket_end(self.keyspace, bucket);
+        self.from.take_if(|from| *from >= self.end);
+    }
+
+    /// The bucket in which the next page begins; `None` at the end.
+    pub(super) fn position(&self) -> Option<Bucket> {
+        layout::data_key(self.keyspace, self.from.as_ref()?).map(|(bucket, _)| bucket)
     }
 
     /// Reads this many records next, or as many as a page may have.
@@ -66,13 +74,10 @@ impl<'a> Walk<'a> {
     /// The next keys and their records, as stored; `None` when there are no more.
     pub(super) fn next(&mut self) -> Result<Option<Vec<(Bytes, Bytes)>>, ReplicaError> {
         let Some(from) = self.from.take() else { return Ok(None) };
-        let mut pairs = self.engine.scan(&from, self.page)?;
-        pairs.truncate(pairs.partition_point(|(stored, _)| *stored < self.end));
-        // A page that is shorter has reached the end of the engine, and a truncated one the end of
-        // the buckets.
-        if pairs.len() == self.page {
-            self.from = pairs.last().map(|(last, _)| layout::after(last));
-        }
+        let RangePage { pairs, skipped, resume_after } =
+            self.engine.scan_range(&from, &self.end, self.page)?;
+        self.from = resume_after.map(|last| layout::after(&last));
+        self.skipped += skipped;
         self.page = (self.page * 2).min(*PAGE.end()).max(self.page);
         let page = pairs.into_iter().map(|(stored, record)| Ok((self.key(&stored)?, record)));
         page.collect::<Result<_, _>>().map(Some)
@@ -85,5 +90,13 @@ impl<'a> Walk<'a> {
             Some((bucket, key)) if Bucket::of(&key) == bucket => Ok(key),
             _ => Err(ReplicaError::Misplaced { place: stored.escape_ascii().to_string() }),
         }
+    }
+}
+
+/// The first storage key beyond `bucket`.
+fn bucket_end(keyspace: &str, bucket: Bucket) -> Bytes {
+    match bucket.0.checked_add(1) {
+        Some(next) => layout::bucket_start(keyspace, Bucket(next)),
+        None => layout::keyspace_end(keyspace),
     }
 }

@@ -27,12 +27,24 @@ pub enum Goal {
         /// A value that has expired by this time stays expired.
         now_ms: u64,
     },
+    /// A `register` write whose tag exceeds this counter, even if its read phase finds only lower ones.
+    WriteAbove(Write, u64),
 }
 
 impl Goal {
     /// The write that still needs a version, if any.
     pub fn write(&self) -> Option<&Write> {
-        if let Goal::Write(write) | Goal::WriteUntil(write, _) = self { Some(write) } else { None }
+        match self {
+            Goal::Write(write) | Goal::WriteUntil(write, _) | Goal::WriteAbove(write, _) => {
+                Some(write)
+            }
+            _ => None,
+        }
+    }
+
+    /// The highest counter known to a write whose read phase has `found` this one.
+    pub(crate) fn highest_counter(&self, found: u64) -> u64 {
+        if let Goal::WriteAbove(_, counter) = self { found.max(*counter) } else { found }
     }
 
     /// Adds the expiry time of this goal's write to its `record`.

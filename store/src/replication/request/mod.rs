@@ -179,7 +179,7 @@ impl Request {
                 let (record, quorum) = (record.clone(), quorum.clone());
                 return self.store(record, quorum, Outcome::Written(Context::default()));
             }
-            Goal::Write(write) | Goal::WriteUntil(write, _) => write,
+            Goal::Write(write) | Goal::WriteUntil(write, _) | Goal::WriteAbove(write, _) => write,
         };
         match self.target.policy {
             Policy::Register => self.ask_copies(),
@@ -200,8 +200,8 @@ impl Request {
     fn read_is_met(&mut self) {
         let reading = self.reading.as_ref().expect("only a read phase can meet its quorum");
         match &self.goal {
-            Goal::Write(write) | Goal::WriteUntil(write, _) => {
-                let highest = reading.quorum.highest_counter();
+            Goal::Write(write) | Goal::WriteUntil(write, _) | Goal::WriteAbove(write, _) => {
+                let highest = self.goal.highest_counter(reading.quorum.highest_counter());
                 self.write_everywhere(write.tagged(&self.target.me, highest));
             }
             Goal::Again(..) => unreachable!("a write with a version has no read phase"),

@@ -172,6 +172,7 @@ impl Tree {
         if writer.group.is_empty() {
             return Ok(());
         }
+        self.announce_change();
         let mut group = mem::take(&mut writer.group);
         let committed = self.commit_group(writer, &mut group, leader);
         group.shrink_to(GROUP_KEPT);

@@ -27,7 +27,7 @@ use super::tree::Tree;
 use super::vfs::{SystemDisk, Vfs};
 use crate::background::take_turns;
 use crate::config::Sync;
-use crate::storage::engine::{Batch, Done, Engine, EngineError, Load, Refused};
+use crate::storage::engine::{Batch, Done, Engine, EngineError, Load, RangePage, Refused};
 
 /// A log-structured merge tree with its own directory and threads.
 pub struct Lsm {
@@ -137,6 +137,10 @@ impl Engine for Lsm {
         self.tree.scan(from, limit)
     }
 
+    fn scan_range(&self, from: &[u8], end: &[u8], limit: usize) -> Result<RangePage, EngineError> {
+        self.snapshot().scan_range(from, end, limit)
+    }
+
     fn begin_load(&self, bytes: u64) -> Result<Option<Box<dyn Load + '_>>, EngineError> {
         // A load may add a table to level 0, and too many there would stop writers.
         if self.tree.is_level0_urgent() { Ok(None) } else { self.tree.begin_load(bytes).map(Some) }
@@ -208,6 +212,9 @@ fn flush(tree: &Tree) -> Result<(), EngineError> {
             return Ok(());
         }
         tree.view.wait(seen, PATIENCE);
+        if tree.view.generation() == seen {
+            tree.freeze_tombstones()?;
+        }
     }
 }
 

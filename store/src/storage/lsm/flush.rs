@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::levels::{Edit, Place};
+use super::picker::Census;
 use super::state::Frozen;
 use super::table::Pieces;
 use super::tree::Tree;
@@ -29,6 +30,22 @@ impl Tree {
             self.discard(&self.directory.log(number));
         }
         Ok(true)
+    }
+
+    /// Freezes the active memtable early if its tombstones slow scans down, so that a merge can drop them.
+    pub(super) fn freeze_tombstones(&self) -> Result<(), EngineError> {
+        let state = self.view.current();
+        let recent = state.active.census();
+        let is_due = recent.tombstones > 0 && recent.with_tables(&state.levels).needs_cleanup();
+        // If the tables alone need it, a merge is due or impossible.
+        if !is_due || Census::default().with_tables(&state.levels).needs_cleanup() {
+            return Ok(());
+        }
+        // The holder of the lock may be waiting for this thread.
+        match self.try_writer() {
+            Some(mut writer) if self.queue.ended().is_none() => self.rotate(&mut writer),
+            _ => Ok(()),
+        }
     }
 
     /// Returns an edit that adds the new table, or an empty edit for an empty memtable.

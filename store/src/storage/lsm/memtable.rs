@@ -38,6 +38,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::Found;
 use super::cursor::{Cursor, EntryRef};
+use super::picker::Census;
 use crate::storage::engine::{Batch, EngineError};
 use index::HashIndex;
 use slots::Slots;
@@ -66,6 +67,7 @@ struct State {
     /// Index into `slots` by the hash of the key. If several keys have the same hash, the first one inserted.
     index: HashIndex,
     bytes: usize,
+    tombstones: u64,
     /// Sequences of the living snapshots, with the number of snapshots for each.
     pins: BTreeMap<u64, usize>,
 }
@@ -101,6 +103,11 @@ impl Memtable {
             self.visible.store(sequence, Ordering::Release);
         }
         state.bytes
+    }
+
+    pub(super) fn census(&self) -> Census {
+        let state = self.read();
+        Census { entries: state.order.len() as u64, tombstones: state.tombstones }
     }
 
     /// Applies a single entry from the replay of the log.
@@ -218,6 +225,7 @@ impl State {
 
     fn put(&mut self, sequence: u64, key: &[u8], value: Option<&[u8]>) {
         self.bytes += value.map_or(0, <[u8]>::len);
+        self.tombstones += u64::from(value.is_none());
         let hash = xxh3_64(key);
         let Some(place) = self.place(key, hash) else {
             self.bytes += key.len() + ENTRY_OVERHEAD_BYTES;
@@ -227,6 +235,7 @@ impl State {
         let slot = &mut self.slots[place];
         let (before, old) = (slot.sequence, slot.value.take());
         slot.sequence = sequence;
+        self.tombstones -= u64::from(old.is_none());
         if self.pins.range(before..sequence).next().is_some() {
             self.bytes += ENTRY_OVERHEAD_BYTES;
             slot.older.push((before, old));

@@ -6,7 +6,7 @@
 //! cheapest to merge for its size. A table that overlaps nothing on its way down is moved without being
 //! rewritten, so loading data in ascending order costs no more than its flushes. If no level exceeds its
 //! target, tables that are mostly tombstones are merged downwards, or rewritten without the tombstones if
-//! nothing lies below.
+//! nothing lies below. If the whole tree [has many](Census), so are level 0 and all tables that have any.
 //!
 //! # Invariants
 //! - *Read order*: if two tables contain a key, the one that is read first has the newer version, before and
@@ -35,6 +35,7 @@ use super::levels::{Edit, LAST, Levels, Place, Placed};
 use super::table::TableFacts;
 use crate::bug::Bug;
 
+mod census;
 mod deeper;
 mod level0;
 mod rewrite;
@@ -43,6 +44,7 @@ mod targets;
 #[cfg(test)]
 mod tests;
 
+pub(super) use census::Census;
 pub(super) use rewrite::rewrite;
 
 /// Limits that determine the size of levels and tables.
@@ -124,7 +126,10 @@ pub(super) fn pick<T: Placed + Clone>(
         0 => level0::pick(&picture),
         level => deeper::pick(&picture, level),
     });
-    due.or_else(|| deeper::pick_tombstones(&picture))
+    due.or_else(|| deeper::pick_tombstones(&picture, is_mostly_tombstones)).or_else(|| {
+        Census::default().with_tables(levels).needs_cleanup().then_some(())?;
+        level0::pick(&picture).or_else(|| deeper::pick_tombstones(&picture, |it| it.tombstones > 0))
+    })
 }
 
 /// Everything that a decision depends on.

@@ -12,7 +12,8 @@ use super::cursor::Cursor;
 use super::merge::Merge;
 use super::state::State;
 use super::view::View;
-use crate::storage::engine::EngineError;
+use crate::background::give_way;
+use crate::storage::engine::{EngineError, RangePage};
 
 /// A consistent view of the data as of one moment.
 pub struct Snapshot {
@@ -41,6 +42,50 @@ impl Snapshot {
         let mut range = Range { entries, _snapshot: self };
         range.pass_tombstones()?;
         Ok(range)
+    }
+
+    /// See [`Engine::scan`](crate::storage::engine::Engine::scan).
+    pub(super) fn scan(
+        &self,
+        from: &[u8],
+        limit: usize,
+    ) -> Result<Vec<(Bytes, Bytes)>, EngineError> {
+        let mut page = Vec::new();
+        let mut range = self.range(from)?;
+        while let Some((key, _)) = range.pair().filter(|_| page.len() < limit) {
+            give_way();
+            let key = Bytes::copy_from_slice(key);
+            page.push((key, range.value().expect("the range stands at a pair")));
+            // Does not read beyond the last pair returned: damage there must not fail this page.
+            if page.len() < limit {
+                range.advance()?;
+            }
+        }
+        Ok(page)
+    }
+
+    /// See [`Engine::scan_range`](crate::storage::engine::Engine::scan_range).
+    pub(super) fn scan_range(
+        &self,
+        from: &[u8],
+        end: &[u8],
+        limit: usize,
+    ) -> Result<RangePage, EngineError> {
+        let (mut entries, mut page) = (self.state.cursor(self.sequence), RangePage::default());
+        entries.seek(from)?;
+        while let Some((key, _)) = entries.entry().filter(|(key, _)| *key < end) {
+            give_way();
+            match entries.value() {
+                Some(value) => page.pairs.push((Bytes::copy_from_slice(key), value)),
+                None => page.skipped += 1,
+            }
+            if page.pairs.len() + page.skipped >= limit {
+                page.resume_after = Some(Bytes::copy_from_slice(key));
+                break;
+            }
+            entries.advance()?;
+        }
+        Ok(page)
     }
 }
 

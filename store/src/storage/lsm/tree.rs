@@ -33,11 +33,12 @@ use super::statistics::{Counters, Statistics};
 use super::table::{Pieces, Shared, Table, TableShape, TableWriter};
 use super::vfs::Vfs;
 use super::view::View;
-use crate::background::give_way;
 use crate::bug::Bug;
 use crate::config::Sync;
 use crate::mark::Mark;
 use crate::storage::engine::{Batch, Done, EngineError, Refused};
+
+type ChangeHook = Box<dyn Fn(&Tree) + Send + std::marker::Sync>;
 
 /// A log-structured merge tree without threads of its own.
 pub struct Tree {
@@ -55,6 +56,7 @@ pub struct Tree {
     /// Receives the callbacks of writes that a thread of the engine committed. If not set, that thread calls
     /// them itself.
     pub(super) handler: OnceLock<CompletionHandler>,
+    change_hook: OnceLock<ChangeHook>,
     /// The end of the log. The thread that holds this lock leads the group commit, and under
     /// [`Sync::Always`](crate::Sync::Always) syncs the log too.
     writer: Mutex<Writer>,
@@ -91,6 +93,7 @@ impl Tree {
             opened: Instant::now(),
             sync_tracker: writer.sync_tracker(),
             handler: OnceLock::new(),
+            change_hook: OnceLock::new(),
             writer: Mutex::new(writer),
             manifest: Mutex::new(manifest),
             is_manifest_uncertain: AtomicBool::new(false),
@@ -121,19 +124,7 @@ impl Tree {
 
     /// Returns up to `limit` pairs with keys at or after `from`, in ascending order, from one snapshot.
     pub fn scan(&self, from: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, EngineError> {
-        let mut page = Vec::new();
-        let snapshot = self.snapshot();
-        let mut range = snapshot.range(from)?;
-        while let Some((key, _)) = range.pair().filter(|_| page.len() < limit) {
-            give_way();
-            let key = Bytes::copy_from_slice(key);
-            page.push((key, range.value().expect("the range stands at a pair")));
-            // Does not read beyond the last pair returned: damage there must not fail this page.
-            if page.len() < limit {
-                range.advance()?;
-            }
-        }
-        Ok(page)
+        self.snapshot().scan(from, limit)
     }
 
     /// Queues `batch` for the leader of the next commit.
@@ -190,11 +181,26 @@ impl Tree {
         change: impl FnOnce(&Directory) -> Result<(), E>,
     ) -> Result<(), E> {
         self.directory.last_sync()?;
+        self.announce_change();
         change(&self.directory).inspect_err(|_| {
             if let Err(error) = self.directory.last_sync() {
                 self.stop_after_error(&error);
             }
         })
+    }
+
+    /// Calls `hook` before each commit, and before each change of a file of the node.
+    pub(crate) fn set_change_hook(&self, hook: ChangeHook) {
+        assert!(self.change_hook.set(hook).is_ok(), "the hook is set only once");
+    }
+
+    pub(super) fn announce_change(&self) {
+        self.change_hook.get().inspect(|hook| hook(self));
+    }
+
+    /// The sequence number of the last batch that is known to be durable; 0 after a failed fsync.
+    pub(crate) fn durable_sequence(&self) -> u64 {
+        self.sync_tracker.synced().unwrap_or(0)
     }
 
     /// Stops accepting writes after an error.

@@ -371,3 +371,27 @@ async fn expiry_times_survive_a_restore_and_a_backup() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_restore_under_consensus_can_be_repeated_and_an_expired_import_deletes_nothing() {
+    let fleet = Fleet::start(1, "default: { policy: consensus, n: 1, r: 1, w: 1 }").await;
+    request(&fleet, 1, "MSET a 1 b 2").await;
+    let (address, archive) = (fleet.client(1), backup(fleet.client(1), &[]).await.unwrap());
+    let restore = move || {
+        let reader = || ArchiveReader::new(&archive[..]);
+        Restore::check(Cluster::connect(address)?, reader()?, RestoreOptions::default())?
+            .run(reader()?)
+    };
+    request(&fleet, 1, "DEL b").await;
+    assert_eq!(spawn_blocking(restore.clone()).await.unwrap().unwrap(), 0);
+    request(&fleet, 1, "SET a 3").await;
+    assert!(spawn_blocking(restore).await.unwrap().unwrap_err().to_string().contains("not empty"));
+
+    let import = move || {
+        let mut import = Import::new(Cluster::connect(address)?);
+        import.add_expiring("b".into(), vec!["old".into()], Some(1000))?;
+        import.flush().map(|()| import.expired())
+    };
+    assert_eq!(spawn_blocking(import).await.unwrap().unwrap(), 1);
+    assert_eq!(stored(&fleet).await, expected(&[("a", &["3"]), ("b", &["2"])]));
+}

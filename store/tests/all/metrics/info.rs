@@ -6,7 +6,8 @@ use super::exposition::Exposition;
 use super::site::Site;
 
 /// Fields of `INFO` that contain text or settings.
-const WORDS: [&str; 13] = [
+const WORDS: [&str; 14] = [
+    "redis_version",
     "schism_version",
     "node",
     "cluster",

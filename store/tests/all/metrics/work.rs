@@ -28,7 +28,7 @@ async fn what_clients_ask_is_counted() {
         3,
         "one for the GET, and one for each key of the DEL"
     );
-    assert_eq!(of("schism_quorum_writes_total"), 4, "two, one for the key deleted by DEL, and one");
+    assert_eq!(of("schism_quorum_writes_total"), 5, "one for each key of MSET, DEL and SET");
     let seconds = after.sum("schism_request_duration_seconds_sum");
     assert!(
         seconds > before.sum("schism_request_duration_seconds_sum"),

@@ -138,7 +138,11 @@ impl World {
                 self.consensus.conflicts += 1;
                 let [call, left] =
                     [proposer.longest_call, deadline - now].map(Duration::from_micros);
-                let pause = proposer.proposal.backoff(call, left).as_micros() as Micros + 1;
+                let pause = proposer.proposal.backoff(call, left);
+                self.take_step(node, request, ProposalStep::Wait(pause));
+            }
+            ProposalStep::Wait(pause) => {
+                let pause = (pause.as_micros() as Micros).min((deadline - now) / 2) + 1;
                 let back = self.expect(node, Errand::BackOff(request, round), node);
                 self.agenda.enter(pause, Event::Heard(back, Err(CallError::Late)));
             }
@@ -166,7 +170,11 @@ impl World {
                 it.longest_call = it.longest_call.max(now - it.sent);
                 it.proposal.receive(&Node::name(from), reply, clock_ms)
             }
-            None => Some(it.proposal.prepare()),
+            None => {
+                let [call, left] =
+                    [it.longest_call, task.deadline - now].map(Duration::from_micros);
+                Some(it.proposal.resume(call, left))
+            }
         };
         if let Some(step) = step {
             self.take_step(node, request, step);

@@ -112,6 +112,12 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
         if name == "register-with-deletes" && overlap && choices.one_in("deletes are expiries", 2) {
             options["expiry"] = json!(true);
         }
+        if name == "lww" && choices.one_in("deletes under lww", 2) {
+            (options["delete-ratio"], deletes) = (json!(0.1), true);
+        }
+        if name == "pipeline" && *policy == "register" {
+            options["observe-ratio"] = json!(0.5);
+        }
         let workload = json!({ usage.workload: options });
         suite.workloads.push(parsed(json!({ "workload": workload, "clients": 1 })));
     }

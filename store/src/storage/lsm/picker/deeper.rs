@@ -8,8 +8,9 @@
 use std::cmp::Ordering;
 
 use super::span::Span;
-use super::{Candidate, PickerInput, Task, is_mostly_tombstones};
+use super::{Candidate, PickerInput, Task};
 use crate::storage::lsm::levels::{LAST, Placed};
+use crate::storage::lsm::table::TableFacts;
 
 /// Picks the table of `level` that is cheapest to merge downwards.
 pub(super) fn pick<T: Placed + Clone>(picture: &PickerInput<'_, T>, level: usize) -> Option<Task> {
@@ -18,13 +19,16 @@ pub(super) fn pick<T: Placed + Clone>(picture: &PickerInput<'_, T>, level: usize
     candidates.min_by(by_cost).map(|candidate| candidate.task)
 }
 
-/// Picks a table that consists mostly of tombstones, cheapest first. Starts at the deepest level, so that
+/// Picks a table that `has_enough` tombstones, cheapest first. Starts at the deepest level, so that
 /// tombstones from above then have less to merge with.
-pub(super) fn pick_tombstones<T: Placed + Clone>(picture: &PickerInput<'_, T>) -> Option<Task> {
+pub(super) fn pick_tombstones<T: Placed + Clone>(
+    picture: &PickerInput<'_, T>,
+    has_enough: fn(&TableFacts) -> bool,
+) -> Option<Task> {
     (1..=LAST).rev().find_map(|level| {
         let tables = picture.levels.level(level).iter();
         let candidates = tables
-            .filter(|table| is_mostly_tombstones(table.facts()))
+            .filter(|table| has_enough(table.facts()))
             .filter_map(|table| sink_tombstones(picture, level, table));
         candidates.min_by(by_cost).map(|candidate| candidate.task)
     })

@@ -10,7 +10,7 @@
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread;
@@ -21,6 +21,8 @@ use nix::fcntl::posix_fallocate;
 
 use super::{Lock, Vfs, VfsFile};
 
+/// Only the owner may read and write new files.
+const PRIVATE: u32 = 0o600;
 /// How long opening a file is retried.
 const PATIENCE: Duration = Duration::from_mins(1);
 /// Pause between two attempts.
@@ -59,7 +61,7 @@ pub struct SystemDisk;
 impl Vfs for SystemDisk {
     fn create(&self, path: &Path) -> io::Result<Arc<dyn VfsFile>> {
         let mut options = File::options();
-        options.read(true).write(true).create(true).truncate(true);
+        options.read(true).write(true).create(true).truncate(true).mode(PRIVATE);
         Ok(Arc::new(SystemFile { file: in_turn(|| options.open(path))?, read_only: None }))
     }
 
@@ -116,7 +118,7 @@ impl Vfs for SystemDisk {
 
     fn lock(&self, path: &Path) -> io::Result<Option<Box<dyn Lock>>> {
         let mut options = File::options();
-        options.write(true).create(true).truncate(false);
+        options.write(true).create(true).truncate(false).mode(PRIVATE);
         let file = in_turn(|| options.open(path))?;
         match file.try_lock() {
             Ok(()) => Ok(Some(Box::new(SystemLock { file, path: path.to_owned() }))),

@@ -89,6 +89,8 @@ async fn a_directory_that_has_lost_writes_counts_in_no_read_quorum() {
         for file in files(&copy).filter(|it| is_restored && !is_named(it, kept)) {
             fs::copy(&file, data.join(file.file_name().unwrap())).unwrap();
         }
+        // The seal would reveal each of these cases before the other checks can.
+        fs::remove_file(data.join("SEAL")).ok();
         fleet.begin(1).await;
         fleet.until_info(1, "nodes_connected", "1").await;
         assert_error(&fleet.ask(1, &["GET", "r:x"]).await, "UNAVAILABLE");
@@ -173,4 +175,39 @@ async fn a_copy_with_a_hint_of_a_reaped_key_is_refused() {
     until_checkpoint_of_first(&fleet).await;
     restore_first(&mut fleet, &copy).await;
     refused_start(&fleet, 1, "an old copy").await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_node_votes_after_a_chmod_and_abstains_after_an_rsync_from_a_copy() {
+    let mut fleet = Fleet::start(3, "default: { policy: consensus, n: 3, r: 2, w: 2 }").await;
+    let home = fleet.config(2).data.with_file_name("");
+    let shell = |line: &str| {
+        std::process::Command::new("sh")
+            .args(["-c", line])
+            .current_dir(&home)
+            .status()
+            .unwrap()
+            .success()
+    };
+    fleet.until_settled(&[1, 2, 3]).await;
+    fleet.restart(&[1], |_| {}).await;
+    assert!(shell("chmod -R u+r n2"));
+    fleet.begin(2).await;
+    succeed(&fleet, 1, &["SET", "k", "old"]).await;
+    eventually("a copy", async || shell("rsync -a --delete n2/ copy/").then_some(()).ok_or(()))
+        .await;
+    let seal = |directory: &str| fs::read(home.join(directory).join("SEAL")).unwrap();
+    let write = async || {
+        succeed(&fleet, 1, &["SET", "k", "k"]).await;
+        (seal("n2") != seal("copy")).then_some(()).ok_or(())
+    };
+    eventually("a new seal", write).await;
+    fleet.restart(&[3], |_| {}).await;
+    assert!(shell("rsync -ac --delete copy/ n2/"));
+    fleet.begin(2).await;
+    fleet.until_info(2, "nodes_connected", "1").await;
+    assert_error(&fleet.ask(2, &["GET", "k"]).await, "UNAVAILABLE");
+    fleet.begin(1).await;
+    assert_healthy(&fleet, &[1, 2, 3], &["k".to_owned()]).await;
 }

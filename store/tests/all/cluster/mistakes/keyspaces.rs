@@ -219,3 +219,19 @@ async fn an_edit_that_moves_keys_is_refused_and_a_recovery_converts_them() {
     }
     assert_healthy(&fleet, ALL, &keys).await;
 }
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_cancelled_change_of_quorums_does_not_wait_for_a_dead_member() {
+    for phase in ["copy", "switch"] {
+        let mut fleet = cluster(3, 3).await;
+        change(&fleet, 1, &["ALTER-KEYSPACE", "r", "{ w: 3 }"]).await;
+        fleet.until_info(3, "cluster_change", phase).await;
+        fleet.stop(3).await;
+        change(&fleet, 1, &["CANCEL"]).await;
+        succeed(&fleet, 1, &["SET", "r:k", "r:k"]).await;
+        succeed(&fleet, 2, &["GET", "r:k"]).await;
+        fleet.begin(3).await;
+        assert_healthy(&fleet, &[1, 2, 3], &["r:k".to_owned()]).await;
+    }
+}

@@ -105,7 +105,7 @@ async fn an_old_snapshot_is_not_taken_for_a_new_disk() {
     let mut fleet = cluster_with("default: { policy: register, n: 1, r: ALL, w: ALL }", 2, 1).await;
     write(&fleet, &["k"], Some("old")).await;
     let files = std::fs::read_dir(&fleet.config(1).data).unwrap().map(|it| it.unwrap().path());
-    let files = files.filter(|path| !path.ends_with("LOCK"));
+    let files = files.filter(|path| !path.ends_with("LOCK") && !path.ends_with("SEAL"));
     let snapshot: Vec<_> =
         files.filter_map(|path| Some((std::fs::read(&path).ok()?, path))).collect();
     // A second data centre takes no records from n1, so no checkpoint tells the age of the snapshot.
@@ -117,6 +117,8 @@ async fn an_old_snapshot_is_not_taken_for_a_new_disk() {
     assert_healthy(&fleet, &[1, 2], &[]).await;
     let keys = write(&fleet, &["k"], None).await;
     fleet.stop(1).await;
+    // A real snapshot would have a valid seal.
+    std::fs::remove_file(fleet.config(1).data.join("SEAL")).unwrap();
     for (bytes, path) in snapshot {
         std::fs::write(path, bytes).unwrap();
     }

@@ -1,6 +1,7 @@
 //! Passwords, TLS, and the limits before authentication.
 
 mod clients;
+mod newcomers;
 mod peers;
 
 use std::num::NonZeroU32;

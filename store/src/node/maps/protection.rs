@@ -1,0 +1,63 @@
+//! Keeps a new node from serving a protected cluster's data without a password.
+//!
+//! Only new directories are checked, so established members can change `auth` one at a time.
+
+use super::Maps;
+use crate::cluster::identity::Identity;
+use crate::cluster::ring::NodeId;
+use crate::cluster::roster::Checkpoint;
+use crate::config::{Config, Right};
+use crate::peer::message::Introduction;
+
+pub(super) const UNPROTECTED: &str = "the cluster requires passwords, and this new node would serve its data \
+    without one. Copy the section `auth` from the file of a member, and use the same release";
+
+const ALL_RIGHTS: u32 = 0b111;
+
+/// See [`Introduction::anonymous_rights`].
+pub(in crate::node) fn anonymous_rights(config: &Config) -> u32 {
+    let bits = |right: &Right| match right {
+        Right::Read => 0b001,
+        Right::Write => 0b010,
+        Right::Admin => ALL_RIGHTS,
+    };
+    config
+        .auth
+        .as_ref()
+        .map_or(ALL_RIGHTS, |it| it.anonymous.iter().map(bits).fold(0, |all, it| all | it))
+}
+
+impl Maps {
+    /// Whether a node may grant anonymous clients a right that this one does not.
+    pub(super) fn may_be_more_open(&self, other: Option<&Introduction>) -> bool {
+        let rights = other.and_then(|it| it.anonymous_rights).unwrap_or(ALL_RIGHTS);
+        rights & !anonymous_rights(&self.file) != 0
+    }
+
+    /// Whether `node` has a new directory, and is more open than this established member.
+    pub(super) fn is_open_newcomer(&self, node: &NodeId, other: &Introduction) -> bool {
+        let history = self.volatile().roster.members.get(node).cloned().unwrap_or_default();
+        // The first query of an earlier release shows a new directory only by what it lacks.
+        (other.is_unproven || *other == Introduction::default())
+            && !is_among(other.checkpoint, &history.checkpoints)
+            && self.may_be_more_open(Some(other))
+            && !self.identity.read(Identity::is_unproven)
+    }
+
+    /// Ends this node if it is such a newcomer to the member `node`, and returns whether it is.
+    pub(super) fn end_if_unprotected(&self, node: &NodeId, member: &Introduction) -> bool {
+        let own = anonymous_rights(&self.file);
+        let is_unprotected = member.anonymous_rights.is_some_and(|its| own & !its != 0)
+            && !member.is_unproven
+            && (self.identity.read(Identity::is_unproven) || self.has_forgotten(node, member))
+            && !is_among(self.identity.read(|it| it.checkpoint), &member.your_checkpoints);
+        if is_unprotected {
+            self.coordinator.peers.declare_outdated(UNPROTECTED.to_owned());
+        }
+        is_unprotected
+    }
+}
+
+fn is_among(checkpoint: Option<Checkpoint>, known: &[Checkpoint]) -> bool {
+    checkpoint.is_some_and(|own| known.iter().any(|it| it.directory == own.directory))
+}

@@ -1,0 +1,90 @@
+//! `DEL`: supersedes every write that was acknowledged before it began, even if reads can miss those.
+//!
+//! | policy | version of the tombstone |
+//! |---|---|
+//! | `lww` | the wall clock |
+//! | `register` | above all tags of a read that overlaps every write quorum, or else from the wall clock |
+//! | `siblings` | the context of such a read, or else of an ordinary one |
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use tokio::time::timeout;
+
+use super::{Change, Coordinator, found, written};
+use crate::bug::Bug;
+use crate::cluster::placement::Home;
+use crate::config::{Policy, Quorum};
+use crate::operation::{Condition, Operation};
+use crate::replication::request::{Failure, Goal};
+use crate::replication::version::{Context, Record, Tag};
+
+/// A read of more than `r` replicas may take the request timeout divided by this.
+const WIDE_READ_SHARE: u32 = 4;
+
+/// The result of the read before a delete.
+struct Lookup {
+    record: Option<Record>,
+    /// Whether the read has certainly found every acknowledged write.
+    is_complete: bool,
+}
+
+impl Coordinator {
+    /// Deletes `key`; returns whether a value was found.
+    pub async fn delete(self: &Arc<Self>, key: Bytes) -> Result<bool, Failure> {
+        let home = self.placement.home(&key);
+        if self.is_atomic(&home) {
+            let applied = self.apply(key, Operation::Delete(Condition::Present), false).await?;
+            return Ok(applied.has_written);
+        }
+        let now_ms = self.replica.now_ms();
+        let Lookup { record, is_complete } = self.look_up(&key, &home).await?;
+        let existed = record.clone().is_some_and(|it| it.seen_at(now_ms).has_value());
+        match (home.settings.policy, record) {
+            (_, None) if Bug::DeleteNeedsValue.is_planted() => {}
+            // The read has written any tombstone back to a quorum.
+            (Policy::Register, None | Some(Record::Register { value: None, .. }))
+                if is_complete => {}
+            (Policy::Register, record) => {
+                // Counters start at the boot time and grow more slowly than this.
+                let by_clock = (!is_complete).then(|| Tag::counter_at(self.clock.micros()));
+                let counter = record.and_then(|it| it.counter()).max(by_clock);
+                self.delete_register(key, counter.unwrap_or(0)).await?;
+            }
+            (Policy::Siblings, None) => {}
+            // Even a tombstone is written again, because it may be on one replica alone.
+            (Policy::Siblings, Some(record)) => {
+                let context = record.context().to_text(&key).into();
+                self.write(key, Change { context, ..Change::default() }).await?;
+            }
+            _ => drop(self.write(key, Change::default()).await?),
+        }
+        Ok(existed)
+    }
+
+    async fn look_up(self: &Arc<Self>, key: &Bytes, home: &Home) -> Result<Lookup, Failure> {
+        let wide = self.placement.get().overlapping_read(home);
+        let (is_strict, overlaps) =
+            (home.settings.quorum == Quorum::Strict, wide == home.settings.r);
+        if !overlaps && home.settings.policy != Policy::Lww {
+            let read = self.begin_read(key.clone(), Some(wide)).end();
+            if let Ok(Ok(record)) =
+                timeout(self.patience() / WIDE_READ_SHARE, read).await.map(found)
+            {
+                return Ok(Lookup { record, is_complete: is_strict });
+            }
+        }
+        let record = found(self.begin_read(key.clone(), None).end().await)?;
+        Ok(Lookup { record, is_complete: is_strict && overlaps })
+    }
+
+    /// Writes a tombstone whose tag exceeds `counter`.
+    async fn delete_register(self: &Arc<Self>, key: Bytes, counter: u64) -> Result<(), Failure> {
+        let home = self.writable_home(&key)?;
+        self.fits(&key, None)?;
+        self.stats.writes.add();
+        let goal = Goal::WriteAbove(self.write_of(None, Context::default()), counter);
+        let levels = (home.settings.r, home.settings.w);
+        written(self.begin_goal(key, home, goal, levels).end().await).map(drop)
+    }
+}
