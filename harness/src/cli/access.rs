@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
+use clap::error::ContextKind;
 use store::client::{ConnectOptions, Endpoint};
 use store::config::PasswordHash;
 use store::net::Address;
@@ -69,6 +70,12 @@ impl ServerArguments {
     pub(super) fn endpoint(&self) -> Result<Endpoint> {
         Ok(self.access.options()?.endpoint(self.address.clone()))
     }
+}
+
+/// Whether `error` would quote an address such as `redis://user:password@host`.
+pub(super) fn has_credentials(error: &clap::Error) -> bool {
+    let has = |kind, part| error.get(kind).is_some_and(|it| it.to_string().contains(part));
+    has(ContextKind::InvalidArg, "ADDRESS") && has(ContextKind::InvalidValue, "@")
 }
 
 /// Arguments of `schism store hash-password`

@@ -29,7 +29,7 @@ pub(super) enum KeyspaceCommand {
         #[command(flatten)]
         settings: Settings,
     },
-    /// Change settings of a keyspace; its policy and causality only while it is empty
+    /// Change settings of a keyspace; with values, its policy only from register or lww to consensus
     Alter {
         #[command(flatten)]
         target: Target,

@@ -205,12 +205,13 @@ fn awaited(rows: &Reply) -> String {
 
 /// Whether the asked member knows that all members have what they need for the next change.
 async fn has_settled(server: &Endpoint) -> Result<bool> {
-    let Reply::Bulk(info) = ask(server, &["INFO", "replication"]).await? else {
-        bail!("INFO did not return a string")
-    };
-    let info = String::from_utf8_lossy(&info);
+    let info = info(server).await?;
     let is_zero = |name: &str| info.lines().any(|line| line == format!("{name}:0"));
     Ok(is_zero("catching_up") && is_zero("misplaced_records"))
+}
+
+pub(super) async fn info(server: &Endpoint) -> Result<String> {
+    Ok(text(&ask(server, &["INFO"]).await?))
 }
 
 pub(super) async fn ask(server: &Endpoint, request: &[&str]) -> Result<Reply> {
@@ -260,7 +261,11 @@ fn state(map: &ClusterMap) -> String {
     let pending = map.pending.keys().map(|node| format!("{node} joins next"));
     let changes: Vec<String> =
         joins.chain(leaves).chain(weights).chain(keyspaces).chain(pending).collect();
-    let cancelled = if change.cancelled { "cancelled, so " } else { "" };
+    let cancelled = match (change.cancelled, changes.is_empty()) {
+        (true, true) => "cancelled, and the old settings apply",
+        (true, false) => "cancelled, so ",
+        (false, _) => "",
+    };
     format!("epoch {}: {cancelled}{}, phase `{}`\n", map.epoch, changes.join(", "), change.phase)
 }
 

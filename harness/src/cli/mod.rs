@@ -49,6 +49,7 @@ mod sweep;
 mod targets;
 mod text_file;
 mod time_budget;
+mod up;
 
 use std::panic::catch_unwind;
 
@@ -183,6 +184,10 @@ fn run_command_line() -> u8 {
     let matches = help::grouped(Arguments::command()).try_get_matches();
     let arguments = match matches.and_then(|it| Arguments::from_arg_matches(&it)) {
         Ok(arguments) => arguments,
+        Err(error) if access::has_credentials(&error) => {
+            print_error("error: an address is HOST:PORT; log in with --user and --password-file");
+            return WRONG_USAGE;
+        }
         Err(error) => {
             // clap also returns `--help` and `--version` as errors, and prints them to standard output.
             let code = if error.use_stderr() { WRONG_USAGE } else { 0 };

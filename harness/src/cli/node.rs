@@ -8,6 +8,7 @@ use std::sync::Arc;
 use anyhow::Context;
 use clap::Args;
 use tokio::runtime::{Builder, Runtime};
+use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
@@ -53,6 +54,9 @@ pub(crate) struct NodeArguments {
     /// For tests of the harness: plant this bug (see `schism bugs`)
     #[arg(long, value_name = "NAME")]
     bug: Option<store::Bug>,
+    /// For `schism store up`: shut down when standard input closes
+    #[arg(long, hide = true)]
+    supervised: bool,
 }
 
 /// Runs the node until SIGTERM or SIGINT.
@@ -75,8 +79,15 @@ pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
             .with_context(|| format!("failed to open {}", path.display()))
             .map_err(Failure::usage)?;
     }
+    if arguments.supervised {
+        std::thread::spawn(|| {
+            let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
+            nix::sys::signal::raise(nix::sys::signal::SIGTERM)
+        });
+    }
     let machine = machine(arguments, &config)?;
     runtime(arguments.threads)?.block_on(async {
+        ignore_hangups();
         let node = store::Node::start_on(machine, config).await.map_err(|error| match error {
             store::StartError::Config(_) => Failure::usage(error),
             _ => Failure::harness(error),
@@ -161,8 +172,19 @@ fn single(arguments: &NodeArguments) -> store::Config {
     }
 }
 
+/// Log rotation and closed terminals send SIGHUP, which would otherwise kill the node.
+fn ignore_hangups() {
+    let Ok(mut hangups) = signal(SignalKind::hangup()) else { return };
+    tokio::spawn(async move {
+        while hangups.recv().await.is_some() {
+            super::print_error(
+                "SIGHUP is ignored: restart the node to read its configuration again",
+            );
+        }
+    });
+}
+
 async fn stop_signal() {
-    use tokio::signal::unix::{SignalKind, signal};
     let (Ok(mut interrupt), Ok(mut terminate)) =
         (signal(SignalKind::interrupt()), signal(SignalKind::terminate()))
     else {

@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use anyhow::ensure;
 use clap::Args;
 use itertools::Itertools;
+use store::node::{Recovery, recover_directory};
 
+use super::backup::count_keys;
 use super::{Failure, members, node};
 
 /// Arguments of `schism store recover`
@@ -26,23 +28,50 @@ const STEPS: &str = "\
 3. Run this command for each of them, and start them.
 
 It also lets a node start whose directory the others refuse as an old copy, or that
-has records which do not match its keyspaces. Such records are moved to a file.";
+has records which do not match its keyspaces. Such records are converted, or moved to
+a file if they would lose siblings or an expiry time.";
 
 /// Runs the command.
 pub(super) fn recover(arguments: &RecoverArguments) -> Result<u8, Failure> {
     let config = node::read_config(&arguments.config)?;
     members::run(async {
-        let dropped = store::node::recover(&config, arguments.accept_loss).await?;
-        let effect = if dropped.is_empty() {
-            "keeps all members and its records; if these are from an old copy, deleted keys come back".to_owned()
-        } else {
-            format!(
-                "continues without {}; writes that only they hold are lost",
-                dropped.iter().join(", ")
-            )
-        };
+        let effect = describe(&recover_directory(&config, arguments.accept_loss).await?);
         let node = &config.node;
         ensure!(arguments.accept_loss, "nothing was changed. With --accept-loss, {node} {effect}");
         Ok(format!("At its next start, {node} {effect}.\n"))
     })
+}
+
+fn describe(recovery: &Recovery) -> String {
+    let Recovery { dropped, converted, set_aside, keyspace_difference, .. } = recovery;
+    let mut effects = vec![if dropped.is_empty() {
+        "keeps all members; if its records are from an old copy, deleted keys come back".to_owned()
+    } else {
+        format!(
+            "continues without {}; writes that only they hold are lost",
+            dropped.iter().join(", ")
+        )
+    }];
+    if *converted > 0 {
+        effects.push(format!("converts {} to the new keyspaces", count_keys(*converted)));
+    }
+    if *set_aside > 0 {
+        effects.push(format!(
+            "moves {} to a set-aside file, where clients cannot read them, because their siblings or \
+             expiry times do not fit the new policy",
+            count_keys(*set_aside)
+        ));
+    }
+    if recovery.needs_equal_replicas {
+        effects.push(
+            "cannot compare siblings with other versions, so where replicas differ, old or deleted values can \
+             return and concurrent ones can be lost. To avoid that, first run KV.REPAIR on each node with the \
+             old keyspaces"
+                .to_owned(),
+        );
+    }
+    if !keyspace_difference.is_empty() {
+        effects.push(format!("keeps the keyspaces of the cluster: {keyspace_difference}"));
+    }
+    effects.join(". It ")
 }

@@ -1,5 +1,4 @@
-//! `schism store`: inspects a node's data directory, verifies its checksums, and changes the members of
-//! a cluster that works.
+//! `schism store`: starts and administers clusters of the bundled store, and inspects their data.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -13,7 +12,7 @@ use super::members::{
     CancelArguments, LeaveArguments, MembersArguments, RemoveArguments, WeightArguments,
 };
 use super::{Failure, HARNESS_FAILED, say};
-use super::{access, keyspace, members, recover};
+use super::{access, keyspace, members, recover, up};
 
 /// Exit code if damage was found.
 const DAMAGED: u8 = 1;
@@ -34,6 +33,7 @@ DIR is the data directory of a node: ./schism-data for `schism node`, and
 runs/<suite>/<run>/nodes/<node>/data for a node of a run.
 
 Examples:
+  schism store up
   schism store inspect schism-data
   schism store verify runs/smoke/latest/nodes/n1/data
   schism store members 127.0.0.1:7000
@@ -43,6 +43,8 @@ A node joins by its configuration: `join: true`.";
 
 #[derive(Debug, Subcommand)]
 enum StoreCommand {
+    /// Start a cluster on this machine, and run it until Ctrl-C
+    Up(up::UpArguments),
     /// List manifest, tables and log, and check whether the storage engine would start
     #[command(after_help = INSPECT)]
     Inspect(DirectoryArguments),
@@ -99,6 +101,7 @@ struct DirectoryArguments {
 /// Runs the subcommand.
 pub(crate) fn store(arguments: &StoreArguments) -> Result<u8, Failure> {
     match &arguments.command {
+        StoreCommand::Up(arguments) => up::up(arguments),
         StoreCommand::Inspect(arguments) => look(arguments),
         StoreCommand::Verify(arguments) => read_all(arguments),
         StoreCommand::Data(command) => super::backup::run(command),
@@ -118,8 +121,9 @@ fn look(arguments: &DirectoryArguments) -> Result<u8, Failure> {
     let mut seen =
         inspect(Arc::new(SystemDisk), &arguments.directory).map_err(|error| failed(&error))?;
     require_engine(&seen)?;
-    // This file belongs to the node, so the engine reports it as unknown.
-    seen.strangers.retain(|name| name != store::cluster::identity::FILE_NAME);
+    // These files belong to the node, so the engine reports them as unknown.
+    let known = [store::cluster::identity::FILE_NAME, store::node::SEAL_FILE];
+    seen.strangers.retain(|name| !known.contains(&name.as_str()));
     say(&seen.to_string())?;
     if matches!(seen.start, Start::Succeeds) && seen.damage().next().is_some() {
         say(

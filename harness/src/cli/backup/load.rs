@@ -17,7 +17,7 @@ const INCOMPLETE: &str = "only some keys were written; run the command again";
 #[derive(Debug, Args)]
 #[command(after_help = "\
 The whole archive and the cluster are checked before anything is written. All members must be up.
-To complete an interrupted restore, run it again.
+To complete an interrupted restore, run it again; add --merge if clients have written meanwhile.
 
 Exit codes: 0 restored, 1 the archive is corrupted, 254 it does not fit the cluster, 255 a node failed.")]
 pub(in crate::cli) struct RestoreArguments {
@@ -86,9 +86,9 @@ pub(super) fn import(arguments: &ImportArguments) -> Result<()> {
     let keys = json_lines::read(input.read("checking")?, |(key, values, ms)| {
         import.check_expiring(&key, &values, ms)
     });
-    let keys = count_keys(keys.context(UNCHANGED)?);
+    let keys = keys.context(UNCHANGED)?;
     if *dry_run {
-        print_error(&format!("{keys} can be imported; {UNCHANGED}"));
+        print_error(&format!("{} can be imported; {UNCHANGED}", count_keys(keys)));
         return Ok(());
     }
     json_lines::read(input.read("importing")?, |(key, values, ms)| {
@@ -96,6 +96,9 @@ pub(super) fn import(arguments: &ImportArguments) -> Result<()> {
     })
     .context(INCOMPLETE)?;
     import.flush().context(INCOMPLETE)?;
-    print_error(&format!("imported {keys}"));
+    print_error(&format!("imported {}", count_keys(keys.saturating_sub(import.expired()))));
+    if import.expired() > 0 {
+        print_error(&format!("skipped {} that had expired", count_keys(import.expired())));
+    }
     Ok(())
 }

@@ -69,6 +69,6 @@ fn warn_if_incomplete(header: &Header) {
 }
 
 /// `1 key`, `2 keys`.
-fn count_keys(count: u64) -> String {
+pub(super) fn count_keys(count: u64) -> String {
     format!("{count} {}", if count == 1 { "key" } else { "keys" })
 }

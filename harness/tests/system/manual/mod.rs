@@ -4,6 +4,7 @@ mod examples;
 mod generated;
 mod init;
 mod prose;
+mod store;
 
 use std::fs;
 use std::path::PathBuf;

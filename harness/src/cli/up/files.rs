@@ -1,0 +1,142 @@
+//! The configuration files of a local cluster: written by its first start, and read by later ones.
+
+use std::fs;
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail, ensure};
+use itertools::Itertools;
+use store::config::Level;
+use store::{Config, Keyspace, Member};
+
+use super::UpArguments;
+use crate::cli::Failure;
+use crate::cli::node::read_config;
+
+const NODES: u16 = 3;
+const FIRST_PORT: u16 = 7001;
+const PEER_PORT_OFFSET: u16 = 100;
+
+/// The validated configuration file of one node.
+pub(super) struct NodeFile {
+    pub(super) path: PathBuf,
+    config: Config,
+    /// The node's own entry in `members`.
+    pub(super) member: Member,
+}
+
+impl NodeFile {
+    fn new(path: PathBuf, config: Config) -> Result<NodeFile> {
+        store::node::check(&config)?;
+        let member = config.members.iter().find(|it| it.node == config.node);
+        Ok(NodeFile { member: member.expect("the file was validated").clone(), path, config })
+    }
+
+    pub(super) fn log(&self) -> PathBuf {
+        self.path.with_extension("log")
+    }
+
+    fn check_ports(&self, advice: &str) -> Result<()> {
+        let (Member { node, client, peer, .. }, listen) = (&self.member, self.config.listen);
+        for address in [listen.client.unwrap_or(*client), listen.peer.unwrap_or(*peer)] {
+            if let Err(error) = TcpListener::bind(address) {
+                bail!("{node} cannot listen on {address}: {error}. {advice}");
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses a directory that was moved or copied, whose nodes would use the old place.
+    fn check_data(&self) -> Result<()> {
+        let (beside, data) = (self.path.with_extension(""), &self.config.data);
+        ensure!(
+            !beside.is_dir() || beside.canonicalize().ok() == data.canonicalize().ok(),
+            "{} has `data: {}`, but there is data in {}. If the cluster was moved, correct its files",
+            self.path.display(),
+            data.display(),
+            beside.display()
+        );
+        Ok(())
+    }
+}
+
+/// Returns the files of the cluster. Writes nothing unless the options are valid and the ports free.
+pub(super) fn prepare(arguments: &UpArguments) -> Result<Vec<NodeFile>, Failure> {
+    let mut files = Vec::new();
+    for path in existing_paths(&arguments.dir) {
+        let file = NodeFile::new(path.clone(), read_config(&path)?);
+        files.push(file.with_context(|| path.display().to_string()).map_err(Failure::usage)?);
+    }
+    if files.is_empty() {
+        return create(arguments).map_err(Failure::usage);
+    }
+    check_existing(&files, arguments).map_err(Failure::usage)?;
+    Ok(files)
+}
+
+/// The files `n1.yaml`, `n2.yaml` and so on, which may have gaps.
+fn existing_paths(directory: &Path) -> Vec<PathBuf> {
+    let number = |path: &Path| -> Option<u32> {
+        path.file_name()?.to_str()?.strip_prefix('n')?.strip_suffix(".yaml")?.parse().ok()
+    };
+    let paths = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
+    paths.filter(|it| number(it).is_some()).sorted_by_key(|it| number(it)).collect()
+}
+
+fn create(arguments: &UpArguments) -> Result<Vec<NodeFile>> {
+    let (mut files, mut texts) = (Vec::new(), Vec::new());
+    for number in 1..=arguments.nodes.unwrap_or(NODES) {
+        let text = render(arguments, number)?;
+        let file = NodeFile::new(
+            arguments.dir.join(format!("n{number}.yaml")),
+            store::yaml::parse(&text)?,
+        );
+        let file = file.context("--nodes, --policy, -n, -r and -w do not fit together")?;
+        file.check_ports("Choose other ports with --port")?;
+        files.push(file);
+        texts.push(text);
+    }
+    for (file, text) in files.iter().zip(texts) {
+        let written = fs::create_dir_all(&arguments.dir).and_then(|()| fs::write(&file.path, text));
+        written.with_context(|| format!("failed to write {}", file.path.display()))?;
+    }
+    Ok(files)
+}
+
+fn render(arguments: &UpArguments, number: u16) -> Result<String> {
+    let (nodes, port) = (arguments.nodes.unwrap_or(NODES), arguments.port.unwrap_or(FIRST_PORT));
+    let mut members = (1..=nodes).zip(port..).map(|(number, client)| {
+        let peer = client + PEER_PORT_OFFSET;
+        format!("  - {{ node: n{number}, client: 127.0.0.1:{client}, peer: 127.0.0.1:{peer} }}")
+    });
+    let data = std::path::absolute(arguments.dir.join(format!("n{number}")))?;
+    let policy = arguments.policy.as_deref().unwrap_or("consensus");
+    let n = arguments.n.unwrap_or(nodes.min(NODES).into());
+    let [r, w] = [arguments.r, arguments.w].map(|it| it.unwrap_or(Level::Quorum));
+    Ok(format!(
+        "cluster: local\nnode: n{number}\ndata: {}\nmembers:\n{}\n\
+         default: {{ policy: {policy}, n: {n}, r: {r}, w: {w} }}\n",
+        serde_json::to_string(&data)?,
+        members.join("\n")
+    ))
+}
+
+fn check_existing(files: &[NodeFile], arguments: &UpArguments) -> Result<()> {
+    let (port, keyspace) = (files[0].member.client.port(), &files[0].config.default);
+    let Keyspace { policy, n, r, w, .. } = *keyspace;
+    let fits = arguments.nodes.is_none_or(|it| usize::from(it) == files.len())
+        && arguments.port.is_none_or(|it| it == port)
+        && arguments.policy.as_ref().is_none_or(|it| *it == policy.to_string())
+        && arguments.n.is_none_or(|it| it == n)
+        && arguments.r.is_none_or(|it| it.of(n) == r.of(n))
+        && arguments.w.is_none_or(|it| it.of(n) == w.of(n));
+    ensure!(
+        fits,
+        "{} has a cluster with other settings: --nodes {} --port {port} --policy {policy} -n {n} -r {r} -w {w}. \
+         Leave the options out to start it, or choose another --dir for a new one",
+        arguments.dir.display(),
+        files.len()
+    );
+    let advice = "If the node is running already, stop it; otherwise change the port in all files";
+    files.iter().try_for_each(|file| file.check_data().and_then(|()| file.check_ports(advice)))
+}
