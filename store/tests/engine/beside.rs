@@ -143,7 +143,7 @@ impl Gate {
     /// Waits until `came` syncs have begun.
     fn wait_for(&self, came: usize) {
         let few = |at: &mut AtGate| at.came < came;
-        let (at, waited) = self.changed.wait_timeout_while(self.state(), PATIENCE, few).unwrap();
+        let (at, waited) = self.changed.wait_timeout_while(self.state(), TIMEOUT, few).unwrap();
         assert!(!waited.timed_out(), "fewer than {came} syncs began: {at:?}");
     }
 }
@@ -191,7 +191,7 @@ fn gated(options: Options) -> (ModelDisk, Arc<Lsm>, Keeper) {
 
 /// Waits until `holds` returns true.
 fn wait_until(engine: &Lsm, what: &str, holds: impl Fn() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while !holds() {
         assert!(Instant::now() < deadline, "{what}: {:?}", engine.statistics());
         std::thread::yield_now();
@@ -242,7 +242,7 @@ fn lead(engine: &Lsm, one: Batch) -> Result<(), EngineError> {
         return Err(refused.why);
     }
     engine.lead();
-    answer.recv_timeout(PATIENCE).expect("the write is answered within the deadline")
+    answer.recv_timeout(TIMEOUT).expect("the write is answered within the deadline")
 }
 
 #[test]

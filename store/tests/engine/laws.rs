@@ -114,10 +114,10 @@ fn writes_that_wait_together_share_one_write_and_one_sync() {
         Box::new(move |result| {
             result.unwrap();
             entered.send(()).unwrap();
-            gate.recv_timeout(PATIENCE).unwrap();
+            gate.recv_timeout(TIMEOUT).unwrap();
         }),
     );
-    is_in.recv_timeout(PATIENCE).unwrap();
+    is_in.recv_timeout(TIMEOUT).unwrap();
     let (told, answers) = mpsc::channel();
     for number in 0..100 {
         let told = told.clone();
@@ -127,7 +127,7 @@ fn writes_that_wait_together_share_one_write_and_one_sync() {
     assert_eq!(engine.get(b"last").unwrap(), None, "not durable, so not visible");
     open_gate.send(()).unwrap();
     for expected in 0..100 {
-        let (number, result) = answers.recv_timeout(PATIENCE).unwrap();
+        let (number, result) = answers.recv_timeout(TIMEOUT).unwrap();
         result.unwrap();
         assert_eq!(number, expected, "writes must be answered in order");
     }
@@ -160,7 +160,7 @@ fn an_interval_answers_before_the_sync_which_comes_by_itself() {
     let path = tempfile::tempdir().unwrap();
     let engine = open(path.path(), Options { sync: Sync::Every(30), ..Options::default() });
     put(&engine, "k", "v");
-    let deadline = std::time::Instant::now() + PATIENCE;
+    let deadline = std::time::Instant::now() + TIMEOUT;
     while engine.statistics().syncs == 0 {
         assert!(std::time::Instant::now() < deadline, "no sync: {:?}", engine.statistics());
         std::thread::yield_now();
@@ -178,7 +178,7 @@ fn a_batch_is_visible_when_it_is_answered() {
         batch(&[("k", Some("old")), ("k", Some("new"))]),
         Box::new(move |_| told.send(reader.get(b"k").unwrap()).unwrap()),
     );
-    assert_eq!(seen.recv_timeout(PATIENCE).unwrap(), Some("new".into()));
+    assert_eq!(seen.recv_timeout(TIMEOUT).unwrap(), Some("new".into()));
     engine.close().unwrap();
 }
 
@@ -222,13 +222,13 @@ fn the_last_handle_may_be_dropped_by_a_callback() {
     let last = engine.clone();
     let done = move |result: Result<(), EngineError>| {
         result.unwrap();
-        gate.recv_timeout(PATIENCE).unwrap();
+        gate.recv_timeout(TIMEOUT).unwrap();
         drop(last);
     };
     engine.write(batch(&[("k", Some("v"))]), Box::new(done));
     drop(engine);
     open_gate.send(()).unwrap();
-    let deadline = std::time::Instant::now() + PATIENCE;
+    let deadline = std::time::Instant::now() + TIMEOUT;
     let engine = loop {
         match Lsm::open(path.path(), Options::default()) {
             Ok(engine) => break engine,
@@ -251,7 +251,7 @@ fn a_callback_may_close_the_engine_while_another_thread_does() {
     let (inside, tell) = (engine.clone(), told.clone());
     let done = move |result: Result<(), EngineError>| {
         result.unwrap();
-        gate.recv_timeout(PATIENCE).unwrap();
+        gate.recv_timeout(TIMEOUT).unwrap();
         tell.send(inside.close()).unwrap();
     };
     engine.write(batch(&[("k", Some("v"))]), Box::new(done));
@@ -267,7 +267,7 @@ fn a_callback_may_close_the_engine_while_another_thread_does() {
     }
     open_gate.send(()).unwrap();
     for _ in 0..2 {
-        closed.recv_timeout(PATIENCE).expect("close returns within the deadline").unwrap();
+        closed.recv_timeout(TIMEOUT).expect("close returns within the deadline").unwrap();
     }
 }
 

@@ -26,7 +26,7 @@ mod steps;
 mod tombstones;
 
 /// Longer than any write takes; a test reaches it only if a write is never answered.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Options so small that a few writes cause flushes and merges.
 fn tiny(sync: Sync) -> Options {
@@ -52,7 +52,7 @@ fn batch(entries: &[(&str, Option<&str>)]) -> Batch {
 fn write(engine: &Lsm, batch: Batch) -> Result<(), EngineError> {
     let (told, answer) = mpsc::channel();
     engine.write(batch, Box::new(move |result| told.send(result).unwrap()));
-    answer.recv_timeout(PATIENCE).expect("the write is answered within the deadline")
+    answer.recv_timeout(TIMEOUT).expect("the write is answered within the deadline")
 }
 
 fn put(engine: &Lsm, key: &str, value: &str) {

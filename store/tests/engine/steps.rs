@@ -170,7 +170,7 @@ fn writers_wait_before_memory_runs_away_and_the_statistics_say_so() {
             }
             told.send(()).unwrap();
         });
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         let mut highest = 0;
         while written.try_recv().is_err() {
             assert!(Instant::now() < deadline, "writers still stopped: {:?}", tree.statistics());
@@ -278,17 +278,17 @@ fn more_than_memory_is_set_aside_for_is_refused_and_was_never_written() {
     let (open_gate, gate) = mpsc::channel::<()>();
     let hold = move |_| {
         entered.send(()).unwrap();
-        gate.recv_timeout(PATIENCE).unwrap();
+        gate.recv_timeout(TIMEOUT).unwrap();
     };
     engine.write(batch(&[("first", Some("1"))]), Box::new(hold));
-    is_in.recv_timeout(PATIENCE).unwrap();
+    is_in.recv_timeout(TIMEOUT).unwrap();
     let (told, answers) = mpsc::channel();
     for number in 0..3 {
         let told = told.clone();
         let one = batch(&[(&format!("large{number}"), Some(&"v".repeat(600)))]);
         engine.write(one, Box::new(move |result| told.send((number, result)).unwrap()));
     }
-    let refused = |number: i32| match answers.recv_timeout(PATIENCE).unwrap() {
+    let refused = |number: i32| match answers.recv_timeout(TIMEOUT).unwrap() {
         (of, Err(EngineError::Overloaded { waiting_bytes })) => {
             assert_eq!(of, number);
             assert!((606..1_000).contains(&waiting_bytes), "{waiting_bytes} bytes");
@@ -298,7 +298,7 @@ fn more_than_memory_is_set_aside_for_is_refused_and_was_never_written() {
     refused(1);
     refused(2);
     open_gate.send(()).unwrap();
-    assert!(matches!(answers.recv_timeout(PATIENCE).unwrap(), (0, Ok(()))));
+    assert!(matches!(answers.recv_timeout(TIMEOUT).unwrap(), (0, Ok(()))));
     let keys: Vec<Bytes> = all(&engine).unwrap().into_iter().map(|(key, _)| key).collect();
     assert_eq!(keys, ["first", "large0"]);
 }

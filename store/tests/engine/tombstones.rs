@@ -6,7 +6,7 @@ use bytes::Bytes;
 use store::storage::engine::{Batch, Engine};
 use store::storage::lsm::Options;
 
-use super::{PATIENCE, open, write};
+use super::{TIMEOUT, open, write};
 
 #[test]
 fn an_idle_engine_drops_many_tombstones_and_a_scan_counts_them_until_then() {
@@ -27,7 +27,7 @@ fn an_idle_engine_drops_many_tombstones_and_a_scan_counts_them_until_then() {
     set(1000..1995, None);
     let start = Instant::now();
     while engine.scan_range(b"", b"z", 20).unwrap().skipped > 0 {
-        assert!(start.elapsed() < PATIENCE, "{:?}", engine.statistics());
+        assert!(start.elapsed() < TIMEOUT, "{:?}", engine.statistics());
         std::thread::sleep(Duration::from_millis(20));
     }
     assert_eq!(engine.scan_range(b"", b"z", 20).unwrap().pairs.len(), 10);

@@ -69,7 +69,7 @@ impl Coordinator {
         if !overlaps && home.settings.policy != Policy::Lww {
             let read = self.begin_read(key.clone(), Some(wide)).end();
             if let Ok(Ok(record)) =
-                timeout(self.patience() / WIDE_READ_SHARE, read).await.map(found)
+                timeout(self.request_timeout() / WIDE_READ_SHARE, read).await.map(found)
             {
                 return Ok(Lookup { record, is_complete: is_strict });
             }

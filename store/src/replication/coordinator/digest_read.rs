@@ -114,7 +114,7 @@ impl DigestRead {
         heard: Heard,
     ) -> Option<DigestRead> {
         let asked = heard.agreement.asked(home);
-        let (now, patience) = (Instant::now(), coordinator.patience());
+        let (now, patience) = (Instant::now(), coordinator.request_timeout());
         let known = Some(own.digest());
         let question = Arc::new(Question {
             coordinator: coordinator.clone(),

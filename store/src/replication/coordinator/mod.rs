@@ -260,16 +260,16 @@ impl Coordinator {
 
     /// The deadline of a request that begins now.
     pub(crate) fn deadline(&self) -> Instant {
-        Instant::now() + self.patience()
+        Instant::now() + self.request_timeout()
     }
 
     /// The time a request may take.
-    fn patience(&self) -> Duration {
-        let patience = Duration::from_millis(self.limits.deadline_ms);
+    fn request_timeout(&self) -> Duration {
+        let timeout = Duration::from_millis(self.limits.deadline_ms);
         if Bug::DeadlineByWallClock.is_planted() {
-            return patience.saturating_sub(clock::set_back(&*self.clock));
+            return timeout.saturating_sub(clock::set_back(&*self.clock));
         }
-        patience
+        timeout
     }
 
     pub(crate) fn fits(&self, key: &Bytes, value: Option<&Bytes>) -> Result<(), Failure> {
