@@ -1,44 +1,7 @@
-//! Compiles `src/cluster/skew/shim.c`, a library for `LD_PRELOAD` that skews the clock of other programs.
-//!
-//! The compiler is the one for the target, which zstd needs anyway. If it fails, the build continues with an
-//! empty file in place of the library, and its use is refused at run time (`src/cluster/skew/preload.rs`).
-//!
-//! It also passes the optimization level to `src/cli/profile.rs`.
+//! Passes the optimization level to `src/cli/profile.rs`.
 
-use std::env;
-use std::path::Path;
-
-const SOURCE: &str = "src/cluster/skew/shim.c";
-
-/// Without symbol versions the library also loads into images with musl or an older glibc. The latter has
-/// `dlsym` in libdl, which a minimal image of a newer one lacks. An auxiliary library is loaded only if it exists.
-const PORTABLE: &[&str] =
-    &["-U_FORTIFY_SOURCE", "-nostdlib", "-lgcc", "-Wl,--auxiliary=libdl.so.2"];
-
-fn main() -> std::io::Result<()> {
-    println!("cargo::rerun-if-changed={SOURCE}");
-    let level = env::var("OPT_LEVEL").expect("cargo sets OPT_LEVEL for build scripts");
+fn main() {
+    println!("cargo::rerun-if-changed=build.rs");
+    let level = std::env::var("OPT_LEVEL").expect("cargo sets OPT_LEVEL for build scripts");
     println!("cargo::rustc-env=SCHISM_OPT_LEVEL={level}");
-    if env::var("CARGO_CFG_TARGET_OS").is_ok_and(|system| system != "linux") {
-        // The build script of `store` reports this.
-        return Ok(());
-    }
-    let folder = env::var_os("OUT_DIR").expect("cargo sets OUT_DIR for build scripts");
-    let shim = Path::new(&folder).join("skew-shim.so");
-    if let Err(why) = compile(&shim, PORTABLE).or_else(|_| compile(&shim, &["-ldl"])) {
-        println!("cargo::warning=the clocks of other programs cannot be skewed: {why}");
-        std::fs::write(&shim, "")?;
-    }
-    Ok(())
-}
-
-fn compile(shim: &Path, options: &[&str]) -> Result<(), String> {
-    let tool = cc::Build::new().try_get_compiler().map_err(|error| error.to_string())?;
-    let (compiler, mut command) = (tool.path().display(), tool.to_command());
-    command.args(["-shared", "-fPIC", "-O2", "-Wall", "-o"]).arg(shim).arg(SOURCE).args(options);
-    let output =
-        command.output().map_err(|error| format!("failed to start {compiler}: {error}"))?;
-    let said = String::from_utf8_lossy(&output.stderr);
-    let first = said.lines().next().unwrap_or_default();
-    if output.status.success() { Ok(()) } else { Err(format!("{compiler} failed: {first}")) }
 }

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use anyhow::anyhow;
 use clap::Args;
+use sandbox::isolation::{RUN_VARIABLE, container};
 
 use super::Failure;
-use crate::cluster::sandbox::{RUN_VARIABLE, container};
 
 /// Arguments of `schism contain`
 #[derive(Debug, Args)]

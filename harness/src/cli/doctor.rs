@@ -1,7 +1,8 @@
 //! `schism doctor`: checks what this machine allows, and prints remedies for what fails.
 
+use sandbox::doctor::{Outcome, is_healthy, probe};
+
 use super::{Failure, HARNESS_FAILED, say};
-use crate::cluster::doctor::{Outcome, is_healthy, probe};
 
 /// Prints the result of every check. Returns 0 if clusters can run on this machine, else 255.
 pub(crate) fn doctor() -> Result<u8, Failure> {

@@ -12,8 +12,8 @@ use super::input::{load_suite, seed};
 use super::{Failure, command_name, exit_code, print_error, say, style};
 use crate::cluster::tier::Tier;
 use crate::plan::aliases;
-use crate::plan::explore::{Space, fault_kinds};
 use crate::plan::suite::NODES_MAX;
+use crate::trials::explore::space::{Space, fault_kinds};
 use crate::trials::explore::{Explorer, State, lock};
 use crate::trials::home;
 

@@ -4,9 +4,9 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, anyhow, bail, ensure};
 use itertools::Itertools as _;
+use sandbox::image::Image;
 
 use super::{Failure, print_error};
-use crate::cluster::image::Image;
 use crate::cluster::network::ports;
 use crate::cluster::tier::{Ground, Tier};
 use crate::plan::Plan;

@@ -54,12 +54,12 @@ mod up;
 use std::panic::catch_unwind;
 
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use sandbox::isolation::container;
 
 use self::console::{print_error, say, say_verbatim, style};
 use self::failure::{Failure, exit_code, without_repeated_causes};
 pub use self::failure::{HARNESS_FAILED, WRONG_USAGE};
 use self::invocation::{command_line, command_name, default_runs};
-use crate::cluster::sandbox::container;
 use crate::plan::aliases;
 use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
 

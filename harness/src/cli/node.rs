@@ -7,15 +7,15 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use clap::Args;
+use sandbox::disk::FaultyDisk;
 use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
 use super::{Failure, allocator, text_file};
-use crate::cluster::disk::FaultyDisk;
 use crate::cluster::marks;
-use crate::cluster::skew::SkewedClock;
+use crate::targets::bundled::clock::SkewedClock;
 
 /// Arguments of `schism node`
 #[derive(Debug, Args)]
@@ -118,13 +118,6 @@ fn machine(arguments: &NodeArguments, config: &store::Config) -> Result<store::M
         machine.disk = Arc::new(disk.map_err(Failure::harness)?);
     }
     Ok(machine)
-}
-
-/// Lets the node read a skewed clock in place of the system's.
-impl store::clock::Clock for SkewedClock {
-    fn micros(&self) -> u64 {
-        self.micros()
-    }
 }
 
 fn runtime(threads: u8) -> Result<Runtime, Failure> {

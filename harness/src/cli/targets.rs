@@ -1,9 +1,9 @@
 //! `schism targets`: lists the servers that schism can start, says which are installed, or prints one.
 
 use itertools::Itertools as _;
+use sandbox::clock::find_program;
 
 use super::{Failure, say};
-use crate::cluster::skew::find_program;
 use crate::faults;
 use crate::plan::aliases;
 use crate::plan::suite::{Embedded, OF_TARGETS, Suite};

@@ -5,12 +5,12 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
+use sandbox::clock::{Reading, true_micros};
 use store::client::Endpoint;
 use store::client::resp::Reply;
 use store::cluster::map::ClusterMap;
 use workloads::connection::Connection;
 
-use crate::cluster::skew::{Reading, true_micros};
 use crate::plan::targets::interface::Status;
 
 /// Returns an error unless the node answers its clients.

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use futures_util::future::join_all;
 use rand::RngExt;
+use sandbox::disk::{Erased, Hits, Lost, Orders, Trace};
+use sandbox::process::ExitEvidence;
 
 use super::Cluster;
-use crate::cluster::disk::{Erased, Hits, Lost, Orders, Trace};
 use crate::cluster::instance::{DataLocation, ProcessOrder, Request};
 use crate::cluster::node::Excuse;
-use crate::cluster::process::ExitEvidence;
 use crate::plan::fault::{Breakpoint, FileCorruptionAct, FilePattern, Point, Rot};
 use crate::plan::targets::Capability;
 

@@ -4,12 +4,12 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::Result;
+use sandbox::clock::Reading;
+use sandbox::process::command;
 use workloads::BoxFuture;
 
 use crate::cluster::control;
 use crate::cluster::hosts::{Agent, NodeCall};
-use crate::cluster::process::command;
-use crate::cluster::skew::Reading;
 use crate::plan::targets::Shell;
 
 /// The machine on which a node runs.

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use futures_util::future::join_all;
+use sandbox::process::ExitEvidence;
 use tokio::time::{Instant, sleep};
 
 use super::Cluster;
 use super::instance::Request;
 use super::node::{Excuse, Node};
-use crate::cluster::process::ExitEvidence;
 use crate::plan::configuration::{Configuration, Site};
 use crate::plan::targets::membership::View;
 use crate::plan::targets::{Capability, Launch};

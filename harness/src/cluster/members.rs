@@ -10,12 +10,12 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use futures_util::future::join_all;
+use sandbox::process::ExitEvidence;
 
 use super::Cluster;
 use super::maintenance::{edit_config, is_refusal, weight_and_replicas};
 use super::node::Node;
 use crate::cluster::probe::Probe;
-use crate::cluster::process::ExitEvidence;
 use crate::plan::fault::Membership;
 use crate::plan::targets::membership::View;
 

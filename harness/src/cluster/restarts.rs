@@ -4,11 +4,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::Result;
+use sandbox::process::ExitEvidence;
 use tokio::time::{Instant, sleep};
 
 use super::Cluster;
 use super::instance::{Ended, ProcessOrder, Request};
-use super::process::ExitEvidence;
 
 const DEFAULT_STOP_TIMEOUT: Duration = Duration::from_secs(30);
 /// A shutdown within this time is awaited, so that a quick server's restart does not depend on the next poll.

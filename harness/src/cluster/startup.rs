@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use results::RunDirectory;
+use sandbox::image::{Guest, Image, Rootfs};
 use tokio::time::{Instant, sleep};
 use workloads::Driver;
 
 use super::hosts::NodeCall;
-use super::image::{Image, Rootfs};
 use super::instance::{Instance, LOG, disk_of, own_program, write_file};
 use super::machine::Machine;
 use super::members::Role;
@@ -148,7 +148,13 @@ impl Cluster {
         };
         let network =
             self.network.namespace(&node.name).context("an image needs network namespaces")?;
-        Rootfs::mount(&Image::open(image)?, volume.as_deref(), node, network, &launch.environment)
+        let guest = Guest {
+            name: node.name.clone(),
+            home: node.home.clone(),
+            hosts: node.nodes.iter().map(|it| (it.name.clone(), it.address.ip())).collect(),
+            launcher: node.schism.clone(),
+        };
+        Rootfs::mount(&Image::open(image)?, volume.as_deref(), &guest, network, &launch.environment)
             .map(Some)
     }
 

@@ -1,7 +1,7 @@
 //! The tier of a run: how nodes are isolated, by network namespaces or by relays on loopback.
 //!
 //! Suites and plans are the same on both tiers. Relays model a network less accurately
-//! ([`crate::cluster::network::relays`] lists the differences), so namespaces are used wherever
+//! ([`sandbox::network::relays`] lists the differences), so namespaces are used wherever
 //! they work. That is tried, not guessed, and in a child process: a process that was refused
 //! halfway could use neither tier.
 
@@ -9,12 +9,11 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, anyhow};
 use clap::ValueEnum;
+use sandbox::network::ON_RELAYS;
+use sandbox::{doctor, isolation};
 
-use crate::cluster::{doctor, hosts, sandbox};
+use crate::cluster::hosts;
 use crate::plan::suite::Host;
-
-/// Name of the relay tier in reports.
-pub(crate) const ON_RELAYS: &str = "relays (loopback)";
 
 /// How nodes are isolated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -47,7 +46,7 @@ impl Ground {
         waiting: impl Fn(&Host),
     ) -> Result<Ground> {
         hosts::turn::take(hosts, waiting)?;
-        sandbox::stay_outside()?;
+        isolation::stay_outside()?;
         Ok(Ground { tier: "hosts".to_owned(), wanting: None })
     }
 }
@@ -56,7 +55,7 @@ impl Tier {
     /// Enters the tier. Returns in the process that becomes the harness.
     ///
     /// *Requires*: a single-threaded process. After an error the process must exit, see
-    /// [`sandbox::enter`].
+    /// [`isolation::enter`].
     pub fn enter(self) -> Result<Ground> {
         let wanting = match self {
             Tier::Auto => doctor::obstacle()?,
@@ -66,7 +65,7 @@ impl Tier {
         if wanting.is_some() {
             return on_relays(wanting);
         }
-        let inside = sandbox::enter()
+        let inside = isolation::enter()
             .map_err(|refused| anyhow!("{refused}\n  `schism doctor` tests each requirement"))?;
         Ok(Ground { tier: inside.tier, wanting })
     }
@@ -83,6 +82,6 @@ impl Tier {
 }
 
 fn on_relays(wanting: Option<String>) -> Result<Ground> {
-    sandbox::stay_outside()?;
+    isolation::stay_outside()?;
     Ok(Ground { tier: ON_RELAYS.to_owned(), wanting })
 }

@@ -2,9 +2,10 @@
 //!
 //! Dropping only replies lets a request take effect without its client knowing, which exposes unsafe retries.
 
+use sandbox::network::fabric::CLIENTS;
+
 use super::partition::Partition;
 use super::prelude::*;
-use crate::cluster::network::fabric::CLIENTS;
 use crate::plan::grudge::Grudge;
 
 /// Which packets are dropped.

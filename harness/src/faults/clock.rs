@@ -9,11 +9,11 @@
 use std::time::Duration;
 
 use rand::RngExt;
+use sandbox::clock::Reading;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::prelude::*;
-use crate::cluster::skew::Reading;
 use crate::plan::skew::Skew;
 use crate::plan::suite::different_nodes;
 

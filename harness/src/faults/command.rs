@@ -10,11 +10,11 @@ use checker::FaultWindow;
 use futures_util::future::join_all;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 use rand::seq::SliceRandom;
+use sandbox::process::command::is_start_failure;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::prelude::*;
-use crate::cluster::process::command::is_start_failure;
 use crate::plan::fault::leader::is_leader;
 use crate::plan::targets::{DEFAULT_PORT, Description, NodeContext};
 use crate::targets::registry::{self, Definition};

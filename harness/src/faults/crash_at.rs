@@ -2,7 +2,7 @@
 //! before it is synced, or after the fsync and before the write is acknowledged.
 //!
 //! A kill from outside comes at an arbitrary time and rarely hits such a point. Here the node's
-//! file layer has orders ([`Orders`](crate::cluster::disk::Orders)) to kill the process when it
+//! file layer has orders ([`Orders`](sandbox::disk::Orders)) to kill the process when it
 //! reaches the point, which under load happens at once. The node stays down until the fault ends.
 //! With `power-loss` it also loses what was not synced.
 //!

@@ -11,11 +11,11 @@ use anyhow::anyhow;
 use checker::FaultWindow;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 use rand::RngExt;
+use sandbox::process::ExitEvidence;
 use tokio::task::JoinSet;
 
 use super::power_loss::discard_unsynced;
 use super::prelude::*;
-use crate::cluster::process::ExitEvidence;
 use crate::plan::fault::{Breakpoint, FileOperation, FilePattern};
 use crate::plan::suite::DURATION_MAX;
 use crate::plan::targets::{DEFAULT_PORT, Description};
@@ -95,7 +95,7 @@ impl CrashPointSpec {
 
     fn act(&self, node: String, default_nth: u64) -> CrashPointAct {
         let CrashPointSpec { operations, files, nth, hold, by, run, recovery, .. } = self.clone();
-        let (pattern, nth) = (FilePattern { operations, files }, nth.or(Some(default_nth)));
+        let (pattern, nth) = (FilePattern::new(operations, files), nth.or(Some(default_nth)));
         CrashPointAct {
             node,
             by: by.unwrap_or_default(),

@@ -9,18 +9,9 @@
 //! writes it had acknowledged, and a quorum may miss them. So truncation must be asked for
 //! explicitly.
 
-use super::prelude::*;
+use sandbox::disk::Decay;
 
-/// How a file is corrupted.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Decay {
-    /// One bit is flipped.
-    #[default]
-    BitFlip,
-    /// The file is truncated.
-    Truncation,
-}
+use super::prelude::*;
 
 timed! {
     /// Parameters of damaged disks.

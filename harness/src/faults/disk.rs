@@ -8,10 +8,10 @@
 use std::time::Duration;
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use sandbox::disk::Orders;
 
 use super::power_loss::discard_unsynced;
 use super::prelude::*;
-use crate::cluster::disk::Orders;
 
 timed! {
     /// Parameters of disk faults.

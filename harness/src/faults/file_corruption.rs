@@ -6,21 +6,10 @@
 
 use std::slice::from_ref;
 
+use sandbox::disk::CorruptionMode;
+
 use super::prelude::*;
 use crate::plan::suite::different_nodes;
-
-/// How a file is corrupted.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum CorruptionMode {
-    /// One bit is flipped.
-    #[default]
-    BitFlip,
-    /// The file is truncated.
-    Truncation,
-    /// The file gets the contents that it had when the fault began.
-    OldCopy,
-}
 
 timed! {
     /// Parameters of file corruption that a node keeps.

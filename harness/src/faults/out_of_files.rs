@@ -9,8 +9,9 @@
 //! A node that is still starting is not affected until it serves clients. Without files it could
 //! only end, and that would be caused by the fault, not by the store.
 
+use sandbox::process::FilesEvidence;
+
 use super::prelude::*;
-use crate::cluster::process::FilesEvidence;
 
 pub(super) struct OutOfFiles {
     node: String,

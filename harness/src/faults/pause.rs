@@ -4,8 +4,9 @@
 
 use std::collections::BTreeMap;
 
+use sandbox::process::StateEvidence;
+
 use super::prelude::*;
-use crate::cluster::process::StateEvidence;
 
 pub(super) struct Pause(Vec<String>);
 

@@ -7,8 +7,9 @@
 
 use std::collections::BTreeMap;
 
+use sandbox::disk::Lost;
+
 use super::prelude::*;
-use crate::cluster::disk::Lost;
 
 pub(super) struct PowerLoss {
     nodes: Vec<String>,

@@ -26,9 +26,8 @@ pub(crate) mod data {
     pub use crate::faults::crash_at::{Crash, CrashSpec};
     pub(crate) use crate::faults::crash_point::CrashKind;
     pub use crate::faults::crash_point::{CrashPointAct, CrashPointSpec};
-    pub use crate::faults::damage::{DamageSpec, Decay, Rot};
+    pub use crate::faults::damage::{DamageSpec, Rot};
     pub use crate::faults::disk::{BadDisk, DiskSpec, Trouble};
-    pub(crate) use crate::faults::file_corruption::CorruptionMode;
     pub use crate::faults::file_corruption::{FileCorruptionAct, FileCorruptionSpec};
     pub use crate::faults::hold::{HoldAct, HoldSpec};
     pub use crate::faults::impair::{ImpairSpec, Preset};

@@ -8,18 +8,13 @@
 pub(crate) mod aliases;
 pub(crate) mod bench;
 pub mod configuration;
-pub(crate) mod explore;
 pub mod fault;
-pub mod grudge;
-pub mod impairment;
 mod promises;
 pub mod scale;
 pub(crate) mod scenario;
 pub mod schedule;
 pub(crate) mod schema;
 pub mod script;
-pub mod seed;
-pub mod skew;
 pub mod suite;
 pub mod targets;
 pub(crate) mod timeline;
@@ -32,6 +27,10 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 use serde::{Deserialize, Serialize};
+
+pub use sandbox::clock::skew;
+pub use sandbox::network::{grudge, impairment};
+pub use sandbox::seed;
 
 pub(crate) use self::promises::promises;
 

@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
 use itertools::Itertools as _;
+use sandbox::network::nftables::LEASE;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
@@ -27,7 +28,6 @@ use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 use super::protocol::{Call, FromAgent, NodeCall, Status, ToAgent, line};
 use super::transport::{Build, Transport};
 use crate::cluster::instance::LOG;
-use crate::cluster::network::nftables::LEASE;
 use crate::plan::suite::Host;
 
 const HEARTBEAT_EVERY: Duration = Duration::from_millis(100);

@@ -14,11 +14,11 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use sandbox::process::ExitEvidence;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::cluster::instance::{ProcessOrder, Request, Setup};
-use crate::cluster::process::ExitEvidence;
 
 /// The first line of an agent.
 pub(super) const READY: &str = "schism: ready";

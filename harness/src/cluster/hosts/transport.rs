@@ -19,14 +19,14 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use itertools::Itertools as _;
+use sandbox::isolation::fork_setup;
+use sandbox::process::spawner;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout};
 use tokio::time::timeout;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::protocol::READY;
-use crate::cluster::process::spawner;
-use crate::cluster::sandbox::fork_setup;
 use crate::plan::suite::{Host, Via};
 
 /// The line by which the script asks for the program.

@@ -4,7 +4,6 @@
 //! by a JSON value. Both are plain data, so that they can be sent to another machine, where the same
 //! code carries them out. What an exit or an answer means for the run is decided elsewhere.
 
-mod footprint;
 mod request;
 mod setup;
 
@@ -14,22 +13,21 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use nix::sys::signal::Signal;
+use sandbox::clock::{ClockController, VdsoClock};
+use sandbox::disk::DataDirectory;
+use sandbox::footprint::Footprint;
+use sandbox::image::Rootfs;
+use sandbox::isolation::private_tmp;
+use sandbox::process::{ExitEvidence, NodeProcess, ProcessError, Start, WrappedShutdown};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use workloads::antithesis::{AssertionLog, OUTPUT_VARIABLE};
 
-use crate::cluster::disk::DataDirectory;
-use crate::cluster::image::Rootfs;
-use crate::cluster::process::{ExitEvidence, NodeProcess, ProcessError, Start, WrappedShutdown};
-use crate::cluster::sandbox::private_tmp;
-use crate::cluster::skew::{ClockController, VdsoClock};
-pub(crate) use footprint::DataLocation;
-use footprint::Footprint;
 pub(super) use request::Request;
-pub(super) use setup::{Controls, Setup, write_file};
+pub(crate) use sandbox::footprint::DataLocation;
+pub(super) use sandbox::home::{LOG, disk_of, write_file};
+pub(super) use setup::{Controls, Setup};
 
-/// The output of a node, in its directory.
-pub(super) const LOG: &str = "node.log";
 /// How long a node may take to shut down before it is killed, except in a `restart`.
 const STOP_DEADLINE: Duration = Duration::from_secs(5);
 /// How long a mounted disk completes no fsync before its server is killed in a power loss. Without
@@ -181,11 +179,6 @@ fn unless_ended(
         Err(_) if !process.is_running()? => Ok(Value::Null),
         evidence => Ok(json!(evidence?)),
     }
-}
-
-/// Returns the data directory of the node whose directory is `home`.
-pub(super) fn disk_of(home: &Path) -> PathBuf {
-    home.join(DataDirectory::NAME)
 }
 
 /// Returns the `schism` that this process runs.

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, Result};
+use sandbox::clock::{ClockController, VdsoClock};
+use sandbox::disk::{Hits, Observer, Orders, count_entries};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use workloads::antithesis::AssertionLog;
 
 use super::setup::ensure_installed;
 use super::{Instance, own_program, unless_ended};
-use crate::cluster::disk::{Hits, Observer, Orders, count_entries};
-use crate::cluster::skew::{ClockController, VdsoClock};
 use crate::plan::fault::{Breakpoint, FileCorruptionAct, FilePattern, Rot};
 use crate::plan::seed::Seed;
 use crate::plan::skew::{ClockFunction, Skew};
@@ -168,10 +168,10 @@ impl Instance {
                 json!(self.data.lose_power(append_holes, &mut seed.stream(&stream))?)
             }
             Request::Damage { rot, seed, stream } => {
-                json!(self.data.damage(&rot, &mut seed.stream(&stream))?)
+                json!(self.data.damage(&rot.files, rot.decay, &mut seed.stream(&stream))?)
             }
             Request::Corrupt { act, seed, stream } => {
-                json!(self.data.corrupt(&act, &mut seed.stream(&stream))?)
+                json!(self.data.corrupt(&act.files, act.mode, &mut seed.stream(&stream))?)
             }
             Request::CountOnDisk => {
                 json!(count_entries(self.data.path()).context("failed to read the data directory")?)

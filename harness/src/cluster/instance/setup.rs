@@ -7,15 +7,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use nix::sys::signal::Signal;
+use sandbox::clock::{ClockController, PRELOAD, VdsoClock, find_program, preloaded_environment};
+use sandbox::disk::DataDirectory;
+use sandbox::image::Rootfs;
+use sandbox::process::Start;
 use serde::{Deserialize, Serialize};
 
-use super::{Footprint, Instance, disk_of};
-use crate::cluster::disk::DataDirectory;
-use crate::cluster::image::Rootfs;
-use crate::cluster::process::Start;
-use crate::cluster::skew::{
-    ClockController, PRELOAD, VdsoClock, find_program, preloaded_environment,
-};
+use super::{Footprint, Instance, disk_of, write_file};
 use crate::plan::targets::StopSignal;
 
 /// What a machine must know to run a node. All paths are those of that machine.
@@ -146,11 +144,4 @@ pub(super) fn ensure_installed(
 fn create_clock(home: &Path) -> Result<ClockController> {
     let path = home.join("clock");
     ClockController::create(&path).with_context(|| format!("failed to create {}", path.display()))
-}
-
-/// Writes a file, and creates the directories above it.
-pub(in crate::cluster) fn write_file(path: &Path, text: &str) -> Result<()> {
-    let directory = path.parent().map_or(Ok(()), fs::create_dir_all);
-    let written = directory.and_then(|()| fs::write(path, text));
-    written.with_context(|| format!("failed to write {}", path.display()))
 }

@@ -3,10 +3,7 @@
 //! In namespaces it is a [`Fabric`], on loopback [`Relays`], and between the user's machines their own
 //! network ([`Hosts`]). Each gives nodes their addresses, cuts links, and counts what was dropped.
 
-pub mod fabric;
 pub(super) mod network_faults;
-pub(super) mod nftables;
-pub mod relays;
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -14,11 +11,12 @@ use std::os::fd::BorrowedFd;
 
 use anyhow::{Context, Result, bail, ensure};
 use results::RunDirectory;
+use sandbox::isolation;
+use sandbox::network::fabric::{Carried, Fabric};
+use sandbox::network::relays::Relays;
+pub use sandbox::network::{fabric, relays};
 
 use crate::cluster::hosts::{Agent, Hosts};
-use crate::cluster::network::fabric::{Carried, Fabric};
-use crate::cluster::network::relays::Relays;
-use crate::cluster::sandbox;
 use crate::plan::Plan;
 use crate::plan::fault::Tag;
 use crate::plan::grudge::Grudge;
@@ -75,7 +73,7 @@ impl Network {
     /// that the tier cannot produce.
     async fn build_locally(plan: &Plan) -> Result<Network> {
         let (nodes, seed) = (plan.suite.node_names(), Seed(plan.seed));
-        if sandbox::inside().is_some() {
+        if isolation::inside().is_some() {
             return Ok(Network::Namespaces(Fabric::build(&nodes, seed).await?));
         }
         if !plan.suite.cluster.supports(Capability::Instrumented) {

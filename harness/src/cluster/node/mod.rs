@@ -10,13 +10,13 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use nix::sys::signal::Signal;
+use sandbox::disk::Hits;
+use sandbox::process::ExitEvidence;
 
-use crate::cluster::disk::Hits;
 use crate::cluster::instance::{Ended, LOG, ProcessOrder, Request, write_file};
 use crate::cluster::marks;
 use crate::cluster::members::Role;
 use crate::cluster::probe::Probe;
-use crate::cluster::process::ExitEvidence;
 use crate::cluster::restarts::{PendingRestart, Shutdown};
 use crate::plan::targets::{Capability, Launch};
 pub(super) use runner::Runner;
@@ -261,8 +261,8 @@ mod tests {
 
     use super::*;
     use crate::cluster::instance::{Controls, Instance, Setup};
-    use crate::cluster::process::Start;
     use crate::targets::bundled::Bundled;
+    use sandbox::process::Start;
 
     const KILLED: ExitEvidence = ExitEvidence { code: None, signal: Some(Signal::SIGKILL as i32) };
     const PANICKED: ExitEvidence = ExitEvidence { code: Some(101), signal: None };

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use anyhow::Result;
+use sandbox::disk::DataDirectory;
+use sandbox::process::ExitEvidence;
 use serde::de::DeserializeOwned;
 
-use crate::cluster::disk::DataDirectory;
 use crate::cluster::hosts::{Agent, NodeCall};
 use crate::cluster::instance::{Instance, ProcessOrder, Request};
 use crate::cluster::machine::Machine;
-use crate::cluster::process::ExitEvidence;
 
 /// Where requests for a node are carried out.
 pub(in crate::cluster) enum Runner {

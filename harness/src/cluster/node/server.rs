@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
+use sandbox::process::Start;
 
 use crate::cluster::instance::{Controls, Setup};
 use crate::cluster::probe::Probe;
-use crate::cluster::process::Start;
 use crate::plan::Plan;
 use crate::plan::fault::{Act, Tag};
 use crate::plan::targets::{Capability, Launch};

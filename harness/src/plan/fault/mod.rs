@@ -6,24 +6,21 @@
 //!
 //! An [`Act`] is plain data that is written to the plan. Each kind of fault is a module of `faults`.
 
-mod files;
 pub(crate) mod leader;
 pub(crate) mod links;
 pub(crate) mod members;
 mod pace;
-pub(crate) mod point;
 mod victims;
 
 use std::time::Duration;
 
-pub(crate) use files::{Breakpoint, glob};
-pub use files::{FileOperation, FilePattern};
 pub(crate) use links::validate_impairment;
 pub use links::{Impaired, Shape};
 pub(crate) use members::Membership;
 pub use pace::Pace;
 pub(crate) use pace::{Window, timed};
-pub use point::Point;
+pub(crate) use sandbox::disk::{Breakpoint, CorruptionMode};
+pub use sandbox::disk::{Decay, FileOperation, FilePattern, Point};
 pub use victims::{AtOnce, ProcessSpec};
 
 pub(crate) use crate::faults::registry::Tag;

@@ -2,12 +2,10 @@
 
 use std::borrow::Cow;
 
+pub(crate) use sandbox::schema::DurationText;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
 use crate::plan::configuration::WEIGHT_MAX;
-
-/// The forms of an unsigned duration that `jiff` parses: `1m 30s`, `0:01:30`, `PT1M30S`.
-const DURATION: &str = "(([0-9]+([.,][0-9]+)? *(h(ours?|rs?)?|m(in(ute)?s?)?|s(ec(ond)?s?)?|[muµn]s(ecs?)?|(milli|micro|nano)(s(ec(ond)?s?)?)?)(, +| *))+|[0-9]+:[0-9]{2}:[0-9]{2}([.,][0-9]+)?|[Pp][Tt]([0-9]+([.,][0-9]+)?[HMShms])+)";
 
 macro_rules! schemas {
     (|$generator:ident| $($name:ident = $schema:tt)*) => {$(
@@ -27,18 +25,6 @@ macro_rules! schemas {
 }
 
 schemas! { |generator|
-    DurationText = {
-        "type": "string",
-        "pattern": format!(r"^\+?{DURATION}$"),
-        "patternErrorMessage": "Expected a duration, such as 500ms, 2s or 1m 30s.",
-        "examples": ["1s", "500ms", "1m 30s"],
-    }
-    SignedDurationText = {
-        "type": "string",
-        "pattern": format!("^[-+]?{DURATION}( ago)?$"),
-        "patternErrorMessage": "Expected a duration, such as 500ms or -2s.",
-        "examples": ["500ms", "-2s"],
-    }
     RateRamp = {
         "type": "object",
         "propertyNames": generator.subschema_for::<DurationText>(),

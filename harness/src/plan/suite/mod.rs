@@ -64,6 +64,7 @@ pub(crate) use locate::display;
 pub use placement::Placement;
 pub(crate) use rate::HIGHEST_OPEN;
 pub use rate::{Moment, Rate};
+pub(crate) use sandbox::network::NODES_MAX;
 pub use store_options::StoreOptions;
 use store_options::{Bug, Keyspace, Sync};
 pub use timeouts::Timeouts;
@@ -74,10 +75,6 @@ pub(crate) use validate::{
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
-
-/// The 2450 directed pairs of 50 nodes are cut in a few milliseconds. Above 57 nodes the largest
-/// partition would not fit into one netlink message, and cuts would not be atomic.
-pub(crate) const NODES_MAX: usize = 50;
 
 /// A cluster, the clients that use it, and the faults that are injected meanwhile.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -16,7 +16,6 @@ mod marks;
 pub mod membership;
 mod node;
 mod role;
-mod stop_signal;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -35,7 +34,7 @@ pub use marks::Sign;
 pub(crate) use node::Shell;
 pub use node::{Launch, NodeContext, Peer};
 pub use role::NodeRole;
-pub use stop_signal::StopSignal;
+pub use sandbox::process::StopSignal;
 
 use crate::plan::schema::values::{DurationText, TargetName};
 use crate::plan::suite::StoreOptions;

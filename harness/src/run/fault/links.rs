@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use checker::Note;
+use sandbox::network::fabric::Carried;
 use serde_json::json;
 
 use super::Evidence;
 use crate::cluster::Carriage;
-use crate::cluster::network::fabric::Carried;
 use crate::plan::fault::Impaired;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;

@@ -1,5 +1,6 @@
 //! The bundled store as a target.
 
+pub(crate) mod clock;
 mod config;
 pub(crate) mod membership;
 pub(crate) mod placement;

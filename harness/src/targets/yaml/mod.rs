@@ -13,6 +13,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use itertools::Itertools as _;
+use sandbox::isolation::private_tmp;
+use sandbox::process::output::PIPE_VARIABLE;
 use tokio::net::TcpStream;
 use workloads::{BoxFuture, Driver, Speaks, Standing};
 
@@ -20,8 +22,6 @@ pub(crate) use templates::{Addresses, Member, Templates, Variables};
 
 use super::{Capability, Launch, NodeContext, ReplicaState, Sign, Target};
 use crate::cluster::http;
-use crate::cluster::process::output::PIPE_VARIABLE;
-use crate::cluster::sandbox::private_tmp;
 use crate::plan::Plan;
 use crate::plan::fault::FaultSpec;
 use crate::plan::suite::{Mistake, Suite, steps};

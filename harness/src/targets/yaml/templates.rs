@@ -5,10 +5,10 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use minijinja::{Environment, UndefinedBehavior, Value, context};
+use sandbox::image::{ENTRYPOINT, EXEC_SCRIPT};
 use serde::Serialize;
 
 use super::Definition;
-use crate::cluster::image::{ENTRYPOINT, EXEC_SCRIPT};
 use crate::plan::suite::{Mistake, NODES_MAX, steps};
 use crate::plan::targets::{Check, Description, Launch, NodeContext};
 

@@ -18,10 +18,10 @@ use nix::unistd::Pid;
 use results::batch::{Run, Status};
 use results::bench::Bench;
 use results::{RunDirectory, Summary};
+use sandbox::isolation::fork_setup;
 
 use super::POLL_INTERVAL;
 use super::stop::Stop;
-use crate::cluster::sandbox::fork_setup;
 use crate::plan::Plan;
 use crate::trials::outcome::Outcome;
 use crate::trials::{read, write_yaml};

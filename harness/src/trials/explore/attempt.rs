@@ -14,8 +14,8 @@ use results::{RunDirectory, RunInfo, Summary};
 use super::symptom::{Symptom, fingerprint, recognise, symptoms};
 use super::{Explorer, State, shapes};
 use crate::plan::Plan;
-use crate::plan::explore::Choices;
 use crate::plan::targets::Capability;
+use crate::trials::explore::space::Choices;
 use crate::trials::{Outcome, read};
 
 /// How the directory of a run that did not complete begins.

@@ -17,6 +17,7 @@ mod attempt;
 mod corpus;
 mod follow_up;
 mod shapes;
+pub(crate) mod space;
 mod state;
 mod symptom;
 

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::corpus::Corpus;
 use crate::plan::Plan;
-use crate::plan::explore::{Choices, Space};
 use crate::plan::seed::Seed;
+use crate::trials::explore::space::{Choices, Space};
 use crate::trials::read;
 
 const FORMAT: u64 = 1;

@@ -8,11 +8,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools as _;
+use sandbox::isolation;
 
 use crate::cluster::hosts::protocol::{Hello, Welcome};
 use crate::cluster::hosts::turn::try_lock;
 use crate::cluster::instance::own_program;
-use crate::cluster::sandbox;
 
 /// How long the agent of an earlier run may take to end, and the interval between two looks.
 const HANDOVER: Duration = Duration::from_secs(3);
@@ -34,10 +34,10 @@ pub(super) fn admit(hello: &Hello, home: &Path, ssh_connection: &str) -> Result<
     let address = choose(hello.address, ssh_address, &own_addresses()?)?;
     hello.ports.iter().try_for_each(|&port| ensure_free(address, port))?;
     if hello.needs_sandbox {
-        sandbox::enter_on_host()
+        isolation::enter_on_host()
             .context("external targets need namespaces, so that their children end with them")?;
     } else {
-        sandbox::stay_outside()?;
+        isolation::stay_outside()?;
     }
     let (home, program) = (std::path::absolute(home)?, own_program()?);
     Ok(Admitted { welcome: Welcome { address, home, program, ssh_port }, _lock: lock })

@@ -20,11 +20,11 @@ use std::sync::mpsc::{Sender, channel};
 
 use anyhow::{Context, Result, anyhow, bail};
 use nix::unistd::alarm;
+use sandbox::network::nftables::{Firewall, LEASE};
 use serde_json::{Value, json};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use super::protocol::{Call, FirewallCall, FromAgent, Hello, NodeCall, READY, ToAgent, line};
-use crate::cluster::network::nftables::{Firewall, LEASE};
 use admission::Admitted;
 pub(super) use admission::own_addresses;
 

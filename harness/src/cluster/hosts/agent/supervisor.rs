@@ -8,6 +8,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use sandbox::process::command;
 use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::sync::mpsc::UnboundedReceiver;
@@ -16,7 +17,6 @@ use tokio::time::{MissedTickBehavior, interval};
 use crate::cluster::control;
 use crate::cluster::hosts::protocol::{FromAgent, NodeCall, Status};
 use crate::cluster::instance::{Instance, LOG};
-use crate::cluster::process::command;
 use crate::cluster::sync_watch::SyncWatch;
 
 /// The interval between two statuses: that at which the harness looks at nodes.

@@ -1,0 +1,54 @@
+//! A wall clock that is controlled by a file.
+
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+
+use super::format::BYTES;
+use super::true_micros;
+use crate::clock::skew::ClockFunction;
+
+/// How often the file is read again if it is being written. One retry is enough, unless the writer
+/// was suspended.
+const ATTEMPTS: usize = 100;
+
+/// A wall clock that is controlled by a file, see [`ClockController`](super::ClockController).
+///
+/// Each reading takes a system call, up to a microsecond more than the system's own clock.
+#[derive(Debug)]
+pub struct ClockReader {
+    file: File,
+}
+
+impl ClockReader {
+    /// Opens the file at `path`. *Errors*: it is not the file of a clock.
+    pub fn follow(path: &Path) -> io::Result<ClockReader> {
+        let clock = ClockReader { file: File::open(path)? };
+        match clock.function() {
+            Some(_) => Ok(clock),
+            None => {
+                Err(io::Error::new(io::ErrorKind::InvalidData, "this is not a clock control file"))
+            }
+        }
+    }
+
+    /// Returns the shown time in microseconds since 1970.
+    pub fn micros(&self) -> u64 {
+        // If the file cannot be read, the clock shows the true time. The fault then leaves no
+        // evidence.
+        self.function().unwrap_or(ClockFunction::NONE).shown(true_micros())
+    }
+
+    fn function(&self) -> Option<ClockFunction> {
+        let mut bytes = [0; BYTES];
+        for _ in 0..ATTEMPTS {
+            self.file.read_exact_at(&mut bytes, 0).ok()?;
+            if let Some(function) = ClockFunction::from_bytes(&bytes) {
+                return Some(function);
+            }
+            std::thread::yield_now();
+        }
+        None
+    }
+}

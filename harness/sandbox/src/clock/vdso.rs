@@ -1,0 +1,204 @@
+//! Clock skew for Go and statically linked servers, which ignore the preloaded library.
+//!
+//! They read the time from the vDSO. A write through `/proc/PID/mem` gives one process a private copy of that
+//! page, as a debugger's breakpoint does. The stub goes over the section headers, which no program needs at run
+//! time, and counts in the last word of the initial stack, which the kernel leaves unused.
+//!
+//! Source: vdso(7), `proc_pid_mem(5)`, `proc_pid_syscall(5)`. Chaos Mesh skews clocks at the same place.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use super::linkage::is_static;
+use super::stub::{CODE, CODE_AT, COUNTER_AT, ENABLED_AT, ENTRIES};
+use crate::clock::skew::ClockFunction;
+use crate::process::proc_stat::{directory_of, listens, states};
+
+/// The length of `jmp rel32`.
+const JUMP_BYTES: u64 = 5;
+const SECTION_HEADER_BYTES: u64 = 64;
+
+/// The clock of those processes of a node that need a patch.
+pub struct VdsoClock {
+    /// Only processes that listen here are counted, so that a helper's readings are no evidence.
+    port: u16,
+    /// The skew that the next update applies.
+    pub function: ClockFunction,
+    times_wrong: BTreeMap<Pid, u64>,
+}
+
+impl VdsoClock {
+    /// Returns an unskewed clock for the server on `port`.
+    pub fn new(port: u16) -> VdsoClock {
+        VdsoClock { port, function: ClockFunction::NONE, times_wrong: BTreeMap::new() }
+    }
+
+    /// Returns how many skewed times the processes had read at the last update.
+    pub fn times_wrong(&self) -> u64 {
+        self.times_wrong.values().sum()
+    }
+
+    /// Gives a process of the node the current function, and patches it first if necessary.
+    pub fn update(&mut self, pid: Pid) -> Result<()> {
+        let process = directory_of(pid)?;
+        let is_server = || self.times_wrong.contains_key(&pid) || listens(pid, self.port);
+        // The library maps the clock's file. A process that does not listen may still be loading it.
+        let lacks_library =
+            || fs::read_to_string(process.join("maps")).is_ok_and(|it| !it.contains("/clock\n"));
+        if !bypasses_preload(&process.join("exe"))
+            .is_ok_and(|it| it || lacks_library() && is_server())
+        {
+            return Ok(());
+        }
+        ensure!(cfg!(target_arch = "x86_64"), "that works only on x86-64");
+        // The file stays bound to this address space, so no write can reach a program that `exec` loads later.
+        let memory = File::options()
+            .read(true)
+            .write(true)
+            .open(process.join("mem"))
+            .context("the kernel refuses access to /proc/PID/mem")?;
+        let write = |bytes: &[u8], at| {
+            memory.write_all_at(bytes, at).context("the kernel refuses writes to /proc/PID/mem")
+        };
+        let (base, counter) =
+            (mapping(&process, "[vdso]")?.start, mapping(&process, "[stack]")?.end - 8);
+        let (entries, stub) = layout(base)?;
+        let jump = |&(entry, code): &(u64, u64)| {
+            let distance = (stub + CODE_AT + code).wrapping_sub(entry + JUMP_BYTES).to_le_bytes();
+            [&[0xe9], &distance[..4]].concat()
+        };
+        let is_skewed = self.function != ClockFunction::NONE;
+        if read(&memory, entries[0].0, JUMP_BYTES)? != jump(&entries[0]) {
+            if !is_skewed {
+                return Ok(());
+            }
+            write(
+                &[&[0; COUNTER_AT as usize][..], &counter.to_le_bytes(), &[0; 8], CODE].concat(),
+                stub,
+            )?;
+            let replaced: Vec<_> = entries.iter().map(|(at, _)| at + 1..at + JUMP_BYTES).collect();
+            while_stopped(pid, &replaced, &|| {
+                entries.iter().try_for_each(|it| write(&jump(it), it.0))
+            })?;
+        }
+        let parameters = &self.function.to_bytes()[..COUNTER_AT as usize];
+        if is_skewed && read(&memory, stub, COUNTER_AT)? != parameters {
+            write(&[0], stub + ENABLED_AT)?;
+            write(parameters, stub)?;
+        }
+        write(&[u8::from(is_skewed)], stub + ENABLED_AT)?;
+        if is_server() {
+            self.times_wrong.insert(pid, number(&memory, counter, 8)?);
+        }
+        Ok(())
+    }
+}
+
+/// Calls `patch` while all threads are stopped outside `code`. A paused process stays paused.
+fn while_stopped(pid: Pid, code: &[Range<u64>], patch: &dyn Fn() -> Result<()>) -> Result<()> {
+    let is_stopped = || states(pid).is_ok_and(|it| it.chars().all(|state| state == 'T'));
+    let attempt = || {
+        for _ in (0..200).take_while(|_| !is_stopped()) {
+            std::thread::sleep(Duration::from_millis(1));
+        }
+        ensure!(is_stopped(), "the process did not stop in time");
+        for thread in fs::read_dir(directory_of(pid)?.join("task"))? {
+            let registers = fs::read_to_string(thread?.path().join("syscall"))?;
+            let instruction =
+                u64::from_str_radix(registers.trim().rsplit("0x").next().unwrap_or_default(), 16)?;
+            ensure!(
+                !code.iter().any(|it| it.contains(&instruction)),
+                "a thread was executing the code to replace"
+            );
+        }
+        patch()
+    };
+    if is_stopped() {
+        return attempt();
+    }
+    kill(pid, Signal::SIGSTOP)?;
+    let result = attempt();
+    kill(pid, Signal::SIGCONT)?;
+    result
+}
+
+fn mapping(process: &Path, name: &str) -> Result<Range<u64>> {
+    let maps = fs::read_to_string(process.join("maps"))?;
+    let range =
+        maps.lines().find_map(|it| it.strip_suffix(name)?.split(' ').next()?.split_once('-'));
+    let (start, end) = range.with_context(|| format!("the process has no {name}"))?;
+    Ok(u64::from_str_radix(start, 16)?..u64::from_str_radix(end, 16)?)
+}
+
+/// Whether `program` is a 64-bit ELF file that is static, or has the section of Go's runtime.
+fn bypasses_preload(program: &Path) -> Result<bool> {
+    let file = File::open(program)?;
+    ensure!(read(&file, 0, 5)? == b"\x7fELF\x02", "not a 64-bit program");
+    if is_static(program)? {
+        return Ok(true);
+    }
+    let names = section(&file, 0, number(&file, 62, 2)?)?;
+    Ok(String::from_utf8_lossy(&names).contains(".gopclntab"))
+}
+
+/// Returns the address of each of [`ENTRIES`] with the offset of its replacement, and the address of the section
+/// headers, for a vDSO at `base`. It reads the harness's own copy.
+fn layout(base: u64) -> Result<(Vec<(u64, u64)>, u64)> {
+    const SHT_DYNSYM: u64 = 11;
+    let (memory, vdso) =
+        (File::open("/proc/self/mem")?, mapping(Path::new("/proc/self"), "[vdso]")?);
+    let field = |at, bytes| number(&memory, vdso.start + at, bytes);
+    let (headers, count) = (field(40, 8)?, field(60, 2)?);
+    ensure!(
+        count * SECTION_HEADER_BYTES >= CODE_AT + CODE.len() as u64,
+        "the vDSO has no room for a patch"
+    );
+    for index in 0..count {
+        let header = headers + index * SECTION_HEADER_BYTES;
+        if field(header + 4, 4)? == SHT_DYNSYM {
+            let names = section(&memory, vdso.start, field(header + 40, 4)?)?;
+            let symbols = section(&memory, vdso.start, index)?;
+            let find = |&(name, code): &(&str, u64)| {
+                let wanted = format!("__vdso_{name}\0");
+                let symbol = symbols.chunks_exact(24).find(|it| {
+                    names
+                        .get(little_endian(&it[..4]) as usize..)
+                        .is_some_and(|it| it.starts_with(wanted.as_bytes()))
+                });
+                let symbol = symbol.with_context(|| format!("the vDSO has no `{name}`"))?;
+                Ok((base + little_endian(&symbol[8..16]), code))
+            };
+            return Ok((ENTRIES.iter().map(find).collect::<Result<_>>()?, base + headers));
+        }
+    }
+    bail!("the vDSO has no symbols")
+}
+
+/// Returns up to 64 KiB of a section of the ELF image that begins at `base`.
+fn section(file: &File, base: u64, index: u64) -> Result<Vec<u8>> {
+    let at = number(file, base + 40, 8)?.saturating_add(base + index * SECTION_HEADER_BYTES);
+    let header = read(file, at, SECTION_HEADER_BYTES)?;
+    read(file, base + little_endian(&header[24..32]), little_endian(&header[32..40]).min(64 << 10))
+}
+
+fn read(file: &File, at: u64, count: u64) -> Result<Vec<u8>> {
+    let mut bytes = vec![0; count as usize];
+    file.read_exact_at(&mut bytes, at)?;
+    Ok(bytes)
+}
+
+fn number(file: &File, at: u64, bytes: u64) -> Result<u64> {
+    Ok(little_endian(&read(file, at, bytes)?))
+}
+
+fn little_endian(bytes: &[u8]) -> u64 {
+    bytes.iter().rev().fold(0, |number, byte| number << 8 | u64::from(*byte))
+}

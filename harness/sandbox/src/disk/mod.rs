@@ -1,0 +1,61 @@
+//! Faults of a node's disk: data lost for good, writes without an fsync lost, errors, a full or
+//! slow disk, damaged files, and crashes between file operations.
+//!
+//! ```text
+//! node at work   FaultyDisk ── each operation ──► the system's files
+//!                    │  ▲
+//!     Hits ◄─────────┘  └── Orders                errors, slow syncs, a sudden end, while it runs
+//!                    └────► Ledger                changes that no fsync has made durable yet
+//! any server     MountedDisk does the same behind a mounted file system
+//!
+//! node is down   lose_power(data)  ◄── Ledger     undoes these changes
+//!                damage, erase, mirror            changes or deletes durable data
+//! ```
+//!
+//! | type | file | purpose |
+//! |---|---|---|
+//! | `DataDirectory` | `directory.rs` | makes every change to a stopped node's files, within the run |
+//! | [`Erased`] | `erase.rs` | data deleted for good |
+//! | [`FaultyDisk`] | `faulty.rs` | the file system of a node under test |
+//! | `MountedDisk` | `mounted/` | the file system of any other server, through FUSE |
+//! | [`Orders`], [`Hits`] | `orders.rs`, `checked_numbers.rs` | which operations are to fail, and how many did |
+//! | `Ledger`, `UnsyncedChanges` | `ledger.rs`, `book.rs` | changes that are not synced, and how to undo them |
+//! | `Power` | `power.rs` | interrupts fsyncs at a power loss |
+//! | [`Remains`] | `survival.rs` | which states a power loss can leave of a file |
+//! | [`Lost`] | `power_loss.rs`, `rewind.rs` | what a power loss discarded |
+//! | [`Damage`] | `damage.rs` | flipped bits and truncated files |
+//!
+//! Every fault returns what it did in numbers, because a fault without an effect proves nothing.
+
+mod book;
+mod checked_numbers;
+mod copy;
+mod corruption;
+mod damage;
+mod directory;
+mod erase;
+mod faulty;
+mod faulty_file;
+mod ledger;
+mod mounted;
+mod orders;
+mod pattern;
+mod point;
+mod power;
+mod power_loss;
+mod rewind;
+mod survival;
+
+pub use corruption::CorruptionMode;
+pub use damage::{Damage, Decay, damage};
+pub use directory::DataDirectory;
+pub use erase::{Erased, count_entries, erase, measure};
+pub use faulty::FaultyDisk;
+pub use mounted::{MountedDisk, Observer, Trace};
+pub use orders::{Hits, Orders};
+use pattern::glob;
+pub use pattern::{Breakpoint, FileOperation, FilePattern};
+pub use point::Point;
+pub use power::Outage;
+pub use power_loss::{Lost, lose_power};
+pub use survival::Remains;

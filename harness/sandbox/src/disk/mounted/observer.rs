@@ -1,0 +1,160 @@
+//! Observes the file operations on a mounted disk, and kills the server at a breakpoint.
+//!
+//! The thread that serves the operation sends the signals, while all other changes wait. A killed process
+//! waits for its FUSE requests, so they are then answered with an error that it never sees.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use nix::errno::Errno;
+use serde::{Deserialize, Serialize};
+
+use super::call::{Call, Counter};
+use crate::disk::{Breakpoint, FilePattern};
+use crate::process::Killer;
+
+/// Bounds the shapes of a server whose random file names are not recognized.
+const SHAPES_MAX: usize = 256;
+
+/// Sees each operation that changes a mounted disk, before it is carried out.
+#[derive(Default)]
+pub struct Observer {
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    shapes: BTreeSet<String>,
+    counters: Vec<Counter>,
+    /// By the number of their fault.
+    armed: BTreeMap<u64, Armed>,
+    server: Killer,
+    /// Whether a breakpoint has killed `server`.
+    is_killed: bool,
+    kills: u64,
+}
+
+struct Armed {
+    breakpoint: Breakpoint,
+    counter: Counter,
+    trace: Trace,
+}
+
+/// What has happened since a breakpoint was armed.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Trace {
+    /// The number of matching operations by shape.
+    pub shapes: BTreeMap<String, u64>,
+    /// The operation before which the server was killed, or why the kill failed.
+    pub hit: Option<Result<String, String>>,
+}
+
+impl Armed {
+    /// Counts `call` if it matches, and returns whether it hits the breakpoint.
+    fn add(&mut self, call: &Call, shape: &str) -> bool {
+        if self.breakpoint.shape.as_ref().is_some_and(|it| it != shape) || !self.counter.add(call) {
+            return false;
+        }
+        let shapes = &mut self.trace.shapes;
+        let has_room = shapes.len() < SHAPES_MAX || shapes.contains_key(shape);
+        *shapes.entry(if has_room { shape } else { "others" }.to_owned()).or_default() += 1;
+        self.breakpoint.nth == Some(self.counter.count)
+    }
+}
+
+impl State {
+    /// Records `call`, and returns the fault whose breakpoint it hits.
+    fn record(&mut self, call: &Call) -> Option<u64> {
+        let (shape, mut hit) = (call.shape(), None);
+        for counter in &mut self.counters {
+            counter.add(call);
+        }
+        for (fault, armed) in &mut self.armed {
+            hit = hit.or(armed.add(call, &shape).then_some(*fault));
+        }
+        if self.shapes.len() < SHAPES_MAX {
+            self.shapes.insert(shape);
+        }
+        hit
+    }
+
+    /// Kills `server`, unless the fault or the server has ended while `call` was held.
+    fn kill(&mut self, server: &Killer, fault: u64, call: &Call) {
+        let Some(armed) = self.armed.get_mut(&fault).filter(|_| !self.is_killed) else { return };
+        let killed = server.kill_each().map_err(|error| error.to_string());
+        armed.trace.hit = killed.map(|any| any.then(|| call.to_string())).transpose();
+        self.is_killed = armed.trace.hit.is_some();
+        self.kills += u64::from(self.is_killed);
+    }
+}
+
+impl Observer {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the number of matching operations since the first call with this pattern.
+    pub fn count(&self, pattern: FilePattern) -> io::Result<u64> {
+        let counters = &mut self.state().counters;
+        if let Some(counter) = counters.iter().find(|it| it.pattern == pattern) {
+            return Ok(counter.count);
+        }
+        counters.push(Counter::new(pattern)?);
+        Ok(0)
+    }
+
+    /// Returns the distinct shapes of all operations, one per line.
+    pub fn shapes(&self) -> String {
+        self.state().shapes.iter().flat_map(|shape| [shape.as_str(), "\n"]).collect()
+    }
+
+    /// Sets the server that uses the disk from now on.
+    pub fn attach(&self, server: Killer) {
+        let mut state = self.state();
+        (state.server, state.is_killed) = (server, false);
+    }
+
+    /// Arms a breakpoint, also for servers that start later.
+    pub fn arm(&self, fault: u64, breakpoint: Breakpoint) -> io::Result<()> {
+        let counter = Counter::new(breakpoint.pattern.clone())?;
+        self.state().armed.insert(fault, Armed { breakpoint, counter, trace: Trace::default() });
+        Ok(())
+    }
+
+    /// Removes a breakpoint, and returns its trace.
+    pub fn disarm(&self, fault: u64, only_if_hit: bool) -> Option<Trace> {
+        let armed = &mut self.state().armed;
+        if only_if_hit && armed.get(&fault)?.trace.hit.is_none() {
+            return None;
+        }
+        armed.remove(&fault).map(|it| it.trace)
+    }
+
+    /// Returns how many servers were killed at a breakpoint.
+    pub fn kills(&self) -> u64 {
+        self.state().kills
+    }
+
+    /// Records `call`. *Errors*: `EIO` if it must not be carried out, because the server was killed.
+    pub(super) fn admit(&self, call: &Call) -> io::Result<()> {
+        let mut state = self.state();
+        let server = state.server.clone();
+        // Between two servers, only the harness changes files.
+        if server.is_reaped() {
+            return Ok(());
+        }
+        if !state.is_killed
+            && let Some(fault) = state.record(call)
+        {
+            let hold = state.armed[&fault].breakpoint.hold;
+            if !hold.is_zero() {
+                drop(state);
+                std::thread::sleep(hold);
+                state = self.state();
+            }
+            state.kill(&server, fault, call);
+        }
+        if state.is_killed { Err(Errno::EIO.into()) } else { Ok(()) }
+    }
+}

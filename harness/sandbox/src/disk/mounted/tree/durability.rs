@@ -1,0 +1,199 @@
+//! Changes of file contents on a mounted disk, and what fsyncs and power losses do to them.
+//!
+//! Changes of names and of lengths form one journal, ordered by the numbers of the book. An fsync
+//! commits it up to the last change of its own inode, and a power loss leaves a prefix of the rest.
+//!
+//! Source: Linux, `fs/ext4/fsync.c` (`i_sync_tid` and `i_datasync_tid`).
+
+use std::{fs, io};
+
+use fuser::FileType;
+use nix::errno::Errno;
+use nix::fcntl::FallocateFlags;
+use rand::{Rng, RngExt};
+use store::storage::lsm::vfs::VfsFile;
+
+use super::{Id, Open, ROOT, State, Tree, locked};
+use crate::disk::book::{Fate, What};
+use crate::disk::faulty_file::Changes;
+use crate::disk::orders::Operation;
+use crate::disk::power::Outage;
+use crate::disk::power_loss::{Lost, restore_file};
+use crate::disk::survival::{PAGE_BYTES, Remains};
+
+const UNSEEN_SYNCS: &str = "sync(2) and syncfs(2) do not reach the simulated disk: a power loss \
+    discards data that the server made durable only with them";
+const WIDENED_SYNCS: &str = "a synchronous write (O_SYNC, O_DSYNC, RWF_DSYNC) also made other writes \
+    to its file durable, because FUSE syncs whole files: a missing fsync of those goes unnoticed";
+
+impl Tree {
+    /// Writes `data`, and returns how many bytes were written. As on Linux, a write that fails has
+    /// written nothing, and one that fails after its first page is short.
+    pub(in super::super) fn write(
+        &self,
+        file: &Open,
+        offset: u64,
+        mut data: &[u8],
+        is_synchronous: bool,
+    ) -> io::Result<usize> {
+        if let Err(error) = self.shared.faults.strike(Operation::Write) {
+            let head = (offset.next_multiple_of(PAGE_BYTES) - offset) as usize;
+            if head == 0 || head >= data.len() {
+                return Err(error);
+            }
+            data = &data[..head];
+        }
+        let (length, end) = (file.length(), offset + data.len() as u64);
+        file.write(data, offset)?;
+        let mut state = self.state();
+        let inode = state.inode(file.id())?;
+        inode.journal(self.shared.ledger.next(), end > length.min(inode.allocated_bytes));
+        inode.allocated_bytes = inode.allocated_bytes.max(end.next_multiple_of(PAGE_BYTES));
+        inode.has_buffered_writes |= !is_synchronous;
+        let is_widened = is_synchronous && inode.has_buffered_writes;
+        state.has_widened_sync |= is_widened;
+        Ok(data.len())
+    }
+
+    pub(in super::super) fn truncate(&self, file: &Open, length: u64) -> io::Result<()> {
+        file.set_len(length)?;
+        self.journal_extents(file)
+    }
+
+    /// Carries out fallocate(2).
+    pub(in super::super) fn allocate(
+        &self,
+        file: &Open,
+        offset: u64,
+        length: u64,
+        mode: FallocateFlags,
+    ) -> io::Result<()> {
+        let clears = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_ZERO_RANGE;
+        if !(mode - clears - FallocateFlags::FALLOC_FL_KEEP_SIZE).is_empty() {
+            return Err(Errno::EOPNOTSUPP.into());
+        }
+        let frees = mode.contains(FallocateFlags::FALLOC_FL_PUNCH_HOLE);
+        self.shared.faults.strike(if frees { Operation::Change } else { Operation::Write })?;
+        let end = offset + length;
+        if mode.intersects(clears) {
+            file.clear(offset..end)?;
+        }
+        if !mode.contains(FallocateFlags::FALLOC_FL_KEEP_SIZE) && end > file.length() {
+            file.resize(end, |file| file.allocate(end))?;
+        }
+        self.journal_extents(file)
+    }
+
+    fn journal_extents(&self, file: &Open) -> io::Result<()> {
+        let end = file.length().next_multiple_of(PAGE_BYTES);
+        let mut state = self.state();
+        let inode = state.inode(file.id())?;
+        inode.journal(self.shared.ledger.next(), true);
+        inode.allocated_bytes = inode.allocated_bytes.min(end);
+        Ok(())
+    }
+
+    /// Carries out fsync(2) of a file, or fdatasync(2) if `is_data_only`.
+    pub(in super::super) fn sync(&self, file: &Open, is_data_only: bool) -> io::Result<()> {
+        let mut state = self.state();
+        let inode = state.inode(file.id())?;
+        inode.has_buffered_writes = false;
+        let end = if is_data_only { inode.fdatasync_end } else { inode.fsync_end };
+        drop(state);
+        file.sync()?;
+        self.commit(end)
+    }
+
+    pub(in super::super) fn sync_directory(&self, id: Id) -> io::Result<()> {
+        let end = self.state().inode(id)?.fsync_end;
+        self.shared.faults.strike(Operation::Sync)?;
+        self.shared.faults.power.require()?;
+        self.commit(end)
+    }
+
+    /// Makes all changes so far durable, as the kernel's writeback does in time.
+    pub(in super::super) fn settle(&self) -> io::Result<()> {
+        let ledger = &self.shared.ledger;
+        let end = ledger.next();
+        for (id, inode) in &mut self.state().inodes {
+            inode.has_buffered_writes = false;
+            ledger.settle(*id, end, Fate::Durable)?;
+        }
+        self.commit(end)
+    }
+
+    /// Makes the journal durable for changes with numbers below `end`.
+    fn commit(&self, end: u64) -> io::Result<()> {
+        let mut state = self.state();
+        state.committed = state.committed.max(end);
+        if state.names.commit(end) > 0 { self.forget_removed(&mut state) } else { Ok(()) }
+    }
+
+    /// Deletes removed files that no power loss can bring back, once they are closed. Other inodes
+    /// stay, because it is not known whether they are open.
+    fn forget_removed(&self, state: &mut State) -> io::Result<()> {
+        let State { open, names, removed, inodes, .. } = state;
+        open.retain(|_, file| file.strong_count() > 0);
+        removed.retain(|id| inodes[id].kind == FileType::RegularFile && names.links(*id) == 0);
+        for id in removed.extract_if(.., |id| !open.contains_key(id) && !names.knows(*id)) {
+            inodes.remove(&id);
+            fs::remove_file(self.content(id))?;
+            locked(&self.shared.ledger).forget(id);
+        }
+        Ok(())
+    }
+
+    pub(in super::super) fn stall(&self) -> Outage<'_> {
+        self.shared.faults.power.stall()
+    }
+
+    /// Discards what was not synced, except for what survives by chance. *Requires* that no server
+    /// uses the files.
+    pub(in super::super) fn lose_power(
+        &self,
+        remains: Remains,
+        rng: &mut impl Rng,
+    ) -> io::Result<Lost> {
+        // Linux begins writeback only after seconds, so this is the usual outcome. It is also the one
+        // that shows every missing fsync.
+        let remains =
+            if remains != Remains::All && rng.random() { Remains::Nothing } else { remains };
+        let mut state = self.state();
+        // Handles of killed servers may yet have to be closed, and know the old lengths.
+        state.open.clear();
+        let mut files = locked(&self.shared.ledger).take_files();
+        let numbers = files.values().flatten().map(|change| change.number);
+        let numbers = numbers.chain(state.names.pending()).chain([u64::MAX]);
+        let mut ends: Vec<u64> = numbers.filter(|number| *number >= state.committed).collect();
+        ends.sort_unstable();
+        let journal_end = remains.choose(&ends, rng);
+        let mut lost = Lost { names: state.names.lose(journal_end) as u64, ..Lost::default() };
+        for (&id, changes) in files.iter_mut().filter(|(id, _)| state.names.links(**id) > 0) {
+            // A failed fsync loses data, but no entries of the journal.
+            for change in changes.iter_mut().filter(|change| change.fate == Fate::Lost) {
+                if let What::Length(_) = change.undo.what {
+                    change.fate = Fate::Pending;
+                }
+            }
+            restore_file(changes, &self.content(id), journal_end, remains, rng, &mut lost)?;
+        }
+        state.removed = state.inodes.keys().copied().collect();
+        self.forget_removed(&mut state)?;
+        let State { inodes, names, .. } = &mut *state;
+        inodes.retain(|id, _| *id == ROOT || names.links(*id) > 0);
+        for inode in inodes.values_mut() {
+            inode.has_buffered_writes = false;
+        }
+        Ok(lost)
+    }
+
+    /// Returns the limits of the simulation that bear on a power loss which discarded `lost`.
+    pub(in super::super) fn limits(&self, lost: Lost) -> Vec<&'static str> {
+        let state = self.state();
+        let limits = [
+            (lost != Lost::default()).then_some(UNSEEN_SYNCS),
+            state.has_widened_sync.then_some(WIDENED_SYNCS),
+        ];
+        limits.into_iter().flatten().collect()
+    }
+}

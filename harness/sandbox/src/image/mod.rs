@@ -1,0 +1,193 @@
+//! Container images: reads them, unpacks them once into a cache, and gives each node a root file system.
+//!
+//! ```text
+//! Docker image -docker save-> archive -unpack-> directory -manifest-> layers -unpack-> CACHE/DIGEST/rootfs
+//! ```
+//!
+//! The digest is that of the image's configuration, which lists the digests of its layers. These are verified, and a
+//! directory gets its name only when it is complete. Symbolic links in the cache map archives and Docker ids to digests.
+
+mod layer;
+mod manifest;
+mod rootfs;
+/// The node that runs in an image.
+pub struct Guest {
+    /// Its host name.
+    pub name: String,
+    /// Its directory, which has the same path inside.
+    pub home: std::path::PathBuf,
+    /// The entries of its `/etc/hosts`.
+    pub hosts: Vec<(String, std::net::IpAddr)>,
+    /// The program that enters containers.
+    pub launcher: std::path::PathBuf,
+}
+
+#[cfg(test)]
+mod tests;
+mod volumes;
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, symlink};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::{Mutex, PoisonError};
+
+use anyhow::{Context, Result, ensure};
+
+use manifest::{Config, Manifest};
+pub use rootfs::{Overlay, Rootfs};
+
+/// The value of `{{entrypoint}}`: the first word of a command that runs the image's entrypoint.
+pub const ENTRYPOINT: &str = "<entrypoint>";
+/// The value of `{{exec}}`, in a node's directory: a script that runs a command in the node's image.
+pub const EXEC_SCRIPT: &str = "exec";
+
+/// An unpacked image.
+#[derive(Clone, Debug)]
+pub struct Image {
+    name: String,
+    /// Its directory in the cache.
+    directory: PathBuf,
+    config: Config,
+}
+
+impl Image {
+    /// Returns the image that a suite names, which stays the same for the life of this process.
+    pub fn open(name: &str) -> Result<Image> {
+        static OPENED: Mutex<BTreeMap<String, Image>> = Mutex::new(BTreeMap::new());
+        let mut opened = OPENED.lock().unwrap_or_else(PoisonError::into_inner);
+        if !opened.contains_key(name) {
+            let image = cache().and_then(|cache| Image::open_in(&cache, name));
+            opened.insert(
+                name.to_owned(),
+                image.with_context(|| format!("failed to load the image `{name}`"))?,
+            );
+        }
+        Ok(opened[name].clone())
+    }
+
+    fn open_in(cache: &Path, name: &str) -> Result<Image> {
+        let source = Source::of(name)?;
+        let entry = cache.join(source.cache_key()?);
+        let lock = File::create(cache.join("lock"))?;
+        lock.lock()?;
+        if !entry.exists() {
+            let _ = writeln!(io::stderr(), "unpack  {name} into {}", cache.display());
+            let staging = cache.join("staging");
+            layer::remove(&staging)?;
+            let digest = source.directory(&staging).and_then(|it| unpack(&it, &staging, cache));
+            layer::remove(&staging)?;
+            let digest = digest?;
+            if !entry.exists() {
+                layer::remove(&entry)?;
+                symlink(digest, &entry)?;
+            }
+        }
+        let directory = entry.canonicalize()?;
+        let config = manifest::read_json(&directory, "config.json")?;
+        Ok(Image { name: name.to_owned(), directory, config })
+    }
+
+    /// Returns the SHA-256 digest of its configuration.
+    pub fn digest(&self) -> String {
+        self.directory.file_name().unwrap_or_default().display().to_string()
+    }
+}
+
+/// Where an image comes from.
+enum Source<'a> {
+    Directory(&'a Path),
+    Archive(&'a Path),
+    Docker { id: String },
+}
+
+impl Source<'_> {
+    fn of(name: &str) -> Result<Source<'_>> {
+        let path = Path::new(name);
+        // A project may have an unrelated directory with the name of its image.
+        if manifest::is_in(path) {
+            return Ok(Source::Directory(path));
+        }
+        if path.is_file() {
+            return Ok(Source::Archive(path));
+        }
+        let id = docker(&["inspect", "--format", "{{.Id}}", "--", name]).context(
+            "it is no archive, OCI directory or local Docker image, and schism pulls no images",
+        )?;
+        Ok(Source::Docker { id })
+    }
+
+    /// Returns a file name that changes with the contents, and is quick to compute.
+    fn cache_key(&self) -> Result<String> {
+        Ok(match self {
+            Source::Directory(path) => Manifest::read(path)?.digest,
+            Source::Archive(path) => {
+                let it = path.metadata()?;
+                format!(
+                    "archive-{}-{}-{}-{}.{}",
+                    it.dev(),
+                    it.ino(),
+                    it.len(),
+                    it.ctime(),
+                    it.ctime_nsec()
+                )
+            }
+            Source::Docker { id } => format!("docker-{id}"),
+        })
+    }
+
+    /// Returns a directory with the manifest and the layers.
+    fn directory(&self, staging: &Path) -> Result<PathBuf> {
+        let (directory, saved) = (staging.join("source"), staging.join("saved.tar"));
+        fs::create_dir_all(&directory)?;
+        let archive = match self {
+            Source::Directory(path) => return Ok(path.into()),
+            Source::Archive(path) => *path,
+            Source::Docker { id } => {
+                docker(&["save", "--output", &saved.to_string_lossy(), id])?;
+                &saved
+            }
+        };
+        layer::apply(layer::decompress(archive)?, &directory)
+            .context("expected a complete tar archive: plain, gzip or zstd")?;
+        Ok(directory)
+    }
+}
+
+/// Unpacks the image in `source` into the cache unless it is there. Returns its digest.
+fn unpack(source: &Path, staging: &Path, cache: &Path) -> Result<String> {
+    let Manifest { digest, config, layers } = Manifest::read(source)?;
+    if cache.join(&digest).exists() {
+        return Ok(digest);
+    }
+    let image = staging.join("image");
+    fs::create_dir_all(image.join("rootfs"))?;
+    fs::create_dir(image.join("mounts"))?;
+    fs::write(image.join("config.json"), config)?;
+    for (number, (file, digest)) in (1..).zip(&layers) {
+        let result = layer::apply_verified(file, digest, &image.join("rootfs"));
+        result.with_context(|| format!("failed to unpack layer {number} of {}", layers.len()))?;
+    }
+    rustix::fs::syncfs(File::open(&image)?)?;
+    fs::rename(image, cache.join(&digest))?;
+    Ok(digest)
+}
+
+fn docker(arguments: &[&str]) -> Result<String> {
+    let output = Command::new("docker").arg("image").args(arguments).output();
+    let output = output.context("failed to start docker")?;
+    ensure!(output.status.success(), "docker: {}", String::from_utf8_lossy(&output.stderr).trim());
+    Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}
+
+/// Creates the cache. It is private, because images contain directories that anyone may write.
+fn cache() -> Result<PathBuf> {
+    let variable = |name| std::env::var_os(name).filter(|it| !it.is_empty()).map(PathBuf::from);
+    let base = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")?.join(".cache")));
+    let cache = base.context("set XDG_CACHE_HOME to a directory for images")?.join("schism/images");
+    let created = fs::DirBuilder::new().recursive(true).mode(0o700).create(&cache);
+    created.with_context(|| format!("failed to create {}; set XDG_CACHE_HOME", cache.display()))?;
+    Ok(cache)
+}

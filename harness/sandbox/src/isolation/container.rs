@@ -1,0 +1,166 @@
+//! The sandbox of one server that is not the bundled store: it sees only its own processes, and is an
+//! ordinary user.
+//!
+//! ```text
+//! harness ── outer ── init (PID 1 of the node's own PID namespace) ── server ── its children
+//! ```
+//!
+//! Outer process and init are `schism contain`, and end as the server has ended. When init ends, the
+//! kernel kills everything that the server has started, also what has left its process group or
+//! session, and frees its shared memory.
+//!
+//! Some servers, such as PostgreSQL, refuse to run as root, which the harness is, at least in its
+//! user namespace. So the server gets a user namespace in which the same user has another number,
+//! and `/etc/passwd` a line for it. Its files belong to whoever runs the harness. Ports below 1024
+//! are free for all if the network is the node's own, which it is not on a user's host.
+
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io::{self, Read, Write};
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result, bail};
+use nix::fcntl::OFlag;
+use nix::mount::{MsFlags, mount};
+use nix::sched::{CloneFlags, unshare};
+use nix::sys::signal::{SigSet, SigmaskHow, Signal, raise};
+use nix::sys::wait::WaitStatus;
+use nix::unistd::{getegid, geteuid, pipe2};
+
+use super::new_root::NewRoot;
+use super::{assert_single_threaded, namespaces, private_tmp, warden};
+
+/// Name of the hidden command.
+pub const COMMAND: &str = "contain";
+
+/// Number and name of the user that a server sees.
+pub(crate) const USER: u32 = 1000;
+pub(crate) const NAME: &str = "schism";
+
+/// Returns the command that starts `program` in a container. `home` is a directory for files of the
+/// container.
+pub fn command(home: &Path, program: &Path, arguments: &[String]) -> io::Result<Command> {
+    // A rebuild during the run deletes the file, but the kernel's link still leads to it.
+    let schism = Some(std::env::current_exe()?).filter(|it| it.exists());
+    let mut command = Command::new(schism.unwrap_or("/proc/self/exe".into()));
+    command.arg(COMMAND).args(super::inside().map(|_| "--own-network"));
+    command.arg(home).arg("--").arg(program).args(arguments);
+    Ok(command)
+}
+
+/// Starts the program `words` in a container, and ends as it ends. Returns only after an error.
+///
+/// *Requires* a single-threaded process with the rights of a run's sandbox.
+pub fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Result<()> {
+    let [program, arguments @ ..] = words else { bail!("no program to start") };
+    assert_single_threaded()?;
+    if has_own_network {
+        // Fails where `/proc/sys` cannot be written. Then low ports are root's, as everywhere.
+        let _ = fs::write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
+    }
+    unshare(CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWIPC)
+        .context("failed to make namespaces for the server")?;
+    mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE, None::<&str>)
+        .context("failed to make the server's mounts private")?;
+    // Shared memory ends with the server. Where this is refused, it stays on the machine.
+    let _ = mount(Some("tmpfs"), "/dev/shm", Some("tmpfs"), MsFlags::empty(), None::<&str>);
+    let (image, mut command) = (NewRoot::requested()?, Command::new(program));
+    if let Some(image) = &image {
+        image.enter().context("failed to enter the image")?;
+        command.env_clear().envs(&image.environment);
+    } else if std::env::var_os(private_tmp::VARIABLE).is_some() {
+        private_tmp::enter(home)
+            .context("failed to give the server its own /tmp (`private-tmp`)")?;
+    }
+    let (heard, told) = pipe2(OFlag::O_CLOEXEC)?;
+    let (mut heard, mut told) = (File::from(heard), File::from(told));
+    warden::descend(
+        |init| end_as_server(init, &mut heard),
+        // If the pipe fails, the outer process ends as init.
+        |server| told.write_all(&status_number(server).to_le_bytes()).map_or(255, |()| 0),
+    )?;
+    // An image has the user's entry already.
+    let named = if image.is_some() { Ok(()) } else { name_user(home) };
+    if let Err(error) =
+        named.context("failed to add an entry for its user").and_then(|()| become_ordinary())
+    {
+        let _ = writeln!(io::stderr(), "schism: the server runs as root: {error:#}");
+    }
+    let failed = command.args(arguments).exec();
+    Err(failed).with_context(|| format!("failed to start {}", PathBuf::from(program).display()))
+}
+
+/// Encodes how the server ended: its exit code, or 256 more than the signal that killed it.
+fn status_number(server: WaitStatus) -> i32 {
+    match server {
+        WaitStatus::Signaled(_, signal, _) => 256 + signal as i32,
+        WaitStatus::Exited(_, code) => code,
+        _ => 255,
+    }
+}
+
+/// Ends the outer process as the server has ended, or as init, if that was killed. Returns the exit
+/// code, unless it was a signal.
+fn end_as_server(init: WaitStatus, heard: &mut File) -> i32 {
+    let mut number = [0; 4];
+    let told = match init {
+        WaitStatus::Exited(_, 0) => {
+            heard.read_exact(&mut number).map(|()| i32::from_le_bytes(number))
+        }
+        killed => Ok(status_number(killed)),
+    };
+    let told = told.unwrap_or(255);
+    if let Ok(signal) = Signal::try_from(told - 256) {
+        // SIGTERM and others are blocked here, to be passed on.
+        let _ = SigSet::all().thread_swap_mask(SigmaskHow::SIG_UNBLOCK);
+        // A core dump of this process would replace the server's.
+        let _ = nix::sys::prctl::set_dumpable(false);
+        // Rust's handler for stack overflows consumes the first SIGSEGV or SIGBUS.
+        let _ = raise(signal).and_then(|()| raise(signal));
+    }
+    told
+}
+
+/// Turns this process into one of an ordinary user.
+fn become_ordinary() -> Result<()> {
+    let outside = (geteuid().as_raw(), getegid().as_raw());
+    unshare(CloneFlags::CLONE_NEWUSER).context("failed to make a user namespace")?;
+    namespaces::map_identity((USER, USER), outside).context("failed to change its user")
+}
+
+/// Gives the user a line in `/etc/passwd`, as the server sees that file.
+fn name_user(home: &Path) -> Result<()> {
+    let passwd = Path::new("/etc/passwd");
+    let known = fs::read_to_string(passwd).unwrap_or_default();
+    let own = home.join("passwd");
+    fs::write(&own, with_user(&known, home))?;
+    if passwd.exists() {
+        mount(Some(&own), passwd, None::<&str>, MsFlags::MS_BIND, None::<&str>)?;
+    }
+    // The mount keeps the file.
+    Ok(fs::remove_file(own)?)
+}
+
+/// Returns the lines of `/etc/passwd` with that of the server's user instead of any other with its
+/// number.
+pub(crate) fn with_user(known: &str, home: &Path) -> String {
+    let is_other = |line: &&str| line.split(':').nth(2) != Some(&USER.to_string());
+    let others = known.lines().filter(is_other).map(|line| format!("{line}\n"));
+    let own = format!("{NAME}:x:{USER}:{USER}::{}:/bin/sh\n", home.display());
+    others.chain([own]).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_user_replaces_whoever_has_its_number() {
+        let known = "root:x:0:0:root:/root:/bin/sh\nann:x:1000:1000::/home/ann:/bin/sh\n";
+        let seen = with_user(known, Path::new("/run/n1"));
+        let expected = "root:x:0:0:root:/root:/bin/sh\nschism:x:1000:1000::/run/n1:/bin/sh\n";
+        assert_eq!(seen, expected);
+    }
+}

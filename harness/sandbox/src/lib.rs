@@ -1,0 +1,19 @@
+//! Runs programs on Linux with a network, disks and clocks that can be made to fail.
+//!
+//! This crate holds the mechanisms behind schism's faults. It does not decide when a fault happens, or what its
+//! result means. It is internal: use it through the crate `harness`.
+
+// On other systems, the build script of `store` reports what to do.
+#![cfg(target_os = "linux")]
+
+pub mod clock;
+pub mod disk;
+pub mod doctor;
+pub mod footprint;
+pub mod home;
+pub mod image;
+pub mod isolation;
+pub mod network;
+pub mod process;
+pub mod schema;
+pub mod seed;

@@ -1,0 +1,119 @@
+//! Cuts on a user's host: a table of its own that drops what arrives from other hosts.
+//!
+//! As `nft list ruleset` shows it:
+//!
+//! ```text
+//! table ip schism { flags owner
+//!     set leased { type ipv4_addr . ipv4_addr; timeout 10s }
+//!     chain cuts { type filter hook input priority 0; policy accept;
+//!         tcp sport 22 accept
+//!         tcp dport 22 accept
+//!         @nh,96,64 @leased  @nh,96,64 @dropped  drop
+//! } }
+//! ```
+//!
+//! The host heals itself in two ways. The table belongs to the socket that created it, so the kernel
+//! deletes it when this process ends, however it ends (Linux 5.13). And cuts expire unless they are
+//! renewed, for a process that hangs. No other table is read or changed.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::net::Ipv4Addr;
+use std::time::{Duration, Instant};
+
+use netlink_packet_core::{NLM_F_APPEND, NLM_F_CREATE, NLM_F_EXCL};
+use netlink_packet_netfilter::NetfilterProtoFamily::IPv4;
+use netlink_packet_netfilter::nftables::{
+    Expressions, InetHookNumber, MetaKey, NfTablesMessage, Operator, TableAttribute, TableFlags,
+    TableMessage,
+};
+
+use super::message::batch;
+use super::rule::{
+    ACCEPT, CHAIN, add, chain, compare, conclude, drop_pairs, load_bytes, load_meta,
+};
+use super::set::Set;
+use super::{Netfilter, Pair, TABLE};
+
+/// `NFT_PAYLOAD_TRANSPORT_HEADER`, and the offsets of source and destination port in it.
+const TRANSPORT_HEADER: u32 = 2;
+const PORT_OFFSETS: [u32; 2] = [0, 2];
+const PROTOCOL_TCP: u8 = 6;
+const RENEW_EVERY: Duration = Duration::from_secs(1);
+
+/// The table of schism on this host. Dropping it deletes the table.
+#[derive(Debug)]
+pub struct Firewall {
+    netfilter: Netfilter,
+    own: Ipv4Addr,
+    cut: Vec<Pair>,
+    /// When the lease of the cuts began.
+    leased: Instant,
+}
+
+impl Firewall {
+    /// Creates the table for a node at `own` that can be cut off from `peers`. TCP from or to
+    /// `open_ports` is never dropped, because one host may be the jump host of another.
+    pub fn install(
+        own: Ipv4Addr,
+        peers: &[Ipv4Addr],
+        open_ports: &BTreeSet<u16>,
+    ) -> io::Result<Firewall> {
+        let attributes =
+            vec![TableAttribute::Name(TABLE.into()), TableAttribute::Flags(TableFlags::Owner)];
+        let mut changes = vec![
+            (NfTablesMessage::NewTable(TableMessage { attributes }), NLM_F_CREATE | NLM_F_EXCL),
+            (chain(CHAIN, InetHookNumber::LocalIn), NLM_F_CREATE),
+            (Set::Leased.make(), NLM_F_CREATE),
+            (Set::Dropped.make(), NLM_F_CREATE),
+            (Set::Dropped.add(&pairs(peers, own)), NLM_F_CREATE),
+        ];
+        let open = open_ports.iter().flat_map(|&port| PORT_OFFSETS.map(|at| accept_port(at, port)));
+        let rules = open.chain([drop_pairs(&[Set::Leased, Set::Dropped])]);
+        changes.extend(rules.map(|rule| (add(CHAIN, rule), NLM_F_CREATE | NLM_F_APPEND)));
+        let mut netfilter = Netfilter::open()?;
+        netfilter.commit(batch(IPv4, changes))?;
+        Ok(Firewall { netfilter, own, cut: Vec::new(), leased: Instant::now() })
+    }
+
+    /// Drops packets from these peers, and from no others, until the lease ends.
+    pub fn cut(&mut self, peers: &[Ipv4Addr]) -> io::Result<()> {
+        self.cut = pairs(peers, self.own);
+        self.apply()
+    }
+
+    /// Begins the lease of the cuts in force anew, unless that was just done.
+    pub fn renew(&mut self) -> io::Result<()> {
+        if self.cut.is_empty() || self.leased.elapsed() < RENEW_EVERY {
+            Ok(())
+        } else {
+            self.apply()
+        }
+    }
+
+    /// Returns how many packets from each peer were dropped.
+    pub fn dropped(&mut self) -> io::Result<Vec<(Ipv4Addr, u64)>> {
+        let counts = self.netfilter.counts(IPv4)?;
+        Ok(counts.into_iter().map(|(pair, packets)| (pair.from, packets)).collect())
+    }
+
+    fn apply(&mut self) -> io::Result<()> {
+        self.leased = Instant::now();
+        let changes = vec![(Set::Leased.clear(), 0), (Set::Leased.add(&self.cut), NLM_F_CREATE)];
+        self.netfilter.commit(batch(IPv4, changes))
+    }
+}
+
+fn pairs(peers: &[Ipv4Addr], to: Ipv4Addr) -> Vec<Pair> {
+    peers.iter().map(|&from| Pair { from, to }).collect()
+}
+
+fn accept_port(offset: u32, port: u16) -> Vec<Expressions> {
+    vec![
+        load_meta(MetaKey::L4Proto),
+        compare(Operator::Equal, vec![PROTOCOL_TCP]),
+        load_bytes(TRANSPORT_HEADER, offset, 2),
+        compare(Operator::Equal, port.to_be_bytes().to_vec()),
+        conclude(ACCEPT),
+    ]
+}

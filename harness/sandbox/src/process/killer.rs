@@ -1,0 +1,38 @@
+//! Kills the processes of a container from any thread.
+
+use std::io;
+use std::sync::Weak;
+
+use nix::sys::signal::Signal;
+use nix::unistd::Pid;
+
+use super::{signal_each, tree};
+
+/// Refers to the outer process of a container until that is reaped, after which its id may be reused.
+#[derive(Clone, Debug, Default)]
+pub struct Killer(pub(super) Weak<Pid>);
+
+impl Killer {
+    pub(crate) fn is_reaped(&self) -> bool {
+        self.0.strong_count() == 0
+    }
+
+    /// Sends SIGKILL to every process in the container, and returns whether there was any. Afterwards none
+    /// of them returns from a system call. Killing init alone has that effect only once init has run.
+    pub fn kill_each(&self) -> io::Result<bool> {
+        let mut killed = Vec::new();
+        while let Some(outer) = self.0.upgrade().map(|pid| *pid) {
+            let mut found = match tree::below(outer) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => break,
+                found => found?,
+            };
+            found.retain(|process| !killed.contains(process));
+            if found.is_empty() || self.is_reaped() {
+                break;
+            }
+            signal_each(&found, Signal::SIGKILL)?;
+            killed.extend(found);
+        }
+        Ok(!killed.is_empty())
+    }
+}
