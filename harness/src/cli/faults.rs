@@ -1,9 +1,11 @@
 //! `schism faults`: lists the faults that a suite can inject, with their parameters and evidence.
 
+use std::sync::LazyLock;
+
 use clap::Args;
 
 use super::{Failure, say, style};
-use crate::faults::registry;
+use crate::faults::registry::{self, Registered};
 use crate::plan::aliases;
 use crate::plan::fault::{Entry, Parameter};
 
@@ -18,7 +20,7 @@ const PREFACE: &str = "\
 
 Every fault that a suite can inject, with its parameters and the evidence that it took effect. `schism faults` prints the \
 same. How each of them is produced is described in [sandbox.md](../internals/sandbox.md); the keys `every`, `at`, \
-`after-operations` and `lasting`, which all of them have, in [suites.md](suites.md#faults).
+`after-operations` and `lasting`, which all of them have, and the node selectors, in [suites.md](suites.md#faults).
 
 A run is `Unknown`, never `Valid`, if half or more of the faults that one entry of a suite asked for, or the only one, left no \
 evidence. A cancelled fault does not count if another of its kind took effect.
@@ -64,7 +66,9 @@ pub(crate) struct FaultsArguments {
 }
 
 fn catalogue() -> impl Iterator<Item = &'static Entry> {
-    registry::all().map(|fault| &fault.entry)
+    static ENTRIES: LazyLock<Vec<Entry>> =
+        LazyLock::new(|| registry::all().map(Registered::entry).collect());
+    ENTRIES.iter()
 }
 
 fn name(entry: &Entry) -> &'static str {
@@ -106,11 +110,11 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
 
 /// Returns a list of all faults with one sentence each, for `schism run --help`.
 pub(crate) fn summary() -> String {
-    let line = |entry: &Entry| {
-        let first = entry.what.split('.').next().unwrap_or(entry.what);
-        style().wrap(&format!("  {:<INDENT$}", name(entry)), first)
+    let line = |fault: &Registered| {
+        let first = fault.manual.what.split('.').next().unwrap_or_default();
+        style().wrap(&format!("  {:<INDENT$}", aliases::FAULTS.documented(fault.name)), first)
     };
-    let lines: String = catalogue().map(line).collect();
+    let lines: String = registry::all().map(line).collect();
     format!("Faults that a suite can inject (`schism faults` describes their parameters):\n{lines}")
 }
 

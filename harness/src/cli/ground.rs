@@ -2,7 +2,7 @@
 
 use std::process::{Command, Stdio};
 
-use anyhow::{Context, anyhow, bail, ensure};
+use anyhow::{Context, anyhow, ensure};
 use itertools::Itertools as _;
 use sandbox::image::Image;
 
@@ -12,7 +12,6 @@ use crate::cluster::tier::{Ground, Tier};
 use crate::plan::Plan;
 use crate::plan::suite::Suite;
 use crate::plan::targets::TargetSpec;
-use crate::targets::registry;
 
 /// Refuses a tier for nodes that run on hosts, and a planted bug that this build lacks.
 pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
@@ -64,11 +63,8 @@ fn build(suite: &Suite) -> anyhow::Result<()> {
 
 /// Checks that the client can start, and unpacks images while Docker is within reach.
 fn prepare_target(suite: &Suite) -> anyhow::Result<()> {
-    let Some(target) = registry::definition(&suite.cluster) else { return Ok(()) };
-    if let Some(package) = target.missing_driver() {
-        bail!("the client needs python3 with {package}: pip install {package}");
-    }
-    for name in target.node_descriptions().iter().filter_map(|it| it.image.as_ref()).unique() {
+    suite.cluster.database().check_prerequisites()?;
+    for name in suite.groups().iter().filter_map(|it| it.image.as_ref()).unique() {
         print_error(&format!("image   {name} ({:.12})", Image::open(name)?.digest()));
     }
     Ok(())

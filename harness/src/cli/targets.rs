@@ -16,7 +16,7 @@ const HINT: &str = "\n`schism targets NAME` prints a definition.\n\
     For any other server, start with `schism init`.";
 
 const SUPPORT_NOTE: &str = "\nThe last column is your own YAML target, whose client must implement the workload.\n\
-    `join`, `leave`, `remove` and `replace` need `membership` commands, which a suite can add to a YAML target without roles.";
+    `join`, `leave`, `remove` and `replace` need `membership` commands, which a suite can add to a YAML target.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct TargetsArguments {
@@ -79,14 +79,6 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
     Ok(0)
 }
 
-/// Whether `target` has a ready-made Python client that does not implement `workload`.
-fn client_lacks(target: &str, workload: &str) -> bool {
-    // A test template runs its own commands, and needs no client.
-    workload != "test-template"
-        && registry::built_in(target)
-            .is_some_and(|it| it.driver.is_some() && !it.workloads.contains(&workload))
-}
-
 /// Returns the table of `--support`, from the three registries.
 fn support_table() -> String {
     let mut names = registry::names();
@@ -109,7 +101,6 @@ fn support_table() -> String {
         let (workload, label) = (spec.build(), format!("workload `{}`", spec.build().name()));
         rows.push(row(label, &|target| {
             workloads::connector(&*workload, &*target.driver(), &[]).is_ok()
-                && !client_lacks(target.name(), workload.name())
         }));
     }
     for fault in faults::registry::all() {

@@ -205,9 +205,9 @@ pub(crate) async fn until_healthy(
 /// server whose protocol does not tell has caught up when it answers.
 async fn until_abreast(name: &str, server: &Probe, nodes: &BTreeMap<String, Probe>) {
     let mut nodes = nodes.clone();
-    nodes.retain(|_, it| it.node.serves_clients);
+    nodes.retain(|_, it| it.node.group().serves_clients);
     if nodes.len() == 1
-        || !server.node.serves_clients
+        || !server.node.group().serves_clients
         || !server.target.supports(Capability::Leader)
     {
         return;

@@ -28,7 +28,7 @@ pub(crate) enum DelayWatch {
 impl Cluster {
     /// Begins to measure delays. Nodes on this machine share the disk of the directory `run`.
     pub(crate) async fn watch_delays(&self, run: &Path) -> Result<DelayWatch> {
-        let agents = self.network.agents();
+        let agents = self.links.network.agents();
         if agents.is_empty() {
             return Ok(DelayWatch::Local(SyncWatch::start(run)));
         }

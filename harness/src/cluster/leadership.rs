@@ -1,21 +1,19 @@
-//! Finds out which node leads a cluster, appoints another, and fences earlier leaders.
+//! Finds out which node leads a cluster, and appoints another.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Result;
 use futures_util::future::join_all;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
 use workloads::Standing;
 
 use super::Cluster;
 use crate::cluster::probe::Probe;
-use crate::plan::grudge::Grudge;
 
 /// How long a node may take to say whether it leads. It is short, because a paused node uses all of it.
 const ANSWER: Duration = Duration::from_millis(100);
-
-/// The number under which the network keeps the cuts of fenced nodes, which no fault has.
-const FENCE: u64 = u64::MAX;
 
 /// What each node says of itself. Nodes that do not answer are absent.
 pub(crate) type Standings = BTreeMap<String, Standing>;
@@ -37,50 +35,63 @@ async fn ask_within(nodes: BTreeMap<String, Probe>, timeout: fn(&Probe) -> Durat
     join_all(asked).await.into_iter().flatten().collect()
 }
 
-impl Cluster {
-    /// Returns whether packets pass between two nodes in both directions.
-    pub(crate) fn connects(&self, one: &str, other: &str) -> bool {
-        self.network_faults.connects(one, other, None)
-    }
+/// Asks nodes in the background which of them leads.
+#[derive(Default)]
+pub(crate) struct LeaderQuery {
+    task: JoinSet<(Standings, Instant)>,
+    has_been_answered: bool,
+}
 
-    /// Returns whether packets would pass between two nodes if none was fenced.
-    pub(crate) fn would_connect(&self, one: &str, other: &str) -> bool {
-        self.network_faults.connects(one, other, Some(FENCE))
-    }
+impl LeaderQuery {
+    const RETRY_PAUSE: Duration = Duration::from_millis(30);
+    /// An older answer is discarded, because an election may have happened since.
+    const AGE_MAX: Duration = Duration::from_millis(500);
 
-    /// Cuts `names`, and no others, off from all other nodes. Their clients still reach them.
-    pub(crate) fn fence(&mut self, names: &BTreeSet<String>) -> Result<()> {
-        if names.is_empty() {
-            return self.mend(FENCE);
+    /// Returns the leader among `nodes` if a query has just found one, and otherwise keeps asking.
+    pub(crate) fn poll(
+        &mut self,
+        cluster: &Cluster,
+        nodes: &[String],
+    ) -> Result<String, &'static str> {
+        if let Some(Ok((standings, time))) = self.task.try_join_next() {
+            self.has_been_answered = true;
+            if let Some(leader) =
+                cluster.leader(&standings).filter(|_| time.elapsed() < Self::AGE_MAX)
+            {
+                return Ok(leader);
+            }
         }
-        let nodes: Vec<String> = self.nodes.keys().cloned().collect();
-        let fences = names.iter().map(|name| Grudge::isolate(name, &nodes));
-        let fences = fences.fold(Grudge::none(), |all, fence| all.union(&fence));
-        self.cut(FENCE, &fences)
+        if self.task.is_empty() {
+            let (mut probes, is_retry) = (cluster.probes(), self.has_been_answered);
+            probes.retain(|name, _| nodes.contains(name));
+            self.task.spawn(async move {
+                if is_retry {
+                    sleep(Self::RETRY_PAUSE).await;
+                }
+                (ask(probes).await, Instant::now())
+            });
+        }
+        Err(if self.has_been_answered { "there is no leader" } else { NO_ANSWER })
     }
+}
 
+const NO_ANSWER: &str = "nodes have not reported yet whether they are the leader; the target's `leader` check may be \
+                         slow, or a `client-partition` blocks the query";
+
+impl Cluster {
     /// Returns the node that leads. A node that was cut off may believe so, too; then it is the one
     /// that reaches more of the others.
     pub(crate) fn leader(&self, standings: &Standings) -> Option<String> {
         let leaders = standings.iter().filter(|(_, standing)| standing.leads);
-        let reached = |name: &str| self.nodes.keys().filter(|it| self.connects(name, it)).count();
+        let reached =
+            |name: &str| self.nodes.keys().filter(|it| self.links.connects(name, it)).count();
         let leader = leaders.max_by_key(|(name, standing)| (reached(name), standing.received));
         leader.map(|(name, _)| name.clone())
     }
 
     /// Writes into the directory of each node that `name` is the primary, for their next start.
     pub(crate) fn appoint(&mut self, name: &str) -> Result<()> {
-        let address = self.network.ip(name).to_string();
+        let address = self.links.network.ip(name).to_string();
         self.nodes.values_mut().try_for_each(|node| node.write("leader", address.clone()))
-    }
-
-    /// Returns the work that makes `name` the primary within `patience`, for a background task.
-    pub(crate) fn promotion(
-        &mut self,
-        name: &str,
-        patience: Duration,
-    ) -> Result<impl Future<Output = Result<()>> + use<>> {
-        let probe = self.node(name)?.probe.clone();
-        Ok(async move { probe.promote(patience).await })
     }
 }

@@ -8,7 +8,7 @@ use sandbox::clock::Reading;
 use sandbox::process::command;
 use workloads::BoxFuture;
 
-use crate::cluster::control;
+use crate::cluster::clocks;
 use crate::cluster::hosts::{Agent, NodeCall};
 use crate::plan::targets::Shell;
 
@@ -41,7 +41,7 @@ impl Machine {
         patience: Duration,
     ) -> Result<Reading> {
         match self {
-            Machine::Local => control::clock(client, patience).await,
+            Machine::Local => clocks::read_time(client, patience).await,
             Machine::Host(agent) => agent.ask(NodeCall::ReadClock { client, patience }).await,
         }
     }

@@ -1,6 +1,6 @@
 //! Collects the coverage marks that the nodes of a run have reached.
 //!
-//! The bundled store records its own in a file ([`store::mark`]). For other servers, logs are searched at the end, and
+//! The bundled store records its own in a file `marks`. For other servers, logs are searched at the end, and
 //! metrics are scraped during the run, because their counters start at zero with each process.
 
 use std::collections::BTreeMap;
@@ -12,7 +12,6 @@ use itertools::Itertools as _;
 use regex_lite::Regex;
 use results::RunDirectory;
 use results::marks::{Hits, Marks};
-use store::mark::{Mark, hits_in};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -20,7 +19,7 @@ use tokio::time::timeout;
 use crate::cluster::Cluster;
 use crate::cluster::http::get;
 use crate::plan::suite::Suite;
-use crate::plan::targets::{Capability, Sign};
+use crate::plan::targets::Sign;
 
 /// Names the file for the marks of a node. A node of an earlier release ignores it, and would refuse an option.
 pub(crate) const VARIABLE: &str = "SCHISM_MARKS";
@@ -118,11 +117,6 @@ pub(crate) fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -
         String::from_utf8_lossy(&files.join(&b'\n')).into_owned()
     };
     let target = suite.cluster.database();
-    if target.supports(Capability::Instrumented) {
-        let text = of_all_nodes(FILE);
-        let hits = |mark: Mark| Hits { about: mark.about().to_owned(), hits: hits_in(&text, mark) };
-        return Ok(Mark::ALL.iter().map(|&mark| (mark.name().to_owned(), hits(mark))).collect());
-    }
     let log = std::cell::LazyCell::new(|| of_all_nodes("node.log"));
     let marks = target.marks().into_iter().map(|(name, sign)| {
         let hits = match &sign {
@@ -136,7 +130,7 @@ pub(crate) fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -
         };
         Ok((name, Hits { about: sign.to_string(), hits }))
     });
-    marks.collect()
+    marks.chain(target.recorded_marks(&of_all_nodes(FILE)).into_iter().map(Ok)).collect()
 }
 
 #[cfg(test)]

@@ -8,15 +8,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Context, Result, anyhow};
 use futures_util::future::join_all;
 use sandbox::process::ExitEvidence;
 
 use super::Cluster;
-use super::maintenance::{edit_config, is_refusal, weight_and_replicas};
+use super::maintenance::is_refusal;
 use super::node::Node;
 use crate::cluster::probe::Probe;
+use crate::plan::configuration::Configuration;
 use crate::plan::fault::Membership;
+use crate::plan::targets::NodeGroup;
+use crate::plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit};
 use crate::plan::targets::membership::View;
 
 /// How long a node may take for one answer.
@@ -24,7 +27,7 @@ const ANSWER: Duration = Duration::from_millis(500);
 
 /// What a node is to its cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Role {
+pub(crate) enum MemberState {
     /// It is a member, or will be one after the first start.
     #[default]
     Member,
@@ -48,26 +51,54 @@ pub(crate) struct Survey {
     pub(crate) views: BTreeMap<String, Result<View, String>>,
 }
 
-impl Cluster {
-    pub(crate) fn all_nodes(&self) -> Nodes {
-        self.nodes.iter().map(|(name, node)| (name.clone(), node.probe.clone())).collect()
+/// Tracks which nodes of a cluster are members, and starts and stops those that join and leave.
+pub(crate) struct Members<'a>(pub(super) &'a mut Cluster);
+
+impl Members<'_> {
+    /// Returns the nodes in the group of `subject`, spare ones included.
+    pub(crate) fn peers_of(&self, subject: &str) -> Nodes {
+        let peers =
+            self.0.nodes.iter().filter(|(_, node)| node.probe.node.group().contains(subject));
+        peers.map(|(name, node)| (name.clone(), node.probe.clone())).collect()
     }
 
-    /// Returns whether a node is no member, and does not run.
-    pub(crate) fn is_spare(&self, name: &str) -> bool {
-        self.nodes.get(name).is_some_and(|node| matches!(node.role, Role::Spare(_)))
+    /// Returns the configuration that the members have now, or will have after their next start.
+    pub(crate) fn configuration(&self) -> Result<Configuration> {
+        let (_, member) = self.0.probes().pop_first().context("the cluster has no members")?;
+        self.0.keyspace_api()?.configuration(&member.node)
     }
 
-    /// Returns the members and spare nodes. `held` are the nodes that faults hold.
-    pub(crate) fn membership(&mut self, held: BTreeSet<String>) -> Result<Membership> {
-        let datacentres =
-            self.sites.iter().map(|(node, it)| (node.clone(), it.datacentre.clone())).collect();
-        let mut now = Membership { datacentres, busy: held, ..Membership::default() };
-        for (name, node) in &mut self.nodes {
-            node.update_role()?;
-            let weight;
-            (weight, now.replicas) = weight_and_replicas(node)?;
-            if let Role::Spare(_) = node.role {
+    /// Changes the configuration file of a node, if its target has keyspaces.
+    pub(crate) fn edit_config(&mut self, name: &str, edit: ConfigEdit<'_>) -> Result<()> {
+        let Ok(api) = self.0.keyspace_api() else { return Ok(()) };
+        let node = self.0.node(name)?;
+        node.write(CONFIG_FILE, api.edit_config(&node.probe.node, edit)?)
+    }
+
+    /// Returns the members and spare nodes of `group`. `held` are the nodes that faults hold.
+    pub(crate) fn snapshot(
+        &mut self,
+        group: &NodeGroup,
+        held: BTreeSet<String>,
+    ) -> Result<Membership> {
+        let (sites, api) = (self.0.plan.suite.sites(), self.0.keyspace_api().ok());
+        let datacentres = sites.into_iter().map(|(node, it)| (node, it.datacentre)).collect();
+        let mut now = Membership {
+            datacentres,
+            busy: held,
+            replicas: group.min_members,
+            ..Membership::default()
+        };
+        for name in &group.nodes {
+            let (node, mut weight) = (self.0.node(name)?, 1);
+            node.update_state()?;
+            if let Some(api) = api {
+                let Configuration { keyspaces, weights, .. } =
+                    api.configuration(&node.probe.node)?;
+                weight = weights.get(name).copied().unwrap_or(1);
+                now.replicas = keyspaces.values().map(|it| it.n).max().unwrap_or(1);
+            }
+            if let MemberState::Spare(_) = node.state {
                 now.spares.insert(name.clone(), weight);
                 continue;
             }
@@ -76,48 +107,48 @@ impl Cluster {
                 now.busy.insert(name.clone());
             }
         }
-        if let Some(target) = &self.definition {
-            now.replicas = target.min_members();
-        }
         Ok(now)
     }
 
     /// Returns what a node is to its cluster.
-    pub(crate) fn role(&mut self, name: &str) -> Result<Role> {
-        let node = self.node(name)?;
-        node.update_role()?;
-        Ok(node.role.clone())
+    pub(crate) fn state(&mut self, name: &str) -> Result<MemberState> {
+        let node = self.0.node(name)?;
+        node.update_state()?;
+        Ok(node.state.clone())
     }
 
     /// Starts a spare node with an empty directory, so that it asks the members to let it join. With
     /// `replaces`, it takes the place of that member, which is lost.
     pub(crate) async fn admit(&mut self, name: &str, replaces: Option<&str>) -> Result<()> {
-        self.erase(name)?;
-        edit_config(self.node(name)?, |it| {
-            (it.join, it.replaces) = (true, replaces.map(str::to_owned));
-        })?;
+        self.0.disk(name)?.erase()?;
+        self.edit_config(name, ConfigEdit::Join { replaces })?;
         self.join_again(name).await
     }
 
     /// Starts a node again that was refused while it joined. It keeps its directory, because the
     /// members may have let it join before one of them refused it.
     pub(crate) async fn join_again(&mut self, name: &str) -> Result<()> {
-        let node = self.node(name)?;
-        node.role = Role::Joining(None);
+        let node = self.0.node(name)?;
+        node.state = MemberState::Joining(None);
         node.start().await
     }
 
     /// Makes spare nodes of those that were refused, and are not in `view`. The error names a node that is not in it,
     /// but still runs.
-    pub(crate) fn dismiss_refused(&mut self, view: &View) -> Result<(), String> {
-        for (name, node) in self.nodes.iter_mut().filter(|(name, _)| !view.has_member(name)) {
-            match node.role {
-                Role::Joining(Some(_)) => node.role = Role::Spare(None),
-                Role::Joining(None) => return Err(format!("{name} has yet to join")),
-                Role::Leaving => {
+    pub(crate) fn dismiss_refused(&mut self, group: &NodeGroup, view: &View) -> Result<(), String> {
+        for (name, node) in self
+            .0
+            .nodes
+            .iter_mut()
+            .filter(|(name, _)| group.contains(name) && !view.has_member(name))
+        {
+            match node.state {
+                MemberState::Joining(Some(_)) => node.state = MemberState::Spare(None),
+                MemberState::Joining(None) => return Err(format!("{name} has yet to join")),
+                MemberState::Leaving => {
                     return Err(format!("{name} is no longer a member, but has not exited yet"));
                 }
-                Role::Member | Role::Spare(_) => {}
+                MemberState::Member | MemberState::Spare(_) => {}
             }
         }
         Ok(())
@@ -126,26 +157,26 @@ impl Cluster {
     /// Notes that a member was asked to leave, or is to be taken out. It ends by itself when it is no
     /// member any more.
     pub(crate) fn let_leave(&mut self, name: &str) -> Result<()> {
-        self.node(name)?.role = Role::Leaving;
+        self.0.node(name)?.state = MemberState::Leaving;
         Ok(())
     }
 
     /// Notes that a member that was asked to leave stays.
     pub(crate) fn let_stay(&mut self, name: &str) -> Result<()> {
-        let node = self.node(name)?;
-        if node.role == Role::Leaving {
-            node.role = Role::Member;
+        let node = self.0.node(name)?;
+        if node.state == MemberState::Leaving {
+            node.state = MemberState::Member;
         }
         Ok(())
     }
 
     /// Kills a former member, unless it must exit by itself.
     pub(crate) async fn retire(&mut self, name: &str) -> Result<()> {
-        let node = self.node(name)?;
+        let node = self.0.node(name)?;
         if !node.probe.membership().exits_when_removed()
             && let Some(exit) = node.kill().await?
         {
-            node.role = Role::Spare(Some(exit));
+            node.state = MemberState::Spare(Some(exit));
         }
         Ok(())
     }
@@ -161,11 +192,11 @@ impl Cluster {
         &mut self,
         names: &[String],
     ) -> Result<BTreeMap<String, ExitEvidence>> {
-        let killed = self.kill(names).await?.into_iter();
+        let killed = self.0.kill(names).await?.into_iter();
         let exits: BTreeMap<_, _> = killed.filter_map(|(name, exit)| Some((name, exit?))).collect();
         for name in exits.keys() {
-            self.erase(name)?;
-            self.node(name)?.role = Role::Spare(None);
+            self.0.disk(name)?.erase()?;
+            self.0.node(name)?.state = MemberState::Spare(None);
         }
         Ok(exits)
     }
@@ -173,12 +204,12 @@ impl Cluster {
     /// Notes the members after a change. *Requires* that all of them have this view or a later one.
     pub(crate) fn record_members(&mut self, view: &View) -> Result<()> {
         for name in view.members.keys() {
-            let node = self.node(name)?;
-            if node.role == Role::Joining(None) {
-                node.role = Role::Member;
-                self.mark_ready(name)?;
+            let node = self.0.node(name)?;
+            if node.state == MemberState::Joining(None) {
+                node.state = MemberState::Member;
+                self.0.disk(name)?.mark_ready()?;
             }
-            self.list_members(name, view)?;
+            self.edit_config(name, ConfigEdit::Members(view, &self.0.plan.clone().suite))?;
         }
         Ok(())
     }
@@ -187,8 +218,8 @@ impl Cluster {
 impl Node {
     /// Notes whether a process that ended by itself did so because it has left, or because the
     /// members refused to let it join. Neither is a crash.
-    pub(super) fn update_role(&mut self) -> Result<()> {
-        if !matches!(self.role, Role::Joining(_) | Role::Leaving) {
+    pub(super) fn update_state(&mut self) -> Result<()> {
+        if !matches!(self.state, MemberState::Joining(_) | MemberState::Leaving) {
             return Ok(());
         }
         let Some(exit) = self.ended()? else { return Ok(()) };
@@ -197,11 +228,12 @@ impl Node {
         if is_refusal(exit) && self.has_disk_failed()? {
             return Ok(());
         }
-        let has_left = self.role == Role::Leaving && (exit.code == Some(0) || is_refusal(exit));
+        let has_left =
+            self.state == MemberState::Leaving && (exit.code == Some(0) || is_refusal(exit));
         if has_left {
-            self.role = Role::Spare(Some(exit));
+            self.state = MemberState::Spare(Some(exit));
         } else if is_refusal(exit) {
-            self.role = Role::Joining(Some(self.end_of_log()));
+            self.state = MemberState::Joining(Some(self.end_of_log()));
         } else {
             return Ok(());
         }

@@ -5,15 +5,15 @@
 //! nodes. Each node leaves its configuration, log and data in `nodes/<id>/` of the run directory.
 
 pub(crate) mod catch_up;
+pub(crate) mod clocks;
 mod compat;
-pub mod control;
 pub(crate) mod delays;
 mod disks;
-mod holds;
 pub mod hosts;
 pub(crate) mod http;
 mod instance;
 pub(crate) mod leadership;
+mod links;
 mod machine;
 mod maintenance;
 pub(crate) mod marks;
@@ -25,60 +25,49 @@ pub(crate) mod restarts;
 pub(crate) mod stall_watch;
 mod startup;
 pub(crate) mod starvation;
-pub(crate) mod survey;
 mod sync_watch;
 pub mod tier;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
-use ::sandbox::clock::Reading;
-use ::sandbox::process::{ExitEvidence, FilesEvidence, StateEvidence};
+use ::sandbox::process::{ExitEvidence, StateEvidence};
 use anyhow::{Context, Result};
 use futures_util::future::{join_all, pending};
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use tokio::task::JoinHandle;
 use workloads::antithesis::Assertions;
 
 use crate::cluster::instance::{ProcessOrder, Request};
 pub(crate) use crate::cluster::network::Carriage;
 pub use crate::cluster::network::Dropped;
-use crate::cluster::network::Network;
-use crate::cluster::network::network_faults::NetworkFaults;
 use crate::cluster::probe::Probe;
 use crate::cluster::starvation::Counts;
-use crate::plan::configuration::Site;
-use crate::plan::fault::Impaired;
-use crate::plan::grudge::Grudge;
-use crate::plan::seed::Seed;
-use crate::plan::skew::Skew;
+use crate::plan::Plan;
 use crate::plan::suite::Timeouts;
-use crate::plan::targets::Capability;
-use crate::targets::registry::Definition;
+use crate::plan::targets::NodeGroup;
+use crate::plan::targets::interface::TargetLookup as _;
+use crate::plan::targets::keyspaces::KeyspaceApi;
 pub use compat::*;
+pub use disks::Disk;
 pub(crate) use instance::DataLocation;
-pub(crate) use maintenance::{CONFIG_FILE, FirstSteps};
+pub(crate) use links::HeldPackets;
+pub use links::Links;
+pub(crate) use maintenance::FirstSteps;
 use node::{Excuse, Node};
 
-/// How long a node may take to answer a request for its time.
-const CLOCK_PATIENCE: Duration = Duration::from_millis(250);
 /// How long a node may take to answer a new client.
-const GREETING_PATIENCE: Duration = Duration::from_millis(250);
+const GREETING_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// The nodes under test, and the network between them.
+/// The nodes under test. It controls their processes, and hands out their [links](Cluster::links) and
+/// [disks](Cluster::disk).
 pub struct Cluster {
-    network: Network,
-    network_faults: NetworkFaults,
-    seed: Seed,
-    pub(crate) timeouts: Timeouts,
-    /// `append-holes` of the suite.
-    append_holes: Option<bool>,
-    /// The data centre and rack of each node.
-    sites: BTreeMap<String, Site>,
+    links: Links,
     nodes: BTreeMap<String, Node>,
-    /// The target, if YAML defines it.
-    pub(crate) definition: Option<Definition>,
+    pub(crate) plan: Arc<Plan>,
+    pub(crate) groups: Arc<[NodeGroup]>,
+    pub(crate) timeouts: Timeouts,
 }
 
 /// A node that ended by itself.
@@ -104,7 +93,40 @@ impl Cluster {
         members.map(|(name, node)| (name.clone(), node.probe.clone())).collect()
     }
 
-    fn node(&mut self, name: &str) -> Result<&mut Node> {
+    /// Returns the network links between the nodes.
+    pub fn links(&mut self) -> &mut Links {
+        &mut self.links
+    }
+
+    /// Returns the disk of a node.
+    pub fn disk(&mut self, name: &str) -> Result<Disk<'_>> {
+        Ok(Disk { plan: self.plan.clone(), node: self.node(name)? })
+    }
+
+    pub(crate) fn clock(&mut self, name: &str) -> Result<clocks::Clock<'_>> {
+        self.node(name).map(clocks::Clock)
+    }
+
+    pub(crate) fn members(&mut self) -> members::Members<'_> {
+        members::Members(self)
+    }
+
+    pub(crate) fn keyspace_api(&self) -> Result<&'static dyn KeyspaceApi> {
+        self.plan.suite.cluster.keyspace_api().context("the target has no keyspaces")
+    }
+
+    pub(crate) fn nodes(&self) -> &BTreeMap<String, Node> {
+        &self.nodes
+    }
+
+    /// Returns whether a node is no member, and does not run.
+    pub(crate) fn is_spare(&self, name: &str) -> bool {
+        self.nodes
+            .get(name)
+            .is_some_and(|node| matches!(node.state, members::MemberState::Spare(_)))
+    }
+
+    pub(crate) fn node(&mut self, name: &str) -> Result<&mut Node> {
         self.nodes.get_mut(name).with_context(|| format!("there is no node {name}"))
     }
 
@@ -114,10 +136,27 @@ impl Cluster {
         &mut self,
         names: &[String],
     ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
+        self.kill_by(ProcessOrder::Kill, names).await
+    }
+
+    /// Kills nodes as [`Cluster::kill`] does, and interrupts their fsyncs.
+    pub(crate) async fn power_off(
+        &mut self,
+        names: &[String],
+    ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
+        self.kill_by(ProcessOrder::PowerOff, names).await
+    }
+
+    async fn kill_by(
+        &mut self,
+        order: ProcessOrder,
+        names: &[String],
+    ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
         self.finish_restarts(names).await?;
         let asked = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
-        let kills =
-            asked.map(|(name, node)| async { node.kill().await.map(|exit| (name.clone(), exit)) });
+        let kills = asked.map(|(name, node)| async {
+            node.kill_by(order.clone()).await.map(|exit| (name.clone(), exit))
+        });
         join_all(kills).await.into_iter().collect()
     }
 
@@ -129,7 +168,7 @@ impl Cluster {
     /// Starts killed nodes again on their data, without waiting for them. A node that ended by
     /// itself is skipped, because its exit status has yet to be read by the fault that ordered its
     /// end, or by `crashes`. So is a node that has left the cluster.
-    pub async fn start_again(&mut self, names: &[String]) -> Result<()> {
+    pub async fn restart(&mut self, names: &[String]) -> Result<()> {
         for name in names {
             let node = self.node(name)?;
             if !node.is_started && node.restart.is_none() && !self.is_spare(name) {
@@ -155,103 +194,6 @@ impl Cluster {
         if node.is_started { node.runner.order(order).await } else { Ok(None) }
     }
 
-    /// Prevents a node from opening further files and connections. Returns `None` if the node has
-    /// ended by itself, or does not serve clients yet: it could not start without files, and that
-    /// would not be a crash of the store.
-    pub(crate) async fn deny_files(&mut self, name: &str) -> Result<Option<FilesEvidence>> {
-        let node = self.node(name)?;
-        if !node.is_started {
-            return Ok(None);
-        }
-        let lacks_files: bool = node.runner.ask(Request::LacksFiles)?;
-        if !lacks_files && node.probe.answers(GREETING_PATIENCE).await.is_err() {
-            return Ok(None);
-        }
-        node.runner.ask(Request::DenyFiles)
-    }
-
-    /// Restores a node's limit of open files. Returns false if the node has ended meanwhile.
-    pub(crate) fn allow_files(&mut self, name: &str) -> Result<bool> {
-        let node = self.node(name)?;
-        Ok(node.is_started && node.runner.ask(Request::AllowFiles)?)
-    }
-
-    /// Returns whether a node answers a new client.
-    pub(crate) async fn answers_new_client(&self, name: &str) -> Result<bool> {
-        let node = self.nodes.get(name).with_context(|| format!("there is no node {name}"))?;
-        Ok(node.probe.answers(GREETING_PATIENCE).await.is_ok())
-    }
-
-    /// Makes the clock of a node wrong, or right again with `None`.
-    pub(crate) fn skew(&mut self, name: &str, skew: Option<&Skew>) -> Result<()> {
-        self.node(name)?.runner.ask(Request::Skew(skew.cloned()))
-    }
-
-    /// Applies a node's skew to its Go and static processes, which a restart replaces. Returns why that failed.
-    pub(crate) fn patch_clock(&mut self, name: &str) -> Result<Option<String>> {
-        self.node(name)?.runner.ask(Request::PatchClock)
-    }
-
-    /// Returns how often a server has read a skewed clock. `None` for an instrumented server,
-    /// which can be asked for its time.
-    pub(crate) fn times_wrong(&mut self, name: &str) -> Result<Option<u64>> {
-        let node = self.node(name)?;
-        if node.probe.target.supports(Capability::Instrumented) {
-            return Ok(None);
-        }
-        node.runner.ask(Request::TimesWrong)
-    }
-
-    /// Asks a node for its time in a background task, which returns how wrong the clock is.
-    pub(crate) fn read_clock(&mut self, name: &str) -> Result<JoinHandle<Result<Reading>>> {
-        let node = self.node(name)?;
-        let (machine, client) = (node.runner.machine(), node.client);
-        Ok(tokio::spawn(async move { machine.read_clock(client, CLOCK_PATIENCE).await }))
-    }
-
-    /// Cuts links on behalf of `fault`, in addition to the cuts in force.
-    pub fn cut(&mut self, fault: u64, grudge: &Grudge) -> Result<()> {
-        self.network_faults.cuts.insert(fault, grudge.clone());
-        self.apply_cuts()
-    }
-
-    /// Ends the cut of `fault`. Links that other faults cut stay cut.
-    pub fn mend(&mut self, fault: u64) -> Result<()> {
-        // Hosts have no firewall in a run without cuts.
-        self.network_faults.cuts.remove(&fault).map_or(Ok(()), |_| self.apply_cuts())
-    }
-
-    fn apply_cuts(&mut self) -> Result<()> {
-        self.network.set_cut(&self.network_faults.cut()).context("failed to change the partition")
-    }
-
-    /// Impairs links on behalf of `fault`.
-    pub fn impair(&mut self, fault: u64, what: &Impaired) -> Result<()> {
-        self.network_faults.impaired.insert(fault, what.clone());
-        self.apply_impairments()
-    }
-
-    /// Ends the impairment of `fault`.
-    pub(crate) fn repair(&mut self, fault: u64) -> Result<()> {
-        self.network_faults.impaired.remove(&fault);
-        self.apply_impairments()
-    }
-
-    fn apply_impairments(&mut self) -> Result<()> {
-        let impairments = self.network_faults.impairments();
-        self.network.set_impairments(&impairments).context("failed to impair links")
-    }
-
-    /// Returns what impaired links have carried since the start.
-    pub(crate) fn carried(&self) -> Carriage {
-        self.network.carried()
-    }
-
-    /// Returns the number of packets dropped by cuts since the start.
-    pub fn dropped(&mut self) -> Result<Dropped> {
-        self.network.dropped().context("failed to read the counters of dropped packets")
-    }
-
     /// Returns how long each running node has waited for a processor since it was started.
     pub(crate) fn waits(&self) -> Counts {
         let waited = |(name, node): (&String, &Node)| Some((name.clone(), node.runner.waited()?));
@@ -263,7 +205,7 @@ impl Cluster {
     pub fn crashes(&mut self) -> Result<Vec<Crash>> {
         let mut crashes = Vec::new();
         for (name, node) in &mut self.nodes {
-            node.update_role()?;
+            node.update_state()?;
             let Some(exit) = node.ended()? else { continue };
             let excuse = node.excuse(exit)?;
             if excuse == Some(Excuse::ReachedPoint) {
@@ -285,7 +227,7 @@ impl Cluster {
 
     /// Returns a future that ends with the cause when a host is lost, and never otherwise.
     pub(crate) fn lost_host(&self) -> impl Future<Output = anyhow::Error> + use<> {
-        let losses = self.network.agents().into_iter().map(hosts::Agent::lost);
+        let losses = self.links.network.agents().into_iter().map(hosts::Agent::lost);
         let mut losses: FuturesUnordered<_> = losses.collect();
         async move {
             let Some(loss) = losses.next().await else { return pending().await };
@@ -320,7 +262,7 @@ impl Cluster {
             let reported: Option<Assertions> = node.runner.ask(Request::Assertions)?;
             assertions.extend(reported.filter(|it| !it.is_empty()).map(|it| (name.clone(), it)));
         }
-        self.network.close().await?;
+        self.links.network.close().await?;
         Ok(assertions)
     }
 }

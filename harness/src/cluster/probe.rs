@@ -11,9 +11,9 @@ use workloads::{BoxFuture, Standing};
 
 use crate::cluster::machine::Machine;
 use crate::plan::suite::Timeouts;
-use crate::plan::targets::NodeContext;
 use crate::plan::targets::interface::{ReplicaState, Status, Target};
 use crate::plan::targets::membership::{Change, ChangeError, MembershipApi, View};
+use crate::plan::targets::{NodeContext, NodeGroup};
 
 /// A node and its target.
 #[derive(Clone)]
@@ -30,6 +30,7 @@ impl Probe {
         let [home, local_home, data, schism] = <[PathBuf; 4]>::default();
         let (name, nodes) = (address.to_string(), Vec::new());
         let (timeouts, machine) = (Timeouts::default(), Arc::new(Machine::Local));
+        let groups = [NodeGroup::new("", std::slice::from_ref(&name))].into();
         let node = NodeContext {
             name,
             address,
@@ -38,7 +39,7 @@ impl Probe {
             data,
             nodes,
             schism,
-            serves_clients: true,
+            groups,
             timeouts,
             machine,
         };
@@ -72,7 +73,12 @@ impl Probe {
     }
 
     pub(crate) async fn view(&self, timeout: Duration) -> Result<View> {
-        self.bounded(timeout, self.membership().view(&self.node, timeout)).await
+        let mut view = self.bounded(timeout, self.membership().view(&self.node, timeout)).await?;
+        // Each group has its own members, even if the server lists those of all groups.
+        for other in self.node.groups.iter().filter(|it| !it.contains(&self.node.name)) {
+            view.members.retain(|name, _| !other.contains(name));
+        }
+        Ok(view)
     }
 
     pub(crate) async fn request(

@@ -86,7 +86,7 @@ impl Cluster {
         node.shutdowns.insert(fault, shutdown);
         node.probe.is_stopping.store(false, Ordering::Relaxed);
         let program = node.restart.take().and_then(|it| it.program);
-        self.set_program(name, program.as_deref())?;
-        self.start_again(&[name.to_owned()]).await
+        node.set_program(program)?;
+        self.restart(&[name.to_owned()]).await
     }
 }

@@ -6,24 +6,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
+use itertools::Itertools as _;
 use results::RunDirectory;
 use sandbox::image::{Guest, Image, Rootfs};
 use tokio::time::{Instant, sleep};
 use workloads::Driver;
 
 use super::hosts::NodeCall;
-use super::instance::{Instance, LOG, disk_of, own_program, write_file};
+use super::instance::{Instance, LOG, Request, disk_of, own_program, write_file};
 use super::machine::Machine;
-use super::members::Role;
+use super::members::MemberState;
 use super::network::Network;
-use super::network::network_faults::NetworkFaults;
 use super::node::{Node, Runner, instance_setup};
 use super::probe::Probe;
-use super::{Cluster, GREETING_PATIENCE, catch_up};
+use super::{Cluster, GREETING_TIMEOUT, Links, catch_up};
 use crate::plan::Plan;
-use crate::plan::seed::Seed;
 use crate::plan::suite::Timeouts;
-use crate::plan::targets::{Description, Launch, NodeContext, Peer};
+use crate::plan::targets::{DEFAULT_PORT, Launch, NodeContext, NodeGroup, Peer, fatal_patterns};
 
 /// How much longer than `timeouts.startup` a new cluster may take to catch up, for each pair of nodes.
 const CATCH_UP_PAIR: Duration = Duration::from_millis(40);
@@ -32,44 +31,36 @@ impl Cluster {
     /// Builds the network and starts every node of `plan`. Returns when all of them answer.
     pub async fn start(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
         let (names, members) = (plan.suite.node_names(), plan.suite.member_names());
-        let network = Network::build(plan, directory).await?;
-        let network_faults = NetworkFaults { wan: plan.suite.wan(), ..NetworkFaults::default() };
-        let sites = plan.suite.sites();
-        let (seed, timeouts, nodes) = (Seed(plan.seed), plan.suite.timeouts, BTreeMap::new());
-        let append_holes = plan.suite.cluster.append_holes;
-        let definition = crate::targets::registry::definition(&plan.suite.cluster);
+        let links = Links::new(Network::build(plan, directory).await?, &plan.suite)?;
+        let (groups, timeouts) = (plan.suite.groups().into(), plan.suite.timeouts);
         let mut cluster = Cluster {
-            network,
-            network_faults,
-            seed,
+            links,
+            nodes: BTreeMap::new(),
+            plan: Arc::new(plan.clone()),
+            groups,
             timeouts,
-            append_holes,
-            sites,
-            nodes,
-            definition,
         };
-        cluster.apply_impairments()?;
         for name in &names {
             let mut node = cluster.prepare(plan, name, directory.node(name)).await?;
             if !members.contains(name) {
-                node.role = Role::Spare(None);
+                node.state = MemberState::Spare(None);
             }
             cluster.nodes.insert(name.clone(), node);
         }
-        let roles = plan.suite.roles();
-        for group in roles.iter().map(|it| &it.nodes).chain(roles.is_empty().then_some(&members)) {
-            cluster.start_group(plan, group).await?;
+        for NodeGroup { mut nodes, .. } in plan.suite.groups() {
+            nodes.retain(|it| members.contains(it));
+            cluster.start_group(plan, &nodes).await?;
         }
         let nodes = cluster.contexts(&members);
         let setup = plan.suite.cluster.database().setup(&plan.suite, &nodes).await;
         setup.context("`setup` failed to form a cluster")?;
-        members.iter().try_for_each(|name| cluster.mark_ready(name))?;
+        members.iter().try_for_each(|name| cluster.disk(name)?.mark_ready())?;
         Ok(cluster)
     }
 
     /// Starts nodes together, waits until they are ready, and runs the `setup` of their role.
     async fn start_group(&mut self, plan: &Plan, names: &[String]) -> Result<()> {
-        self.start_again(names).await?;
+        self.restart(names).await?;
         for name in names {
             let node = self.node(name)?;
             if let Some(why) = await_answer(node, &plan.suite.timeouts).await? {
@@ -80,18 +71,26 @@ impl Cluster {
             }
         }
         let nodes = self.contexts(names);
-        let Some(definition) = &self.definition else { return Ok(()) };
-        definition.set_up_role(&plan.suite, &nodes).await
+        plan.suite.cluster.database().setup_group(&plan.suite, &nodes).await
+    }
+
+    /// Makes everything written so far to the mounted disks durable. From now on, this also happens when a
+    /// node becomes ready on an erased disk.
+    pub(crate) async fn settle_disks(&mut self) -> Result<()> {
+        for node in self.nodes.values_mut() {
+            node.settles_new_disks = true;
+            node.runner.ask::<()>(Request::Settle)?;
+            // Each writeback blocks this thread.
+            tokio::task::yield_now().await;
+        }
+        Ok(())
     }
 
     /// Returns the source of the clients of this cluster.
     pub(crate) fn driver(&self) -> Arc<dyn Driver> {
         let Probe { target, node, .. } =
             &self.nodes.values().next().expect("a cluster has nodes").probe;
-        match &self.definition {
-            Some(definition) => Arc::new(definition.client_in(&node.local_home)),
-            None => target.driver(),
-        }
+        target.driver_with(node)
     }
 
     pub(crate) fn contexts(&self, names: &[String]) -> Vec<NodeContext> {
@@ -103,7 +102,7 @@ impl Cluster {
         let (probes, pairs) = (self.probes(), self.nodes.len() * self.nodes.len() / 2);
         let deadline = self.timeouts.startup() + CATCH_UP_PAIR * pairs as u32;
         let ready = catch_up::wait(&probes, deadline).await;
-        let is_on_hosts = matches!(self.network, Network::Hosts(_));
+        let is_on_hosts = matches!(self.links.network, Network::Hosts(_));
         let hint = if is_on_hosts { " (the hosts must reach each other's ports)" } else { "" };
         ready.map_err(|why| {
             anyhow!("the cluster did not become ready (`timeouts.startup`): {why}{hint}")
@@ -118,13 +117,19 @@ impl Cluster {
         // A target that names no `program` starts its server directly.
         match (plan.suite.cluster.program(), &launch.program, launch.command.first_mut()) {
             (Some(build), None, Some(first)) => build.clone_into(first),
-            (Some(build), Some(own), _) if build != own && self.definition.is_none() => bail!(
-                "the target starts {own} and not {build}: its `launch` must use `plan.suite.cluster.program()`"
-            ),
+            (Some(build), Some(own), _) if build != own && probe.node.group().program.is_none() => {
+                bail!(
+                    "the target starts {own} and not {build}: its `launch` must use `plan.suite.cluster.program()`"
+                )
+            }
             _ => {}
         }
+        let patterns =
+            launch.fail_on_log.into_iter().chain(plan.suite.cluster.own_target().fail_on_log);
+        launch.fail_on_log = patterns.unique().collect();
+        fatal_patterns(&launch.fail_on_log).with_context(failed)?;
         let setup = instance_setup(plan, &probe, launch.clone()).with_context(failed)?;
-        let runner = if let Network::Hosts(hosts) = &self.network {
+        let runner = if let Network::Hosts(hosts) = &self.links.network {
             setup
                 .files
                 .iter()
@@ -133,7 +138,7 @@ impl Cluster {
             Runner::Remote(hosts.agent(name).clone())
         } else {
             let network =
-                self.network.namespace(name).map(|it| it.try_clone_to_owned()).transpose()?;
+                self.links.network.namespace(name).map(|it| it.try_clone_to_owned()).transpose()?;
             let rootfs = self.mount_image(&probe.node, &launch).with_context(failed)?;
             Runner::Local(Box::new(Instance::create(setup, network, rootfs)?))
         };
@@ -142,12 +147,14 @@ impl Cluster {
 
     /// Mounts the node's image, if it has one.
     fn mount_image(&self, node: &NodeContext, launch: &Launch) -> Result<Option<Rootfs>> {
-        let description = self.definition.as_ref().map(|it| it.description_of(&node.name));
-        let Some(Description { image: Some(image), volume, .. }) = description else {
+        let NodeGroup { image: Some(image), volume, .. } = node.group() else {
             return Ok(None);
         };
-        let network =
-            self.network.namespace(&node.name).context("an image needs network namespaces")?;
+        let network = self
+            .links
+            .network
+            .namespace(&node.name)
+            .context("an image needs network namespaces")?;
         let guest = Guest {
             name: node.name.clone(),
             home: node.home.clone(),
@@ -161,30 +168,28 @@ impl Cluster {
     fn probe(&self, plan: &Plan, name: &str, directory: &Path) -> Result<Probe> {
         let local_home =
             std::path::absolute(directory).context("failed to find the working directory")?;
-        let (machine, home, schism) = if let Network::Hosts(hosts) = &self.network {
+        let (machine, home, schism) = if let Network::Hosts(hosts) = &self.links.network {
             let (home, schism) = hosts.paths(name);
             (Machine::Host(hosts.agent(name).clone()), home.to_owned(), schism.to_owned())
         } else {
             (Machine::Local, local_home.clone(), own_program()?)
         };
         let target = plan.suite.cluster.database();
-        let definition = self.definition.as_ref();
-        let port = |node: &str| definition.map_or_else(|| target.ports()[0], |it| it.port_of(node));
-        let address = |node: &str| match self.network {
-            Network::Relays(_) => self.network.client(node),
-            _ => (self.network.ip(node), port(node)).into(),
+        let group = |node: &str| self.groups.iter().find(|it| it.contains(node));
+        let port = |node: &str| group(node).and_then(|it| it.port).unwrap_or(DEFAULT_PORT);
+        let address = |node: &str| match self.links.network {
+            Network::Relays(_) => self.links.network.client(node),
+            _ => (self.links.network.ip(node), port(node)).into(),
         };
         let members = plan.suite.member_names();
         let peer = |it: String| Peer {
             is_spare: !members.contains(&it),
             address: address(&it),
-            link: self.network.peer(&it, name),
+            link: self.links.network.peer(&it, name),
             name: it,
         };
         let mut data = disk_of(&home);
-        if let Some(Description { image: Some(image), volume: Some(volume), .. }) =
-            definition.map(|it| it.description_of(name))
-        {
+        if let Some(NodeGroup { image: Some(image), volume: Some(volume), .. }) = group(name) {
             data.extend(&Image::open(image)?.locate_volume(volume, &home)?);
         }
         let node = NodeContext {
@@ -195,7 +200,7 @@ impl Cluster {
             local_home,
             nodes: plan.suite.node_names().into_iter().map(peer).collect(),
             schism,
-            serves_clients: definition.is_none_or(|it| it.serves_clients(name)),
+            groups: self.groups.clone(),
             timeouts: self.timeouts,
             machine: Arc::new(machine),
         };
@@ -205,14 +210,14 @@ impl Cluster {
 
 /// Waits for the first answer of a node. Returns `None` when it came, else why it did not.
 async fn await_answer(node: &mut Node, timeouts: &Timeouts) -> Result<Option<String>> {
-    let patience = timeouts.startup.unwrap_or(node.launch.startup);
-    let deadline = Instant::now() + patience;
+    let timeout = timeouts.startup.unwrap_or(node.launch.startup);
+    let deadline = Instant::now() + timeout;
     loop {
         if let Some(exit) = node.ended()? {
             return Ok(Some(format!("it {exit}; end of its log: {}", node.end_of_log())));
         }
         let began = Instant::now();
-        match node.probe.answers(GREETING_PATIENCE).await {
+        match node.probe.answers(GREETING_TIMEOUT).await {
             Ok(()) => return Ok(None),
             Err(error) if Instant::now() > deadline => {
                 let (client, log) = (node.client, node.end_of_log());
@@ -221,7 +226,7 @@ async fn await_answer(node: &mut Node, timeouts: &Timeouts) -> Result<Option<Str
                     Machine::Host(_) => format!(" (this machine must reach {client} directly)"),
                 };
                 return Ok(Some(format!(
-                    "not ready within {patience:?} (`timeouts.startup`): {error:#}{hint}; end of its log: {log}"
+                    "not ready within {timeout:?} (`timeouts.startup`): {error:#}{hint}; end of its log: {log}"
                 )));
             }
             // An expensive check must leave CPU time for the server.

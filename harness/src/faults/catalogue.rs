@@ -3,6 +3,16 @@
 //! `schism faults` prints it, and `docs/reference/faults.md` is generated from it. Tests parse each example
 //! and draw faults from it, so that everything listed is accepted in a suite.
 
+use std::sync::LazyLock;
+
+use itertools::Itertools as _;
+use schemars::SchemaGenerator;
+use serde_json::Value;
+
+use super::definition::Manual;
+use super::registry::{BUILT_IN, Registered};
+use super::schema;
+
 /// The description of one fault.
 #[derive(Debug)]
 pub struct Entry {
@@ -29,26 +39,66 @@ pub struct Parameter {
     pub means: &'static str,
 }
 
-pub(super) const NODES: Parameter = Parameter {
-    name: "nodes",
-    takes: "list of nodes, or `leader`",
-    means: "targets only these, or the current leader; default: chosen at random",
-};
-/// For faults that do not know who leads.
-pub(super) const NAMED: Parameter = Parameter {
-    name: "nodes",
-    takes: "list of nodes",
-    means: "targets only these; default: chosen at random",
-};
-pub(super) const AT_ONCE: Parameter = Parameter {
-    name: "at-once",
-    takes: "one, minority, majority, all",
-    means: "how many nodes at once; default: one",
-};
+/// Returns every built-in fault, the most common ones first.
+pub fn catalogue() -> &'static [Entry] {
+    static ENTRIES: LazyLock<Vec<Entry>> =
+        LazyLock::new(|| BUILT_IN.iter().map(Registered::entry).collect());
+    &ENTRIES
+}
+
+impl Registered {
+    /// Derives the entry from the schema of the options. This leaks its texts, so keep the result.
+    pub(crate) fn entry(&self) -> Entry {
+        let mut generator = SchemaGenerator::default();
+        let options = schema::options(self, &mut generator);
+        let keys = options["properties"].as_object().into_iter().flatten();
+        let own = keys.filter(|(name, it)| {
+            *name != "lasting"
+                && !schema::TRIGGERS.contains(&name.as_str())
+                && it.get("const").is_none()
+        });
+        let sorted = own.sorted_by_key(|(name, _)| (*name != "nodes", *name != "at-once"));
+        let parameters = sorted.map(|(name, key)| Parameter {
+            name: name.clone().leak(),
+            takes: describe_type(key, &generator).leak(),
+            means: key["description"].as_str().unwrap_or_default().replace('\n', " ").leak(),
+        });
+        let Manual { kind, what, evidence, example } = self.manual;
+        Entry { kind, what, parameters: parameters.collect_vec().leak(), evidence, example }
+    }
+}
+
+/// Describes the values that `schema` accepts, such as `list of halves, isolate`.
+fn describe_type(schema: &Value, generator: &SchemaGenerator) -> String {
+    let describe = |inner| describe_type(inner, generator);
+    if let Some(name) = schema["$ref"].as_str().and_then(|it| it.rsplit('/').next()) {
+        return match name {
+            "DurationText" => "duration".to_owned(),
+            "Selectors" => "node selectors".to_owned(),
+            _ => describe(&generator.definitions()[name]),
+        };
+    }
+    if let Some(choices) = ["oneOf", "anyOf", "enum"].iter().find_map(|it| schema[it].as_array()) {
+        return choices.iter().filter(|it| it["type"] != "null").map(describe).join(", ");
+    }
+    if let Some(keys) = schema["properties"].as_object() {
+        return format!("{{ {} }}", keys.keys().join(", "));
+    }
+    if let Some(word) = schema.as_str().or(schema["const"].as_str()) {
+        return word.to_owned();
+    }
+    match schema["type"].as_str().or(schema["type"][0].as_str()) {
+        Some("array") => format!("list of {}", describe(&schema["items"])),
+        Some("boolean") => "true or false".to_owned(),
+        Some("integer" | "number") => "number".to_owned(),
+        Some("string") => "text".to_owned(),
+        _ => "map".to_owned(),
+    }
+}
 
 #[cfg(test)]
 mod tests {
-    use crate::faults::registry::catalogue;
+    use super::catalogue;
     use crate::plan::Plan;
     use crate::plan::suite::{EMBEDDED, Embedded, Suite};
 

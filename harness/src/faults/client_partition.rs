@@ -21,23 +21,12 @@ enum Direction {
     Replies,
 }
 
-timed! {
+fault_options! {
     /// Parameters of partitions between clients and nodes.
     pub struct ClientPartitionSpec {
-        #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "NodesOrLeader")]
-        nodes: Vec<String>,
-        #[serde(default, skip_serializing_if = "AtOnce::is_one")]
-        at_once: AtOnce,
+        /// The direction (default: both); with replies, a request can take effect without an answer.
         #[serde(default)]
         drop: Direction,
-    }
-}
-
-impl ClientPartitionSpec {
-    fn process(&self, suite: &Suite) -> ProcessSpec {
-        let nodes = if self.nodes.is_empty() { suite.client_nodes() } else { self.nodes.clone() };
-        ProcessSpec::at(self.pace(), nodes, self.at_once)
     }
 }
 
@@ -58,33 +47,22 @@ impl Fault for ClientPartition {
     type Options = ClientPartitionSpec;
     type Act = ClientPartitionAct;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "client-partition",
         what: "Packets between all clients and some nodes are dropped, while the nodes still reach \
             each other. The harness counts as a client, so a failover or a fault of the leader may \
             have to wait. Needs network namespaces.",
-        parameters: &[
-            NODES,
-            AT_ONCE,
-            Parameter {
-                name: "drop",
-                takes: "both, requests or replies",
-                means: "the direction (default: both); with replies, a request can take effect without an answer",
-            },
-        ],
         evidence: "packets dropped, by directed link",
         example: "client-partition: { drop: replies, every: 3s, lasting: 1s }",
     };
-    const TAGS: &[Tag] = &[Tag::NeedsOneMachine, Tag::BlocksClients];
-
-    fn validate(spec: &ClientPartitionSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        spec.process(suite).validate(suite, at)
-    }
+    const TAGS: &[Tag] = &[Tag::NeedsOneMachine, Tag::NeedsNamespaces, Tag::BlocksClients];
 
     fn draw(spec: &ClientPartitionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let act = |nodes| Act::ClientPartition(ClientPartitionAct { nodes, drop: spec.drop });
         // Like any partition, it may affect nodes that other faults hold.
-        spec.process(scene.suite).draw_group(&Scene { planned: &[], ..*scene }, rng, act)
+        let nodes =
+            if spec.nodes.is_empty() { scene.suite.client_nodes() } else { spec.nodes.clone() };
+        ProcessSpec { nodes, ..spec.process() }.draw_group(&scene.unreserved(), rng, act)
     }
 
     fn describe(act: &ClientPartitionAct) -> String {
@@ -96,7 +74,7 @@ impl Fault for ClientPartition {
         }
     }
 
-    fn action(ClientPartitionAct { nodes, drop }: ClientPartitionAct) -> impl FaultAction {
+    fn action(ClientPartitionAct { nodes, drop }: ClientPartitionAct) -> impl Executable {
         let clients = [CLIENTS.to_owned()];
         Partition::action(match drop {
             Direction::Both => Grudge::halves(&clients, &nodes),

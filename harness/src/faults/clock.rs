@@ -15,16 +15,12 @@ use tokio::time::timeout;
 
 use super::prelude::*;
 use crate::plan::skew::Skew;
-use crate::plan::suite::different_nodes;
 
-timed! {
+fault_options! {
     /// Parameters of clock faults.
     pub struct ClockSpec {
-        /// Affected nodes. Empty: any.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeOrRole>")]
-        pub nodes: Vec<String>,
-        /// The possible errors of the clock. One is drawn each time.
+        /// The kinds of skew, with signed durations; one is chosen each time. They are `offset: { by }`, `jump: {
+        /// by, after }`, `drift: { ppm }` and `strobe: { by, back-to, every }`.
         pub skews: Vec<Skew>,
     }
 }
@@ -54,18 +50,10 @@ impl Fault for Clock {
     type Options = ClockSpec;
     type Act = WrongClock;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "clock",
         what: "Clock skew: a node's wall clock is offset, jumps, drifts or strobes. Monotonic \
             time, the clocks of other nodes and the machine's clock are unaffected.",
-        parameters: &[
-            NAMED,
-            Parameter {
-                name: "skews",
-                takes: "list of offset: { by }, jump: { by, after }, drift: { ppm }, strobe: { by, back-to, every }",
-                means: "the kinds of skew, with signed durations; one is chosen each time",
-            },
-        ],
         evidence: "the time that the node reports, at the beginning and at the end; for an external \
             target, how many skewed times its server read",
         example: "clock: { skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }], every: 2s, lasting: 1s }",
@@ -77,9 +65,8 @@ impl Fault for Clock {
         "skews: [{ offset: { by: -1h } }, { offset: { by: 1h } }, { strobe: { by: 300ms, every: 20ms } }], every: 300ms, lasting: 600ms",
     )];
 
-    fn validate(spec: &ClockSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &ClockSpec, _: &Suite, at: &[Step]) -> Result<(), Mistake> {
         let below = |name: &str| [at, &[name.into()]].concat();
-        different_nodes(suite, &spec.nodes, &below("nodes"))?;
         if spec.skews.is_empty() {
             return Err(Mistake::at(&below("skews"), "must list at least one skew")
                 .help("skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }]"));
@@ -98,21 +85,25 @@ impl Fault for Clock {
     fn draw(spec: &ClockSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let all = scene.suite.node_names();
         let candidates = if spec.nodes.is_empty() { &all } else { &spec.nodes };
-        let is_wrong = |node: &String| {
-            let of_it = |act: &Act| matches!(act, Act::Clock(wrong) if wrong.node == *node);
-            scene.planned.iter().any(|other| of_it(&other.act) && scene.meets(other))
+        let is_skewed = |node: &String| {
+            scene.planned.iter().filter(|other| scene.meets(other)).any(|other| {
+                let may_be_any = scene.follows_leader || other.leader.is_some();
+                matches!(&other.act, Act::Clock(clock) if may_be_any || clock.node == *node)
+            })
         };
         let skew = spec.skews[rng.random_range(0..spec.skews.len())].clone();
-        let free = shuffled(candidates, rng).into_iter().find(|node| !is_wrong(node));
-        let act = free.map(|node| scene.whole(Act::Clock(WrongClock { node, skew })));
-        act.into_iter().collect()
+        let wanted = spec.at_once.of(candidates.len());
+        let free = shuffled(candidates, rng).into_iter().filter(|node| !is_skewed(node));
+        let act = |node| scene.whole(Act::Clock(WrongClock { node, skew: skew.clone() }));
+        let acts: Vec<_> = free.take(wanted).map(act).collect();
+        if acts.len() == wanted { acts } else { Vec::new() }
     }
 
     fn describe(act: &WrongClock) -> String {
         format!("{}: {}", act.node, act.skew)
     }
 
-    fn action(wrong: WrongClock) -> impl FaultAction {
+    fn action(wrong: WrongClock) -> impl Executable {
         Clock { wrong, reading: None, before: None }
     }
 }
@@ -142,30 +133,30 @@ impl Clock {
 #[async_trait]
 impl FaultAction for Clock {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.before = cx.cluster.times_wrong(&self.wrong.node)?;
-        cx.cluster.skew(&self.wrong.node, Some(&self.wrong.skew))?;
+        self.before = cx.cluster.clock(&self.wrong.node)?.skewed_reads()?;
+        cx.cluster.clock(&self.wrong.node)?.skew(Some(&self.wrong.skew))?;
         if self.before.is_some() {
             return Ok(());
         }
-        self.reading = Some(cx.cluster.read_clock(&self.wrong.node)?);
+        self.reading = Some(cx.cluster.clock(&self.wrong.node)?.read());
         Ok(())
     }
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.note(Duration::ZERO, cx.evidence).await;
         if self.before.is_some() {
-            cx.cluster.patch_clock(&self.wrong.node)?;
+            cx.cluster.clock(&self.wrong.node)?.patch()?;
         }
         if self.reading.is_none() && self.before.is_none() {
-            self.reading = Some(cx.cluster.read_clock(&self.wrong.node)?);
+            self.reading = Some(cx.cluster.clock(&self.wrong.node)?.read());
         }
         Ok(())
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         self.note(LAST_READING_TIMEOUT, cx.evidence).await;
-        let failure = cx.cluster.patch_clock(&self.wrong.node)?;
-        let now = cx.cluster.times_wrong(&self.wrong.node)?;
+        let failure = cx.cluster.clock(&self.wrong.node)?.patch()?;
+        let now = cx.cluster.clock(&self.wrong.node)?.skewed_reads()?;
         if let (Some(before), Some(now)) = (self.before, now) {
             cx.evidence.set_effective(now > before);
             cx.evidence.note("wrong times shown", now.saturating_sub(before));
@@ -181,7 +172,7 @@ impl FaultAction for Clock {
             cx.evidence.note("clock", "not read: the node never answered");
             cx.evidence.note_unchecked("a clock fault was not confirmed: its node never answered");
         }
-        cx.cluster.skew(&self.wrong.node, None)?;
+        cx.cluster.clock(&self.wrong.node)?.skew(None)?;
         Ok(Healed::Over)
     }
 }

@@ -15,10 +15,8 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::prelude::*;
-use crate::plan::fault::leader::is_leader;
-use crate::plan::targets::{DEFAULT_PORT, Description, NodeContext};
-use crate::targets::registry::{self, Definition};
-use crate::targets::yaml::{Templates, Variables};
+use crate::plan::targets::NodeContext;
+use crate::targets::templates::Templates;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
 /// A command may fail because it made its node exit. The exit then follows within this time.
@@ -26,24 +24,25 @@ const EXIT_DELAY: Duration = Duration::from_secs(1);
 /// How much of a command's output the history keeps.
 const OUTPUT_CHARS: usize = 300;
 
-timed! {
+fault_options! {
     /// Parameters of an operator's command.
     pub struct CommandSpec {
+        /// Must exit with 0 within `lasting` plus `timeouts.command`.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         run: Vec<String>,
+        /// Or the name of one of the target's `actions`, or `any`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         action: Option<String>,
+        /// Runs after `run`, and must exit with 0 for the fault to count, unless the node exits under `may-exit`;
+        /// default: none.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         evidence: Vec<String>,
+        /// Runs at the end, and is retried for `timeouts.startup`; default: none.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         undo: Vec<String>,
+        /// The node's first exit during the fault is not a crash, and the node is restarted; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         may_exit: bool,
-        #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "NodesOrLeader")]
-        nodes: Vec<String>,
-        #[serde(default, skip_serializing_if = "AtOnce::is_one")]
-        at_once: AtOnce,
     }
 }
 
@@ -67,16 +66,10 @@ pub struct CommandAct {
 affects!(CommandAct.nodes);
 
 impl CommandSpec {
-    fn process(&self) -> ProcessSpec {
-        ProcessSpec::at(self.pace(), self.nodes.clone(), self.at_once)
-    }
-
     /// Returns `run`, or the target's actions that `action` selects.
     fn commands(&self, suite: &Suite) -> Vec<Vec<String>> {
         let Some(wanted) = &self.action else { return vec![self.run.clone()] };
-        let actions =
-            registry::definition(&suite.cluster).map(|it| it.description().actions.clone());
-        let all = actions.into_iter().flatten();
+        let all = suite.cluster.actions().into_iter();
         all.filter(|(name, _)| name == wanted || wanted == "any").map(|(_, run)| run).collect()
     }
 
@@ -88,16 +81,7 @@ impl CommandSpec {
 
 impl CommandAct {
     /// Returns the commands `run`, `evidence` and `undo` for one node.
-    fn render(
-        &self,
-        target: Option<&Definition>,
-        variables: Variables,
-    ) -> Result<[Vec<String>; 3], Mistake> {
-        let empty = Description::default();
-        let templates = match target {
-            Some(target) => target.templates(variables),
-            None => Templates::new(&empty, variables),
-        };
+    fn render(&self, templates: &Templates) -> Result<[Vec<String>; 3], Mistake> {
         Ok([
             templates.command("run", &self.run)?,
             templates.command("evidence", &self.evidence)?,
@@ -135,49 +119,18 @@ impl Fault for Command {
     type Options = CommandSpec;
     type Act = CommandAct;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "command",
         what: "An operator's command runs for each chosen node: a compaction, a step-down, a \
             failpoint. It runs on the node's machine, outside its sandbox, with the variables of \
             target templates. Faults that are listed later may hit the node meanwhile.",
-        parameters: &[
-            Parameter {
-                name: "run",
-                takes: "command",
-                means: "must exit with 0 within `lasting` plus `timeouts.command`",
-            },
-            Parameter {
-                name: "action",
-                takes: "a name, or `any`",
-                means: "or one of the target's `actions`",
-            },
-            Parameter {
-                name: "evidence",
-                takes: "command",
-                means: "runs after `run`, and must exit with 0 for the fault to count, unless the node exits under `may-exit`; default: none",
-            },
-            Parameter {
-                name: "undo",
-                takes: "command",
-                means: "runs at the end, and is retried for `timeouts.startup`; default: none",
-            },
-            Parameter {
-                name: "may-exit",
-                takes: "true or false",
-                means: "the node's first exit during the fault is not a crash, and the node is restarted; default: false",
-            },
-            NODES,
-            AT_ONCE,
-        ],
         evidence: "the exit status and output of each command, or that its node was killed while it ran",
         example: "command: { run: [./compact, \"{{ip}}:{{port}}\"], every: 3s, lasting: 1s }",
     };
     const TAGS: &[Tag] = &[Tag::RunsInBackground];
 
     fn validate(spec: &CommandSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        spec.process().validate(suite, at)?;
-        let is_any = spec.nodes.is_empty() || is_leader(&spec.nodes);
-        let nodes = if is_any { suite.node_names() } else { spec.nodes.clone() };
+        let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
         let commands = spec.commands(suite);
         if commands.is_empty() || spec.action.is_some() && !spec.run.is_empty() {
             let message = "must select one of `cluster.target.actions`, and replaces `run`";
@@ -191,10 +144,8 @@ impl Fault for Command {
         if act.run.is_empty() {
             return Err(Mistake::at(&[at, &["run".into()]].concat(), "names no program"));
         }
-        let target = registry::definition(&suite.cluster);
         for node in &act.nodes {
-            let commands =
-                act.render(target.as_ref(), Variables::example(node, DEFAULT_PORT, None));
+            let commands = act.render(&Templates::example(suite, node));
             commands.map_err(|it| Mistake::at(&[at, &it.path[1..]].concat(), it.message))?;
         }
         Ok(())
@@ -211,7 +162,7 @@ impl Fault for Command {
         format!("{}: {:.60}", act.nodes.join(" "), act.run.join(" ").replace('\n', " "))
     }
 
-    fn action(act: CommandAct) -> impl FaultAction {
+    fn action(act: CommandAct) -> impl Executable {
         let (task, applied, exits) = Default::default();
         Command { act, stage: Stage::Over, is_ending: false, task, applied, ran_at: None, exits }
     }
@@ -223,8 +174,7 @@ impl Command {
         let nodes = if stage == Stage::Confirming { &self.applied } else { &self.act.nodes };
         let (timeout, mut calls) = (cx.cluster.timeouts.command(), Vec::new());
         for node in cx.cluster.contexts(nodes) {
-            let [run, evidence, undo] =
-                self.act.render(cx.cluster.definition.as_ref(), (&node).into())?;
+            let [run, evidence, undo] = self.act.render(&Templates::of(&node))?;
             let (command, timeout, retry_for) = match stage {
                 Stage::Running => {
                     (run, timeout.saturating_add(self.act.extra_time), Duration::ZERO)
@@ -299,7 +249,7 @@ impl Command {
 
     async fn restart_exited(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
         for node in self.act.nodes.iter().filter(|_| self.act.may_exit) {
-            if let Some(exit) = cx.cluster.take_allowed_exit(node)? {
+            if let Some(exit) = cx.cluster.node(node)?.take_allowed_exit()? {
                 self.exits.insert(node.clone(), exit.to_string());
                 cx.evidence.note_each("exit", &self.exits);
                 if self.applied.contains(node)
@@ -311,7 +261,7 @@ impl Command {
                         format!("`run` failed, and later {node} {exit}, which may be a crash");
                     cx.evidence.note(FaultWindow::NOT_COMPLETE, why);
                 }
-                cx.cluster.start_again(from_ref(node)).await?;
+                cx.cluster.restart(from_ref(node)).await?;
             }
         }
         Ok(())

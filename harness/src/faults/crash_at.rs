@@ -2,7 +2,7 @@
 //! before it is synced, or after the fsync and before the write is acknowledged.
 //!
 //! A kill from outside comes at an arbitrary time and rarely hits such a point. Here the node's
-//! file layer has orders ([`Orders`](sandbox::disk::Orders)) to kill the process when it
+//! file layer has orders ([`Orders`]) to kill the process when it
 //! reaches the point, which under load happens at once. The node stays down until the fault ends.
 //! With `power-loss` it also loses what was not synced.
 //!
@@ -11,6 +11,7 @@
 //! suite with smaller memtables.
 
 use rand::seq::IndexedRandom;
+use sandbox::disk::Orders;
 
 use super::power_loss::discard_unsynced;
 use super::prelude::*;
@@ -19,16 +20,13 @@ use crate::plan::fault::Point;
 /// The points that a node reaches under any load, whatever the size of its memtables.
 const REACHED: [Point; 3] = [Point::LogTorn, Point::LogWritten, Point::LogSynced];
 
-timed! {
+fault_options! {
     /// Parameters of crashes at a point.
     pub struct CrashSpec {
-        /// Affected nodes. Empty: any.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeOrRole>")]
-        pub nodes: Vec<String>,
-        /// The possible points. One is drawn each time.
+        /// Half of a log record is written; all of it, but not synced; synced, but not acknowledged; or this step
+        /// of writing a table is done. One is chosen each time. Points after `log-synced` need `memtable-bytes`.
         pub points: Vec<Point>,
-        /// Whether the node also loses what it had not synced.
+        /// Whether writes without an fsync are lost too; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub power_loss: bool,
     }
@@ -55,13 +53,6 @@ impl std::fmt::Display for Crash {
     }
 }
 
-impl CrashSpec {
-    /// Returns the parameters that this fault shares with other faults of processes.
-    fn process(&self) -> ProcessSpec {
-        ProcessSpec::at(self.pace(), self.nodes.clone(), AtOnce::One)
-    }
-}
-
 affects!(Crash.node);
 
 /// A node that is ordered to end at a point.
@@ -75,26 +66,10 @@ impl Fault for CrashAt {
     type Options = CrashSpec;
     type Act = Crash;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "crash-at",
         what: "A node crashes at a given point, such as before an fsync, and is restarted with \
             its data when the fault ends.",
-        parameters: &[
-            NAMED,
-            Parameter {
-                name: "points",
-                takes: "list of log-torn, log-written, log-synced; with `memtable-bytes` also table-synced, \
-                        manifest-synced, manifest-renamed, log-removed",
-                means: "half of a log record is written; all of it, but not synced; synced, but \
-                    not acknowledged; or this step of writing a table is done. One is chosen \
-                    each time",
-            },
-            Parameter {
-                name: "power-loss",
-                takes: "true or false",
-                means: "whether writes without an fsync are lost too; default: false",
-            },
-        ],
         evidence: "the wait status, and how often the node reached the point",
         example: "crash-at: { points: [log-written, log-synced], every: 3s, lasting: 500ms }",
     };
@@ -125,7 +100,7 @@ impl Fault for CrashAt {
                 "memtables are flushed at 64 MiB, unless `cluster` has `memtable-bytes` (16000, for example)",
             ));
         }
-        spec.process().validate_one(suite, at)
+        Ok(())
     }
 
     fn draw(spec: &CrashSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
@@ -142,7 +117,7 @@ impl Fault for CrashAt {
         act.to_string()
     }
 
-    fn action(what: Crash) -> impl FaultAction {
+    fn action(what: Crash) -> impl Executable {
         CrashAt { what, before: 0 }
     }
 }
@@ -150,14 +125,15 @@ impl Fault for CrashAt {
 #[async_trait]
 impl FaultAction for CrashAt {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.before = cx.cluster.disk_hits(&self.what.node)?.crashes;
-        cx.cluster.end_at(cx.fault, &self.what.node, self.what.point)
+        self.before = cx.cluster.disk(&self.what.node)?.hits()?.crashes;
+        let orders = Orders { crash_at: Some(self.what.point), ..Orders::default() };
+        cx.cluster.disk(&self.what.node)?.set_faults(cx.fault, &orders)
     }
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         let Crash { node, power_loss, .. } = &self.what;
-        let exit = cx.cluster.cancel_crash(cx.fault, node).await?;
-        let reached = cx.cluster.disk_hits(node)?.crashes.saturating_sub(self.before);
+        let exit = cx.cluster.disk(node)?.cancel_crash(cx.fault).await?;
+        let reached = cx.cluster.disk(node)?.hits()?.crashes.saturating_sub(self.before);
         cx.evidence.set_effective(exit.is_some() && reached > 0);
         cx.evidence.note("times it got there", reached);
         let Some(exit) = exit else {
@@ -170,7 +146,7 @@ impl FaultAction for CrashAt {
             let lost = discard_unsynced(&mut cx, node)?;
             cx.evidence.note("without power", lost);
         }
-        Healed::start_again(std::slice::from_ref(node), cx.cluster).await
+        Healed::restart(std::slice::from_ref(node), cx.cluster).await
     }
 }
 

@@ -18,9 +18,7 @@ use super::power_loss::discard_unsynced;
 use super::prelude::*;
 use crate::plan::fault::{Breakpoint, FileOperation, FilePattern};
 use crate::plan::suite::DURATION_MAX;
-use crate::plan::targets::{DEFAULT_PORT, Description};
-use crate::targets::registry::{self, Definition};
-use crate::targets::yaml::{Templates, Variables};
+use crate::targets::templates::Templates;
 
 /// A process cannot end while one of its operations is held, and a kill must show its effect soon.
 const HOLD_MAX: Duration = Duration::from_secs(3);
@@ -44,28 +42,34 @@ impl fmt::Display for CrashKind {
     }
 }
 
-timed! {
+fault_options! {
     /// Parameters of crashes at a file operation.
     #[derive(Default)]
     #[non_exhaustive]
     pub struct CrashPointSpec {
-        #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "NodesOrLeader")]
-        pub(crate) nodes: Vec<String>,
+        /// The operations that count; default: all.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub(crate) operations: Vec<FileOperation>,
+        /// A pattern with `*`, `**` and `?` that matches the end of a path in the data directory, such as
+        /// `wal/*.log`; default: any file.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         pub(crate) files: String,
+        /// Which matching operation since the fault began; default: random, up to 16.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(range(min = 1))]
         pub(crate) nth: Option<u64>,
+        /// How long the operation blocks before the crash, while other threads continue; default: 0s, at most 3s.
         #[serde(default, with = "duration", skip_serializing_if = "Duration::is_zero")]
         #[schemars(with = "DurationText")]
         pub(crate) hold: Duration,
+        /// Whether writes without an fsync survive; default: kill.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub(crate) by: Option<CrashKind>,
+        /// Starts with the fault, as in `command`, so that the crash can interrupt it. If it fails first, there is
+        /// no crash; default: none.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub(crate) run: Vec<String>,
+        /// The node first crashes and restarts, so that its recovery is counted; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub(crate) recovery: bool,
     }
@@ -89,10 +93,6 @@ pub struct CrashPointAct {
 affects!(CrashPointAct.node);
 
 impl CrashPointSpec {
-    fn process(&self) -> ProcessSpec {
-        ProcessSpec::at(self.pace(), self.nodes.clone(), AtOnce::One)
-    }
-
     fn act(&self, node: String, default_nth: u64) -> CrashPointAct {
         let CrashPointSpec { operations, files, nth, hold, by, run, recovery, .. } = self.clone();
         let (pattern, nth) = (FilePattern::new(operations, files), nth.or(Some(default_nth)));
@@ -109,17 +109,6 @@ impl CrashPointSpec {
 impl CrashPointAct {
     /// The evidence with the number of matching operations by shape.
     pub(crate) const OPERATIONS: &str = "file operations";
-
-    fn render(
-        &self,
-        target: Option<&Definition>,
-        variables: Variables,
-    ) -> Result<Vec<String>, Mistake> {
-        match target {
-            Some(target) => target.templates(variables).command("run", &self.run),
-            None => Templates::new(&Description::default(), variables).command("run", &self.run),
-        }
-    }
 }
 
 pub(super) struct CrashPoint {
@@ -133,48 +122,10 @@ impl Fault for CrashPoint {
     type Options = CrashPointSpec;
     type Act = CrashPointAct;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "crash-point",
         what: "An external server crashes just before a chosen file operation, and is restarted when \
             the fault ends. `schism crash-points` enumerates these points.",
-        parameters: &[
-            NODES,
-            Parameter {
-                name: "operations",
-                takes: "list of create, write, resize, fsync, rename, remove",
-                means: "the operations that count; default: all",
-            },
-            Parameter {
-                name: "files",
-                takes: "pattern with `*`, `**` and `?`",
-                means: "matches the end of a path in the data directory, such as `wal/*.log`; default: any file",
-            },
-            Parameter {
-                name: "nth",
-                takes: "number from 1",
-                means: "which matching operation since the fault began; default: random, up to 16",
-            },
-            Parameter {
-                name: "hold",
-                takes: "duration up to 3s",
-                means: "how long the operation blocks before the crash, while other threads continue; default: 0s",
-            },
-            Parameter {
-                name: "by",
-                takes: "kill or power-loss",
-                means: "whether writes without an fsync survive; default: kill",
-            },
-            Parameter {
-                name: "run",
-                takes: "command",
-                means: "starts with the fault, as in `command`, so that the crash can interrupt it. If it fails first, there is no crash; default: none",
-            },
-            Parameter {
-                name: "recovery",
-                takes: "true or false",
-                means: "the node first crashes and restarts, so that its recovery is counted; default: false",
-            },
-        ],
         evidence: "the operation and its file, the wait status, and what a power loss discarded",
         example: "crash-point: { operations: [fsync], by: power-loss, every: 2s, lasting: 1s }",
     };
@@ -192,7 +143,6 @@ impl Fault for CrashPoint {
     ];
 
     fn validate(spec: &CrashPointSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        spec.process().validate(suite, at)?;
         let named = suite.node_names().into_iter().find(|it| spec.nodes.contains(it));
         Self::validate_act(&spec.act(named.unwrap_or_else(|| "n1".to_owned()), 1), suite, at)
     }
@@ -211,8 +161,7 @@ impl Fault for CrashPoint {
                 "cannot be combined with `recovery`, during which the node is down",
             );
         }
-        let variables = Variables::example(&act.node, DEFAULT_PORT, None);
-        let command = act.render(registry::definition(&suite.cluster).as_ref(), variables);
+        let command = Templates::example(suite, &act.node).command("run", &act.run);
         command.map(drop).or_else(|mistake| refuse("run", &mistake.message))
     }
 
@@ -232,7 +181,7 @@ impl Fault for CrashPoint {
         format!("{node}: {by} before {operation} #{nth}{when}")
     }
 
-    fn action(act: CrashPointAct) -> impl FaultAction {
+    fn action(act: CrashPointAct) -> impl Executable {
         CrashPoint { act, command: JoinSet::new(), has_killed: false }
     }
 }
@@ -292,7 +241,7 @@ impl CrashPoint {
         let is_due = self.act.before.nth.is_none()
             && (matches!(result, Some(Ok(_))) || is_ending && self.act.run.is_empty());
         let is_over = is_ending || is_due || matches!(result, Some(Err(_)));
-        let Some(trace) = cx.cluster.disarm(cx.fault, &self.act.node, !is_over)? else {
+        let Some(trace) = cx.cluster.disk(&self.act.node)?.disarm(cx.fault, !is_over)? else {
             return Ok(());
         };
         cx.evidence.note(CrashPointAct::OPERATIONS, trace.shapes);
@@ -300,7 +249,7 @@ impl CrashPoint {
             let operation =
                 hit.map_err(|why| anyhow!("failed to kill {}: {why}", self.act.node))?;
             cx.evidence.note("crashed before", operation);
-            let exit = cx.cluster.exit_at_breakpoint(&self.act.node).await?;
+            let exit = cx.cluster.disk(&self.act.node)?.exit_at_breakpoint().await?;
             self.complete_crash("exit", exit, cx)?
         } else if is_due {
             self.note_uncounted(cx).await;
@@ -318,16 +267,16 @@ impl CrashPoint {
 impl FaultAction for CrashPoint {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         let must_restart = self.act.recovery && self.crash_now("first exit", &mut cx).await?;
-        cx.cluster.arm(cx.fault, &self.act.node, self.act.before.clone())?;
+        cx.cluster.disk(&self.act.node)?.arm(cx.fault, self.act.before.clone())?;
         if must_restart {
-            cx.cluster.start_again(from_ref(&self.act.node)).await?;
+            cx.cluster.restart(from_ref(&self.act.node)).await?;
         }
         if self.act.run.is_empty() {
             return Ok(());
         }
         cx.evidence.note("command", "had not ended");
         for node in cx.cluster.contexts(from_ref(&self.act.node)) {
-            let command = self.act.render(cx.cluster.definition.as_ref(), (&node).into())?;
+            let command = Templates::of(&node).command("run", &self.act.run)?;
             self.command.spawn(async move { node.machine.run(&command, DURATION_MAX).await });
         }
         Ok(())
@@ -343,6 +292,6 @@ impl FaultAction for CrashPoint {
         if !self.has_killed {
             return Ok(Healed::Over);
         }
-        Healed::start_again(from_ref(&self.act.node), cx.cluster).await
+        Healed::restart(from_ref(&self.act.node), cx.cluster).await
     }
 }

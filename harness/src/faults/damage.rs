@@ -13,17 +13,15 @@ use sandbox::disk::Decay;
 
 use super::prelude::*;
 
-timed! {
+fault_options! {
     /// Parameters of damaged disks.
     pub struct DamageSpec {
-        /// Affected nodes. Empty: any.
-        #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "nodes")]
-        #[schemars(with = "NodesOrLeader")]
-        pub nodes: Vec<String>,
-        /// Damages only files whose names begin with this. Empty: any.
+        /// A prefix of file names (for the bundled store: MANIFEST, log or table), or a pattern as in
+        /// `file-corruption`; default: any.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         pub files: String,
-        /// How the file is damaged.
+        /// How the file is corrupted; default: bit-flip. A truncated log looks like one whose last write was torn,
+        /// so acknowledged writes may be lost.
         #[serde(default, skip_serializing_if = "is_usual")]
         #[serde(rename(deserialize = "mode"), alias = "decay")]
         pub decay: Decay,
@@ -50,13 +48,6 @@ fn is_usual(decay: &Decay) -> bool {
     *decay == Decay::default()
 }
 
-impl DamageSpec {
-    /// Returns the parameters that this fault shares with other faults of processes.
-    fn process(&self) -> ProcessSpec {
-        ProcessSpec::at(self.pace(), self.nodes.clone(), AtOnce::One)
-    }
-}
-
 affects!(Rot.node);
 
 /// A disk that is damaged, and later replaced.
@@ -71,34 +62,21 @@ impl Fault for Damage {
     type Options = DamageSpec;
     type Act = Rot;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "damage",
         what: "A data file is corrupted while its node is down, by a bit flip or truncation. \
             The node is restarted, and may refuse to start. When the fault ends its disk is \
             replaced, as after a wipe.",
-        parameters: &[
-            NODES,
-            Parameter {
-                name: "files",
-                takes: "file name prefix",
-                means: "targets only files with this prefix (for the bundled store: MANIFEST, log or table); default: any",
-            },
-            Parameter {
-                name: "mode",
-                takes: "bit-flip or truncation",
-                means: "how the file is corrupted; default: bit-flip. A truncated log looks like \
-                    one whose last write was torn, so acknowledged writes may be lost",
-            },
-        ],
         evidence: "changed files and offsets, and whether the node started on them",
         example: "corruption: { every: 4s, lasting: 500ms }",
     };
+    const SELECTS: Selects = Selects::ONE_DISK;
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::LosesDisk, Tag::CorruptsFiles];
     const OFFERS: &[Offer] = &[("damaged table", 4, "files: table, every: 600ms, lasting: 600ms")];
 
     /// Applies the rules of a wipe, because the damaged disk is replaced at the end.
-    fn validate(spec: &DamageSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        spec.process().validate_disk_loss(suite, at)
+    fn validate(_: &DamageSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        ProcessSpec::validate_disk_loss(suite, at)
     }
 
     fn draw(spec: &DamageSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
@@ -107,7 +85,7 @@ impl Fault for Damage {
         victims.map(|node| scene.whole(rot(node))).collect()
     }
 
-    fn action(rot: Rot) -> impl FaultAction {
+    fn action(rot: Rot) -> impl Executable {
         Damage { rot, owns_kill: false, is_damaged: false }
     }
 }
@@ -126,11 +104,15 @@ impl FaultAction for Damage {
         let outcome = exit.map_or_else(|| NOT_RUNNING.to_owned(), |exit| exit.to_string());
         cx.evidence.note("exit", outcome);
         if self.owns_kill {
-            let damage = cx.cluster.damage(cx.fault, &self.rot)?;
+            let Rot { node, files, decay } = &self.rot;
+            let pattern =
+                if files.contains(['*', '?']) { files.clone() } else { format!("{files}*") };
+            let damage =
+                cx.cluster.disk(node)?.corrupt(cx.fault, pattern, (*decay).into(), false)?;
             self.is_damaged = damage.is_some();
             cx.evidence.set_effective(self.is_damaged);
             cx.evidence.note("damaged", damage.unwrap_or_else(|| "nothing".to_owned()));
-            cx.cluster.start_again(self.node()).await?;
+            cx.cluster.restart(self.node()).await?;
         }
         Ok(())
     }
@@ -147,7 +129,7 @@ impl FaultAction for Damage {
         let ran_on = cx.cluster.kill(self.node()).await?.into_values().any(|it| it.is_some());
         let found = if ran_on { "it ran on" } else { "it refused to go on" };
         cx.evidence.note("on the damaged disk", found);
-        cx.cluster.erase(&self.rot.node)?;
-        Healed::start_again(self.node(), cx.cluster).await
+        cx.cluster.disk(&self.rot.node)?.erase()?;
+        Healed::restart(self.node(), cx.cluster).await
     }
 }

@@ -2,39 +2,52 @@
 
 use rand::rngs::ChaCha8Rng;
 use schemars::JsonSchema;
-use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::catalogue::Entry;
 use crate::plan::configuration::Reconfiguration;
-use crate::plan::fault::{Membership, Scene, TimedAct};
+use crate::plan::fault::selector::Selector;
+use crate::plan::fault::{CommonOptions, Membership, ProcessSpec, Scene, Tag, TimedAct};
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::suite::{Mistake, Step, Suite};
 use crate::plan::targets::Capability;
-use crate::run::fault::FaultAction;
+use crate::run::fault::Executable;
 
 /// A kind of fault. In validation, `at` is the path of its keys in the file.
 pub(super) trait Fault {
-    /// The keys in a suite, declared with `timed!`.
-    type Options: Serialize + JsonSchema;
+    /// The keys in a suite, declared with `fault_options!`.
+    type Options: CommonOptions + JsonSchema;
     /// One injection as data in the plan, with every random choice made.
     type Act: Affected + Clone;
 
-    /// Name and documentation.
-    const ENTRY: Entry;
+    const MANUAL: Manual;
+    const SELECTS: Selects = Selects::Several;
+    /// What `nodes` means, for the manual.
+    const NODES: &str = "The nodes to choose from; default: all.";
     const REQUIRES: &[Capability] = &[];
     const TAGS: &[Tag];
     const OFFERS: &[Offer] = &[];
 
-    /// Checks the fault's own keys. The caller checks the schedule and the capabilities.
-    fn validate(spec: &Self::Options, suite: &Suite, at: &[Step]) -> Result<(), Mistake>;
+    /// Checks the fault's own keys. The caller checks the schedule, the selectors and the capabilities.
+    fn validate(_: &Self::Options, _: &Suite, _at: &[Step]) -> Result<(), Mistake> {
+        Ok(())
+    }
+
+    /// Returns each list of selectors with its key. They are replaced by names of nodes before `validate` and `draw`.
+    fn selectors(spec: &mut Self::Options) -> Vec<(&'static str, &mut Vec<String>)> {
+        vec![("nodes", spec.nodes_mut())]
+    }
+
+    /// See `FaultOptions::draws_around_leader`.
+    fn draws_around_leader(_: &Self::Options) -> bool {
+        true
+    }
 
     /// Draws the acts for one window of time. Returns none if all eligible nodes are taken.
     fn draw(spec: &Self::Options, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct>;
 
     /// Returns the state that injects `act`, heals it, and collects its evidence.
-    fn action(act: Self::Act) -> impl FaultAction;
+    fn action(act: Self::Act) -> impl Executable;
 
     /// Checks an act in a plan that was read from a file. The caller checks that its nodes exist.
     fn validate_act(_: &Self::Act, _: &Suite, _at: &[Step]) -> Result<(), Mistake> {
@@ -54,7 +67,7 @@ pub(super) trait Fault {
 
     /// Whether the suite lets the seed choose the nodes, so that a member may replace a spare one.
     fn affects_any(spec: &Self::Options) -> bool {
-        json!(spec).get("nodes").is_none()
+        spec.process().nodes.is_empty()
     }
 
     /// Narrows a membership change to its first candidate that is possible `now`, or says why none is.
@@ -86,47 +99,53 @@ pub(super) trait Fault {
     }
 }
 
+/// The name and documentation of a fault. Its options are documented by the comments of their fields.
+#[derive(Clone, Copy)]
+pub(crate) struct Manual {
+    pub(crate) kind: &'static str,
+    pub(crate) what: &'static str,
+    pub(crate) evidence: &'static str,
+    pub(crate) example: &'static str,
+}
+
+/// Which selections a fault accepts. A restriction comes with its reason.
+#[derive(Clone, Copy)]
+pub(super) enum Selects {
+    /// Any nodes, and any number at once.
+    Several,
+    /// Any nodes, but no `at-once`.
+    One(&'static str),
+    /// One node that is not a member.
+    Spare,
+    /// Neither `nodes` nor `at-once`.
+    Nothing(&'static str),
+}
+
+impl Selects {
+    pub(super) const ONE_DISK: Selects = Selects::One(
+        "affects one node at a time, because two lost disks may hold all copies of a write",
+    );
+    pub(super) const ONE_MEMBER: Selects = Selects::One(Self::ONE_CHANGE);
+    const ONE_CHANGE: &str =
+        "affects one node at a time, because members carry out one change at a time";
+
+    pub(super) fn validate(self, spec: &ProcessSpec, at: &[Step]) -> Result<(), Mistake> {
+        let selects_member = spec.nodes.iter().any(|it| Selector::parse(it).state().is_some());
+        let (key, why) = match self {
+            Selects::Nothing(why) if !spec.nodes.is_empty() => ("nodes", why),
+            Selects::Nothing(why) | Selects::One(why) if !spec.at_once.is_one() => ("at-once", why),
+            Selects::Spare if !spec.at_once.is_one() => ("at-once", Self::ONE_CHANGE),
+            Selects::Spare if selects_member => {
+                ("nodes", "selects a member, but only a spare node can join")
+            }
+            _ => return Ok(()),
+        };
+        Err(Mistake::at(&[at, &[key.into()]].concat(), why))
+    }
+}
+
 /// A form of a fault that `explore` draws: its label, its relative frequency, and its keys in YAML.
 pub(super) type Offer = (&'static str, usize, &'static str);
-
-/// A fact about a kind of fault. Other code asks for these, never for a name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Tag {
-    /// It controls its nodes' processes, so two such faults never share a node.
-    HoldsNodes,
-    /// In a scenario, it may share a node with other faults that have this tag.
-    SharesNodes,
-    /// It needs a packet filter.
-    CutsLinks,
-    /// Requests between nodes time out instead of being refused.
-    CausesTimeouts,
-    /// Nodes must start with a clock that the harness controls.
-    SkewsClock,
-    /// Nodes must start on a file layer that the harness controls.
-    InterceptsDisk,
-    /// Its node loses durable data, and must catch up before another one does.
-    LosesDisk,
-    /// It alters files that the node has finished writing.
-    CorruptsFiles,
-    /// Its node keeps a corrupted file, and may exit at any later time.
-    KeepsCorruption,
-    /// Its node cannot know that it has lost data until it reaches all other nodes.
-    RestoresOldData,
-    /// It changes the members of the running cluster, or their weights.
-    ChangesMembers,
-    /// It leaves one member fewer, so the cluster must have more members than replicas.
-    ShrinksCluster,
-    /// It moves keys in a way that the plan knows, so it is drawn before other faults.
-    ChangesPlacement,
-    /// `explore` does not combine it with membership changes.
-    AssumesFixedMembers,
-    /// It does not work on remote hosts.
-    NeedsOneMachine,
-    /// It drops packets of clients, which relays cannot do.
-    BlocksClients,
-    /// It may continue after its planned end, until its action is over.
-    RunsInBackground,
-}
 
 /// The nodes or links that an act affects.
 pub(super) trait Affected {
@@ -153,8 +172,11 @@ impl Affected for Vec<String> {
         self
     }
     fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
+        let was_sorted = self.is_sorted();
         *self = self.iter().map(|node| new_name(node)).collect();
-        self.sort_unstable();
+        if was_sorted {
+            self.sort_unstable();
+        }
     }
 }
 
@@ -184,9 +206,3 @@ macro_rules! affects {
     };
 }
 pub(super) use affects;
-
-/// Returns the error message for a fault or key that needs a capability which the target lacks.
-pub(crate) fn lacks(suite: &Suite, capability: Capability) -> String {
-    let (needed, target) = (capability.description(), suite.cluster.target_name());
-    format!("needs a target with {needed}, which {target} does not have")
-}

@@ -13,17 +13,14 @@ use sandbox::disk::Orders;
 use super::power_loss::discard_unsynced;
 use super::prelude::*;
 
-timed! {
+fault_options! {
     /// Parameters of disk faults.
     pub struct DiskSpec {
-        /// Affected nodes, or `leader`. Empty: any.
-        #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "NodesOrLeader")]
-        pub nodes: Vec<String>,
-        /// The kind of disk fault.
+        /// The fraction of writes or fsyncs that fail with EIO, or ENOSPC for all writes, or the delay of each
+        /// fsync.
         #[serde(rename(deserialize = "error"), alias = "trouble")]
         pub trouble: Trouble,
-        /// Whether the node loses its power at the end, while the disk is still faulty.
+        /// Whether the node loses power at the end, while fsyncs are still slow; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub power_loss: bool,
     }
@@ -92,13 +89,6 @@ impl std::fmt::Display for BadDisk {
     }
 }
 
-impl DiskSpec {
-    /// Returns the parameters that this fault shares with other faults of processes.
-    fn process(&self) -> ProcessSpec {
-        ProcessSpec::at(self.pace(), self.nodes.clone(), AtOnce::One)
-    }
-}
-
 affects!(BadDisk.node);
 
 /// A faulty disk.
@@ -112,24 +102,11 @@ impl Fault for Disk {
     type Options = DiskSpec;
     type Act = BadDisk;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "disk",
         what: "A running node's disk returns errors, fills up or slows down. A node that saw a \
             failed write or fsync is killed when the fault ends, and restarted with only its \
             synced data.",
-        parameters: &[
-            NODES,
-            Parameter {
-                name: "error",
-                takes: "failing-writes or failing-syncs (a fraction, above 0 and up to 1), full, or slow-syncs (a duration)",
-                means: "EIO, ENOSPC, or a delay of each fsync",
-            },
-            Parameter {
-                name: "power-loss",
-                takes: "true or false",
-                means: "whether the node loses power at the end, while fsyncs are still slow; default: false",
-            },
-        ],
         evidence: "how many operations failed, and how many were slow",
         example: "disk: { error: { slow-syncs: 50ms }, every: 3s, lasting: 1s }",
     };
@@ -146,7 +123,7 @@ impl Fault for Disk {
         ("full disk", 1, "error: full, every: 900ms, lasting: 400ms"),
     ];
 
-    fn validate(spec: &DiskSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &DiskSpec, _: &Suite, at: &[Step]) -> Result<(), Mistake> {
         let trouble = [at, &["trouble".into()]].concat();
         if let Some(why) = spec.trouble.error() {
             return Err(Mistake::at(&trouble, why));
@@ -156,7 +133,7 @@ impl Fault for Disk {
         {
             return Err(Mistake::at(&trouble, "an fsync would take longer than the fault lasts"));
         }
-        spec.process().validate_one(suite, at)
+        Ok(())
     }
 
     fn draw(spec: &DiskSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
@@ -169,7 +146,7 @@ impl Fault for Disk {
         act.to_string()
     }
 
-    fn action(what: BadDisk) -> impl FaultAction {
+    fn action(what: BadDisk) -> impl Executable {
         Disk { what, before: [0; 2] }
     }
 }
@@ -177,7 +154,7 @@ impl Fault for Disk {
 impl Disk {
     /// Returns how many operations have failed and how many were slow since the node's first start.
     fn hits(&self, cx: &mut FaultContext<'_>) -> Result<[u64; 2]> {
-        let hits = cx.cluster.disk_hits(&self.what.node)?;
+        let hits = cx.cluster.disk(&self.what.node)?.hits()?;
         Ok([hits.failures(), hits.slow_syncs])
     }
 }
@@ -186,7 +163,7 @@ impl Disk {
 impl FaultAction for Disk {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         self.before = self.hits(&mut cx)?;
-        cx.cluster.order_disk(cx.fault, &self.what.node, &orders(self.what.trouble))
+        cx.cluster.disk(&self.what.node)?.set_faults(cx.fault, &orders(self.what.trouble))
     }
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
@@ -197,7 +174,7 @@ impl FaultAction for Disk {
         }
         // The orders are withdrawn before the counts are read. Otherwise a node that was
         // refused an operation in between would keep running.
-        cx.cluster.order_disk(cx.fault, &self.what.node, &Orders::default())?;
+        cx.cluster.disk(&self.what.node)?.set_faults(cx.fault, &Orders::default())?;
         let now = self.hits(&mut cx)?;
         let [failed, slow] = [0, 1].map(|kind| now[kind].saturating_sub(self.before[kind]));
         cx.evidence.set_effective(failed + slow > 0);
@@ -218,7 +195,7 @@ impl FaultAction for Disk {
             cx.evidence.note("switched off", ended);
             let lost = discard_unsynced(&mut cx, &self.what.node)?;
             cx.evidence.note("without power", lost);
-            return Healed::start_again(node, cx.cluster).await;
+            return Healed::restart(node, cx.cluster).await;
         }
         Ok(Healed::Over)
     }

@@ -9,41 +9,60 @@ use serde_json::json;
 
 use super::on_disk::OnDisk;
 use super::prelude::*;
-use super::registry::{self, Registered, dispatch, lacks};
+use super::registry::{self, Registered, dispatch};
 use crate::plan::aliases;
 use crate::plan::configuration::Reconfiguration;
+use crate::plan::fault::BoundSpec;
 use crate::plan::fault::Pace;
-use crate::plan::fault::leader::LEADER;
+use crate::plan::fault::links;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
-use crate::plan::suite::known_nodes;
+use crate::plan::scenario::ScenarioStep;
+use crate::plan::suite::{different_nodes, known_nodes};
+use crate::run::fault::Execution;
 
-impl FaultSpec {
-    pub(crate) fn pace(&self) -> Pace {
-        dispatch!(self, |spec| spec.pace())
+impl AnyFault for FaultSpec {
+    fn has(&self, tag: Tag) -> bool {
+        let steps = if let Self::Scenario(it) = self { it.steps() } else { &[] };
+        has_tag(self.kind(), steps, tag)
     }
 
-    /// Checks the entry whose path in the suite is `at`.
-    pub(crate) fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        check_capabilities(self.kind(), suite, at)?;
+    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        check_support(self.kind(), suite, at)?;
         let at = &[at, &[self.kind().into()]].concat();
-        dispatch!(&self.with_roles_expanded(suite, at)?, |spec| F::validate(spec, suite, at))?;
+        dispatch!(self, |spec| F::SELECTS.validate(&spec.process(), at))?;
+        let BoundSpec { spec, .. } = BoundSpec::new(self, suite, None, at)?;
+        different_nodes(
+            suite,
+            dispatch!(&spec, |spec| &spec.nodes),
+            &[at, &["nodes".into()][..]].concat(),
+        )?;
+        dispatch!(&spec, |spec| F::validate(spec, suite, at))?;
         self.pace().validate(suite, at)
     }
+}
 
-    pub(crate) fn draw(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        dispatch!(self, |spec| F::draw(spec, scene, rng))
+impl AnyFault for Act {
+    fn has(&self, tag: Tag) -> bool {
+        let steps = if let Self::Scenario(it) = self { &it.steps[..] } else { &[] };
+        has_tag(self.kind(), steps, tag)
     }
 
-    /// Whether the entry has `nodes: leader`.
-    pub(crate) fn follows_leader(&self) -> bool {
-        json!(self)[self.kind()]["nodes"] == json!([LEADER])
+    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        check_support(self.kind(), suite, at)?;
+        let at = &[at, &[self.kind().into()]].concat();
+        // Nodes are not listed in a fixed order, so the error points at the fault.
+        known_nodes(suite, &self.nodes(), at).map_err(|mistake| mistake.up_to(at))?;
+        dispatch!(self, |act| F::validate_act(act, suite, at))
     }
+}
 
-    pub(crate) fn affects_any(&self) -> bool {
-        !self.changes_members() && dispatch!(self, |spec| F::affects_any(spec))
-    }
+fn has_tag(kind: &str, steps: &[ScenarioStep], tag: Tag) -> bool {
+    steps.iter().any(|step| step.has(tag))
+        || registry::named(kind).is_some_and(|it| it.tags.contains(&tag))
+}
 
+impl FaultSpec {
     pub(crate) fn is_outage(&self) -> bool {
         dispatch!(self, |spec| F::is_outage(spec))
     }
@@ -53,7 +72,29 @@ impl FaultSpec {
         let mut entry = json!(self);
         let keys = &mut entry[self.kind()];
         dispatch!(self, |spec| F::aim(spec, keys, nodes));
-        serde_json::from_value(entry).expect("a fault without the key `nodes` overrides `aim`")
+        serde_json::from_value(entry).expect("every fault has the key `nodes`")
+    }
+}
+
+impl FaultOptions for FaultSpec {
+    fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
+        dispatch!(self, |spec| F::selectors(spec))
+    }
+
+    fn draws_around_leader(&self) -> bool {
+        !self.changes_members() && dispatch!(self, |spec| F::draws_around_leader(spec))
+    }
+
+    fn pace(&self) -> Pace {
+        dispatch!(self, |spec| spec.pace())
+    }
+
+    fn draw(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        dispatch!(self, |spec| F::draw(spec, scene, rng))
+    }
+
+    fn affects_any(&self) -> bool {
+        !self.changes_members() && dispatch!(self, |spec| F::affects_any(spec))
     }
 }
 
@@ -64,79 +105,54 @@ impl Act {
         let are_candidates = self.changes_members() && self.holds().is_empty();
         if are_candidates { nodes.into_iter().sorted().dedup().collect() } else { nodes }
     }
+}
 
-    /// Checks the act whose path in the plan is `at`.
-    pub(crate) fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        check_capabilities(self.kind(), suite, at)?;
-        let at = &[at, &[self.kind().into()]].concat();
-        // Nodes are not listed in a fixed order, so the error points at the fault.
-        known_nodes(suite, &self.nodes(), at).map_err(|mistake| mistake.up_to(at))?;
-        dispatch!(self, |act| F::validate_act(act, suite, at))
-    }
-
-    pub(crate) fn action(&self) -> Box<dyn FaultAction> {
-        let action: Box<dyn FaultAction> = dispatch!(self.clone(), |act| Box::new(F::action(act)));
-        if self.has(Tag::InterceptsDisk) || self.has(Tag::LosesDisk) {
-            return Box::new(OnDisk { action, nodes: self.holds().to_vec() });
+impl Executable for Act {
+    fn into_execution(self) -> Execution {
+        let is_on_disk = self.has(Tag::InterceptsDisk) || self.has(Tag::LosesDisk);
+        let nodes = self.holds().to_vec();
+        match dispatch!(self, |act| F::action(act).into_execution()) {
+            Execution::Action(action) if is_on_disk => OnDisk { action, nodes }.into_execution(),
+            other => other,
         }
-        action
+    }
+}
+
+impl FaultAct for Act {
+    fn subjects(&self) -> &[String] {
+        dispatch!(self, |act| act.named())
     }
 
-    /// Returns the nodes whose processes no other fault may control at the same time.
-    pub(crate) fn holds(&self) -> &[String] {
+    fn resize(is_join: bool, candidates: Vec<String>) -> Act {
+        if is_join { Act::Join(candidates) } else { Act::Leave(candidates) }
+    }
+
+    fn holds(&self) -> &[String] {
         dispatch!(self, |act| if F::TAGS.contains(&Tag::HoldsNodes) { act.named() } else { &[] })
     }
 
-    pub(crate) fn links(&self) -> Option<&Grudge> {
+    fn links(&self) -> Option<&Grudge> {
         dispatch!(self, |act| Affected::links(act))
     }
 
-    /// Returns the groups of nodes if this is a partition with a clean split.
-    pub(crate) fn sides(&self) -> Option<Vec<Vec<&str>>> {
-        self.links().filter(|_| self.has(Tag::CutsLinks))?.sides()
-    }
-
-    pub(crate) fn impairment(&self) -> Option<&Impairment> {
+    fn impairment(&self) -> Option<&Impairment> {
         dispatch!(self, |act| F::impairment(act))
     }
 
-    pub(crate) fn reconfiguration(&self) -> Option<&Reconfiguration> {
+    fn reconfiguration(&self) -> Option<&Reconfiguration> {
         dispatch!(self, |act| F::reconfiguration(act))
     }
 
-    /// Returns the node that has lost its disk when this fault is over, and must catch up.
-    pub(crate) fn costs_disk(&self) -> Option<&str> {
-        self.holds().first().filter(|_| self.has(Tag::LosesDisk)).map(String::as_str)
-    }
-
-    /// Returns whether nodes must fetch keys from each other after this fault. No other such fault
-    /// begins before they have, because together they could destroy every copy of a key.
-    pub(crate) fn moves_keys(&self) -> bool {
-        self.has(Tag::LosesDisk) || self.has(Tag::ChangesPlacement) || self.changes_members()
-    }
-
-    pub(crate) fn orders_disk(&self) -> bool {
-        self.has(Tag::InterceptsDisk)
-    }
-
-    /// Returns this fault with its first candidate that is possible `now`, or why there is none.
-    pub(crate) fn chosen(&self, now: &Membership) -> Result<Act, String> {
+    fn chosen(&self, now: &Membership) -> Result<Act, String> {
         let mut chosen = self.clone();
         dispatch!(&mut chosen, |act| *act = F::choose(act, now)?);
         Ok(chosen)
     }
 
-    /// Returns this fault with two nodes in each other's place. A membership change stays as it is.
-    pub(crate) fn swapped(&self, one: &str, other: &str) -> Act {
-        let swap = |node: &str| match node {
-            _ if node == one => other.to_owned(),
-            _ if node == other => one.to_owned(),
-            _ => node.to_owned(),
-        };
+    fn swapped(&self, one: &str, other: &str) -> Act {
+        let swap = links::swap(one, other);
         let mut swapped = self.clone();
-        if !self.changes_members() {
-            dispatch!(&mut swapped, |act| act.rename(&swap));
-        }
+        dispatch!(&mut swapped, |act| act.rename(&swap));
         swapped
     }
 }
@@ -148,8 +164,12 @@ impl fmt::Display for Act {
     }
 }
 
-/// Refuses the fault `name` if the target lacks a capability for it.
-fn check_capabilities(name: &str, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+/// Refuses the fault `name` if the target lacks a capability for it, or if it cannot run on hosts.
+fn check_support(name: &str, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    if !suite.cluster.hosts.is_empty() && has_tag(name, &[], Tag::NeedsOneMachine) {
+        let mistake = Mistake::at(at, format!("`{name}` needs all nodes on this machine"));
+        return Err(mistake.help("leave out this fault, or `cluster.hosts`"));
+    }
     let missing =
         |fault: &Registered| fault.requires.iter().copied().find(|it| !suite.cluster.supports(*it));
     let Some(capability) = registry::named(name).and_then(missing) else { return Ok(()) };
@@ -162,23 +182,9 @@ fn check_capabilities(name: &str, suite: &Suite, at: &[Step]) -> Result<(), Mist
         .help(format!("this target supports: {supported}")))
 }
 
-/// Implements what both enums share. They are serialized like derived enums, with the registered names as variants.
-macro_rules! tags_and_serde {
+/// Serializes both enums like derived enums, with the registered names as variants.
+macro_rules! serde_by_name {
     ($($name:ident),*) => {$(
-        impl $name {
-            /// A scenario also has the tags of its steps.
-            pub(crate) fn has(&self, tag: Tag) -> bool {
-                if let $name::Scenario(it) = self && it.steps().iter().any(|step| step.has(tag)) {
-                    return true;
-                }
-                registry::named(self.kind()).is_some_and(|fault| fault.tags.contains(&tag))
-            }
-
-            pub(crate) fn changes_members(&self) -> bool {
-                self.has(Tag::ChangesMembers)
-            }
-        }
-
         impl Serialize for $name {
             fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
                 let (name, kind) = (stringify!($name), self.kind());
@@ -207,7 +213,7 @@ macro_rules! tags_and_serde {
         }
     )*};
 }
-tags_and_serde!(FaultSpec, Act);
+serde_by_name!(FaultSpec, Act);
 
 /// Looks a name up inside the visitor, so that the error for an unknown one has its line.
 struct FaultName;

@@ -9,16 +9,17 @@ use std::slice::from_ref;
 use sandbox::disk::CorruptionMode;
 
 use super::prelude::*;
-use crate::plan::suite::different_nodes;
+use crate::plan::fault::BoundSpec;
 
-timed! {
+fault_options! {
     /// Parameters of file corruption that a node keeps.
     pub struct FileCorruptionSpec {
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeOrRole>")]
-        nodes: Vec<String>,
+        /// A pattern with `*`, `**` and `?` that matches the end of a path in the data directory, such as
+        /// `wal/*.log`; default: any file.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         files: String,
+        /// With old-copy the node runs until the fault ends, and the file returns to its state at the beginning;
+        /// default: bit-flip.
         #[serde(default)]
         mode: CorruptionMode,
     }
@@ -38,7 +39,7 @@ pub struct FileCorruptionAct {
 affects!(FileCorruptionAct.node);
 
 impl FileCorruptionSpec {
-    fn process(&self) -> ProcessSpec {
+    fn candidates(&self) -> ProcessSpec {
         let nodes = if self.nodes.is_empty() { vec!["n1".to_owned()] } else { self.nodes.clone() };
         ProcessSpec::at(self.pace(), nodes, AtOnce::One)
     }
@@ -56,40 +57,39 @@ impl Fault for FileCorruption {
     type Options = FileCorruptionSpec;
     type Act = FileCorruptionAct;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "file-corruption",
         what: "A node is killed, and restarted with one corrupted file, which it keeps. If it exits \
             at any later time, that is not a crash, and it gets an empty directory. The suite may \
             not have other faults that lose disks or change members.",
-        parameters: &[
-            Parameter {
-                name: "nodes",
-                takes: "list of nodes",
-                means: "targets one of these, which must be a minority of the replicas and of each role; default: n1",
-            },
-            Parameter {
-                name: "files",
-                takes: "pattern with `*`, `**` and `?`",
-                means: "matches the end of a path in the data directory, such as `wal/*.log`; default: any file",
-            },
-            Parameter {
-                name: "mode",
-                takes: "bit-flip, truncation or old-copy",
-                means: "with old-copy the node runs until the fault ends, and the file returns to its state at the beginning; default: bit-flip",
-            },
-        ],
         evidence: "the changed file and offset, and whether the node exited on it",
         example: "file-corruption: { nodes: [n2], files: \"*.wal\", every: 4s, lasting: 500ms }",
     };
+    const SELECTS: Selects = Selects::ONE_DISK;
+    const NODES: &str = "Targets one of these, which must be a minority of the replicas and of each role; default: n1.";
     const TAGS: &[Tag] =
         &[Tag::HoldsNodes, Tag::LosesDisk, Tag::RestoresOldData, Tag::KeepsCorruption];
 
-    fn validate(spec: &FileCorruptionSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        different_nodes(suite, &spec.nodes, &[at, &["nodes".into()]].concat())?;
-        let mut corrupted = Vec::new();
+    fn validate(_: &FileCorruptionSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        let (mut corrupted, mut unknown) = (Vec::new(), Vec::new());
         for fault in &suite.faults {
-            if let Ok(FaultSpec::FileCorruption(other)) = fault.with_roles_expanded(suite, at) {
-                corrupted.extend(other.process().nodes);
+            if let Ok(BoundSpec {
+                spec: FaultSpec::FileCorruption(other),
+                follows_leader,
+                role,
+                ..
+            }) = BoundSpec::new(fault, suite, None, at)
+            {
+                if !follows_leader {
+                    corrupted.extend(other.candidates().nodes);
+                } else if other.every.is_none() {
+                    unknown.push(role.map_or_else(|| suite.node_names(), |_| other.nodes));
+                } else {
+                    return Err(Mistake::at(
+                        at,
+                        "could corrupt a majority as the leader changes; use `at`, or name the nodes",
+                    ));
+                }
             } else if fault.has(Tag::LosesDisk)
                 || fault.has(Tag::ChangesPlacement)
                 || fault.changes_members()
@@ -104,7 +104,11 @@ impl Fault for FileCorruption {
             }
         }
         for (nodes, replicas) in replica_groups(suite) {
-            let count = nodes.iter().filter(|it| corrupted.contains(it)).count();
+            let count = nodes.iter().filter(|it| corrupted.contains(it)).count()
+                + unknown
+                    .iter()
+                    .filter(|candidates| nodes.iter().any(|it| candidates.contains(it)))
+                    .count();
             if count * 2 >= replicas {
                 return Err(Mistake::at(
                     at,
@@ -125,14 +129,22 @@ impl Fault for FileCorruption {
                 mode: spec.mode,
             })
         };
-        spec.process().victims(scene, rng).into_iter().map(|node| scene.whole(act(node))).collect()
+        spec.candidates()
+            .victims(scene, rng)
+            .into_iter()
+            .map(|node| scene.whole(act(node)))
+            .collect()
+    }
+
+    fn draws_around_leader(_: &FileCorruptionSpec) -> bool {
+        false
     }
 
     fn affects_any(_: &FileCorruptionSpec) -> bool {
         false
     }
 
-    fn action(act: FileCorruptionAct) -> impl FaultAction {
+    fn action(act: FileCorruptionAct) -> impl Executable {
         FileCorruption { act, has_begun: false, is_recovering: false }
     }
 }
@@ -163,7 +175,7 @@ impl FaultAction for FileCorruption {
         if self.act.mode != CorruptionMode::OldCopy {
             self.has_begun = self.kill(&mut cx).await?;
         } else if cx.cluster.pause(&self.act.node).await?.is_some() {
-            let copied = cx.cluster.copy_disk(&self.act.node);
+            let copied = cx.cluster.disk(&self.act.node)?.save_copy();
             cx.cluster.resume(&self.act.node).await?;
             cx.evidence.note("files copied", copied?.files);
             self.has_begun = true;
@@ -177,14 +189,15 @@ impl FaultAction for FileCorruption {
         {
             return Ok(Healed::Over);
         }
-        let change = cx.cluster.corrupt_file(cx.fault, &self.act)?;
+        let FileCorruptionAct { node, files, mode } = &self.act;
+        let change = cx.cluster.disk(node)?.corrupt(cx.fault, files.clone(), *mode, true)?;
         self.is_recovering = change.is_some();
         cx.evidence.set_effective(change.is_some());
         cx.evidence.note(
             "damaged",
             change.as_deref().unwrap_or("nothing: no matching file could be changed"),
         );
-        Healed::start_again(from_ref(&self.act.node), cx.cluster).await
+        Healed::restart(from_ref(&self.act.node), cx.cluster).await
     }
 
     fn is_over(&self) -> bool {

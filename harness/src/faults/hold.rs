@@ -1,19 +1,19 @@
 //! Holds the packets between a node and its peers, and then delivers them all.
 
 use super::prelude::*;
-use crate::plan::fault::leader::is_leader;
+use crate::cluster::HeldPackets;
 use crate::plan::grudge::Grudge;
 use crate::plan::suite::different_nodes;
 
-timed! {
+fault_options! {
     /// Parameters of held traffic.
     pub struct HoldSpec {
-        #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "NodesOrLeader")]
-        nodes: Vec<String>,
+        /// The other ends of the links; default: all other nodes.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeOrRole>")]
+        #[serde(deserialize_with = "selector::list")]
+        #[schemars(with = "Selectors")]
         peers: Vec<String>,
+        /// Which packets of the node are held; default: both.
         #[serde(default)]
         direction: Direction,
     }
@@ -61,31 +61,18 @@ impl HoldAct {
 pub(super) struct Hold {
     links: Grudge,
     /// The counters of queued and dropped packets when the fault began.
-    before: (u64, u64),
+    before: HeldPackets,
 }
 
 impl Fault for Hold {
     type Options = HoldSpec;
     type Act = HoldAct;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "hold",
         what: "Packets between a node and its peers are held, and delivered in order when the fault \
             ends. Unlike after a partition, old messages arrive at once. A link holds up to 10,000 \
             packets, and a partition of the link discards them.",
-        parameters: &[
-            NODES,
-            Parameter {
-                name: "peers",
-                takes: "list of nodes",
-                means: "the other ends of the links; default: all other nodes",
-            },
-            Parameter {
-                name: "direction",
-                takes: "inbound, outbound or both",
-                means: "which packets of the node are held; default: both",
-            },
-        ],
         evidence: "packets held",
         example: "hold: { direction: inbound, every: 2s, lasting: 1s }",
     };
@@ -93,13 +80,6 @@ impl Fault for Hold {
     const OFFERS: &[Offer] = &[("held traffic", 1, "every: 700ms, lasting: 1400ms")];
 
     fn validate(spec: &HoldSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        ProcessSpec::at(spec.pace(), spec.nodes.clone(), AtOnce::One).validate(suite, at)?;
-        let of_peers = &[at, &["peers".into()]].concat();
-        different_nodes(suite, &spec.peers, of_peers)?;
-        if is_leader(&spec.nodes) && !spec.peers.is_empty() {
-            return Err(Mistake::at(of_peers, "may include the leader")
-                .help("a scenario can name the link between `leader` and `follower`"));
-        }
         if candidates(spec, suite).is_empty() {
             return Err(Mistake::at(at, "a single node has no links"));
         }
@@ -111,9 +91,16 @@ impl Fault for Hold {
     }
 
     fn draw(spec: &HoldSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        let node = shuffled(&candidates(spec, scene.suite), rng).swap_remove(0);
-        let peers = peers(spec, scene.suite, &node);
-        vec![scene.whole(Act::Hold(HoldAct { node, peers, direction: spec.direction }))]
+        let nodes = shuffled(&candidates(spec, scene.suite), rng);
+        let acts = nodes.iter().take(spec.at_once.of(nodes.len())).map(|node| {
+            let peers = peers(spec, scene.suite, node);
+            scene.whole(Act::Hold(HoldAct { node: node.clone(), peers, direction: spec.direction }))
+        });
+        acts.collect()
+    }
+
+    fn selectors(spec: &mut HoldSpec) -> Vec<(&'static str, &mut Vec<String>)> {
+        vec![("nodes", &mut spec.nodes), ("peers", &mut spec.peers)]
     }
 
     fn describe(act: &HoldAct) -> String {
@@ -124,15 +111,14 @@ impl Fault for Hold {
         true
     }
 
-    fn action(act: HoldAct) -> impl FaultAction {
-        Hold { links: act.held_links(), before: (0, 0) }
+    fn action(act: HoldAct) -> impl Executable {
+        Hold { links: act.held_links(), before: HeldPackets::default() }
     }
 }
 
 /// Returns the eligible nodes that have a peer.
 fn candidates(spec: &HoldSpec, suite: &Suite) -> Vec<String> {
-    let is_any = spec.nodes.is_empty() || is_leader(&spec.nodes);
-    let mut nodes = if is_any { suite.node_names() } else { spec.nodes.clone() };
+    let mut nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
     nodes.retain(|node| !peers(spec, suite, node).is_empty());
     nodes
 }
@@ -146,15 +132,21 @@ fn peers(spec: &HoldSpec, suite: &Suite, node: &str) -> Vec<String> {
 #[async_trait]
 impl FaultAction for Hold {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        cx.cluster.hold(cx.fault, &self.links)?;
-        self.before = cx.cluster.queued_packets(&self.links)?;
+        cx.cluster.links().hold(cx.fault, &self.links)?;
+        self.before = cx.cluster.links().held_packets(&self.links)?;
         Ok(())
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        let queued = cx.cluster.queued_packets(&self.links)?.0.saturating_sub(self.before.0);
-        cx.cluster.release(cx.fault)?;
-        let dropped = cx.cluster.queued_packets(&self.links)?.1.saturating_sub(self.before.1);
+        let queued =
+            cx.cluster.links().held_packets(&self.links)?.queued.saturating_sub(self.before.queued);
+        cx.cluster.links().heal(cx.fault)?;
+        let dropped = cx
+            .cluster
+            .links()
+            .held_packets(&self.links)?
+            .dropped
+            .saturating_sub(self.before.dropped);
         cx.evidence.set_effective(queued > 0);
         cx.evidence.note("packets held", queued);
         if dropped > 0 {

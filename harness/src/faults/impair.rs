@@ -9,26 +9,28 @@ use rand::RngExt;
 
 use super::prelude::*;
 use crate::cluster::Carriage;
-use crate::plan::fault::links::{Impaired, Shape, cut, have_datacentres, validate_impairment};
-use crate::plan::grudge::Grudge;
+use crate::plan::fault::links::{
+    Impaired, LinkSelection, Shape, link_selectors, validate_impairment,
+};
 use crate::plan::impairment::Impairment;
 use crate::run::fault::measure_links;
 
-timed! {
+fault_options! {
     /// Parameters of impaired links.
     pub struct ImpairSpec {
-        /// The affected links: those that a partition of one of these shapes would cut. The default is
-        /// all links.
+        /// Impairs the links that such a partition would block; default: every link.
         #[serde(default = "every_link", skip_serializing_if = "is_every_link")]
         pub links: Vec<Shape>,
-        /// Or the links between these groups of nodes.
+        /// Or the links between these groups.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<Vec<NodeOrRole>>")]
+        #[serde(deserialize_with = "selector::lists")]
+        #[schemars(with = "Vec<Selectors>")]
         pub groups: Vec<Vec<String>>,
-        /// A predefined impairment.
+        /// A delay of 50 ± 10 ms, or one packet in five lost.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub like: Option<Preset>,
-        /// Or the impairment of each packet.
+        /// Or these impairments; absent ones have no effect. `delay` and `jitter` are durations, `rate` is in bits
+        /// per second, and the others are fractions of packets.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub how: Option<Impairment>,
     }
@@ -53,6 +55,15 @@ fn is_every_link(links: &[Shape]) -> bool {
 }
 
 impl ImpairSpec {
+    fn selection(&self) -> LinkSelection<'_> {
+        // Any other selection replaces the default of `links`.
+        let selects_others =
+            !self.nodes.is_empty() || !self.groups.is_empty() || !self.at_once.is_one();
+        let shapes =
+            if selects_others && is_every_link(&self.links) { &[] } else { &self.links[..] };
+        LinkSelection { common: self.process(), shapes, groups: &self.groups }
+    }
+
     fn impairment(&self) -> Impairment {
         match (self.like, self.how) {
             (Some(Preset::Slow), _) => Impairment::slow(),
@@ -75,38 +86,16 @@ impl Fault for Impair {
     type Options = ImpairSpec;
     type Act = Impaired;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "impair",
         what: "Packets on some links are delayed, lost, duplicated, reordered, corrupted or \
             rate-limited. The kernel needs no netem. All other links keep their speed. \
             Packets are duplicated, reordered and corrupted only in network namespaces; \
             where a machine refuses these, such a run ends with exit code 255.",
-        parameters: &[
-            Parameter {
-                name: "links",
-                takes: "list of partition shapes",
-                means: "impairs the links that such a partition would block; default: every link",
-            },
-            Parameter {
-                name: "groups",
-                takes: "list of lists of nodes",
-                means: "or the links between these groups",
-            },
-            Parameter {
-                name: "like",
-                takes: "slow or flaky",
-                means: "a delay of 50 ± 10 ms, or one packet in five lost",
-            },
-            Parameter {
-                name: "how",
-                takes: "delay and jitter (durations), loss, duplicate, reorder and corrupt \
-                    (fractions of packets, 0 to 1), rate (bits per second)",
-                means: "or these impairments; absent ones have no effect",
-            },
-        ],
         evidence: "packets lost, duplicated, reordered and corrupted, and their mean delay",
         example: "impair: { links: [isolate], how: { delay: 20ms, jitter: 5ms, loss: 0.01 }, every: 2s, lasting: 2s }",
     };
+    const NODES: &str = "Impairs all links of some of these. With `links`, as for `partition`.";
     const TAGS: &[Tag] = &[Tag::NeedsOneMachine];
     const OFFERS: &[Offer] = &[
         (
@@ -125,9 +114,7 @@ impl Fault for Impair {
     fn validate(spec: &ImpairSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
         let below = |name: &str| [at, &[name.into()]].concat();
         let ImpairSpec { links, like, how, .. } = spec;
-        if suite.cluster.nodes < 2 {
-            return Err(Mistake::at(at, "a single node has no links"));
-        }
+        spec.selection().validate("links", suite, at)?;
         if like.is_some() == how.is_some() {
             let message = "needs exactly one of `like` and `how`";
             return Err(Mistake::at(at, message).help(
@@ -137,15 +124,6 @@ impl Fault for Impair {
         if links.is_empty() {
             return Err(Mistake::at(&below("links"), "names no shape"));
         }
-        if let Some(number) = links.iter().position(|it| suite.cluster.nodes < it.least_nodes()) {
-            let at = [&below("links")[..], &[number.into()]].concat();
-            return Err(Mistake::at(&at, "has no links among fewer than three nodes"));
-        }
-        have_datacentres(links, suite, &below("links"))?;
-        if !spec.groups.is_empty() && !is_every_link(links) {
-            return Err(Mistake::at(at, "takes `links` or `groups`, not both"));
-        }
-        super::partition::groups_are_apart(suite, &spec.groups, &below("groups"))?;
         if let Some(how) = how {
             validate_impairment(how, &below("how"))?;
         }
@@ -161,16 +139,17 @@ impl Fault for Impair {
 
     fn draw(spec: &ImpairSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let shape = spec.links[rng.random_range(0..spec.links.len())];
-        let links = if spec.groups.is_empty() {
-            cut(shape, scene, rng)
-        } else {
-            Grudge::split(&spec.groups)
-        };
+        let selection = spec.selection();
+        let links = selection.draw(selection.shapes.first().and(Some(shape)), scene, rng);
         vec![scene.whole(Act::Impair(Impaired { links, how: spec.impairment() }))]
     }
 
+    fn selectors(spec: &mut ImpairSpec) -> Vec<(&'static str, &mut Vec<String>)> {
+        link_selectors(&mut spec.nodes, &mut spec.groups)
+    }
+
     fn affects_any(spec: &ImpairSpec) -> bool {
-        spec.groups.is_empty()
+        spec.nodes.is_empty() && spec.groups.is_empty()
     }
 
     /// The links stay random.
@@ -184,7 +163,7 @@ impl Fault for Impair {
         format!("{}: {}", act.links.links(), act.how)
     }
 
-    fn action(what: Impaired) -> impl FaultAction {
+    fn action(what: Impaired) -> impl Executable {
         Impair { what, before: Carriage::new() }
     }
 }
@@ -192,13 +171,13 @@ impl Fault for Impair {
 #[async_trait]
 impl FaultAction for Impair {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.before = cx.cluster.carried();
-        cx.cluster.impair(cx.fault, &self.what)
+        self.before = cx.cluster.links().carried();
+        cx.cluster.links().impair(cx.fault, &self.what)
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        let after = cx.cluster.carried();
-        cx.cluster.repair(cx.fault)?;
+        let after = cx.cluster.links().carried();
+        cx.cluster.links().heal(cx.fault)?;
         measure_links(&self.what, &self.before, &after, cx.evidence);
         Ok(Healed::Over)
     }

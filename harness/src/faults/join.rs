@@ -9,15 +9,16 @@ impl Fault for Join {
     type Options = MemberSpec;
     type Act = Vec<String>;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "join",
         what: "A spare node joins the running cluster with an empty data directory. \
             `cluster.spares` sets how many nodes start outside the cluster.",
-        parameters: &[CANDIDATES],
         evidence: CHANGED,
         example: "join: { at: 2s, lasting: 10s }",
     };
     const REQUIRES: &[Capability] = &[Capability::Membership];
+    const SELECTS: Selects = Selects::Spare;
+    const NODES: &str = CANDIDATES;
     const TAGS: &[Tag] = &[Tag::ChangesMembers];
     const OFFERS: &[Offer] = &[("join", 16, "at: 500ms, lasting: 6s")];
 
@@ -38,7 +39,7 @@ impl Fault for Join {
         act.join(" or ")
     }
 
-    fn action(act: Vec<String>) -> impl FaultAction {
+    fn action(act: Vec<String>) -> impl Executable {
         MembershipChange::new(Change::Join { node: act[0].clone(), replaces: None })
     }
 }

@@ -18,11 +18,10 @@ impl Fault for Kill {
     type Options = ProcessSpec;
     type Act = Vec<String>;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "kill",
         what: "Nodes are killed (SIGKILL), and restarted with their data. Writes without an \
             fsync survive, because the page cache outlives the process.",
-        parameters: &[NODES, AT_ONCE],
         evidence: "the wait status of each process",
         example: "kill: { at-once: all, every: 3s, lasting: 500ms }",
     };
@@ -33,10 +32,6 @@ impl Fault for Kill {
         ("kill most", 1, "at-once: majority, every: 900ms, lasting: 1s"),
         ("kill all", 2, "at-once: all, every: 1200ms, lasting: 100ms"),
     ];
-
-    fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        spec.validate(suite, at)
-    }
 
     fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         spec.draw_group(scene, rng, Act::Kill)
@@ -59,7 +54,7 @@ impl Fault for Kill {
         }
     }
 
-    fn action(nodes: Vec<String>) -> impl FaultAction {
+    fn action(nodes: Vec<String>) -> impl Executable {
         Kill { nodes, killed: Vec::new() }
     }
 }
@@ -83,6 +78,6 @@ impl FaultAction for Kill {
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        Healed::start_again(&self.killed, cx.cluster).await
+        Healed::restart(&self.killed, cx.cluster).await
     }
 }

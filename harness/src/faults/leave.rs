@@ -9,16 +9,17 @@ impl Fault for Leave {
     type Options = MemberSpec;
     type Act = Vec<String>;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "leave",
         what: "A node is decommissioned: it hands off its keys, leaves the running cluster and \
             exits. It then becomes a spare node, which can join again. A node never leaves \
             if a keyspace needs it for its `n` replicas.",
-        parameters: &[CANDIDATES],
         evidence: CHANGED,
         example: "leave: { nodes: [n1, n2], at: 2s, lasting: 10s }",
     };
     const REQUIRES: &[Capability] = &[Capability::Membership];
+    const SELECTS: Selects = Selects::ONE_MEMBER;
+    const NODES: &str = CANDIDATES;
     const TAGS: &[Tag] = &[Tag::ChangesMembers, Tag::ShrinksCluster];
     const OFFERS: &[Offer] = &[("leave", 12, "at: 500ms, lasting: 6s")];
 
@@ -38,7 +39,7 @@ impl Fault for Leave {
         act.join(" or ")
     }
 
-    fn action(act: Vec<String>) -> impl FaultAction {
+    fn action(act: Vec<String>) -> impl Executable {
         MembershipChange::new(Change::Leave { node: act[0].clone() })
     }
 }

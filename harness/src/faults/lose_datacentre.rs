@@ -33,13 +33,13 @@ use crate::cluster::members::{Nodes, Survey};
 use crate::plan::configuration::Configuration;
 use crate::plan::fault::members::keeps_majority;
 use crate::plan::suite::{Load, known_datacentre};
-use crate::targets::bundled::placement;
+use crate::plan::targets::interface::TargetLookup as _;
 use crate::targets::membership::View;
 
-timed! {
+fault_options! {
     /// Parameters of lost data centres.
     pub struct DatacentreSpec {
-        /// The data centres of which one is lost. Empty: any without which no write is lost.
+        /// Loses only one of these; default: any that holds no write's only copies.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub datacentres: Vec<String>,
     }
@@ -83,7 +83,10 @@ fn obstacle(suite: &Suite, datacentre: &str) -> Option<String> {
         let keyspace = load.workload.keyspace();
         let is_local = suite.cluster.keyspaces.get(keyspace).is_some_and(|it| it.w.is_local());
         let is_written_there = suite.nodes_of(&load.placement).iter().any(|it| nodes.contains(it));
-        placement::may_hold_all_copies(&configuration, keyspace, nodes)
+        suite
+            .cluster
+            .keyspace_api()
+            .is_some_and(|it| it.may_hold_all_copies(&configuration, keyspace, nodes))
             && (!is_local || is_written_there)
     };
     let lost = suite.workloads.iter().find(loses)?.workload.keyspace();
@@ -109,22 +112,20 @@ impl Fault for LoseDatacentre {
     type Options = DatacentreSpec;
     type Act = LostDatacentre;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "lose-datacentre",
         what: "All nodes of a data centre are killed and lose their data permanently. The other \
             members remove them, one after the other. Then the same nodes join again with \
             empty directories. More than half of all members must be left, and a copy of \
             each write.",
-        parameters: &[Parameter {
-            name: "datacentres",
-            takes: "list of data centres of `cluster`",
-            means: "loses only one of these; default: any that holds no write's only copies",
-        }],
         evidence: "wait status of each process, epoch of the cluster's map before, without and with \
             the data centre, time until it was removed, and until it was rebuilt",
         example: "lose-datacentre: { datacentres: [east], at: 2s, lasting: 15s }",
     };
     const REQUIRES: &[Capability] = &[Capability::Membership, Capability::Keyspaces];
+    const SELECTS: Selects = Selects::Nothing(
+        "has no effect, because all nodes of a data centre are lost; select it with `datacentres`",
+    );
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::ChangesMembers, Tag::ChangesPlacement];
 
     fn validate(spec: &DatacentreSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
@@ -168,7 +169,7 @@ impl Fault for LoseDatacentre {
         act.to_string()
     }
 
-    fn action(what: LostDatacentre) -> impl FaultAction {
+    fn action(what: LostDatacentre) -> impl Executable {
         let (waits_for, lost) = (watch::Sender::new(UNANSWERED.to_owned()), VecDeque::new());
         LoseDatacentre { what, stage: Stage::Over, waits_for, lost, begun: Instant::now() }
     }
@@ -199,7 +200,7 @@ impl LoseDatacentre {
     /// Kills all nodes of the data centre at once, deletes their data, and has them taken out.
     async fn lose(&mut self, before: &Survey, cx: &mut FaultContext<'_>) -> Result<()> {
         self.begun = Instant::now();
-        let exits = cx.cluster.lose_all(&self.what.nodes).await?;
+        let exits = cx.cluster.members().lose_all(&self.what.nodes).await?;
         if exits.is_empty() {
             cx.evidence.note("not applied", "none of its nodes was running");
             self.stage = Stage::Over;
@@ -210,7 +211,11 @@ impl LoseDatacentre {
         cx.evidence.note_each("exit", &outcome);
         self.lost = exits.into_keys().collect();
         let (lost, waits_for) = (self.lost.clone().into(), self.waits_for.clone());
-        self.stage = Stage::Removing(tokio::spawn(remove(cx.cluster.all_nodes(), lost, waits_for)));
+        self.stage = Stage::Removing(tokio::spawn(remove(
+            cx.cluster.members().peers_of(&self.what.nodes[0]),
+            lost,
+            waits_for,
+        )));
         Ok(())
     }
 
@@ -233,7 +238,9 @@ impl LoseDatacentre {
 #[async_trait]
 impl FaultAction for LoseDatacentre {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.stage = Stage::Surveying(tokio::spawn(before(cx.cluster.all_nodes())));
+        self.stage = Stage::Surveying(tokio::spawn(before(
+            cx.cluster.members().peers_of(&self.what.nodes[0]),
+        )));
         Ok(())
     }
 
@@ -243,7 +250,9 @@ impl FaultAction for LoseDatacentre {
                 Ok(before) => self.lose(&before, &mut cx).await?,
                 Err(why) => {
                     self.waits_for.send_replace(why);
-                    self.stage = Stage::Surveying(tokio::spawn(before(cx.cluster.all_nodes())));
+                    self.stage = Stage::Surveying(tokio::spawn(before(
+                        cx.cluster.members().peers_of(&self.what.nodes[0]),
+                    )));
                 }
             },
             Stage::Removing(task) if task.is_finished() => {
@@ -251,7 +260,7 @@ impl FaultAction for LoseDatacentre {
                 cx.evidence.set_effective(true);
                 cx.evidence.note("ms until it was taken out", millis(self.begun.elapsed()));
                 cx.evidence.note("epoch without it", after.epoch);
-                cx.cluster.record_members(&after)?;
+                cx.cluster.members().record_members(&after)?;
                 self.rebuild(&mut cx).await?;
             }
             Stage::Joining(join, evidence) => {

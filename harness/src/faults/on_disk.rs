@@ -20,7 +20,7 @@ impl OnDisk {
         let mut unused = Vec::new();
         for node in &self.nodes {
             let DataLocation { is_disk_used, written_elsewhere, written_instead, recovered_from } =
-                cluster.locate_data(node)?;
+                cluster.disk(node)?.locate_data()?;
             if let Some(file) = recovered_from {
                 let why = format!(
                     "{node} recovered from {file}, which disk faults do not reach; {REMEDY}. \
@@ -56,9 +56,9 @@ impl OnDisk {
 
 /// Whether the target has roles, and some node uses its disk. Other roles, such as routers, may then be stateless.
 fn has_storage_role(cluster: &mut Cluster) -> Result<bool> {
-    if cluster.definition.as_ref().is_some_and(|it| it.description().roles.len() > 1) {
+    if cluster.groups.len() > 1 {
         for node in cluster.addresses().keys() {
-            if cluster.locate_data(node)?.is_disk_used {
+            if cluster.disk(node)?.locate_data()?.is_disk_used {
                 return Ok(true);
             }
         }
@@ -70,11 +70,11 @@ fn has_storage_role(cluster: &mut Cluster) -> Result<bool> {
 impl FaultAction for OnDisk {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         cx.cluster.finish_restarts(&self.nodes).await?;
-        for node in std::mem::take(&mut self.nodes) {
-            if cx.cluster.survey_files(&node)? {
-                self.nodes.push(node);
-            }
+        // A server that injects disk faults itself cannot miss its data.
+        if !cx.cluster.plan.suite.cluster.supports(Capability::FileOperations) {
+            self.nodes.clear();
         }
+        self.nodes.iter().try_for_each(|node| cx.cluster.disk(node)?.survey_files())?;
         self.action.inject(cx).await
     }
 
@@ -103,6 +103,6 @@ impl FaultAction for OnDisk {
         let FaultContext { fault, cluster, evidence } = cx;
         self.action.measure(FaultContext { fault, cluster, evidence }).await?;
         self.verify(cluster, evidence)?;
-        self.nodes.iter().try_for_each(|node| cluster.mark_ready(node))
+        self.nodes.iter().try_for_each(|node| cluster.disk(node)?.mark_ready())
     }
 }

@@ -25,26 +25,21 @@ impl Fault for OutOfFiles {
     type Options = ProcessSpec;
     type Act = String;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "out-of-files",
         what: "A node cannot open further files or connections. Existing connections keep working, \
             and new clients wait.",
-        parameters: &[NODES],
         evidence: "open files, their limit, and whether a new client was served",
         example: "out-of-files: { every: 4s, lasting: 1s }",
     };
     const TAGS: &[Tag] = &[Tag::HoldsNodes];
     const OFFERS: &[Offer] = &[("out of files", 1, "every: 1s, lasting: 800ms")];
 
-    fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        spec.validate_one(suite, at)
-    }
-
     fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_one(scene, rng, Act::OutOfFiles)
+        spec.draw_each(scene, rng, Act::OutOfFiles)
     }
 
-    fn action(node: String) -> impl FaultAction {
+    fn action(node: String) -> impl Executable {
         OutOfFiles { node, is_short: false, is_closed: false }
     }
 }
@@ -52,13 +47,14 @@ impl Fault for OutOfFiles {
 impl OutOfFiles {
     /// Lowers the limit to the files in use, and checks whether a new client is served.
     async fn shut(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        let Some(FilesEvidence { open, limit }) = cx.cluster.deny_files(&self.node).await? else {
+        let Some(FilesEvidence { open, limit }) = cx.cluster.node(&self.node)?.deny_files().await?
+        else {
             return Ok(());
         };
         self.is_short = true;
         cx.evidence.note("files open", open);
         cx.evidence.note("soft limit", limit);
-        self.is_closed = !cx.cluster.answers_new_client(&self.node).await?;
+        self.is_closed = !cx.cluster.node(&self.node)?.answers_new_client().await;
         cx.evidence.set_effective(self.is_closed);
         cx.evidence.note("a new client", if self.is_closed { "not served" } else { "served" });
         Ok(())
@@ -76,7 +72,7 @@ impl FaultAction for OutOfFiles {
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        let runs = cx.cluster.allow_files(&self.node)?;
+        let runs = cx.cluster.node(&self.node)?.allow_files()?;
         if self.is_short && runs {
             // The node was not restarted, but must serve new clients again before the fault is
             // over.

@@ -15,59 +15,32 @@ use serde_json::{Value, json};
 use super::prelude::*;
 use crate::cluster::Dropped;
 use crate::plan::configuration;
-use crate::plan::fault::leader::{has_leader, is_leader};
-use crate::plan::fault::links::{Shape, cut, grudge, have_datacentres};
+use crate::plan::fault::links::{LinkSelection, Shape, link_selectors};
 use crate::plan::grudge::Grudge;
-use crate::plan::suite::{different_nodes, known_keyspace, known_nodes};
-use crate::targets::bundled::placement;
+use crate::plan::suite::known_keyspace;
+use crate::plan::targets::interface::TargetLookup as _;
 
-timed! {
+fault_options! {
     /// Parameters of partitions.
     pub struct PartitionSpec {
-        /// Possible shapes. One is drawn each time.
+        /// A shape is chosen at random each time, as are the nodes on each side or the isolated data centre.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub shapes: Vec<Shape>,
-        /// Or a fixed split: groups of nodes that cannot reach each other.
+        /// Or a fixed split: groups that cannot reach each other.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<Vec<NodeOrRole>>")]
+        #[serde(deserialize_with = "selector::lists")]
+        #[schemars(with = "Vec<Selectors>")]
         pub groups: Vec<Vec<String>>,
-        /// Or the replicas of this key: each of them is cut off from all other nodes.
+        /// Or isolate each replica of this key, according to the initial membership.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub primaries_of: Option<String>,
-        /// With `shapes`: `leader` for a partition around the leader, or the roles to split. Empty: the seed decides.
-        #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "NodesOrLeader")]
-        pub nodes: Vec<String>,
     }
 }
 
 impl PartitionSpec {
-    /// Returns the nodes among which shapes are drawn, unless these are all nodes.
-    fn subset(&self) -> Option<&[String]> {
-        Some(&self.nodes[..]).filter(|it| !it.is_empty() && !is_leader(it))
+    fn selection(&self) -> LinkSelection<'_> {
+        LinkSelection { common: self.process(), shapes: &self.shapes, groups: &self.groups }
     }
-}
-
-pub(super) fn groups_are_apart(
-    suite: &Suite,
-    groups: &[Vec<String>],
-    at: &[Step],
-) -> Result<(), Mistake> {
-    if groups.len() == 1 {
-        return Err(Mistake::at(at, "a partition needs at least two groups"));
-    }
-    let mut seen = std::collections::BTreeSet::new();
-    for (number, group) in groups.iter().enumerate() {
-        let at = [at, &[number.into()]].concat();
-        if group.is_empty() {
-            return Err(Mistake::at(&at, "names no node"));
-        }
-        known_nodes(suite, group, &at)?;
-        if let Some(twice) = group.iter().find(|node| !seen.insert(node.as_str())) {
-            return Err(Mistake::at(&at, format!("node `{twice}` appears in the groups twice")));
-        }
-    }
-    Ok(())
 }
 
 /// Cuts nodes off one after another during the first third of `lasting`, and reconnects them in
@@ -97,35 +70,14 @@ impl Fault for Partition {
     type Options = PartitionSpec;
     type Act = Grudge;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "partition",
         what: "Packets between some nodes are dropped. Established connections stall, as in a real \
             partition; they are not reset. Clients still reach their node.",
-        parameters: &[
-            Parameter {
-                name: "shapes",
-                takes: "list of halves, isolate, shatter, one-way, bridge, majority-ring, random, swizzle, datacentre",
-                means: "a shape is chosen at random each time, as are the nodes on each side or the isolated data centre",
-            },
-            Parameter {
-                name: "groups",
-                takes: "list of lists of nodes",
-                means: "or a fixed split: groups that cannot reach each other",
-            },
-            Parameter {
-                name: "primaries-of",
-                takes: "a key",
-                means: "or isolate each replica of this key, according to the initial membership",
-            },
-            Parameter {
-                name: "nodes",
-                takes: "`leader`, or roles",
-                means: "with `shapes`: the current leader is isolated, or on the minority side; with roles, only links among their nodes are blocked",
-            },
-        ],
         evidence: "packets dropped, by directed link",
         example: "partition: { shapes: [halves, one-way, swizzle], every: 2s, lasting: 1s }",
     };
+    const NODES: &str = "Isolates some of these. With `shapes`, a single node is isolated or on the minority side, and several nodes are split among themselves.";
     const TAGS: &[Tag] = &[Tag::CutsLinks, Tag::CausesTimeouts];
     const OFFERS: &[Offer] = &[
         ("cut in two", 4, "shapes: [halves, isolate], every: 500ms, lasting: 1400ms"),
@@ -137,57 +89,24 @@ impl Fault for Partition {
     fn validate(spec: &PartitionSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
         let below = |name: &str| [at, &[name.into()]].concat();
         let PartitionSpec { shapes, groups, primaries_of, nodes, .. } = spec;
-        if is_leader(nodes) {
-            has_leader(suite, &below("nodes"))?;
-            if shapes.is_empty() || shapes.contains(&Shape::Swizzle) {
-                let message =
-                    "needs shapes other than swizzle, which isolates one node after another";
-                return Err(Mistake::at(&below("nodes"), message));
-            }
-            if let Some(number) = shapes.iter().position(|shape| *shape == Shape::Datacentre) {
-                let message = "isolates a data centre, and cannot target the leader";
+        spec.selection().validate("shapes", suite, at)?;
+        let selects_links =
+            !(shapes.is_empty() && groups.is_empty() && nodes.is_empty() && spec.at_once.is_one());
+        if !selects_links && primaries_of.is_none() {
+            let help = "shapes: [halves, isolate, one-way, bridge, majority-ring], or groups: [[n1], [n2, n3]]";
+            return Err(Mistake::at(at, "needs `shapes`, `groups` or `nodes`").help(help));
+        }
+        if let Some(key) = primaries_of {
+            if selects_links {
                 return Err(Mistake::at(
-                    &[&below("shapes")[..], &[number.into()]].concat(),
-                    message,
+                    at,
+                    "takes shapes, groups, nodes or primaries-of, not several of them",
                 ));
             }
-        } else if spec.subset().is_some() && !suite.roles().is_empty() {
-            different_nodes(suite, nodes, &below("nodes"))?;
-            if shapes.is_empty() || shapes.contains(&Shape::Datacentre) {
-                return Err(Mistake::at(&below("nodes"), "needs `shapes` other than datacentre"));
-            }
-        } else if !nodes.is_empty() {
-            let message = "must be `leader` here; use `groups` to name nodes";
-            return Err(Mistake::at(&below("nodes"), message));
-        }
-        let count = spec.subset().map_or(suite.cluster.nodes, <[String]>::len);
-        if count < 2 {
-            return Err(Mistake::at(at, "a single node cannot be partitioned"));
-        }
-        match [!shapes.is_empty(), !groups.is_empty(), primaries_of.is_some()]
-            .into_iter()
-            .filter(|&is_set| is_set)
-            .count()
-        {
-            0 => {
-                return Err(Mistake::at(at, "needs `shapes` or `groups`")
-                    .help("shapes: [halves, isolate, one-way, bridge, majority-ring], or groups: [[n1], [n2, n3]]"));
-            }
-            1 => {}
-            _ => {
-                let message = "takes shapes, groups or primaries-of, not several of them";
-                return Err(Mistake::at(at, message));
-            }
-        }
-        let is_too_large = |shape: &Shape| count < shape.least_nodes();
-        if let Some(number) = shapes.iter().position(is_too_large) {
-            let at = [&below("shapes")[..], &[number.into()]].concat();
-            return Err(Mistake::at(&at, "needs at least three nodes"));
-        }
-        have_datacentres(shapes, suite, &below("shapes"))?;
-        groups_are_apart(suite, groups, &below("groups"))?;
-        if let Some(key) = primaries_of {
             let at = below("primaries-of");
+            if !suite.cluster.supports(Capability::Keyspaces) {
+                return Err(Mistake::at(&at, lacks(suite, Capability::Keyspaces)));
+            }
             let Some((keyspace, _)) = key.split_once(':') else {
                 let message = format!("`{key}` is in no keyspace");
                 return Err(
@@ -200,25 +119,30 @@ impl Fault for Partition {
     }
 
     fn draw(spec: &PartitionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        let PartitionSpec { shapes, groups, primaries_of, .. } = spec;
-        let all = spec.subset().map_or_else(|| scene.suite.node_names(), <[String]>::to_vec);
-        if !groups.is_empty() {
-            return vec![scene.whole(Act::Partition(Grudge::split(groups)))];
-        }
+        let PartitionSpec { shapes, primaries_of, .. } = spec;
+        let all = spec.selection().scope(scene.suite);
         if let Some(key) = primaries_of {
             let configuration = configuration::at(scene.suite, scene.planned, scene.window.at);
-            let alone = placement::primaries(&configuration, key);
-            let cuts = alone.iter().map(|node| Grudge::isolate(node, &all));
-            let cut = cuts.fold(Grudge::none(), |all, cut| all.union(&cut));
-            return vec![scene.whole(Act::Partition(cut))];
+            let alone = scene
+                .suite
+                .cluster
+                .keyspace_api()
+                .map(|it| it.primaries(&configuration, key))
+                .unwrap_or_default();
+            return vec![scene.whole(Act::Partition(Grudge::isolate_each(&alone, &all)))];
         }
-        match shapes[rng.random_range(0..shapes.len())] {
-            Shape::Swizzle => swizzle(&all, scene.window.lasting, rng),
-            shape if spec.subset().is_some() => {
-                vec![scene.whole(Act::Partition(grudge(shape, &all, rng)))]
-            }
-            shape => vec![scene.whole(Act::Partition(cut(shape, scene, rng)))],
+        match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {
+            Some(Shape::Swizzle) => swizzle(&all, scene.window.lasting, rng),
+            shape => vec![scene.whole(Act::Partition(spec.selection().draw(shape, scene, rng)))],
         }
+    }
+
+    fn selectors(spec: &mut PartitionSpec) -> Vec<(&'static str, &mut Vec<String>)> {
+        link_selectors(&mut spec.nodes, &mut spec.groups)
+    }
+
+    fn draws_around_leader(spec: &PartitionSpec) -> bool {
+        !spec.shapes.contains(&Shape::Swizzle)
     }
 
     fn validate_act(act: &Grudge, _: &Suite, at: &[Step]) -> Result<(), Mistake> {
@@ -227,7 +151,7 @@ impl Fault for Partition {
 
     /// A data centre stays the same, also while it has no members.
     fn affects_any(spec: &PartitionSpec) -> bool {
-        spec.shapes.iter().any(|it| *it != Shape::Datacentre)
+        spec.nodes.is_empty() && spec.shapes.iter().any(|it| *it != Shape::Datacentre)
     }
 
     fn is_outage(_: &PartitionSpec) -> bool {
@@ -236,7 +160,7 @@ impl Fault for Partition {
 
     /// Puts the first node on the smaller side of a split. Other shapes stay random.
     fn aim(spec: &PartitionSpec, keys: &mut Value, nodes: impl FnOnce() -> Vec<String>) {
-        if spec.shapes.contains(&Shape::Halves) && spec.subset().is_none() {
+        if spec.shapes.contains(&Shape::Halves) && spec.nodes.is_empty() {
             let nodes = nodes();
             keys["shapes"] = json!([]);
             keys["groups"] = json!(nodes.split_at(nodes.len() / 2));
@@ -247,7 +171,7 @@ impl Fault for Partition {
         act.to_string()
     }
 
-    fn action(grudge: Grudge) -> impl FaultAction {
+    fn action(grudge: Grudge) -> impl Executable {
         Partition { grudge, before: Dropped::new() }
     }
 }
@@ -255,13 +179,13 @@ impl Fault for Partition {
 #[async_trait]
 impl FaultAction for Partition {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.before = cx.cluster.dropped()?;
-        cx.cluster.cut(cx.fault, &self.grudge)
+        self.before = cx.cluster.links().dropped()?;
+        cx.cluster.links().partition(cx.fault, &self.grudge)
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        cx.cluster.mend(cx.fault)?;
-        let packets = dropped_by(&self.grudge, &self.before, &cx.cluster.dropped()?);
+        cx.cluster.links().heal(cx.fault)?;
+        let packets = dropped_by(&self.grudge, &self.before, &cx.cluster.links().dropped()?);
         cx.evidence.set_effective(packets.values().any(|&count| count > 0));
         cx.evidence.note("packets dropped", packets.values().sum::<u64>());
         cx.evidence.note("by link", packets);
@@ -286,6 +210,8 @@ fn dropped_by(grudge: &Grudge, before: &Dropped, after: &Dropped) -> BTreeMap<St
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::targets::keyspaces::KeyspaceApi;
+    use crate::targets::bundled::Bundled;
     use std::collections::BTreeSet;
 
     use crate::plan::Plan;
@@ -339,11 +265,11 @@ mod tests {
     fn the_primaries_of_a_key_are_those_the_store_asks() {
         let suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
         let configuration = configuration::at(&suite, &[], Duration::ZERO);
-        let primaries = placement::primaries(&configuration, "register:7");
+        let primaries = Bundled.primaries(&configuration, "register:7");
         assert_eq!(primaries.len(), 3);
         assert_ne!(
             primaries,
-            placement::primaries(&configuration, "register:8"),
+            Bundled.primaries(&configuration, "register:8"),
             "two keys, two lists"
         );
     }

@@ -14,19 +14,14 @@ impl Fault for Pause {
     type Options = ProcessSpec;
     type Act = Vec<String>;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "pause",
         what: "Nodes are paused (SIGSTOP), and later resumed (SIGCONT).",
-        parameters: &[NODES, AT_ONCE],
         evidence: "the state of every thread, as the kernel reports it",
         example: "pause: { nodes: [n1, n2], after-operations: 500, lasting: 1s }",
     };
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::SharesNodes, Tag::CausesTimeouts];
     const OFFERS: &[Offer] = &[("pause", 2, "every: 700ms, lasting: 1200ms")];
-
-    fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        spec.validate(suite, at)
-    }
 
     fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         spec.draw_group(scene, rng, Act::Pause)
@@ -36,7 +31,7 @@ impl Fault for Pause {
         spec.at_once != AtOnce::All
     }
 
-    fn action(nodes: Vec<String>) -> impl FaultAction {
+    fn action(nodes: Vec<String>) -> impl Executable {
         Pause(nodes)
     }
 }

@@ -21,11 +21,10 @@ impl Fault for PowerLoss {
     type Options = ProcessSpec;
     type Act = Vec<String>;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "power-loss",
         what: "Nodes lose power: they are killed, and writes without an fsync are lost, some of \
             them only in part.",
-        parameters: &[NODES, AT_ONCE],
         evidence: "the wait status of each process, and the bytes, files and directory entries discarded",
         example: "power-loss: { at-once: all, every: 3s, lasting: 500ms }",
     };
@@ -35,22 +34,18 @@ impl Fault for PowerLoss {
         ("power loss of all", 3, "at-once: all, every: 1200ms, lasting: 100ms"),
     ];
 
-    fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        spec.validate(suite, at)
-    }
-
     fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         spec.draw_group(scene, rng, Act::PowerLoss)
     }
 
-    fn action(nodes: Vec<String>) -> impl FaultAction {
+    fn action(nodes: Vec<String>) -> impl Executable {
         PowerLoss { nodes, killed: Vec::new() }
     }
 }
 
 /// Discards what the killed `node` had not synced, and describes that.
 pub(super) fn discard_unsynced(cx: &mut FaultContext<'_>, node: &str) -> Result<String> {
-    let (Lost { bytes, files, names }, limits) = cx.cluster.lose_power(cx.fault, node)?;
+    let (Lost { bytes, files, names }, limits) = cx.cluster.disk(node)?.lose_power(cx.fault)?;
     for limit in limits {
         cx.evidence.note_unchecked(&limit);
     }
@@ -77,6 +72,6 @@ impl FaultAction for PowerLoss {
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        Healed::start_again(&self.killed, cx.cluster).await
+        Healed::restart(&self.killed, cx.cluster).await
     }
 }

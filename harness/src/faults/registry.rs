@@ -8,18 +8,17 @@ use serde::de::VariantAccess;
 #[allow(clippy::wildcard_imports, reason = "the list of faults names nearly all of them")]
 use self::data::*;
 use super::custom::{self, Custom};
-use super::definition::{Fault, Offer};
-pub(crate) use super::definition::{Tag, lacks};
+use super::definition::{Fault, Manual, Offer, Selects};
 use crate::plan::aliases;
 use crate::plan::configuration::Reconfiguration;
-use crate::plan::fault::{Impaired, ProcessSpec};
+use crate::plan::fault::{Impaired, ProcessSpec, Tag};
 use crate::plan::grudge::Grudge;
 use crate::plan::targets::Capability;
 
 /// The types in suites and plans that `plan::fault` exports.
 pub(crate) mod data {
-    pub use super::{Act, FaultSpec, catalogue};
-    pub use crate::faults::catalogue::{Entry, Parameter};
+    pub use super::{Act, FaultSpec};
+    pub use crate::faults::catalogue::{Entry, Parameter, catalogue};
     pub use crate::faults::client_partition::{ClientPartitionAct, ClientPartitionSpec};
     pub use crate::faults::clock::{ClockSpec, WrongClock};
     pub use crate::faults::command::{CommandAct, CommandSpec};
@@ -38,8 +37,9 @@ pub(crate) mod data {
     pub use crate::faults::replace::Replacement;
     pub use crate::faults::restart::{Restart, RestartSpec};
     pub use crate::faults::reweigh::{ReweighSpec, Reweighing};
-    pub use crate::faults::scenario::{ScenarioAct, ScenarioSpec};
+    pub use crate::faults::scenario::ScenarioSpec;
     pub use crate::faults::swap_disks::SwapSpec;
+    pub use crate::plan::scenario::ScenarioAct;
 }
 
 /// Declares an enum with a variant for each built-in fault, and one for all custom faults.
@@ -60,7 +60,7 @@ macro_rules! fault_enum {
             /// Returns the name used in suites, histories and reports.
             pub fn kind(&self) -> &'static str {
                 match self {
-                    $($name::$variant(_) => <$fault>::ENTRY.kind,)*
+                    $($name::$variant(_) => <$fault>::MANUAL.kind,)*
                     $name::Custom(custom) => custom.name,
                 }
             }
@@ -70,7 +70,7 @@ macro_rules! fault_enum {
                 name: &'static str,
                 keys: A,
             ) -> Result<$name, A::Error> {
-                $(if name == <$fault>::ENTRY.kind {
+                $(if name == <$fault>::MANUAL.kind {
                     return keys.newtype_variant().map($name::$variant);
                 })*
                 let mut custom: $custom = keys.newtype_variant()?;
@@ -92,12 +92,7 @@ macro_rules! faults {
             Act, custom::CustomAct, $($variant($act) = super::$module::$fault,)*
         }
 
-        static BUILT_IN: &[Registered] = &[$(Registered::of::<super::$module::$fault>()),*];
-
-        /// Returns every built-in fault, the most common ones first.
-        pub fn catalogue() -> &'static [Entry] {
-            &[$(super::$module::$fault::ENTRY),*]
-        }
+        pub(super) static BUILT_IN: &[Registered] = &[$(Registered::of::<super::$module::$fault>()),*];
 
         /// Evaluates `$body` with the content of a variant of `Self`, and with `F` as its [`Fault`].
         macro_rules! dispatch {
@@ -152,7 +147,9 @@ static CUSTOM: Mutex<Vec<&'static Registered>> = Mutex::new(Vec::new());
 pub(crate) struct Registered {
     pub(crate) name: &'static str,
     pub(crate) requires: &'static [Capability],
-    pub(crate) entry: Entry,
+    pub(crate) manual: Manual,
+    pub(super) selects: Selects,
+    pub(super) nodes_help: &'static str,
     pub(crate) tags: &'static [Tag],
     pub(crate) offers: &'static [Offer],
     pub(super) schema: fn(&mut SchemaGenerator) -> Schema,
@@ -162,9 +159,11 @@ pub(crate) struct Registered {
 impl Registered {
     pub(super) const fn of<F: Fault>() -> Registered {
         Registered {
-            name: F::ENTRY.kind,
+            name: F::MANUAL.kind,
             requires: F::REQUIRES,
-            entry: F::ENTRY,
+            manual: F::MANUAL,
+            selects: F::SELECTS,
+            nodes_help: F::NODES,
             tags: F::TAGS,
             offers: F::OFFERS,
             schema: F::Options::json_schema,

@@ -9,18 +9,19 @@ impl Fault for Remove {
     type Options = MemberSpec;
     type Act = Vec<String>;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "remove",
         what: "A member is partitioned from the others, marked down, and removed from the \
             cluster. Clients still reach it. Once the removal is complete it is reconnected, \
             first to one member, and must exit by itself. It then becomes a spare node. \
             Every keyspace needs `w: 2` or more, because with `w: 1` a partitioned member \
             keeps acknowledging writes.",
-        parameters: &[CANDIDATES],
         evidence: CHANGED,
         example: "remove: { at: 2s, lasting: 15s }",
     };
     const REQUIRES: &[Capability] = &[Capability::Membership];
+    const SELECTS: Selects = Selects::ONE_MEMBER;
+    const NODES: &str = CANDIDATES;
     const TAGS: &[Tag] = &[Tag::ChangesMembers, Tag::ShrinksCluster, Tag::CutsLinks];
     const OFFERS: &[Offer] = &[("remove", 12, "at: 500ms, lasting: 8s")];
 
@@ -41,7 +42,7 @@ impl Fault for Remove {
         act.join(" or ")
     }
 
-    fn action(act: Vec<String>) -> impl FaultAction {
+    fn action(act: Vec<String>) -> impl Executable {
         MembershipChange::new(Change::Remove { node: act[0].clone(), accept_loss: false })
     }
 }

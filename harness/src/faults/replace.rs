@@ -32,16 +32,17 @@ impl Fault for Replace {
     type Options = MemberSpec;
     type Act = Replacement;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "replace",
         what: "A member is killed and loses its data permanently, and a spare node takes its \
             place. The lost member is a spare node then. Every keyspace needs `w: 2` or \
             more, because a lost disk may have the only copy of a write otherwise.",
-        parameters: &[CANDIDATES],
         evidence: CHANGED,
         example: "replace: { every: 5s, lasting: 5s }",
     };
     const REQUIRES: &[Capability] = &[Capability::Membership];
+    const SELECTS: Selects = Selects::ONE_MEMBER;
+    const NODES: &str = CANDIDATES;
     const TAGS: &[Tag] = &[Tag::ChangesMembers];
     const OFFERS: &[Offer] = &[("replace", 12, "at: 500ms, lasting: 6s")];
 
@@ -78,7 +79,7 @@ impl Fault for Replace {
         act.to_string()
     }
 
-    fn action(act: Replacement) -> impl FaultAction {
+    fn action(act: Replacement) -> impl Executable {
         MembershipChange::new(Change::Join {
             node: act.by[0].clone(),
             replaces: Some(act.lost[0].clone()),

@@ -11,19 +11,15 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use super::definition::lacks;
 use super::prelude::*;
 use crate::cluster::catch_up;
 use crate::cluster::restarts::Shutdown;
 
-timed! {
+fault_options! {
     /// Parameters of a rolling restart.
     pub struct RestartSpec {
-        /// Affected nodes. Empty: all.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeOrRole>")]
-        pub nodes: Vec<String>,
-        /// The program of another release, which the nodes run from then on. `None`: that of the run.
+        /// Another release of the target's `program` or of `schism`, which these nodes run from then on; default:
+        /// the one that they started with.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub program: Option<String>,
     }
@@ -45,13 +41,6 @@ impl fmt::Display for Restart {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.nodes.join(", "))?;
         self.program.as_ref().map_or(Ok(()), |program| write!(f, " with {program}"))
-    }
-}
-
-impl RestartSpec {
-    /// Returns the parameters that this fault shares with other faults of processes.
-    fn process(&self) -> ProcessSpec {
-        ProcessSpec::at(self.pace(), self.nodes.clone(), AtOnce::All)
     }
 }
 
@@ -77,34 +66,23 @@ impl Fault for RollingRestart {
     type Options = RestartSpec;
     type Act = Restart;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "restart",
         what: "Nodes are shut down cleanly and restarted one after the other, as in an \
             upgrade. The next one follows when the cluster is healthy: all members answer, \
             have caught up, are connected, and keep no hints. Nodes whose turn has not come \
             at the end are left out. A node gets the target's `stop-signal`. If it exceeds \
             `stop-timeout`, it is killed and the run is unknown.",
-        parameters: &[
-            Parameter {
-                name: "nodes",
-                takes: "list of nodes",
-                means: "affects only these; default: all. The seed chooses the order",
-            },
-            Parameter {
-                name: "program",
-                takes: "path",
-                means: "another release of the target's `program` or of `schism`, which these nodes run from then on; \
-                    default: the one that they started with",
-            },
-        ],
         evidence: "the exit status of each process, and time until the cluster was healthy again",
         example: "restart: { at: 1s, lasting: 10s }",
     };
+    const SELECTS: Selects =
+        Selects::One("has no effect, because a rolling restart takes one node after the other");
+    const NODES: &str = "Affects only these; default: all. The seed chooses the order.";
     const TAGS: &[Tag] = &[Tag::HoldsNodes];
     const OFFERS: &[Offer] = &[("rolling restart", 1, "at: 500ms, lasting: 3s")];
 
     fn validate(spec: &RestartSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        spec.process().validate(suite, at)?;
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
         Self::validate_act(&Restart { nodes, program: spec.program.clone() }, suite, at)
     }
@@ -114,34 +92,37 @@ impl Fault for RollingRestart {
         if act.program.is_none() {
             return Ok(());
         }
-        let message = match crate::targets::registry::definition(&suite.cluster) {
-            Some(target) if !act.nodes.iter().all(|it| target.starts_program(it)) => {
-                "needs a target that has a `program`, and starts it as `{{program}}`".to_owned()
-            }
-            Some(target)
-                if !act.nodes.iter().map(|it| &target.description_of(it).program).all_equal() =>
-            {
-                "would replace different programs; select one role with `nodes`".to_owned()
-            }
-            _ if suite.cluster.supports(Capability::Upgrade) => return Ok(()),
-            _ => lacks(suite, Capability::Upgrade),
-        };
-        Err(Mistake::at(at, message))
+        suite
+            .cluster
+            .database()
+            .validate_upgrade(&act.nodes)
+            .map_err(|why| Mistake::at(at, why))?;
+        if suite.cluster.supports(Capability::Upgrade) {
+            return Ok(());
+        }
+        Err(Mistake::at(at, lacks(suite, Capability::Upgrade)))
     }
 
     fn draw(spec: &RestartSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        let nodes = shuffled(&spec.process().victims(scene, rng), rng);
+        let nodes = shuffled(
+            &ProcessSpec { at_once: AtOnce::All, ..spec.process() }.victims(scene, rng),
+            rng,
+        );
         if nodes.is_empty() {
             return Vec::new();
         }
         vec![scene.whole(Act::Restart(Restart { nodes, program: spec.program.clone() }))]
     }
 
+    fn draws_around_leader(_: &RestartSpec) -> bool {
+        false
+    }
+
     fn describe(act: &Restart) -> String {
         act.to_string()
     }
 
-    fn action(what: Restart) -> impl FaultAction {
+    fn action(what: Restart) -> impl Executable {
         let Restart { nodes: mut left, program } = what;
         left.reverse();
         let (last, waits_for) = (None, watch::Sender::default());
@@ -249,11 +230,9 @@ impl FaultAction for RollingRestart {
         };
         self.took.insert(last.node.clone(), millis(last.at.elapsed()));
         cx.evidence.note_each("ms until the cluster was healthy", &self.took);
-        if cx.cluster.definition.is_some() {
-            self.executables
-                .insert(last.node.clone(), cx.cluster.executables(&last.node)?.join(", "));
-            cx.evidence.note_each("executables", &self.executables);
-        }
+        let executables = cx.cluster.node(&last.node)?.executables()?;
+        self.executables.insert(last.node.clone(), executables.join(", "));
+        cx.evidence.note_each("executables", &self.executables);
         self.restart_next(&mut cx).await
     }
 

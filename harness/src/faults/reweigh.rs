@@ -11,14 +11,10 @@ use crate::plan::configuration::WEIGHT_MAX;
 /// The weights from which one is drawn if the suite gives none.
 const WEIGHTS: std::ops::RangeInclusive<u32> = 1..=3;
 
-timed! {
+fault_options! {
     /// Parameters of a member that gets another weight.
     pub struct ReweighSpec {
-        /// The nodes that may get it. Empty: any.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeOrRole>")]
-        pub nodes: Vec<String>,
-        /// The new weight. `None`: 1 to 3, drawn from the seed.
+        /// Its new weight; default: 1 to 3, chosen at random.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(range(max = WEIGHT_MAX))]
         pub weight: Option<u32>,
@@ -49,21 +45,15 @@ impl Fault for Reweigh {
     type Options = ReweighSpec;
     type Act = Reweighing;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "reweigh",
         what: "A member of the running cluster gets a new weight, and so a different share of the ring.",
-        parameters: &[
-            CANDIDATES,
-            Parameter {
-                name: "weight",
-                takes: "whole number",
-                means: "its new weight; default: 1 to 3, chosen at random",
-            },
-        ],
         evidence: CHANGED,
         example: "reweigh: { nodes: [n2], weight: 3, at: 2s, lasting: 10s }",
     };
     const REQUIRES: &[Capability] = &[Capability::Membership, Capability::Keyspaces];
+    const SELECTS: Selects = Selects::ONE_MEMBER;
+    const NODES: &str = CANDIDATES;
     const TAGS: &[Tag] = &[Tag::ChangesMembers];
     const OFFERS: &[Offer] = &[("reweigh", 12, "weight: 3, at: 500ms, lasting: 6s")];
 
@@ -96,7 +86,7 @@ impl Fault for Reweigh {
         act.to_string()
     }
 
-    fn action(act: Reweighing) -> impl FaultAction {
+    fn action(act: Reweighing) -> impl Executable {
         MembershipChange::new(Change::Reweigh { node: act.nodes[0].clone(), weight: act.weight })
     }
 }

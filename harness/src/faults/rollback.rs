@@ -17,28 +17,28 @@ impl Fault for Rollback {
     type Options = ProcessSpec;
     type Act = String;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "rollback",
         what: "A node is restored from an old copy of its data. The copy is made at the beginning, \
             during a short pause. At the end the node is killed and started on the copy. If it \
             exits before it has caught up, it gets an empty directory. This counts as a lost disk: \
             a write needs a second replica to survive, and no other disk is lost meanwhile.",
-        parameters: &[NODES],
         evidence: "files and bytes copied, wait status, files that had changed since the copy, \
             whether the node kept running, time to catch up",
         example: "rollback: { every: 4s, lasting: 2s }",
     };
+    const SELECTS: Selects = Selects::ONE_DISK;
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::LosesDisk, Tag::RestoresOldData];
 
-    fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        spec.validate_disk_loss(suite, at)
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        ProcessSpec::validate_disk_loss(suite, at)
     }
 
     fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_one(scene, rng, Act::Rollback)
+        spec.draw_each(scene, rng, Act::Rollback)
     }
 
-    fn action(node: String) -> impl FaultAction {
+    fn action(node: String) -> impl Executable {
         Rollback { node, stage: Stage::Idle }
     }
 }
@@ -60,7 +60,7 @@ impl FaultAction for Rollback {
             cx.evidence.note("files copied", NOT_RUNNING);
             return Ok(());
         }
-        let copied = cx.cluster.copy_disk(&self.node);
+        let copied = cx.cluster.disk(&self.node)?.save_copy();
         cx.cluster.resume(&self.node).await?;
         let copied = copied?;
         cx.evidence.note("files copied", copied.files);
@@ -79,21 +79,21 @@ impl FaultAction for Rollback {
             return Ok(Healed::Over);
         };
         cx.evidence.note("exit", exit.to_string());
-        let changed = cx.cluster.roll_back_disk(&self.node)?;
+        let changed = cx.cluster.disk(&self.node)?.roll_back()?;
         cx.evidence.set_effective(changed > 0);
         cx.evidence.note("files rolled back", changed);
         self.stage = Stage::Restored;
-        Healed::start_again(node, cx.cluster).await
+        Healed::restart(node, cx.cluster).await
     }
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
         if self.stage == Stage::Restored
-            && let Some(exit) = cx.cluster.exit_on_old_copy(&self.node)?
+            && let Some(exit) = cx.cluster.disk(&self.node)?.exit_on_old_copy()?
         {
             self.stage = Stage::Idle;
             cx.evidence.note(OUTCOME, format!("{exit}; restarted with an empty directory"));
-            cx.cluster.erase(&self.node)?;
-            cx.cluster.start_again(from_ref(&self.node)).await?;
+            cx.cluster.disk(&self.node)?.erase()?;
+            cx.cluster.restart(from_ref(&self.node)).await?;
         }
         Ok(())
     }
@@ -109,6 +109,7 @@ impl FaultAction for Rollback {
         if self.stage == Stage::Restored {
             cx.evidence.note(OUTCOME, "it kept running");
         }
-        cx.cluster.end_rollback(&self.node)
+        cx.cluster.disk(&self.node)?.end_rollback();
+        Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! The entry of a scenario in suites and plans. `plan::scenario` defines its steps, and `run::scenario` runs them.
+//! The entry of a scenario in suites and plans. `plan::scenario` defines its steps, and the nemesis runs them.
 
 use std::time::Duration;
 
@@ -7,44 +7,37 @@ use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_du
 use rand::RngExt;
 
 use super::prelude::*;
-use crate::plan::scenario::{self, LIBRARY, ScenarioStep};
+use crate::plan::scenario::{self, LIBRARY, ScenarioAct, ScenarioStep};
 use crate::plan::suite::different_nodes;
 
-timed! {
+fault_options! {
     /// Parameters of a scenario.
     pub struct ScenarioSpec {
+        /// Without `steps`, selects a built-in scenario.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         name: Option<String>,
+        /// The steps of one round.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         steps: Vec<ScenarioStep>,
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeOrRole>")]
-        nodes: Vec<String>,
+        /// Begins another round once the nodes have recovered; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         repeat: bool,
+        /// Abandons a round when one `await` takes this long; default: none.
         #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
         #[schemars(with = "DurationText")]
         timeout: Option<Duration>,
     }
 }
 
-/// A scenario in a plan. It has its own copy of the steps, so that a changed library does not affect replays.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ScenarioAct {
-    name: String,
-    /// The nodes that it reserves, which are all, because any step may target any node.
-    reserved: Vec<String>,
-    pub(crate) nodes: Vec<String>,
-    pub(crate) seed: u64,
-    #[serde(default)]
-    pub(crate) repeat: bool,
-    #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
-    pub(crate) timeout: Option<Duration>,
-    pub(crate) steps: Vec<ScenarioStep>,
-}
+impl Affected for ScenarioAct {
+    fn named(&self) -> &[String] {
+        &self.reserved
+    }
 
-affects!(ScenarioAct.reserved);
+    fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
+        self.nodes.rename(new_name);
+    }
+}
 
 impl ScenarioSpec {
     /// Returns its own steps, or else those in the library.
@@ -54,21 +47,22 @@ impl ScenarioSpec {
     }
 
     fn act(&self, suite: &Suite, seed: u64) -> ScenarioAct {
+        let words = self.steps().iter().flat_map(ScenarioStep::selector_words).collect_vec();
+        let of_role =
+            selector::leader_role(&words).and_then(|it| suite.nodes_of_role(it, &[]).ok());
         ScenarioAct {
             name: self.name.clone().unwrap_or_else(|| format!("of {} steps", self.steps.len())),
             reserved: suite.node_names(),
-            nodes: if self.nodes.is_empty() { suite.node_names() } else { self.nodes.clone() },
+            nodes: if self.nodes.is_empty() {
+                of_role.unwrap_or_else(|| suite.node_names())
+            } else {
+                self.nodes.clone()
+            },
             seed,
             repeat: self.repeat,
             timeout: self.timeout,
             steps: self.steps().to_vec(),
         }
-    }
-}
-
-impl ScenarioAct {
-    pub(super) fn steps(&self) -> &[ScenarioStep] {
-        &self.steps
     }
 }
 
@@ -78,42 +72,18 @@ impl Fault for Scenario {
     type Options = ScenarioSpec;
     type Act = ScenarioAct;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "scenario",
         what: "A sequence of steps that start and stop other faults, and wait for events such as a new \
             leader or a log line. It ends after its last step, or after `lasting`. No other entry kills \
             or pauses a node meanwhile.",
-        parameters: &[
-            Parameter {
-                name: "name",
-                takes: "text",
-                means: "without `steps`, selects a built-in scenario",
-            },
-            Parameter {
-                name: "steps",
-                takes: "list of start, stop, sleep, sleep-up-to, await, pause-clients, resume-clients",
-                means: "the steps of one round",
-            },
-            Parameter {
-                name: "nodes",
-                takes: "list of nodes",
-                means: "the nodes that `leader`, `follower`, `first`, `second`, `others` and `all` select from; default: all",
-            },
-            Parameter {
-                name: "repeat",
-                takes: "true or false",
-                means: "begins another round once the nodes have recovered; default: false",
-            },
-            Parameter {
-                name: "timeout",
-                takes: "duration",
-                means: "abandons a round when one `await` takes this long; default: none",
-            },
-        ],
         evidence: "rounds that reached their last step, and the evidence of each fault that it started",
         example: "scenario: { name: disk-loss-before-repair, at: 1s, lasting: 10s }",
     };
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::NeedsOneMachine];
+    const SELECTS: Selects =
+        Selects::One("belongs in a step, because each step selects its own nodes");
+    const NODES: &str = "The nodes that `leader`, `follower`, `first`, `second`, `others` and `all` select from; default: all.";
+    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::HasSteps];
 
     fn validate(spec: &ScenarioSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
         if spec.steps().is_empty() {
@@ -132,9 +102,8 @@ impl Fault for Scenario {
         if act.steps.iter().all(|step| step.fault().is_none()) {
             return Err(Mistake::at(at, "starts no fault"));
         }
-        scenario::validate(&act.steps, act.nodes.clone(), suite).map_err(|(index, why)| {
-            Mistake::at(&[at, &["steps".into(), index.into()]].concat(), why)
-        })
+        scenario::validate(&act.steps, act.nodes.clone(), suite)
+            .map_err(|it| Mistake { path: [at, &it.path].concat(), ..it })
     }
 
     fn draw(spec: &ScenarioSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
@@ -151,19 +120,11 @@ impl Fault for Scenario {
         false
     }
 
-    fn action(_: ScenarioAct) -> impl FaultAction {
-        Scenario
-    }
-}
-
-/// Only callers that drive a `Nemesis` themselves get here.
-#[async_trait]
-impl FaultAction for Scenario {
-    async fn inject(&mut self, _: FaultContext<'_>) -> Result<()> {
-        anyhow::bail!("a scenario needs the clients of a run; use `run::run`")
+    fn draws_around_leader(_: &ScenarioSpec) -> bool {
+        false
     }
 
-    async fn heal(&mut self, _: FaultContext<'_>) -> Result<Healed> {
-        Ok(Healed::Over)
+    fn action(act: ScenarioAct) -> impl Executable {
+        act
     }
 }

@@ -5,12 +5,12 @@ use std::borrow::Cow;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Value, json};
 
-use super::catalogue::{AT_ONCE, Entry, Parameter};
+use super::definition::{Manual, Selects};
 use super::registry::{self, FaultSpec, Registered};
 use crate::plan::aliases;
 
 /// A fault has exactly one of these keys.
-const TRIGGERS: [&str; 3] = ["every", "at", "after-operations"];
+pub(super) const TRIGGERS: [&str; 3] = ["every", "at", "after-operations"];
 
 impl JsonSchema for FaultSpec {
     fn schema_name() -> Cow<'static, str> {
@@ -50,8 +50,8 @@ fn accept_stored_names(schema: &mut Value, aliases: &aliases::Aliases) {
     }
 }
 
-fn options(fault: &Registered, generator: &mut SchemaGenerator) -> Value {
-    let Entry { what, parameters, example, .. } = fault.entry;
+pub(super) fn options(fault: &Registered, generator: &mut SchemaGenerator) -> Value {
+    let Manual { what, example, .. } = fault.manual;
     let mut schema = (fault.schema)(generator).to_value();
     schema["description"] = if example.is_empty() {
         what.into()
@@ -59,15 +59,14 @@ fn options(fault: &Registered, generator: &mut SchemaGenerator) -> Value {
         format!("{what}\n\nExample: {example}").into()
     };
     schema["oneOf"] = TRIGGERS.map(|key| json!({ "required": [key] })).into();
-    for Parameter { name, takes, means } in parameters {
-        schema["properties"][name]["description"] = format!("{takes}: {means}").into();
+    let keys = &mut schema["properties"];
+    keys["nodes"]["description"] = fault.nodes_help.into();
+    if !matches!(fault.selects, Selects::Several) {
+        keys["at-once"] = json!({ "const": "one", "description": "This fault decides how many nodes it affects." });
     }
-    // Faults of a single node share their options with `kill`.
-    if parameters.iter().all(|it| it.name != AT_ONCE.name)
-        && let Some(at_once) = schema["properties"].get_mut(AT_ONCE.name)
-    {
-        *at_once =
-            json!({ "const": "one", "description": "This fault affects one node at a time." });
+    if let Selects::Nothing(_) = fault.selects {
+        keys["nodes"] =
+            json!({ "const": [], "description": "This fault selects its nodes itself." });
     }
     if fault.custom.is_none() {
         accept_stored_names(&mut schema, &aliases::FAULT_KEYS);
@@ -86,11 +85,11 @@ mod tests {
         for fault in registry::all() {
             let schema = (fault.schema)(&mut SchemaGenerator::default()).to_value();
             let parsed = schema["properties"].as_object().unwrap().keys().map(String::as_str);
-            let parsed: BTreeSet<_> = parsed.chain([AT_ONCE.name]).collect();
-            let documented = fault.entry.parameters.iter().map(|it| it.name).chain(TRIGGERS);
+            let parsed: BTreeSet<_> = parsed.chain(["at-once", "nodes"]).collect();
+            let documented = fault.entry().parameters.iter().map(|it| it.name).chain(TRIGGERS);
             assert_eq!(
                 parsed,
-                documented.chain(["lasting", AT_ONCE.name]).collect(),
+                documented.chain(["lasting", "at-once", "nodes"]).collect(),
                 "{}",
                 fault.name
             );

@@ -16,26 +16,21 @@ impl Fault for SlowStart {
     type Options = ProcessSpec;
     type Act = String;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "slow-start",
         what: "A node is killed, and its next start is slow: it is repeatedly paused and \
             resumed, so that it listens long before it answers.",
-        parameters: &[NODES],
         evidence: "how often it was seen stopped",
         example: "slow-start: { every: 4s, lasting: 1s }",
     };
     const TAGS: &[Tag] = &[Tag::HoldsNodes];
     const OFFERS: &[Offer] = &[("slow start", 1, "every: 1s, lasting: 800ms")];
 
-    fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        spec.validate_one(suite, at)
-    }
-
     fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_one(scene, rng, Act::SlowStart)
+        spec.draw_each(scene, rng, Act::SlowStart)
     }
 
-    fn action(node: String) -> impl FaultAction {
+    fn action(node: String) -> impl Executable {
         SlowStart { node: vec![node], owns_kill: false, is_stopped: false, stops: 0 }
     }
 }
@@ -64,7 +59,7 @@ impl FaultAction for SlowStart {
         let exits = cx.cluster.kill(&self.node).await?;
         self.owns_kill = exits.values().any(Option::is_some);
         if self.owns_kill {
-            cx.cluster.start_again(&self.node).await?;
+            cx.cluster.restart(&self.node).await?;
         }
         self.turn(cx).await
     }

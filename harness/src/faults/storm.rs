@@ -23,31 +23,30 @@ impl Fault for Storm {
     type Options = ProcessSpec;
     type Act = String;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "storm",
         what: "A node is killed and restarted again and again. It lives for 50, 100, 50, 200, 50, 100, \
             50, 400 ms and so on, so that kills hit the recovery of quick and slow servers alike.",
-        parameters: &[NODES],
         evidence: "how often it was killed",
         example: "crash-loop: { every: 4s, lasting: 500ms }",
     };
     const TAGS: &[Tag] = &[Tag::HoldsNodes];
     const OFFERS: &[Offer] = &[("kills while starting", 1, "every: 1s, lasting: 600ms")];
 
-    fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &ProcessSpec, _: &Suite, at: &[Step]) -> Result<(), Mistake> {
         if spec.lasting < STORM_MIN {
             let at = [at, &["lasting".into()]].concat();
             let message = format!("is too short to kill twice: at least {STORM_MIN:?}");
             return Err(Mistake::at(&at, message));
         }
-        spec.validate_one(suite, at)
+        Ok(())
     }
 
     fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_one(scene, rng, Act::Storm)
+        spec.draw_each(scene, rng, Act::Storm)
     }
 
-    fn action(node: String) -> impl FaultAction {
+    fn action(node: String) -> impl Executable {
         Storm { node: vec![node], kills: 0, polls: 0 }
     }
 }
@@ -59,7 +58,7 @@ impl Storm {
         let exits = cx.cluster.kill(&self.node).await?;
         if exits.values().any(Option::is_some) {
             self.kills += 1;
-            cx.cluster.start_again(&self.node).await?;
+            cx.cluster.restart(&self.node).await?;
         }
         // The first kill is an ordinary one. The effect of a storm is kills during a start.
         cx.evidence.set_effective(self.kills > 1);

@@ -13,23 +13,10 @@ use std::collections::BTreeMap;
 
 use super::prelude::*;
 use crate::cluster::FirstSteps;
-use crate::plan::suite::different_nodes;
 
-timed! {
+fault_options! {
     /// Parameters of swapped disks.
-    pub struct SwapSpec {
-        /// The two nodes. Empty: any two, drawn from the seed.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeOrRole>")]
-        pub nodes: Vec<String>,
-    }
-}
-
-impl SwapSpec {
-    /// Returns the parameters of an equivalent fault of one process, which is one of `nodes`.
-    fn process(&self, nodes: Vec<String>) -> ProcessSpec {
-        ProcessSpec::at(self.pace(), nodes, AtOnce::One)
-    }
+    pub struct SwapSpec {}
 }
 
 /// Two nodes with swapped disks.
@@ -44,48 +31,40 @@ impl Fault for SwapDisks {
     type Options = SwapSpec;
     type Act = Vec<String>;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "swap-disks",
         what: "Two nodes are shut down, and started on each other's data. If one refuses to start, \
             both get their own data back at the end. If both start, the data stays swapped. \
             Nothing is swapped if one of them does not run, or does not answer within 3 s.",
-        parameters: &[Parameter {
-            name: "nodes",
-            takes: "list of two nodes",
-            means: "affects these; default: any two, chosen at random",
-        }],
         evidence: "whether each node started on the other's data, or the error with which it \
             refused",
         example: "swap-disks: { nodes: [n1, n4], at: 5s, lasting: 2s }",
     };
     const REQUIRES: &[Capability] = &[Capability::DiskIdentity];
+    const SELECTS: Selects =
+        Selects::One("has no effect, because exactly two nodes swap their disks");
+    const NODES: &str = "Two of these, or a single one and any other; default: any two.";
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::NeedsOneMachine, Tag::AssumesFixedMembers];
     const OFFERS: &[Offer] = &[("swapped disks", 1, "at: 1s, lasting: 500ms")];
 
-    fn validate(spec: &SwapSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        let nodes = &spec.nodes;
+    fn validate(_: &SwapSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
         if suite.cluster.nodes < 2 {
             return Err(Mistake::at(at, "needs a cluster of at least two nodes"));
         }
-        let at_nodes = [at, &["nodes".into()]].concat();
-        different_nodes(suite, nodes, &at_nodes)?;
-        if !matches!(nodes.len(), 0 | 2) {
-            return Err(Mistake::at(&at_nodes, format!("names two nodes, not {}", nodes.len())));
-        }
-        spec.process(Vec::new()).validate(suite, at)
+        Ok(())
     }
 
     fn draw(spec: &SwapSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        let all = scene.suite.node_names();
-        let mut left = if spec.nodes.is_empty() { all } else { spec.nodes.clone() };
-        let mut pair = spec.process(left.clone()).victims(scene, rng);
-        left.retain(|node| !pair.contains(node));
-        pair.extend(spec.process(left).victims(scene, rng));
+        let mut pair = spec.process().victims(scene, rng);
+        let mut nodes =
+            if spec.nodes.len() < 2 { scene.suite.node_names() } else { spec.nodes.clone() };
+        nodes.retain(|node| !pair.contains(node));
+        pair.extend(ProcessSpec { nodes, ..spec.process() }.victims(scene, rng));
         pair.sort_unstable();
         if pair.len() == 2 { vec![scene.whole(Act::SwapDisks(pair))] } else { Vec::new() }
     }
 
-    fn action(nodes: Vec<String>) -> impl FaultAction {
+    fn action(nodes: Vec<String>) -> impl Executable {
         SwapDisks { nodes, is_noticed: false }
     }
 }
@@ -111,7 +90,7 @@ impl FaultAction for SwapDisks {
             // Another fault holds one of the nodes, so the other one continues with its own
             // disk.
             let stopped = exits.into_iter().filter_map(|(node, exit)| exit.map(|_| node));
-            cx.cluster.start_again(&stopped.collect::<Vec<_>>()).await?;
+            cx.cluster.restart(&stopped.collect::<Vec<_>>()).await?;
             cx.evidence.note("not swapped", format!("one of them was {NOT_RUNNING}"));
             return Ok(());
         }
@@ -134,7 +113,7 @@ impl FaultAction for SwapDisks {
         cx.cluster.stop_in_order(&self.nodes).await?;
         self.swap(&mut cx)?;
         cx.evidence.note("at the end", "each was started on its own disk");
-        Healed::start_again(&self.nodes, cx.cluster).await
+        Healed::restart(&self.nodes, cx.cluster).await
     }
 }
 

@@ -28,28 +28,28 @@ impl Fault for Wipe {
     type Options = ProcessSpec;
     type Act = String;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "wipe",
         what: "A node is killed, loses its data permanently, and is restarted with an empty \
             directory. No second node is wiped before the first has caught up with the other \
             replicas.",
-        parameters: &[NODES],
         evidence: "wait status, files and bytes removed, files found at the restart, time to catch \
             up",
         example: "wipe: { every: 4s, lasting: 500ms }",
     };
+    const SELECTS: Selects = Selects::ONE_DISK;
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::LosesDisk];
     const OFFERS: &[Offer] = &[("lost disk", 6, "every: 1200ms, lasting: 300ms")];
 
-    fn validate(spec: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        spec.validate_disk_loss(suite, at)
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        ProcessSpec::validate_disk_loss(suite, at)
     }
 
     fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_one(scene, rng, Act::Wipe)
+        spec.draw_each(scene, rng, Act::Wipe)
     }
 
-    fn action(node: String) -> impl FaultAction {
+    fn action(node: String) -> impl Executable {
         Wipe { node: vec![node], owns_kill: false }
     }
 }
@@ -62,7 +62,7 @@ impl FaultAction for Wipe {
         let outcome = exit.map_or_else(|| NOT_RUNNING.to_owned(), |exit| exit.to_string());
         cx.evidence.note("exit", outcome);
         if self.owns_kill {
-            let erased = cx.cluster.erase(&self.node[0])?;
+            let erased = cx.cluster.disk(&self.node[0])?.erase()?;
             cx.evidence.set_effective(erased.files > 0);
             cx.evidence.note("files removed", erased.files);
             cx.evidence.note("bytes removed", erased.bytes);
@@ -75,10 +75,10 @@ impl FaultAction for Wipe {
         if !self.owns_kill {
             return Ok(Healed::Over);
         }
-        let entries = cx.cluster.count_on_disk(&self.node[0])?;
+        let entries = cx.cluster.disk(&self.node[0])?.count_entries()?;
         let was_erased = cx.evidence.shows_effect();
         cx.evidence.set_effective(was_erased && entries == 0);
         cx.evidence.note("entries on disk at the restart", entries);
-        Healed::start_again(&self.node, cx.cluster).await
+        Healed::restart(&self.node, cx.cluster).await
     }
 }

@@ -7,6 +7,7 @@
 
 pub(crate) mod aliases;
 pub(crate) mod bench;
+mod compat;
 pub mod configuration;
 pub mod fault;
 mod promises;
@@ -34,6 +35,7 @@ pub use sandbox::seed;
 
 pub(crate) use self::promises::promises;
 
+use crate::plan::fault::AnyFault;
 use crate::plan::fault::Tag;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::script::Line;
@@ -106,7 +108,7 @@ impl Plan {
     /// Draws the plan that follows from `suite` and `seed`.
     pub fn resolve(mut suite: Suite, seed: u64) -> Plan {
         // The plan states the default, because plans of earlier releases lack the key and settle nothing.
-        if !suite.cluster.supports(targets::Capability::Instrumented) {
+        if suite.cluster.supports(targets::Capability::FileOperations) {
             suite.cluster.settle.get_or_insert(true);
         }
         let clients = clients(&suite, Seed(seed));
@@ -214,6 +216,7 @@ pub(crate) fn around(mean: Duration, rng: &mut ChaCha8Rng) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::fault::FaultAct;
     use crate::plan::fault::FaultSpec;
     use crate::plan::suite::{EMBEDDED, Embedded, Suite};
 

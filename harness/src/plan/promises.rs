@@ -3,7 +3,6 @@
 use checker::{Budget, Checker};
 
 use super::suite::Suite;
-use super::targets::Capability;
 
 /// Returns the checkers for what `suite` promises. Only these may report a violation.
 pub(crate) fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> {
@@ -14,7 +13,7 @@ pub(crate) fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> 
         checkers.extend(load.workload.checkers(replicas, budget));
     }
     checkers.push(Box::new(checker::Crashes));
-    if !target.supports(Capability::Instrumented) {
+    if target.is_sandboxed() || !suite.cluster.own_target().fail_on_log.is_empty() {
         checkers.push(Box::<checker::Assertions>::default());
     }
     if suite.must_recover {

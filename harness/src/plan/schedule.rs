@@ -22,7 +22,9 @@ use serde::{Deserialize, Serialize};
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 
-use crate::plan::fault::{Act, Scene, Tag, TimedAct};
+use crate::plan::fault::AnyFault;
+use crate::plan::fault::FaultOptions;
+use crate::plan::fault::{Act, BoundSpec, Scene, Tag, TimedAct};
 use crate::plan::seed::Seed;
 use crate::plan::suite::Suite;
 
@@ -52,6 +54,9 @@ pub struct PlannedFault {
     /// The node in `act` that stands for whoever leads when the fault begins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
+    /// The role whose leader that is. `None`: any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<String>,
     /// What the fault does, and to which nodes.
     pub act: Act,
 }
@@ -100,15 +105,18 @@ fn draw_entry(
     (spec, haste): (usize, f64),
     rng: &mut ChaCha8Rng,
 ) -> Vec<PlannedFault> {
-    let Ok(fault) = suite.faults[spec].with_roles_expanded(suite, &[]) else { return Vec::new() };
-    let follows_leader = fault.follows_leader();
+    let fault = &suite.faults[spec];
     let mut drawn = Vec::new();
     for window in fault.pace().hastened(haste).windows(&suite.phases, rng) {
-        let acts = fault.draw(&Scene { suite, planned, window }, rng);
+        let Ok(bound) = BoundSpec::new(fault, suite, Some(rng), &[]) else { continue };
+        let follows_leader = bound.follows_leader;
+        let acts = bound.spec.draw(&Scene { suite, planned, window, follows_leader }, rng);
+        let leader =
+            bound.leader.or_else(|| acts.first().filter(|_| follows_leader)?.act.foremost());
         let place = |TimedAct { after, lasting, act }| {
             let (at, after_operations) = (window.at + after, window.after_operations);
-            let leader = follows_leader.then(|| act.foremost()).flatten();
-            PlannedFault { fault: 0, spec, at, after_operations, lasting, leader, act }
+            let (leader, role) = (leader.clone(), bound.role.clone());
+            PlannedFault { fault: 0, spec, at, after_operations, lasting, leader, role, act }
         };
         drawn.extend(acts.into_iter().map(place));
     }

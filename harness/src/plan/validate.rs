@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use super::Plan;
 use crate::plan::configuration;
+use crate::plan::fault::AnyFault;
 use crate::plan::schedule::PlannedFault;
-use crate::plan::suite::{Mistake, known_nodes, possible_fault, roles, steps};
+use crate::plan::suite::{Mistake, known_nodes, roles, steps};
 
 /// Limits the number of connections, because each copy has its own.
 const COPIES_MAX: u32 = 1000;
@@ -24,7 +25,7 @@ pub(super) fn validate(plan: &Plan) -> Result<(), Mistake> {
             let message = format!("duplicate fault number {}", fault.fault);
             return Err(Mistake::at(steps!["faults", index, "fault"], message));
         }
-        possible_fault(&plan.suite, fault.act.kind(), steps!["faults", index, "act"])?;
+        fault.validate_leader(&plan.suite, steps!["faults", index])?;
         fault.act.validate(&plan.suite, steps!["faults", index, "act"])?;
         when(plan, index, fault)?;
     }

@@ -99,7 +99,8 @@ impl Failover {
         self.copying.retain(|node| !standings.contains_key(node));
         let nodes = cluster.addresses().into_keys().collect::<Vec<_>>();
         let is_faulted = self.is_primary_faulted(cluster, nemesis, &nodes);
-        let connects = |one: &str, other: &str| cluster.connects(one, other);
+        let links = &*cluster.links();
+        let connects = |one: &str, other: &str| links.connects(one, other);
         if has_majority(&self.primary, &nodes, &standings, connects) {
             self.missing = None;
             return self.start_followers(cluster, nemesis).await;
@@ -113,10 +114,11 @@ impl Failover {
         if let Some(next) = successor(&self.primary, &nodes, &standings, connects) {
             if self.fenced.insert(self.primary.clone()) {
                 // The others are asked again, because they may have received more until now.
-                return cluster.fence(&self.fenced);
+                return cluster.links().fence(&self.fenced, &nodes);
             }
             cluster.appoint(&next)?;
-            let promotion = cluster.promotion(&next, cluster.timeouts.command())?;
+            let (probe, timeout) = (cluster.node(&next)?.probe.clone(), cluster.timeouts.command());
+            let promotion = async move { probe.promote(timeout).await };
             self.promoted = Some((next, tokio::spawn(promotion)));
         }
         Ok(())
@@ -133,8 +135,9 @@ impl Failover {
         let held: BTreeSet<_> = nemesis.held().into_iter().chain(nemesis.restarting()).collect();
         let up: Vec<_> =
             nodes.iter().filter(|it| cluster.is_running(it) && !held.contains(*it)).collect();
-        let reached =
-            up.iter().filter(|it| ***it == self.primary || cluster.connects(&self.primary, it));
+        let reached = up
+            .iter()
+            .filter(|it| ***it == self.primary || cluster.links().connects(&self.primary, it));
         !up.contains(&&self.primary) || reached.count() <= nodes.len() / 2
     }
 
@@ -143,8 +146,9 @@ impl Failover {
     async fn start_followers(&mut self, cluster: &mut Cluster, nemesis: &Nemesis) -> Result<()> {
         let held = nemesis.held();
         self.followers.retain(|node| cluster.is_running(node));
-        let is_due =
-            |node: &String| !held.contains(node) && cluster.would_connect(&self.primary, node);
+        let mut is_due = |node: &String| {
+            !held.contains(node) && cluster.links().would_connect(&self.primary, node)
+        };
         let due: Vec<String> = self.followers.iter().filter(|node| is_due(node)).cloned().collect();
         self.followers.retain(|node| !due.contains(node));
         self.copying.extend(due.iter().cloned());
@@ -152,9 +156,10 @@ impl Failover {
         let fenced = self.fenced.len();
         self.fenced.retain(|node| self.followers.contains(node));
         if self.fenced.len() < fenced {
-            cluster.fence(&self.fenced)?;
+            let nodes = cluster.plan.suite.node_names();
+            cluster.links().fence(&self.fenced, &nodes)?;
         }
-        cluster.start_again(&due).await
+        cluster.restart(&due).await
     }
 }
 

@@ -13,6 +13,7 @@ use super::evidence::workload_history::WorkloadHistory;
 use super::final_reads::{FinalReads, Unanswered, Unread};
 use super::seat::Node;
 use super::{Conductor, owned};
+use crate::plan::fault::AnyFault;
 use crate::plan::fault::Tag;
 use crate::plan::suite::Load;
 

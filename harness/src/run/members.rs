@@ -9,10 +9,10 @@ use tokio::time::{Instant, sleep};
 use super::seat::Node;
 use super::{Conductor, GLANCE};
 use crate::cluster::members::survey;
+use crate::plan::fault::FaultOptions;
 use crate::plan::fault::FaultSpec;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::Load;
-use crate::plan::targets::Capability;
 
 impl Conductor<'_> {
     /// Carries on with the changes that the nemesis has begun. Returns `None` as soon as they are complete.
@@ -34,19 +34,20 @@ impl Conductor<'_> {
     /// Waits until no change of members is under way, if the plan has any. Returns what is, after a
     /// timeout.
     pub(super) async fn settle_members(&mut self, deadline: Instant) -> Result<Option<String>> {
-        if !self.plan.changes_members() {
-            return Ok(None);
-        }
-        loop {
-            let survey = survey(&self.cluster.all_nodes()).await.map_err(|error| error.to_string());
+        let mut groups = self.cluster.groups.to_vec();
+        groups.retain(|it| self.nemesis.changed_groups.contains(&it.name));
+        while let Some(group) = groups.last() {
+            let nodes = self.cluster.members().peers_of(&group.nodes[0]);
+            let survey = survey(&nodes).await.map_err(|error| error.to_string());
             let settled = survey.and_then(|it| it.check_settled().map(|()| it.latest));
             self.record_crashes()?;
-            match settled.and_then(|view| self.cluster.dismiss_refused(&view)) {
-                Ok(()) => return Ok(None),
+            match settled.and_then(|view| self.cluster.members().dismiss_refused(group, &view)) {
+                Ok(()) => drop(groups.pop()),
                 Err(why) if Instant::now() > deadline => return Ok(Some(why)),
                 Err(_) => sleep(GLANCE).await,
             }
         }
+        Ok(None)
     }
 
     /// Returns the nodes that are members now.
@@ -71,14 +72,11 @@ impl Conductor<'_> {
         now: Duration,
     ) -> Result<PlannedFault> {
         let spec = self.plan.suite.faults.get(fault.spec);
-        if !self.plan.suite.cluster.supports(Capability::Membership)
-            || !spec.is_some_and(FaultSpec::affects_any)
-        {
+        if fault.leader.is_some() || !spec.is_some_and(FaultSpec::affects_any) {
             return Ok(fault.clone());
         }
         // With `after_operations`, a fault begins before its `at`.
         let timed = PlannedFault { at: fault.at.min(now), ..fault.clone() };
-        let members = self.cluster.membership(self.nemesis.claimed())?;
-        Ok(PlannedFault { at: fault.at, ..timed.among_members(&members, &self.plan.faults) })
+        Ok(PlannedFault { at: fault.at, ..self.nemesis.among_members(&mut self.cluster, timed)? })
     }
 }

@@ -35,7 +35,6 @@ mod quiet;
 pub mod recorder;
 mod rest;
 mod scaling;
-mod scenario;
 pub mod seat;
 pub(crate) mod signals;
 pub(crate) mod status_line;
@@ -65,7 +64,6 @@ use crate::run::progress::Progress;
 use crate::run::quiesce::quiesce;
 use crate::run::recorder::Recorder;
 use crate::run::scaling::Scaling;
-use crate::run::scenario::Scenarios;
 use crate::run::worker::{SharedGenerator, complete, invoked};
 
 /// Interval between two checks of the conductor.
@@ -108,7 +106,6 @@ async fn conduct(
         failover: primary.map(Failover::new),
         nemesis: Nemesis::new(recorder.clone()),
         scaling: Scaling::of(plan),
-        scenarios: Scenarios::new(plan, directory, recorder.clone()),
         starvation: Starvation::default(),
         cluster,
         recorder,
@@ -187,7 +184,6 @@ struct Conductor<'p> {
     failover: Option<Failover>,
     /// `None`: the number of members does not depend on the load.
     scaling: Option<Scaling>,
-    scenarios: Scenarios<'p>,
     starvation: Starvation,
     recorder: Recorder,
     /// The source of each workload's operations, once the workers have started.

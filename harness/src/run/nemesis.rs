@@ -1,18 +1,19 @@
 //! The nemesis: injects and heals the faults of a plan, and records them with their evidence.
 //!
-//! Each fault is recorded as four events: begin requested, in force, end requested, ended. The last
+//! Each fault is recorded as four events: begin requested, active, end requested, ended. The last
 //! one has the evidence. A fault without an effect is recorded as such, and `checker::Faults`
 //! judges what that means. How a fault is injected and measured is defined in `faults`; this
-//! module keeps track of which faults are in force.
+//! module keeps track of which faults are active.
 //!
 //! If a node ends by itself or does not come back after a kill, the store is responsible: the run
 //! continues, and the history records it.
 //!
 //! A fault that ends nodes lasts until they are back, which means that they answer, and have caught
 //! up if they lost their disk. That is followed in the background, and delays no other fault.
-//! `hindrance` decides when a disk may be lost. A fault of the leader needs one. A fault that has to
-//! wait begins late, and is called off if it must wait until its planned end.
+//! `reason_to_wait` decides when a disk may be lost. A fault of the leader needs one. A fault that has to
+//! wait begins late, and is cancelled if it must wait until its planned end.
 
+mod binding;
 mod changes;
 mod corruption;
 mod disk_loss;
@@ -20,7 +21,7 @@ mod logs;
 mod notes;
 mod run_events;
 mod scaling;
-mod scenarios;
+mod scenario;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -31,37 +32,43 @@ use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
-use self::disk_loss::hindrance;
+use self::disk_loss::reason_to_wait;
 use self::notes::{describe, given_up};
 use crate::cluster::Cluster;
 use crate::cluster::catch_up::{self, Back, Recovery, Standings, Watch};
-use crate::cluster::leadership;
+use crate::plan::fault::AnyFault;
+use crate::plan::fault::FaultAct;
 use crate::plan::fault::Tag;
 use crate::plan::schedule::PlannedFault;
-use crate::run::fault::{Evidence, FaultAction, FaultContext, Healed, millis};
+use crate::run::fault::{
+    Evidence, Executable, Execution, FaultAction, FaultContext, Healed, millis,
+};
 use crate::run::recorder::Recorder;
 
 /// Interval between two checks whether the nodes that are waited for still run.
-const LOOK_AGAIN: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// How long nodes may take to answer whether a disk may be lost. All other faults wait meanwhile.
-const STANDINGS_PATIENCE: Duration = Duration::from_millis(10);
+const STATUS_TIMEOUT: Duration = Duration::from_millis(10);
 
 /// Injects and heals faults, and records them.
 pub struct Nemesis {
     recorder: Recorder,
-    /// The faults in force, by number.
-    in_force: BTreeMap<u64, InForce>,
+    /// The active faults, by number.
+    active: BTreeMap<u64, ActiveFault>,
     /// Faults that have to wait, by number, with the reason.
-    held_back: BTreeMap<u64, (PlannedFault, String)>,
+    waiting: BTreeMap<u64, (PlannedFault, String)>,
     /// Faults whose nodes were restarted but are not back yet, by number.
-    behind: BTreeMap<u64, InForce>,
+    recovering: BTreeMap<u64, ActiveFault>,
     watch: Watch,
     /// A running question to all nodes whether they have caught up. A paused node delays the
     /// answer.
     asked: Option<JoinHandle<Standings>>,
-    /// A running question to all nodes whether they lead.
-    leader: Option<JoinHandle<leadership::Standings>>,
+    /// By the index of an entry in the suite, and the planned time.
+    leaders: BTreeMap<(usize, Duration), binding::LeaderBinding>,
+    scenarios: scenario::Scenarios,
+    /// The groups in which a membership change has begun.
+    pub(super) changed_groups: BTreeSet<String>,
     /// Whether nodes have yet to follow another primary.
     is_failing_over: bool,
     /// Further evidence of the faults that scenarios have started, by number.
@@ -69,8 +76,8 @@ pub struct Nemesis {
     has_seen_crash: bool,
 }
 
-/// A fault in force, with its evidence so far.
-struct InForce {
+/// An active fault, with its evidence so far.
+struct ActiveFault {
     fault: PlannedFault,
     action: Box<dyn FaultAction>,
     evidence: Evidence,
@@ -78,7 +85,7 @@ struct InForce {
     started: Vec<String>,
 }
 
-impl InForce {
+impl ActiveFault {
     /// Returns the node whose disk was lost by this fault, if any.
     fn wiped(&self) -> Option<&str> {
         self.fault.act.costs_disk()
@@ -99,7 +106,7 @@ impl InForce {
         &'a mut self,
         cluster: &'a mut Cluster,
     ) -> (&'a mut dyn FaultAction, FaultContext<'a>) {
-        let InForce { fault, action, evidence, .. } = self;
+        let ActiveFault { fault, action, evidence, .. } = self;
         (&mut **action, FaultContext { fault: fault.fault, cluster, evidence })
     }
 }
@@ -109,12 +116,14 @@ impl Nemesis {
     pub fn new(recorder: Recorder) -> Nemesis {
         Nemesis {
             recorder,
-            in_force: BTreeMap::new(),
-            held_back: BTreeMap::new(),
-            behind: BTreeMap::new(),
+            active: BTreeMap::new(),
+            waiting: BTreeMap::new(),
+            recovering: BTreeMap::new(),
             watch: Watch::default(),
             asked: None,
-            leader: None,
+            leaders: BTreeMap::new(),
+            scenarios: scenario::Scenarios::default(),
+            changed_groups: BTreeSet::new(),
             is_failing_over: false,
             step_notes: BTreeMap::new(),
             has_seen_crash: false,
@@ -129,18 +138,18 @@ impl Nemesis {
 
     /// Returns the nodes whose processes faults hold now.
     pub(crate) fn held(&self) -> BTreeSet<String> {
-        let open = self.in_force.values().flat_map(|state| state.fault.act.holds());
+        let open = self.active.values().flat_map(|state| state.fault.act.holds());
         open.cloned().collect()
     }
 
     /// Returns the nodes that were restarted after a fault and are not back yet.
     pub(crate) fn restarting(&self) -> impl Iterator<Item = String> {
-        self.behind.values().flat_map(|state| state.started.iter().cloned())
+        self.recovering.values().flat_map(|state| state.started.iter().cloned())
     }
 
     /// Returns the nodes that faults hold now, or will hold when they no longer have to wait.
     pub(crate) fn claimed(&self) -> BTreeSet<String> {
-        let waiting = self.held_back.values().flat_map(|(fault, _)| fault.act.holds());
+        let waiting = self.waiting.values().flat_map(|(fault, _)| fault.act.holds());
         waiting.cloned().chain(self.held()).collect()
     }
 
@@ -154,9 +163,10 @@ impl Nemesis {
         ]);
         self.record(Kind::Info, "crash", note)?;
         self.has_seen_crash = true;
-        let fell =
-            |_: &u64, it: &mut InForce| it.wiped().is_none() && it.started.contains(&crash.node);
-        let fallen: Vec<_> = self.behind.extract_if(.., fell).collect();
+        let fell = |_: &u64, it: &mut ActiveFault| {
+            it.wiped().is_none() && it.started.contains(&crash.node)
+        };
+        let fallen: Vec<_> = self.recovering.extract_if(.., fell).collect();
         fallen.into_iter().try_for_each(|(_, mut state)| {
             let told =
                 format!("{} {}; last log output: {}", crash.node, crash.status, crash.end_of_log);
@@ -168,58 +178,27 @@ impl Nemesis {
     /// Injects `fault`, or holds it back until that is allowed.
     pub async fn begin(&mut self, cluster: &mut Cluster, fault: &PlannedFault) -> Result<()> {
         self.record(Kind::Invoke, "begin", describe(fault))?;
-        self.begin_or_hold_back(cluster, fault.clone()).await
+        self.begin_or_wait(cluster, fault.clone()).await
     }
 
-    async fn begin_or_hold_back(
-        &mut self,
-        cluster: &mut Cluster,
-        fault: PlannedFault,
-    ) -> Result<()> {
-        let aimed = match self.hindrance(cluster, &fault).await {
-            None => self.aim(cluster, &fault).await,
+    async fn begin_or_wait(&mut self, cluster: &mut Cluster, fault: PlannedFault) -> Result<()> {
+        let aimed = match self.reason_to_wait(cluster, &fault).await {
+            None => self.bind(cluster, &fault).await.map_err(|why| format!("{why:#}")),
             Some(why) => Err(why),
         };
         match aimed {
             Ok(aimed) => self.inject(cluster, &aimed).await,
             Err(why) => {
-                self.held_back.insert(fault.fault, (fault, why));
+                self.waiting.insert(fault.fault, (fault, why));
                 Ok(())
             }
         }
     }
 
-    /// Returns `fault` with the nodes it affects, or why these are not known yet.
-    async fn aim(
-        &mut self,
-        cluster: &mut Cluster,
-        fault: &PlannedFault,
-    ) -> Result<PlannedFault, String> {
-        if fault.act.changes_members() {
-            let now = cluster.membership(self.held()).map_err(|error| format!("{error:#}"))?;
-            return Ok(PlannedFault { act: fault.act.chosen(&now)?, ..fault.clone() });
-        }
-        if fault.leader.is_none() {
-            return Ok(fault.clone());
-        }
-        let nodes = cluster.probes();
-        let asked = self.leader.get_or_insert_with(|| tokio::spawn(leadership::ask(nodes)));
-        let Ok(answers) = timeout(STANDINGS_PATIENCE, asked).await else {
-            return Err(
-                "nodes have not reported yet whether they are the leader; the target's `leader` check may be slow, or a `client-partition` blocks the query"
-                    .to_owned(),
-            );
-        };
-        self.leader = None;
-        let answers = answers.expect("the task that asks the nodes does not panic");
-        let leader = cluster.leader(&answers).ok_or("there is no leader")?;
-        Ok(fault.aimed_at(&leader))
-    }
-
-    /// Does the periodic work: polls the faults in force, ends those whose nodes are back, and
+    /// Does the periodic work: polls the active faults, ends those whose nodes are back, and
     /// begins the first fault that was held back, if that is now allowed.
     pub async fn look(&mut self, cluster: &mut Cluster) -> Result<()> {
-        for state in self.in_force.values_mut() {
+        for state in self.active.values_mut() {
             let (action, context) = state.on(cluster);
             action.poll(context).await?;
         }
@@ -227,17 +206,28 @@ impl Nemesis {
             self.back(cluster, &back).await?;
         }
         self.follow_changes(cluster).await?;
-        let Some((&number, _)) = self.held_back.first_key_value() else { return Ok(()) };
-        let Some((fault, _)) = self.held_back.remove(&number) else { return Ok(()) };
-        self.begin_or_hold_back(cluster, fault).await
+        // Faults that move keys take turns, and do not delay those that only wait for a leader.
+        let mut is_first = true;
+        let is_due = |_: &u64, (fault, _): &mut (PlannedFault, String)| {
+            !fault.act.moves_keys() || std::mem::take(&mut is_first)
+        };
+        for (_, (fault, _)) in self.waiting.extract_if(.., is_due).collect::<Vec<_>>() {
+            self.begin_or_wait(cluster, fault).await?;
+        }
+        self.advance_scenario(cluster).await
     }
 
-    /// Heals `fault`, and records its evidence. Does nothing if the fault is not in force.
+    /// Heals `fault`, and records its evidence. Does nothing if the fault is not active.
     pub async fn end(&mut self, cluster: &mut Cluster, fault: u64) -> Result<()> {
-        if let Some((fault, why)) = self.held_back.remove(&fault) {
-            return self.call_off(&fault, &why);
+        self.end_scenario(cluster, fault).await?;
+        self.end_action(cluster, fault).await
+    }
+
+    async fn end_action(&mut self, cluster: &mut Cluster, fault: u64) -> Result<()> {
+        if let Some((fault, why)) = self.waiting.remove(&fault) {
+            return self.cancel(&fault, &why);
         }
-        let Some(mut state) = self.in_force.remove(&fault) else { return Ok(()) };
+        let Some(mut state) = self.active.remove(&fault) else { return Ok(()) };
         self.record(Kind::Invoke, "end", describe(&state.fault))?;
         let (action, context) = state.on(cluster);
         match action.heal(context).await? {
@@ -249,22 +239,29 @@ impl Nemesis {
                     _ => Recovery::Answers,
                 };
                 self.watch.follow(fault, nodes.clone(), cluster.probes(), recovery);
-                self.behind.insert(fault, InForce { started: nodes, ..state });
+                self.recovering.insert(fault, ActiveFault { started: nodes, ..state });
                 Ok(())
             }
             Healed::Continues => {
-                self.behind.insert(fault, state);
+                self.recovering.insert(fault, state);
                 Ok(())
             }
         }
     }
 
-    /// Heals every fault in force, in the order in which they began, and waits until all nodes are
+    /// Heals every active fault, in the order in which they began, and waits until all nodes are
     /// back, up to a deadline. If one fault cannot be healed, the others still are. A change of
     /// members that takes longer goes on.
     pub async fn heal(&mut self, cluster: &mut Cluster) -> Result<()> {
         let mut healed = Ok(());
-        let open: Vec<u64> = self.held_back.keys().chain(self.in_force.keys()).copied().collect();
+        let open: Vec<u64> = self
+            .scenarios
+            .active
+            .keys()
+            .chain(self.waiting.keys())
+            .chain(self.active.keys())
+            .copied()
+            .collect();
         for fault in open {
             healed = healed.and(self.end(cluster, fault).await);
         }
@@ -272,22 +269,23 @@ impl Nemesis {
     }
 
     async fn wait_for_restarted(&mut self, cluster: &mut Cluster) -> Result<()> {
-        if self.behind.is_empty() {
+        if self.recovering.is_empty() {
             return Ok(());
         }
         cluster.finish_restarts(&self.restarting().collect::<Vec<_>>()).await?;
         let deadline = Instant::now() + cluster.timeouts.startup();
-        while Instant::now() < deadline && self.behind.values().any(|it| runs(cluster, it)) {
-            match self.watch.next(LOOK_AGAIN).await {
+        while Instant::now() < deadline && self.recovering.values().any(|it| runs(cluster, it)) {
+            match self.watch.next(POLL_INTERVAL).await {
                 Some(back) => self.back(cluster, &back).await?,
-                None => sleep(LOOK_AGAIN).await,
+                None => sleep(POLL_INTERVAL).await,
             }
             self.follow_changes(cluster).await?;
         }
         // The exit status of a node that ended during this wait belongs in the evidence of its fault.
         cluster.crashes()?.iter().try_for_each(|crash| self.crashed(crash))?;
         let standings = catch_up::ask(&cluster.probes()).await;
-        let left: Vec<_> = self.behind.extract_if(.., |_, state| !state.ends_by_itself()).collect();
+        let left: Vec<_> =
+            self.recovering.extract_if(.., |_, state| !state.ends_by_itself()).collect();
         left.into_iter().try_for_each(|(_, mut state)| {
             let (action, context) = state.on(cluster);
             action.give_up(context)?;
@@ -300,19 +298,21 @@ impl Nemesis {
     }
 
     /// Returns why `fault` must not begin now.
-    async fn hindrance(&mut self, cluster: &Cluster, fault: &PlannedFault) -> Option<String> {
-        if !fault.act.moves_keys() {
+    async fn reason_to_wait(&mut self, cluster: &Cluster, fault: &PlannedFault) -> Option<String> {
+        // The steps of a scenario wait by themselves.
+        if !fault.act.moves_keys() || fault.act.has(Tag::HasSteps) {
             return None;
         }
         if self.is_failing_over {
             return Some("not all nodes follow the new primary yet".to_owned());
         }
-        let mut open = self.in_force.values().chain(self.behind.values());
-        let unfinished = hindrance(open.clone().filter_map(InForce::wiped), &Standings::new());
+        let mut open = self.active.values().chain(self.recovering.values());
+        let unfinished =
+            reason_to_wait(open.clone().filter_map(ActiveFault::wiped), &Standings::new());
         if unfinished.is_some() {
             return unfinished;
         }
-        if open.clone().any(InForce::is_change) {
+        if open.clone().any(ActiveFault::is_change) {
             return Some("a membership change is in progress".to_owned());
         }
         if open.any(|other| other.fault.act.moves_keys()) {
@@ -320,30 +320,34 @@ impl Nemesis {
         }
         let nodes = cluster.probes();
         let ask = || tokio::spawn(async move { catch_up::ask(&nodes).await });
-        let answers = timeout(STANDINGS_PATIENCE, self.asked.get_or_insert_with(ask)).await;
+        let answers = timeout(STATUS_TIMEOUT, self.asked.get_or_insert_with(ask)).await;
         let Ok(answers) = answers else {
             return Some("not every node has reported whether it has caught up".to_owned());
         };
         self.asked = None;
-        hindrance([], &answers.expect("the task that asks the nodes does not panic"))
+        reason_to_wait([], &answers.expect("the task that asks the nodes does not panic"))
     }
 
     async fn inject(&mut self, cluster: &mut Cluster, fault: &PlannedFault) -> Result<()> {
-        let (action, evidence) = (fault.act.action(), Evidence::default());
-        let mut state = InForce { fault: fault.clone(), action, evidence, started: Vec::new() };
+        let action = match fault.act.clone().into_execution() {
+            Execution::Action(action) => action,
+            Execution::Scenario(act) => return self.begin_scenario(fault, act),
+        };
+        let evidence = Evidence::default();
+        let mut state = ActiveFault { fault: fault.clone(), action, evidence, started: Vec::new() };
         let (action, context) = state.on(cluster);
         let result = action.inject(context).await;
         let mut note = describe(fault);
         note.insert("evidence".to_owned(), json!(state.evidence.notes()));
         // Inserted even after an error, because a fault that was injected in part must be healed as
         // well.
-        self.in_force.insert(fault.fault, state);
+        self.active.insert(fault.fault, state);
         result?;
         self.record(Kind::Info, "begin", note)
     }
 
     async fn back(&mut self, cluster: &mut Cluster, back: &Back) -> Result<()> {
-        let Some(mut state) = self.behind.remove(&back.fault) else { return Ok(()) };
+        let Some(mut state) = self.recovering.remove(&back.fault) else { return Ok(()) };
         let (action, context) = state.on(cluster);
         action.measure(context).await?;
         state.evidence.note("ms until it answered", millis(back.answered));
@@ -354,12 +358,12 @@ impl Nemesis {
     }
 
     /// Records the end of a fault with all its evidence.
-    fn ended(&self, state: &InForce) -> Result<()> {
+    fn ended(&self, state: &ActiveFault) -> Result<()> {
         self.record_end(&state.fault, &state.evidence)
     }
 
     /// Records that `fault` never began, and why.
-    fn call_off(&self, fault: &PlannedFault, why: &str) -> Result<()> {
+    fn cancel(&self, fault: &PlannedFault, why: &str) -> Result<()> {
         self.record(Kind::Invoke, "end", describe(fault))?;
         self.record_end(fault, &Evidence::default().with("called off", why))
     }
@@ -391,6 +395,6 @@ impl Nemesis {
 
 /// Returns whether a fault may still end by itself: a node of it runs, or the cluster goes on with a
 /// change.
-fn runs(cluster: &mut Cluster, state: &InForce) -> bool {
+fn runs(cluster: &mut Cluster, state: &ActiveFault) -> bool {
     !state.action.is_over() || state.started.iter().any(|node| cluster.is_running(node))
 }

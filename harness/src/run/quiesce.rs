@@ -72,7 +72,7 @@ async fn ask(node: &Probe) -> Answer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::control::BackgroundWork;
+    use crate::targets::bundled::control::BackgroundWork;
 
     fn answer(
         [hints_pending, late_tasks, nodes_down, catching_up]: [u64; 4],

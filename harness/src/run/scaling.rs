@@ -3,7 +3,6 @@
 //! A [`Scaler`] decides, as for `schism scale`. Each decision is recorded with its reason and the load, and carried out like a fault: a spare node joins, or a member leaves, and the history has
 //! the evidence. Members change only in the phase in which faults do, so that the run ends at rest.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -13,9 +12,10 @@ use serde_json::json;
 use tokio::task::JoinHandle;
 
 use super::nemesis::Nemesis;
-use crate::cluster::{Cluster, survey};
+use crate::cluster::Cluster;
 use crate::plan::Plan;
 use crate::plan::fault::Act;
+use crate::plan::fault::FaultAct;
 use crate::plan::scale::{Action, Decision, Meter, Observation, Scaler, Survey};
 use crate::plan::schedule::PlannedFault;
 
@@ -73,8 +73,8 @@ impl Scaling {
     ) -> Result<()> {
         self.follow_change(now, cluster, nemesis).await?;
         if self.asked.is_none() && now >= self.next && self.phase.contains(&now) {
-            let known: BTreeSet<_> = cluster.addresses().into_values().map(Into::into).collect();
-            self.asked = Some(tokio::spawn(survey::of_run(known)));
+            let nodes = cluster.addresses().into_values().collect();
+            self.asked = Some(tokio::spawn(cluster.keyspace_api()?.survey_load(nodes)));
             self.next = now + self.every;
         }
         let Some(asked) = self.asked.take_if(|asked| asked.is_finished()) else { return Ok(()) };
@@ -116,11 +116,20 @@ impl Scaling {
     fn planned(&self, action: Action, at: Duration) -> PlannedFault {
         let nodes = self.nodes.clone();
         let act = match action {
-            Action::Grow => Act::Join(nodes),
-            _ => Act::Leave(nodes.into_iter().rev().collect()),
+            Action::Grow => Act::resize(true, nodes),
+            _ => Act::resize(false, nodes.into_iter().rev().collect()),
         };
         let (fault, spec, lasting) = (self.number, self.entry, PATIENCE);
-        PlannedFault { fault, spec, at, after_operations: None, lasting, leader: None, act }
+        PlannedFault {
+            fault,
+            spec,
+            at,
+            after_operations: None,
+            lasting,
+            leader: None,
+            role: None,
+            act,
+        }
     }
 
     fn note(&self, decision: &Decision, observation: &Observation) -> Note {

@@ -66,7 +66,7 @@ impl Conductor<'_> {
         self.generators = self.new_generators(script);
         let mut working = JoinSet::new();
         for ((number, client, pacing), mut seat) in paced.into_iter().zip(seats) {
-            seat.paused = Some(self.scenarios.paused_clients());
+            seat.paused = Some(self.nemesis.paused_clients());
             let worker = Worker {
                 number,
                 workers,

@@ -14,7 +14,6 @@ use super::open_loops::OpenLoops;
 use super::quiet::QuietPeriods;
 use super::workers::Workers;
 use super::{Conductor, GLANCE, fault};
-use crate::plan::fault::Act;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::timeline::{Phase, Step, Timeline};
 
@@ -73,7 +72,7 @@ impl<'p> Conductor<'p> {
         self.nemesis.starved(&self.starvation)?;
         let wan = self.plan.suite.wan();
         wan.map_or(Ok(()), |wan| {
-            self.nemesis.wan(fault::measure_wan(&wan, &self.cluster.carried())?)
+            self.nemesis.wan(fault::measure_wan(&wan, &self.cluster.links().carried())?)
         })
     }
 
@@ -93,21 +92,16 @@ impl<'p> Conductor<'p> {
             Step::Phase(phase) => self.phase(phase.name()),
             Step::Begin(number) => {
                 let fault = self.planned(number)?;
-                if !work.quiet.admit(fault)? {
-                    self.nemesis.skip(fault, "a test command ran ANTITHESIS_STOP_FAULTS")?;
-                } else if let Act::Scenario(act) = &fault.act {
-                    self.scenarios.begin(fault, act, &self.nemesis)?;
-                } else {
+                if work.quiet.admit(fault)? {
                     let fault = self.among_members(fault, work.position())?;
                     self.nemesis.begin(&mut self.cluster, &fault).await?;
+                } else {
+                    self.nemesis.skip(fault, "a test command ran ANTITHESIS_STOP_FAULTS")?;
                 }
                 self.progress.fault();
                 Ok(())
             }
-            Step::End(number) => {
-                self.scenarios.end(number, &mut self.cluster, &mut self.nemesis).await?;
-                self.nemesis.end(&mut self.cluster, number).await
-            }
+            Step::End(number) => self.nemesis.end(&mut self.cluster, number).await,
         }
     }
 
@@ -120,7 +114,7 @@ impl<'p> Conductor<'p> {
     async fn await_next_step(&mut self, work: &mut Work) -> Result<bool> {
         loop {
             self.poll(work).await?;
-            self.scenarios.poll(&mut self.cluster, &mut self.nemesis).await?;
+            self.nemesis.advance_scenario(&mut self.cluster).await?;
             let waits = work.timeline.waits();
             if waits {
                 work.timeline.reached(self.recorder.tally().invoked, work.position());
@@ -130,7 +124,7 @@ impl<'p> Conductor<'p> {
             if Instant::now() >= due {
                 return Ok(true);
             }
-            let is_urgent = waits || self.scenarios.is_active();
+            let is_urgent = waits || self.nemesis.runs_scenario();
             let interval = if is_urgent { FAST_POLL_INTERVAL } else { GLANCE };
             sleep_until(due.min(Instant::now() + interval)).await;
         }
@@ -192,9 +186,6 @@ impl<'p> Conductor<'p> {
     /// Ends all faults. The wait for restarted nodes does not count on the timeline.
     async fn heal_early(&mut self, work: &mut Work) -> Result<()> {
         let start = Instant::now();
-        for fault in &self.plan.faults {
-            self.scenarios.end(fault.fault, &mut self.cluster, &mut self.nemesis).await?;
-        }
         self.nemesis.heal(&mut self.cluster).await?;
         work.delay += start.elapsed();
         Ok(())

@@ -3,10 +3,13 @@
 
 pub(crate) mod bundled;
 pub(crate) mod registry;
+pub(crate) mod templates;
 pub(crate) mod yaml;
 
 pub use registry::register;
 
 pub use crate::plan::suite::validate::Mistake;
 pub use crate::plan::targets::interface::{ReplicaState, Status, Target};
-pub use crate::plan::targets::{Capability, Launch, NodeContext, Peer, Sign, membership};
+pub use crate::plan::targets::{
+    Capability, Launch, NodeContext, NodeGroup, Peer, Sign, membership,
+};

@@ -6,40 +6,17 @@ use itertools::Itertools as _;
 
 use super::Target;
 use super::bundled::{self, Bundled};
-use super::yaml::BuiltIn;
-pub(crate) use super::yaml::Definition;
+use super::yaml::{BuiltIn, Definition};
 use crate::plan::suite::{ClusterSpec, Mistake, steps};
-use crate::plan::targets::{Description, TargetSpec};
+use crate::plan::targets::interface::TargetLookup;
+use crate::plan::targets::keyspaces::KeyspaceApi;
+use crate::plan::targets::{Capability, Description, TargetSpec};
 
 macro_rules! yaml {
     ($name:literal, $install:literal) => {
         BuiltIn::new($name, $install, include_str!(concat!("yaml/built-in/", $name, ".yaml")))
     };
 }
-
-const MYSQL_WORKLOADS: &[&str] = &[
-    "register",
-    "cas-register",
-    "set",
-    "counter",
-    "append",
-    "rw-register",
-    "long-fork",
-    "write-skew",
-    "bank",
-    "predicate",
-];
-const MONGODB_WORKLOADS: &[&str] = &[
-    "register",
-    "cas-register",
-    "set",
-    "counter",
-    "append",
-    "rw-register",
-    "long-fork",
-    "write-skew",
-    "bank",
-];
 
 /// The targets that are written in YAML, each with the command that installs it.
 pub(crate) const BUILT_IN: &[BuiltIn] = &[
@@ -48,20 +25,16 @@ pub(crate) const BUILT_IN: &[BuiltIn] = &[
     yaml!("postgres", "Debian: apt-get install postgresql"),
     yaml!("redis-cluster", "Debian: apt-get install redis-server"),
     yaml!("nats", "Debian: apt-get install nats-server"),
-    yaml!("mysql", "Debian: apt-get install mariadb-server")
-        .with_driver("pymysql", MYSQL_WORKLOADS),
-    yaml!("galera", "Debian: apt-get install mariadb-server")
-        .with_driver("pymysql", MYSQL_WORKLOADS),
-    yaml!("mongodb", "Conda: conda install -c conda-forge mongodb")
-        .with_driver("pymongo", MONGODB_WORKLOADS),
-    yaml!("mongodb-sharded", "Conda: conda install -c conda-forge mongodb")
-        .with_driver("pymongo", MONGODB_WORKLOADS),
-    yaml!("rabbitmq", "Debian: apt-get install rabbitmq-server").with_driver("pika", &["queue"]),
+    yaml!("mysql", "Debian: apt-get install mariadb-server").with_driver("pymysql"),
+    yaml!("galera", "Debian: apt-get install mariadb-server").with_driver("pymysql"),
+    yaml!("mongodb", "Conda: conda install -c conda-forge mongodb").with_driver("pymongo"),
+    yaml!("mongodb-sharded", "Conda: conda install -c conda-forge mongodb").with_driver("pymongo"),
+    yaml!("rabbitmq", "Debian: apt-get install rabbitmq-server").with_driver("pika"),
     yaml!(
         "zookeeper",
         "Debian: apt-get install zookeeper, and add /usr/share/zookeeper/bin to PATH"
     )
-    .with_driver("kazoo", &["register", "cas-register", "set", "counter", "unique-ids", "queue"]),
+    .with_driver("kazoo"),
 ];
 
 /// The targets that are written in Rust.
@@ -129,14 +102,18 @@ pub(crate) fn names() -> Vec<String> {
     in_rust.chain(BUILT_IN.iter().map(|it| it.name.to_owned())).unique().collect()
 }
 
-/// Returns the cluster's target if it is a valid YAML target.
-pub(crate) fn definition(cluster: &ClusterSpec) -> Option<Definition> {
-    let own = cluster.target.as_ref()?.description();
-    let base = match &own.like {
-        Some(name) => Some(built_in(name)?),
-        None => None,
-    };
-    Definition::new(&own, base).ok()
+impl TargetLookup for ClusterSpec {
+    fn resolve_target(&self) -> Result<Arc<dyn Target>, Mistake> {
+        resolve(self.target.as_ref())
+    }
+
+    fn keyspace_api(&self) -> Option<&'static dyn KeyspaceApi> {
+        self.supports(Capability::Keyspaces).then_some(&Bundled)
+    }
+
+    fn target_names() -> Vec<String> {
+        names()
+    }
 }
 
 /// Returns the target that a suite selects. The default is the bundled store.
@@ -156,15 +133,10 @@ pub(crate) fn resolve(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Mist
             _ => Mistake::at(steps!["cluster", "target"], message),
         });
     };
-    if own
-        != (Description {
-            program: own.program.clone(),
-            build: own.build.clone(),
-            ..Description::like(name)
-        })
-    {
+    let Description { program, build, actions, fail_on_log, .. } = own.clone();
+    if own != (Description { program, build, actions, fail_on_log, ..Description::like(name) }) {
         let message = format!(
-            "{name} is not defined in YAML, so only its `program` and `build` can be changed"
+            "{name} is not defined in YAML, so only its `program`, `build`, `actions` and `fail-on-log` can be set"
         );
         return Err(Mistake::at(steps!["cluster", "target"], message));
     }

@@ -16,8 +16,8 @@ use rand::rngs::ChaCha8Rng;
 use super::copy::{copy_entries, count_changed, mirror};
 use super::corruption::corrupt;
 use super::erase::files_below;
-use super::{Damage, Erased, Lost, MountedDisk, Remains, damage, erase, lose_power};
-use crate::disk::{CorruptionMode, Decay};
+use super::{Damage, Erased, Lost, MountedDisk, Remains, erase, lose_power};
+use crate::disk::CorruptionMode;
 
 /// A node's data directory. Changes of data require that the node is stopped, and a copy that it is paused.
 pub struct DataDirectory {
@@ -143,24 +143,7 @@ impl DataDirectory {
         })
     }
 
-    /// Corrupts a file for the fault `corruption`, and describes the change.
-    pub fn damage(
-        &self,
-        files: &str,
-        decay: Decay,
-        rng: &mut ChaCha8Rng,
-    ) -> Result<Option<String>> {
-        let work = || Ok(damage(&self.path, files, decay, rng)?);
-        Ok(self.change("corrupt a file in", work)?.map(|Damage { file, offset, bytes }| {
-            let file = file.strip_prefix(&self.path).unwrap_or(&file).display();
-            match decay {
-                Decay::BitFlip => format!("{file}: a bit at byte {offset}"),
-                Decay::Truncation => format!("{file}: truncated by {bytes} bytes at {offset}"),
-            }
-        }))
-    }
-
-    /// Corrupts a file for the fault `file-corruption`, drops any copy, and describes the change.
+    /// Corrupts a file that matches the pattern `files`, drops any copy, and describes the change.
     pub fn corrupt(
         &self,
         files: &str,
@@ -168,11 +151,22 @@ impl DataDirectory {
         rng: &mut ChaCha8Rng,
     ) -> Result<Option<String>> {
         self.change("corrupt a file in", || {
-            let change = corrupt(&self.path, &self.copy, files, mode, rng)?;
+            let pattern = super::glob(files)?;
+            let matches = |path: &Path| pattern.is_match(&path.to_string_lossy());
+            let change = corrupt(&self.path, &self.copy, &matches, mode, rng)?;
             if self.copy.exists() {
                 fs::remove_dir_all(&self.copy)?;
             }
-            Ok(change)
+            Ok(change.map(|Damage { file, offset, bytes }| {
+                let file = file.strip_prefix(&self.path).unwrap_or(&file).display();
+                match mode {
+                    CorruptionMode::BitFlip => format!("{file}: a bit at byte {offset}"),
+                    CorruptionMode::Truncation => {
+                        format!("{file}: truncated by {bytes} bytes to {offset}")
+                    }
+                    CorruptionMode::OldCopy => format!("{file}: an old copy of {bytes} bytes"),
+                }
+            }))
         })
     }
 

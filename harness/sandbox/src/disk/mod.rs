@@ -23,7 +23,7 @@
 //! | `Power` | `power.rs` | interrupts fsyncs at a power loss |
 //! | [`Remains`] | `survival.rs` | which states a power loss can leave of a file |
 //! | [`Lost`] | `power_loss.rs`, `rewind.rs` | what a power loss discarded |
-//! | [`Damage`] | `damage.rs` | flipped bits and truncated files |
+//! | [`Damage`] | `corruption.rs` | flipped bits and truncated files |
 //!
 //! Every fault returns what it did in numbers, because a fault without an effect proves nothing.
 
@@ -31,7 +31,6 @@ mod book;
 mod checked_numbers;
 mod copy;
 mod corruption;
-mod damage;
 mod directory;
 mod erase;
 mod faulty;
@@ -46,8 +45,7 @@ mod power_loss;
 mod rewind;
 mod survival;
 
-pub use corruption::CorruptionMode;
-pub use damage::{Damage, Decay, damage};
+pub use corruption::{CorruptionMode, Damage, Decay, damage};
 pub use directory::DataDirectory;
 pub use erase::{Erased, count_entries, erase, measure};
 pub use faulty::FaultyDisk;

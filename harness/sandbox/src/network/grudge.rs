@@ -20,6 +20,16 @@ use serde::{Deserialize, Serialize};
 pub struct Grudge(BTreeMap<String, BTreeSet<String>>);
 
 impl Grudge {
+    /// Partitions each of the `isolated` nodes from all other `nodes`.
+    pub fn isolate_each<'a>(
+        isolated: impl IntoIterator<Item = &'a String>,
+        nodes: &[String],
+    ) -> Self {
+        isolated
+            .into_iter()
+            .fold(Grudge::none(), |all, node| all.union(&Grudge::isolate(node, nodes)))
+    }
+
     /// No packets are dropped: the healed network.
     pub fn none() -> Self {
         Grudge::default()

@@ -16,9 +16,9 @@ use super::journal::Journal;
 use super::policy_file::PolicyFile;
 use super::starter::{self, Progress, Started};
 use crate::cli::Failure;
-use crate::cluster::survey;
 use crate::plan::scale::{Action, Meter, Scaler, Survey};
 use crate::targets::bundled::membership;
+use crate::targets::bundled::survey;
 use crate::targets::membership::{Change, ChangeError};
 use crate::targets::yaml::Definition;
 

@@ -80,12 +80,12 @@ fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), 
     let mistake = |message: String| Mistake::at(steps!["target", "files", CONFIGURATION], message);
     let ip = client.ip();
     let addresses = Some(Addresses {
-        client: SocketAddr::new(ip, 1).into(),
-        peer: SocketAddr::new(ip, 2).into(),
+        client: SocketAddr::new(ip, 1).to_string(),
+        peer: SocketAddr::new(ip, 2).to_string(),
     });
     let member = Member { node: "member".to_owned(), ip, addresses };
     let variables = variables(node, 1, client, Path::new("/nodes"), vec![member]);
-    let launch = definition.templates(variables).launch()?;
+    let launch = definition.render_launch(variables, None)?;
     let Some(text) = launch.files.get(CONFIGURATION) else {
         if launch.command.iter().any(|word| word.ends_with(CONFIGURATION)) {
             return Err(Mistake::at(steps!["target"], "has no configuration for the nodes")

@@ -50,7 +50,7 @@ pub(super) fn start(
         std::path::absolute(directory).context("failed to find the working directory")?;
     let variables = variables(node, number, client, &directory, members(map));
     let Launch { command, environment, files, .. } =
-        definition.templates(variables.clone()).launch()?;
+        definition.render_launch(variables.clone(), None)?;
     set_aside(&variables.home)?;
     for (name, text) in files {
         let path = variables.home.join(name);
@@ -103,7 +103,10 @@ fn members(map: &ClusterMap) -> Vec<Member> {
     let members = map.members.iter().map(|member| Member {
         node: member.node.clone(),
         ip: member.client.ip(),
-        addresses: Some(Addresses { client: member.client_address(), peer: member.peer_address() }),
+        addresses: Some(Addresses {
+            client: member.client_address().to_string(),
+            peer: member.peer_address().to_string(),
+        }),
     });
     members.collect()
 }

@@ -30,7 +30,6 @@ use tokio::task::spawn_blocking;
 
 use crate::plan::Plan;
 use crate::plan::grudge::Grudge;
-use crate::plan::targets::Capability;
 pub(crate) use connection::Agent;
 use connection::{Connection, Pending};
 pub(super) use protocol::NodeCall;
@@ -51,7 +50,7 @@ impl Hosts {
     /// far away, or that cannot be cut although the plan needs that.
     pub(super) async fn connect(plan: &Plan, ports: &[u16], run: &RunDirectory) -> Result<Hosts> {
         let build = Build::of_this_process()?;
-        let needs_sandbox = !plan.suite.cluster.supports(Capability::Instrumented);
+        let needs_sandbox = plan.suite.cluster.database().is_sandboxed();
         let connected = plan.suite.cluster.hosts.iter().map(async |(node, host)| {
             let connection = Connection::open(node, host, &build, run.node(node)).await?;
             let hello = Hello { address: host.address, ports: ports.to_vec(), needs_sandbox };

@@ -8,7 +8,7 @@ mod request;
 mod setup;
 
 use std::os::fd::{AsFd, OwnedFd};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -63,7 +63,7 @@ pub(super) struct Instance {
 }
 
 /// A change of a node's process. It is answered once the kernel shows its effect.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum ProcessOrder {
     /// Starts the process.
     Start,

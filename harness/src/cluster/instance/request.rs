@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use sandbox::clock::{ClockController, VdsoClock};
 use sandbox::disk::{Hits, Observer, Orders, count_entries};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -12,7 +11,7 @@ use workloads::antithesis::AssertionLog;
 
 use super::setup::ensure_installed;
 use super::{Instance, own_program, unless_ended};
-use crate::plan::fault::{Breakpoint, FileCorruptionAct, FilePattern, Rot};
+use crate::plan::fault::{Breakpoint, CorruptionMode, FilePattern};
 use crate::plan::seed::Seed;
 use crate::plan::skew::{ClockFunction, Skew};
 
@@ -43,7 +42,7 @@ pub(in crate::cluster) enum Request {
     AllowFiles,
     /// Makes the clock wrong, or right again with `None`.
     Skew(Option<Skew>),
-    /// Answered by how often a wrong time was shown, or `None` if the clock takes no orders.
+    /// Answered by how often a wrong time was shown, or `None` if the server skews its clock itself.
     TimesWrong,
     /// Applies the skew to new Go and static processes. Answered by why that failed, or `None`.
     PatchClock,
@@ -80,10 +79,9 @@ pub(in crate::cluster) enum Request {
     BeginShutdown,
     /// Continues a shutdown. Answered by the exit status, or `None` while the process runs.
     PollShutdown,
-    /// Damages a file drawn from the stream. Answered by a description, or `None` if there is none.
-    Damage { rot: Rot, seed: Seed, stream: String },
-    /// Corrupts a file drawn from the stream, and drops any copy of the data. Answered like `Damage`.
-    Corrupt { act: FileCorruptionAct, seed: Seed, stream: String },
+    /// Corrupts a file drawn from the stream, and drops any copy of the data. Answered by a description, or `None`
+    /// if no file matches the pattern.
+    Corrupt { files: String, mode: CorruptionMode, seed: Seed, stream: String },
     /// Answered by the number of entries in the data directory.
     CountOnDisk,
     /// Ends a mounted disk, and leaves its files in the data directory.
@@ -167,11 +165,8 @@ impl Instance {
             Request::LosePower { seed, stream, append_holes } => {
                 json!(self.data.lose_power(append_holes, &mut seed.stream(&stream))?)
             }
-            Request::Damage { rot, seed, stream } => {
-                json!(self.data.damage(&rot.files, rot.decay, &mut seed.stream(&stream))?)
-            }
-            Request::Corrupt { act, seed, stream } => {
-                json!(self.data.corrupt(&act.files, act.mode, &mut seed.stream(&stream))?)
+            Request::Corrupt { files, mode, seed, stream } => {
+                json!(self.data.corrupt(&files, mode, &mut seed.stream(&stream))?)
             }
             Request::CountOnDisk => {
                 json!(count_entries(self.data.path()).context("failed to read the data directory")?)
@@ -206,10 +201,11 @@ impl Instance {
     }
 
     fn times_wrong(&self) -> Result<Option<u64>> {
-        let counted = self.clock.as_ref().map(ClockController::times_wrong).transpose();
-        let preloaded =
-            counted.with_context(|| format!("failed to read the clock of {}", self.name))?;
-        Ok(preloaded.map(|count| count + self.vdso.as_ref().map_or(0, VdsoClock::times_wrong)))
+        let (Some(clock), Some(vdso)) = (&self.clock, &self.vdso) else { return Ok(None) };
+        let preloaded = clock
+            .times_wrong()
+            .with_context(|| format!("failed to read the clock of {}", self.name))?;
+        Ok(Some(preloaded + vdso.times_wrong()))
     }
 
     fn order_disk(&self, orders: &Orders) -> Result<()> {

@@ -1,7 +1,6 @@
 //! Prepares a node on its machine: directories, files, and the controls of its clock and disk.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 

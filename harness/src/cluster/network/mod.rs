@@ -10,6 +10,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::os::fd::BorrowedFd;
 
 use anyhow::{Context, Result, bail, ensure};
+use itertools::Itertools as _;
 use results::RunDirectory;
 use sandbox::isolation;
 use sandbox::network::fabric::{Carried, Fabric};
@@ -18,12 +19,13 @@ pub use sandbox::network::{fabric, relays};
 
 use crate::cluster::hosts::{Agent, Hosts};
 use crate::plan::Plan;
+use crate::plan::fault::AnyFault;
+use crate::plan::fault::FaultAct;
 use crate::plan::fault::Tag;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::seed::Seed;
 use crate::plan::suite::Suite;
-use crate::plan::targets::Capability;
 
 /// Number of packets dropped so far, by directed pair.
 pub type Dropped = BTreeMap<(String, String), u64>;
@@ -36,7 +38,8 @@ pub(crate) const PEER_PORT: u16 = 7001;
 
 /// Returns the ports on which a node with an address of its own listens, that for clients first.
 pub(crate) fn ports(suite: &Suite) -> Vec<u16> {
-    suite.cluster.database().ports()
+    let of_groups = suite.groups().into_iter().filter_map(|it| it.port);
+    suite.cluster.database().ports().into_iter().chain(of_groups).unique().collect()
 }
 
 /// The network between the nodes of a run.
@@ -76,7 +79,7 @@ impl Network {
         if isolation::inside().is_some() {
             return Ok(Network::Namespaces(Fabric::build(&nodes, seed).await?));
         }
-        if !plan.suite.cluster.supports(Capability::Instrumented) {
+        if plan.suite.cluster.database().is_sandboxed() {
             bail!(
                 "external targets need network namespaces, because each has an address of \
                     its own; `schism doctor` says what is missing"
@@ -88,7 +91,7 @@ impl Network {
         }
         for fault in &plan.faults {
             ensure!(
-                !fault.act.has(Tag::BlocksClients),
+                !fault.act.has(Tag::NeedsNamespaces),
                 "`{}` needs network namespaces, not relays; see `schism doctor`",
                 fault.act.kind()
             );

@@ -1,6 +1,7 @@
 //! One node of a cluster as the harness sees it: its addresses, its role, and what the end of its
 //! process means.
 
+mod control;
 mod runner;
 mod server;
 
@@ -15,7 +16,7 @@ use sandbox::process::ExitEvidence;
 
 use crate::cluster::instance::{Ended, LOG, ProcessOrder, Request, write_file};
 use crate::cluster::marks;
-use crate::cluster::members::Role;
+use crate::cluster::members::MemberState;
 use crate::cluster::probe::Probe;
 use crate::cluster::restarts::{PendingRestart, Shutdown};
 use crate::plan::targets::{Capability, Launch};
@@ -27,13 +28,13 @@ const LOG_END_CHARS: usize = 400;
 
 /// One node of a cluster.
 #[expect(clippy::struct_excessive_bools, reason = "independent faults set them")]
-pub(super) struct Node {
+pub(crate) struct Node {
     /// Its part of the run directory.
-    pub(super) directory: PathBuf,
+    pub(crate) directory: PathBuf,
     pub(super) runner: Runner,
     pub(super) client: SocketAddr,
-    pub(super) probe: Probe,
-    pub(super) launch: Launch,
+    pub(crate) probe: Probe,
+    pub(crate) launch: Launch,
     /// Whether the disk was erased, and the node has not been ready since.
     pub(super) has_new_disk: bool,
     pub(super) settles_new_disks: bool,
@@ -44,7 +45,7 @@ pub(super) struct Node {
     /// Whether the disk was damaged and not yet replaced.
     pub(super) has_damaged_disk: bool,
     /// Whether `file-corruption` has changed a file since the disk was last replaced.
-    pub(super) keeps_corruption: bool,
+    pub(crate) keeps_corruption: bool,
     /// Whether its data was replaced with an old copy, and it has not caught up since.
     pub(super) is_rolled_back: bool,
     /// How the last process ended, if it did so by itself on an old copy or a corrupted file.
@@ -53,7 +54,7 @@ pub(super) struct Node {
     pub(super) hits_before: Hits,
     /// Whether it has a process that runs, or whose end has yet to be explained or reported.
     pub(super) is_started: bool,
-    pub(super) role: Role,
+    pub(super) state: MemberState,
     /// The faults that excuse the next exit of its process.
     pub(super) may_exit_by: BTreeSet<u64>,
     /// How the last process ended, if one of these faults excused that.
@@ -90,7 +91,7 @@ impl Node {
             exit_on_old_copy: None,
             hits_before: Hits::default(),
             is_started: false,
-            role: Role::default(),
+            state: MemberState::default(),
             may_exit_by: BTreeSet::new(),
             allowed_exit: None,
         }

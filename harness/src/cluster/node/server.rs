@@ -3,25 +3,33 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
+use sandbox::isolation::private_tmp;
 use sandbox::process::Start;
+use sandbox::process::output::PIPE_VARIABLE;
 
 use crate::cluster::instance::{Controls, Setup};
 use crate::cluster::probe::Probe;
 use crate::plan::Plan;
+use crate::plan::fault::AnyFault;
 use crate::plan::fault::{Act, Tag};
-use crate::plan::targets::{Capability, Launch};
+use crate::plan::targets::Launch;
 
 /// Returns the setup of a node, with the clock and disk controls that `plan` needs.
 pub(in crate::cluster) fn instance_setup(
     plan: &Plan,
     probe: &Probe,
-    launch: Launch,
+    mut launch: Launch,
 ) -> Result<Setup> {
     let (node, mut command) = (&probe.node, launch.command.into_iter());
     let program: PathBuf = command.next().context("its command has no program")?.into();
-    let (controls, container) = if probe.target.supports(Capability::Instrumented) {
-        (Controls::Options, None)
-    } else {
+    let (controls, container) = if probe.target.is_sandboxed() {
+        let switches = [
+            (private_tmp::VARIABLE, launch.private_tmp),
+            (PIPE_VARIABLE, !launch.fail_on_log.is_empty()),
+        ];
+        for (name, _) in switches.into_iter().filter(|(_, is_on)| *is_on) {
+            launch.environment.insert(name.to_owned(), "1".to_owned());
+        }
         let program = launch.program.map_or_else(|| program.clone(), PathBuf::from);
         let remedy =
             launch.install.unwrap_or("Install it, or name its path in `target`".to_owned());
@@ -34,6 +42,8 @@ pub(in crate::cluster) fn instance_setup(
             },
             Some(node.home.clone()),
         )
+    } else {
+        (Controls::Options, None)
     };
     let acts = || plan.faults.iter().map(|fault| &fault.act);
     Ok(Setup {

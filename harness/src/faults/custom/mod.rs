@@ -78,7 +78,7 @@ pub trait CustomFault: DeserializeOwned + Send + 'static {
     const DESCRIPTION: &str;
     /// What the target must support.
     const REQUIRES: &[Capability] = &[];
-    /// Whether the fault calls [`Cluster::cut`], which needs a packet filter.
+    /// Whether the fault calls [`partition`](crate::cluster::Links::partition), which needs a packet filter.
     const CUTS_LINKS: bool = false;
 
     /// Begins the fault. If none of the chosen nodes is running, neither method is called.
@@ -93,7 +93,7 @@ pub trait CustomFault: DeserializeOwned + Send + 'static {
 /// One occurrence of a [`CustomFault`] in a run.
 #[non_exhaustive]
 pub struct Injection<'a> {
-    /// The number of the fault in the plan, for [`Cluster::cut`] and [`Cluster::impair`].
+    /// The number of the fault in the plan, for [`partition`](crate::cluster::Links::partition) and [`impair`](crate::cluster::Links::impair).
     pub fault: u64,
     /// The chosen nodes that were running when the fault began.
     pub nodes: &'a [String],
@@ -123,7 +123,7 @@ pub fn register<T: CustomFault>() {
     let registered = registry::get_or_insert(Registered {
         name,
         requires: T::REQUIRES,
-        entry: Entry { kind: name, what: T::DESCRIPTION, ..Custom::ENTRY },
+        manual: Manual { kind: name, what: T::DESCRIPTION, ..Custom::MANUAL },
         tags: if T::CUTS_LINKS { &[Tag::HoldsNodes, Tag::CutsLinks] } else { Custom::TAGS },
         custom: Some(Custom {
             type_id,
@@ -135,7 +135,7 @@ pub fn register<T: CustomFault>() {
     assert!(owner == Some(type_id), "another fault is already named `{name}`");
 }
 
-timed! {
+fault_options! {
     @open
     /// The keys of a custom fault in a suite.
     pub struct CustomSpec {
@@ -143,17 +143,6 @@ timed! {
         pub(super) name: &'static str,
         #[serde(flatten)]
         options: Options,
-        #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "NodesOrLeader")]
-        nodes: Vec<String>,
-        #[serde(default, skip_serializing_if = "AtOnce::is_one")]
-        at_once: AtOnce,
-    }
-}
-
-impl CustomSpec {
-    fn process(&self) -> ProcessSpec {
-        ProcessSpec::at(self.pace(), self.nodes.clone(), self.at_once)
     }
 }
 
@@ -186,13 +175,12 @@ impl Fault for Custom {
     type Options = CustomSpec;
     type Act = CustomAct;
 
-    const ENTRY: Entry =
-        Entry { kind: "", what: "", parameters: &[NODES, AT_ONCE], evidence: "", example: "" };
+    const MANUAL: Manual = Manual { kind: "", what: "", evidence: "", example: "" };
     const TAGS: &[Tag] = &[Tag::HoldsNodes];
 
-    fn validate(spec: &CustomSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &CustomSpec, _: &Suite, at: &[Step]) -> Result<(), Mistake> {
         parse(spec.name, &spec.options, at)?;
-        spec.process().validate(suite, at)
+        Ok(())
     }
 
     fn draw(spec: &CustomSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
@@ -210,7 +198,7 @@ impl Fault for Custom {
         act.nodes.iter().cloned().chain(options).join(" ")
     }
 
-    fn action(act: CustomAct) -> impl FaultAction {
+    fn action(act: CustomAct) -> impl Executable {
         CustomAction { act, fault: None }
     }
 }
@@ -266,8 +254,7 @@ impl FaultAction for CustomAction {
         let mut nodes = self.act.nodes.clone();
         let injection = Injection { fault: cx.fault, nodes: &nodes, cluster: cx.cluster };
         let result = fault.call(Method::Heal, injection).await;
-        cx.cluster.mend(cx.fault)?;
-        cx.cluster.repair(cx.fault)?;
+        cx.cluster.links().heal(cx.fault)?;
         cx.evidence.merge(result?);
         nodes.retain(|node| cx.cluster.is_running(node));
         Ok(if nodes.is_empty() { Healed::Over } else { Healed::Started(nodes) })

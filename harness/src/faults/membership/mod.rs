@@ -44,7 +44,7 @@ pub(super) use self::planning::{
 };
 use super::prelude::*;
 use crate::cluster::members;
-use crate::cluster::members::{Nodes, Role, Survey};
+use crate::cluster::members::{MemberState, Nodes, Survey};
 use crate::plan::grudge::Grudge;
 pub(super) use crate::targets::membership::Change;
 
@@ -113,8 +113,10 @@ impl MembershipChange {
         }
     }
 
-    fn survey(&mut self, cx: &FaultContext<'_>) {
-        self.stage = Stage::Surveying(tokio::spawn(before(cx.cluster.all_nodes())));
+    fn survey(&mut self, cx: &mut FaultContext<'_>) {
+        self.stage = Stage::Surveying(tokio::spawn(before(
+            cx.cluster.members().peers_of(self.change.node()),
+        )));
     }
 
     /// Begins the change, now that the state before it is known.
@@ -122,12 +124,14 @@ impl MembershipChange {
         self.begun = Some(Instant::now());
         match self.change.clone() {
             Change::Join { replaces: Some(lost), .. } => return self.lose(lost, cx).await,
-            Change::Join { node, replaces: None } => cx.cluster.admit(&node, None).await?,
-            Change::Leave { node } => cx.cluster.let_leave(&node)?,
+            Change::Join { node, replaces: None } => {
+                cx.cluster.members().admit(&node, None).await?
+            }
+            Change::Leave { node } => cx.cluster.members().let_leave(&node)?,
             Change::Remove { node, .. } => {
-                cx.cluster.let_leave(&node)?;
+                cx.cluster.members().let_leave(&node)?;
                 let all: Vec<String> = cx.cluster.addresses().into_keys().collect();
-                cx.cluster.cut(cx.fault, &Grudge::isolate(&node, &all))?;
+                cx.cluster.links().partition(cx.fault, &Grudge::isolate(&node, &all))?;
                 self.await_down(node, cx);
                 return Ok(());
             }
@@ -138,7 +142,7 @@ impl MembershipChange {
     }
 
     async fn lose(&mut self, member: String, cx: &mut FaultContext<'_>) -> Result<()> {
-        let Some(exit) = cx.cluster.lose(&member).await? else {
+        let Some(exit) = cx.cluster.members().lose(&member).await? else {
             cx.evidence.note("not applied", format!("{member} was not running"));
             self.stage = Stage::Over;
             return Ok(());
@@ -150,9 +154,9 @@ impl MembershipChange {
 
     /// Waits in the background until the others believe `member` to be down. Before that, they refuse
     /// to go on without it.
-    fn await_down(&mut self, member: String, cx: &FaultContext<'_>) {
+    fn await_down(&mut self, member: String, cx: &mut FaultContext<'_>) {
         self.waits_for.send_replace(format!("the members have not marked {member} down"));
-        let nodes = cx.cluster.all_nodes();
+        let nodes = cx.cluster.members().peers_of(self.change.node());
         self.stage = Stage::AwaitingDown(tokio::spawn(async move {
             while !members::survey(&nodes).await.is_ok_and(|it| it.is_down(&member)) {
                 sleep(POLL_INTERVAL).await;
@@ -164,16 +168,18 @@ impl MembershipChange {
     fn give_up(&mut self, cx: &mut FaultContext<'_>, why: &str) -> Result<()> {
         std::mem::replace(&mut self.stage, Stage::Over).abort();
         cx.evidence.note("not applied", why);
-        cx.cluster.mend(cx.fault)?;
+        cx.cluster.links().heal(cx.fault)?;
         match &self.change {
-            Change::Leave { node } | Change::Remove { node, .. } => cx.cluster.let_stay(node),
+            Change::Leave { node } | Change::Remove { node, .. } => {
+                cx.cluster.members().let_stay(node)
+            }
             Change::Join { .. } | Change::Reweigh { .. } => Ok(()),
         }
     }
 
-    fn follow(&mut self, cx: &FaultContext<'_>) {
+    fn follow(&mut self, cx: &mut FaultContext<'_>) {
         let follower = Follower {
-            nodes: cx.cluster.all_nodes(),
+            nodes: cx.cluster.members().peers_of(self.change.node()),
             change: self.change.clone(),
             is_ending: self.is_ending.clone(),
             has_begun: self.has_begun.clone(),
@@ -185,12 +191,12 @@ impl MembershipChange {
     /// Starts the joining node again if the members refused it, as its supervisor would.
     async fn ask_to_join_again(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
         let Change::Join { node, .. } = &self.change else { return Ok(()) };
-        if let Role::Joining(Some(refusal)) = cx.cluster.role(node)? {
+        if let MemberState::Joining(Some(refusal)) = cx.cluster.members().state(node)? {
             self.refusals += 1;
             self.last_refusal = refusal.rsplit("error: ").next().map(str::to_owned);
             cx.evidence.note("refusals", self.refusals);
             cx.evidence.note("last refusal", refusal);
-            cx.cluster.join_again(node).await?;
+            cx.cluster.members().join_again(node).await?;
         }
         Ok(())
     }
@@ -200,35 +206,35 @@ impl MembershipChange {
     fn reconnect(&self, cx: &mut FaultContext<'_>, after: &Survey) -> Result<()> {
         let Change::Remove { node, .. } = &self.change else { return Ok(()) };
         let others = after.latest.members.keys().skip(1).cloned();
-        cx.cluster.cut(cx.fault, &Grudge::isolate(node, &others.collect::<Vec<_>>()))
+        cx.cluster.links().partition(cx.fault, &Grudge::isolate(node, &others.collect::<Vec<_>>()))
     }
 
     /// Records the end of a change. If a member was taken out, waits until its process has ended.
     async fn complete(&mut self, cx: &mut FaultContext<'_>, after: Box<Survey>) -> Result<()> {
         if let Change::Leave { node } | Change::Remove { node, .. } = &self.change {
-            cx.cluster.retire(node).await?;
-            let Role::Spare(Some(exit)) = cx.cluster.role(node)? else {
+            cx.cluster.members().retire(node).await?;
+            let MemberState::Spare(Some(exit)) = cx.cluster.members().state(node)? else {
                 self.waits_for
                     .send_replace(format!("{node} is no longer a member, but still runs"));
                 self.stage = Stage::Ending(after);
                 return Ok(());
             };
             cx.evidence.note("exit", exit.to_string());
-            cx.cluster.mend(cx.fault)?;
+            cx.cluster.links().heal(cx.fault)?;
         }
         let took = self.begun.map(|begun| begun.elapsed()).unwrap_or_default();
         cx.evidence.note("ms until it was complete", millis(took));
         if let Some(before) = &self.before {
             compare(before, &after, cx.evidence);
         }
-        cx.cluster.record_members(&after.latest)
+        cx.cluster.members().record_members(&after.latest)
     }
 }
 
 #[async_trait]
 impl FaultAction for MembershipChange {
-    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.survey(&cx);
+    async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        self.survey(&mut cx);
         Ok(())
     }
 
@@ -239,13 +245,19 @@ impl FaultAction for MembershipChange {
                 // A wrong `list` command must not pass for a completed change.
                 Ok(before)
                     if before.latest.lacks_epoch
-                        && !cx.cluster.probes().keys().eq(before.latest.members.keys()) =>
+                        && !cx
+                            .cluster
+                            .members()
+                            .peers_of(self.change.node())
+                            .keys()
+                            .filter(|it| !cx.cluster.is_spare(it))
+                            .eq(before.latest.members.keys()) =>
                 {
                     let listed: Vec<_> = before.latest.members.keys().collect();
                     self.waits_for.send_replace(format!(
                         "`membership.list` shows {listed:?}, which are not the members"
                     ));
-                    self.survey(&cx);
+                    self.survey(&mut cx);
                 }
                 Ok(before) => {
                     self.before = Some(before);
@@ -253,14 +265,14 @@ impl FaultAction for MembershipChange {
                 }
                 Err(why) => {
                     self.waits_for.send_replace(why);
-                    self.survey(&cx);
+                    self.survey(&mut cx);
                 }
             },
             Stage::AwaitingDown(task) if task.is_finished() => {
                 if let Change::Join { node, replaces } = &self.change {
-                    cx.cluster.admit(node, replaces.as_deref()).await?;
+                    cx.cluster.members().admit(node, replaces.as_deref()).await?;
                 }
-                self.follow(&cx);
+                self.follow(&mut cx);
             }
             Stage::Changing(task) if task.is_finished() => {
                 let followed = task.await?;
@@ -310,7 +322,7 @@ impl FaultAction for MembershipChange {
             cx.evidence
                 .note(FaultWindow::NOT_COMPLETE, refusal.unwrap_or(&self.waits_for.borrow()));
         }
-        cx.cluster.mend(cx.fault)
+        cx.cluster.links().heal(cx.fault)
     }
 }
 

@@ -8,31 +8,32 @@
 
 use crate::faults::prelude::*;
 use crate::plan::configuration::Configuration;
-use crate::plan::suite::{different_nodes, steps};
-use crate::targets::bundled::placement;
+use crate::plan::suite::steps;
+use crate::plan::targets::interface::TargetLookup as _;
 
-pub(crate) const CANDIDATES: Parameter = Parameter {
-    name: "nodes",
-    takes: "list of nodes",
-    means: "targets one of these; default: any. The node is chosen among those eligible when the \
-        fault begins",
-};
+pub(crate) const CANDIDATES: &str =
+    "One of these that is eligible when the fault begins; default: any.";
 pub(crate) const CHANGED: &str = "epoch of the cluster's map and share of each member before and after, bytes \
     exchanged to compare and repair copies, and time until the change was complete; for a YAML target, \
     the members before and after";
 
-timed! {
+fault_options! {
     /// Parameters of nodes that join, leave, or are removed or replaced.
-    pub struct MemberSpec {
-        /// The nodes that may do so. Empty: any.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "Vec<NodeOrRole>")]
-        pub nodes: Vec<String>,
-    }
+    pub struct MemberSpec {}
 }
 
+/// Refuses nodes whose role has no membership commands.
 pub(crate) fn validate_nodes(nodes: &[String], suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-    different_nodes(suite, nodes, &[at, &["nodes".into()]].concat())
+    let groups = suite.groups();
+    let can_change =
+        |node: &String| groups.iter().any(|it| it.changes_members && it.contains(node));
+    if nodes.is_empty() || nodes.iter().any(can_change) {
+        return Ok(());
+    }
+    Err(Mistake::at(
+        &[at, &["nodes".into()]].concat(),
+        "selects only nodes whose role has no `membership`",
+    ))
 }
 
 pub(crate) fn require_spare(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
@@ -47,7 +48,12 @@ pub(crate) fn require_spare(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
 pub(crate) fn require_two_copies(suite: &Suite) -> Result<(), Mistake> {
     let (configuration, members) = (Configuration::initial(suite), suite.member_names());
     let keeps_one = |keyspace: &&String| {
-        members.chunks(1).any(|node| placement::may_hold_all_copies(&configuration, keyspace, node))
+        members.chunks(1).any(|node| {
+            suite
+                .cluster
+                .keyspace_api()
+                .is_some_and(|it| it.may_hold_all_copies(&configuration, keyspace, node))
+        })
     };
     let Some(name) = suite.cluster.keyspaces.keys().find(keeps_one) else { return Ok(()) };
     let message = "a lost disk may have the only copy of a write while w is 1";

@@ -11,12 +11,9 @@ use futures_util::future::join_all;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::cluster::control;
 use crate::plan::configuration::Configuration;
-use crate::targets::bundled::placement;
+use crate::plan::targets::keyspaces::KeyspaceApi;
 
-/// How long a node may take to answer, and the interval between two questions.
-const ANSWER: Duration = Duration::from_millis(250);
 const ASK_AGAIN: Duration = Duration::from_millis(50);
 
 /// What the evidence says of a node's configuration.
@@ -26,6 +23,7 @@ const UNKNOWN: &str = "unknown: it does not answer";
 
 /// Asks nodes in background tasks until they have a configuration. Dropping it stops the tasks.
 pub(super) struct Adoption {
+    api: &'static dyn KeyspaceApi,
     next: Configuration,
     nodes: BTreeMap<String, SocketAddr>,
     /// Each task returns the name of its node.
@@ -35,42 +33,52 @@ pub(super) struct Adoption {
 
 impl Adoption {
     /// Begins to ask `nodes` whether they have the configuration `next`.
-    pub(super) fn watch(next: Configuration, nodes: BTreeMap<String, SocketAddr>) -> Adoption {
+    pub(super) fn watch(
+        api: &'static dyn KeyspaceApi,
+        next: Configuration,
+        nodes: BTreeMap<String, SocketAddr>,
+    ) -> Adoption {
         let mut tasks = JoinSet::new();
         for (node, address) in nodes.clone() {
             let next = next.clone();
             tasks.spawn(async move {
-                while ask(&next, &node, address).await != THE_NEW_ONE {
+                while ask(api, &next, &node, address).await != THE_NEW_ONE {
                     sleep(ASK_AGAIN).await;
                 }
                 node
             });
         }
-        Adoption { next, nodes, tasks, adopted: BTreeSet::new() }
+        Adoption { api, next, nodes, tasks, adopted: BTreeSet::new() }
     }
 
     /// Returns which configuration each node has. Those that have not shown the new one yet are asked
     /// once more.
     pub(super) async fn by_node(&mut self) -> BTreeMap<String, &'static str> {
-        let Adoption { next, nodes, tasks, adopted } = self;
+        let Adoption { api, next, nodes, tasks, adopted } = self;
         adopted.extend(std::iter::from_fn(|| tasks.try_join_next()?.ok()));
         let asked = nodes.iter().map(|(node, address)| async {
             let is_known = adopted.contains(node);
-            (node.clone(), if is_known { THE_NEW_ONE } else { ask(next, node, *address).await })
+            (
+                node.clone(),
+                if is_known { THE_NEW_ONE } else { ask(*api, next, node, *address).await },
+            )
         });
         join_all(asked).await.into_iter().collect()
     }
 }
 
 /// Asks `node` whether it has the configuration `next`.
-async fn ask(next: &Configuration, node: &str, address: SocketAddr) -> &'static str {
-    let Ok(roots) = control::roots(address, ANSWER).await else { return UNKNOWN };
-    // Replica sets of keys outside the suite's keyspaces are ignored.
-    let is_of_suite = |set: &String| {
-        set.split_once('/').is_some_and(|(name, _)| next.keyspaces.contains_key(name))
-    };
-    let shown: BTreeSet<_> = roots.into_iter().map(|(set, _)| set).filter(is_of_suite).collect();
-    if shown == placement::replica_sets(next, node) { THE_NEW_ONE } else { ANOTHER_ONE }
+async fn ask(
+    api: &dyn KeyspaceApi,
+    next: &Configuration,
+    node: &str,
+    address: SocketAddr,
+) -> &'static str {
+    match api.has_adopted(next, node, address).await {
+        Ok(true) => THE_NEW_ONE,
+        Ok(false) => ANOTHER_ONE,
+        Err(_) => UNKNOWN,
+    }
 }
 
 #[cfg(test)]
@@ -95,7 +103,7 @@ mod tests {
 
     /// Starts a node `n1` that has this configuration, and answers until its task is aborted.
     async fn n1_with(configuration: &Configuration) -> (SocketAddr, JoinHandle<()>) {
-        let mut sets = placement::replica_sets(configuration, "n1");
+        let mut sets = crate::targets::bundled::keyspaces::replica_sets(configuration, "n1");
         sets.insert("default/n1".to_owned());
         let rows = sets.iter().map(|set| format!("*2\r\n${}\r\n{set}\r\n$1\r\n0\r\n", set.len()));
         let reply = format!("*{}\r\n{}", sets.len(), rows.collect::<Vec<_>>().concat());
@@ -127,7 +135,11 @@ mod tests {
         let (before, after) = before_and_after();
         for (has, reported) in [(&before, ANOTHER_ONE), (&after, THE_NEW_ONE)] {
             let (address, _node) = n1_with(has).await;
-            let mut adoption = Adoption::watch(after.clone(), [("n1".to_owned(), address)].into());
+            let mut adoption = Adoption::watch(
+                &crate::targets::bundled::Bundled,
+                after.clone(),
+                [("n1".to_owned(), address)].into(),
+            );
             assert_eq!(known(&mut adoption).await, reported);
         }
     }
@@ -136,7 +148,11 @@ mod tests {
     async fn a_node_that_has_shown_the_new_configuration_may_go_down() {
         let (_, after) = before_and_after();
         let (address, node) = n1_with(&after).await;
-        let mut adoption = Adoption::watch(after, [("n1".to_owned(), address)].into());
+        let mut adoption = Adoption::watch(
+            &crate::targets::bundled::Bundled,
+            after,
+            [("n1".to_owned(), address)].into(),
+        );
         for _ in 0..1_000 {
             if adoption.by_node().await["n1"] == THE_NEW_ONE && !adoption.adopted.is_empty() {
                 break;

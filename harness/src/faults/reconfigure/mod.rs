@@ -22,14 +22,16 @@ use crate::plan::configuration::{
 };
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::known_keyspace;
+use crate::plan::targets::keyspaces::ConfigEdit;
 
-timed! {
+fault_options! {
     /// Parameters of a change of every node's configuration.
     pub struct ReconfigureSpec {
-        /// New quorums by keyspace. Absent fields keep their values.
+        /// The new `n`, `r` and `w` by keyspace; an absent field stays as it is.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         pub keyspaces: BTreeMap<String, QuorumChange>,
-        /// New shares of the ring by node. A node of weight 0 holds no keys.
+        /// The new share of the ring by node; a node of weight 0 holds no keys. `weights` of `cluster` has the
+        /// initial weights.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         #[schemars(with = "crate::plan::schema::values::NodeWeights")]
         pub weights: Weights,
@@ -40,11 +42,6 @@ impl ReconfigureSpec {
     fn change(&self, suite: &Suite) -> Reconfiguration {
         let (keyspaces, weights) = (self.keyspaces.clone(), self.weights.clone());
         Reconfiguration { nodes: suite.node_names(), keyspaces, weights }
-    }
-
-    /// Returns the parameters of an equivalent fault that stops all processes at once.
-    fn process(&self) -> ProcessSpec {
-        ProcessSpec::at(self.pace(), Vec::new(), AtOnce::All)
     }
 
     /// Returns the configuration that this fault changes. If the suite gives fixed times, that is
@@ -80,30 +77,19 @@ impl Fault for Reconfigure {
     type Options = ReconfigureSpec;
     type Act = Reconfiguration;
 
-    const ENTRY: Entry = Entry {
+    const MANUAL: Manual = Manual {
         kind: "reconfigure",
         what: "All nodes are shut down, and restarted with their data with other quorums or \
             weights. Changes add up, and the last configuration stays. No change begins \
             before nodes have caught up with the one before it.",
-        parameters: &[
-            Parameter {
-                name: "keyspaces",
-                takes: "map from a keyspace to n, r and w",
-                means: "its new quorums; an absent field stays as it is",
-            },
-            Parameter {
-                name: "weights",
-                takes: "map from a node to a whole number",
-                means: "its new share of the ring; a node of weight 0 holds no keys. `weights` of \
-                    `cluster` has the initial weights, 1 for absent nodes",
-            },
-        ],
         evidence: "the exit status of each process, whether each node has since shown the replica \
             sets of the new configuration, and time to catch up. Replica sets do not show r \
             and w",
         example: "reconfigure: { keyspaces: { register: { n: 5, r: 3, w: 3 } }, weights: { n5: 2 }, at: 4s, lasting: 500ms }",
     };
     const REQUIRES: &[Capability] = &[Capability::Keyspaces];
+    const SELECTS: Selects =
+        Selects::Nothing("has no effect, because all nodes must get the same configuration");
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::ChangesPlacement, Tag::AssumesFixedMembers];
     const OFFERS: &[Offer] = &[
         ("restart with other weights", 1, "weights: { n1: 4 }, at: 1s, lasting: 100ms"),
@@ -137,13 +123,13 @@ impl Fault for Reconfigure {
             let next = base.after(&spec.change(suite));
             next.map_err(|why| why.below(&at_keyspaces))?;
         }
-        spec.process().validate(suite, at)
+        Ok(())
     }
 
     /// Returns nothing if another fault holds a node, or if this change would make a change planned
     /// before impossible.
     fn draw(spec: &ReconfigureSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        if spec.process().victims(scene, rng).is_empty() {
+        if (ProcessSpec { at_once: AtOnce::All, ..spec.process() }).victims(scene, rng).is_empty() {
             return Vec::new();
         }
         let timed = scene.whole(Act::Reconfigure(spec.change(scene.suite)));
@@ -156,6 +142,7 @@ impl Fault for Reconfigure {
             after_operations: None,
             lasting,
             leader: None,
+            role: None,
             act,
         };
         let planned = [scene.planned, &[this]].concat();
@@ -186,7 +173,7 @@ impl Fault for Reconfigure {
         act.to_string()
     }
 
-    fn action(change: Reconfiguration) -> impl FaultAction {
+    fn action(change: Reconfiguration) -> impl Executable {
         Reconfigure { change, members: Vec::new(), stopped: Vec::new(), next: None, adoption: None }
     }
 }
@@ -194,7 +181,7 @@ impl Fault for Reconfigure {
 #[async_trait]
 impl FaultAction for Reconfigure {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        let next = match cx.cluster.configuration()?.after(&self.change) {
+        let next = match cx.cluster.members().configuration()?.after(&self.change) {
             Ok(next) => next,
             Err(why) => {
                 cx.evidence.note("not applied", why.to_string());
@@ -209,16 +196,19 @@ impl FaultAction for Reconfigure {
         let describe = |exit: Option<_>| exit.map_or(NOT_RUNNING.to_owned(), |it| format!("{it}"));
         let outcome = exits.into_iter().map(|(node, exit)| (node, describe(exit))).collect();
         cx.evidence.note_each("exit", &outcome);
-        cx.cluster.configure(&next)?;
+        for node in &self.change.nodes {
+            cx.cluster.members().edit_config(node, ConfigEdit::Apply(&next))?;
+        }
         self.next = Some(next);
         Ok(())
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        let healed = Healed::start_again(&self.stopped, cx.cluster).await?;
+        let healed = Healed::restart(&self.stopped, cx.cluster).await?;
         let mut members = cx.cluster.addresses();
         members.retain(|node, _| self.members.contains(node));
-        self.adoption = self.next.take().map(|next| Adoption::watch(next, members));
+        let api = cx.cluster.keyspace_api()?;
+        self.adoption = self.next.take().map(|next| Adoption::watch(api, next, members));
         Ok(healed)
     }
 

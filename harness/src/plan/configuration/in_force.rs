@@ -6,6 +6,7 @@ use checker::History;
 
 use super::{Configuration, InvalidConfiguration, Reconfiguration};
 use crate::plan::Plan;
+use crate::plan::fault::FaultAct;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::Suite;
 

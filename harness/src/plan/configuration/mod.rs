@@ -212,7 +212,8 @@ pub(crate) fn validate_weights(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::targets::bundled::placement;
+    use crate::plan::targets::keyspaces::KeyspaceApi;
+    use crate::targets::bundled::Bundled;
 
     /// Returns a configuration of five nodes, of which n5 has weight 0 and holds no keys.
     fn four_of_five() -> Configuration {
@@ -231,8 +232,8 @@ mod tests {
         after.seeds.insert("n5".to_owned(), "n4".to_owned());
         for key in (0..100).map(|number| format!("a:{number}")) {
             assert_eq!(
-                placement::primaries(&after, &key).concat(),
-                placement::primaries(&before, &key).concat().replace('4', "5")
+                Bundled.primaries(&after, &key).concat(),
+                Bundled.primaries(&before, &key).concat().replace('4', "5")
             );
         }
     }
@@ -278,16 +279,16 @@ mod tests {
     fn a_node_without_weight_holds_no_key_until_it_is_given_some() {
         let holds = |configuration: &Configuration| {
             (0..100).any(|key| {
-                placement::primaries(configuration, &format!("a:{key}")).contains(&"n5".to_owned())
+                Bundled.primaries(configuration, &format!("a:{key}")).contains(&"n5".to_owned())
             })
         };
         let (before, n5) = (four_of_five(), "n5");
         assert!(!holds(&before));
-        assert!(placement::replica_sets(&before, n5).is_empty());
+        assert!(crate::targets::bundled::keyspaces::replica_sets(&before, n5).is_empty());
         let after = before.after(&change("weights: { n5: 1 }")).expect("possible");
         assert!(holds(&after));
         assert!(
-            placement::replica_sets(&after, n5)
+            crate::targets::bundled::keyspaces::replica_sets(&after, n5)
                 .iter()
                 .all(|set| set.starts_with("a/") && set.ends_with(n5))
         );

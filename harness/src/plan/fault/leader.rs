@@ -1,64 +1,130 @@
-//! Faults that target the current leader.
+//! Plans faults whose nodes depend on who leads.
 //!
-//! A plan is made before any node runs. So such a fault is drawn for a node that stands for the
-//! leader, and when it begins the two change places.
+//! A plan is made before any node runs. So such a fault is drawn with one node as a placeholder for the leader. At
+//! the injection, the placeholder and the real leader change places, which leaves all other nodes as followers.
 
-use serde::{Deserialize, Deserializer};
+use rand::rngs::ChaCha8Rng;
+use rand::seq::SliceRandom;
 
-use super::Act;
+use super::selector::{Bindings, Selector, State, leader_role, require_leader};
+use super::{Act, FaultAct, FaultOptions, FaultSpec};
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::{Mistake, Step, Suite};
-use crate::plan::targets::Capability;
 
-/// The word for whoever leads, in place of the names of nodes.
-pub(crate) const LEADER: &str = "leader";
-
-/// Returns whether `nodes` is the word for whoever leads.
-pub(crate) fn is_leader(nodes: &[String]) -> bool {
-    nodes == [LEADER]
+/// An entry of a suite with names of nodes in place of its selectors.
+pub(crate) struct BoundSpec {
+    pub(crate) spec: FaultSpec,
+    pub(crate) follows_leader: bool,
+    /// The placeholder, unless the fault is drawn around the leader.
+    pub(crate) leader: Option<String>,
+    /// The role whose leader is meant.
+    pub(crate) role: Option<String>,
 }
 
-/// Checks that the servers of `suite` have a leader.
-pub(crate) fn has_leader(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-    if suite.cluster.supports(Capability::Leader) {
-        return Ok(());
+impl BoundSpec {
+    /// Binds `entry`, whose keys have the path `at`. Without `rng`, the first member is the placeholder.
+    pub(crate) fn new(
+        entry: &FaultSpec,
+        suite: &Suite,
+        rng: Option<&mut ChaCha8Rng>,
+        at: &[Step],
+    ) -> Result<BoundSpec, Mistake> {
+        let words = entry.selector_words();
+        let states: Vec<_> = words.iter().filter_map(|it| Selector::parse(it).state()).collect();
+        let mut bindings = Bindings { order: suite.node_names(), new_leader: None };
+        if states.is_empty() {
+            let spec = bindings.bind(entry, suite, at)?;
+            return Ok(BoundSpec { spec, follows_leader: false, leader: None, role: None });
+        }
+        let (mut spec, role) = (entry.clone(), leader_role(&words).map(str::to_owned));
+        let (key, first_list) =
+            spec.selectors().into_iter().find(|(_, it)| !it.is_empty()).expect("there are words");
+        let at_key = &[at, &[key.into()]].concat();
+        if let Some(role) = &role {
+            bindings.order = suite.nodes_of_role(role, at_key)?;
+        }
+        validate_selectors(&words, &bindings, suite, at_key)?;
+        if key == "nodes"
+            && words.len() == 1
+            && states == [State::Leader]
+            && entry.draws_around_leader()
+        {
+            *first_list = bindings.order;
+            return Ok(BoundSpec { spec, follows_leader: true, leader: None, role });
+        }
+        bindings.order.retain(|it| suite.member_names().contains(it));
+        if let Some(rng) = rng {
+            bindings.order.shuffle(rng);
+        }
+        let (spec, leader) = (bindings.bind(entry, suite, at)?, bindings.order.first().cloned());
+        Ok(BoundSpec { spec, follows_leader: true, leader, role })
     }
-    Err(Mistake::at(at, crate::faults::registry::lacks(suite, Capability::Leader))
-        .help("a target of your own needs `leader: { command: [PROGRAM, …] }`, or http, or tcp"))
 }
 
-/// Reads a list of nodes, or `leader`.
-pub(crate) fn nodes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged, expecting = "expected a list of nodes, or `leader`")]
-    enum Nodes {
-        Named(Vec<String>),
-        Word(String),
+/// Refuses selectors that would not keep their meaning when the leader takes the place of its placeholder.
+fn validate_selectors(
+    words: &[String],
+    bindings: &Bindings,
+    suite: &Suite,
+    at: &[Step],
+) -> Result<(), Mistake> {
+    for word in words {
+        let why = match Selector::parse(word) {
+            Selector::State(State::First | State::Second | State::NewLeader, _) => {
+                "has a meaning only in the steps of a scenario".to_owned()
+            }
+            Selector::State(State::Leader, _) | Selector::All => continue,
+            Selector::State(..) if leader_role(words).is_none() && suite.roles().len() > 1 => {
+                format!("is ambiguous, because each role has its own leader; write `{word}:ROLE`")
+            }
+            Selector::State(..) => continue,
+            Selector::Node(_) | Selector::Role(_) => {
+                let nodes = bindings.select(std::slice::from_ref(word), suite, at)?;
+                if !nodes.iter().any(|it| bindings.order.contains(it)) {
+                    continue;
+                }
+                "may include the leader; use `follower`, `followers` or `others`".to_owned()
+            }
+        };
+        return Err(Mistake::at(at, format!("`{word}` {why}")));
     }
-    Ok(match Nodes::deserialize(deserializer)? {
-        Nodes::Named(nodes) => nodes,
-        Nodes::Word(word) => vec![word],
-    })
+    require_leader(suite, at)
 }
 
 impl Act {
     /// Returns the node that this fault affects most, to stand for the leader.
     pub(crate) fn foremost(&self) -> Option<String> {
         let Some(grudge) = self.links() else { return self.nodes().into_iter().next() };
-        let cuts = |node: &str| grudge.pairs().filter(|(a, b)| *a == node || *b == node).count();
-        // The first of several.
-        grudge.nodes().into_iter().rev().max_by_key(|node| cuts(node)).map(str::to_owned)
+        super::links::most_affected(grudge).map(str::to_owned)
     }
 }
 
 impl PlannedFault {
+    /// Returns the nodes among which its leader is looked for.
+    pub(crate) fn electorate(&self, suite: &Suite, at: &[Step]) -> Result<Vec<String>, Mistake> {
+        self.role
+            .as_ref()
+            .map_or_else(|| Ok(suite.node_names()), |role| suite.nodes_of_role(role, at))
+    }
+
+    pub(crate) fn validate_leader(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        let Some(placeholder) = &self.leader else { return Ok(()) };
+        if !self.electorate(suite, at)?.contains(placeholder) {
+            return Err(Mistake::at(
+                at,
+                format!("its `leader` {placeholder} is not in the cluster, or not in its `role`"),
+            ));
+        }
+        require_leader(suite, at)
+    }
+
     /// Returns this fault as one of `leader`, who leads now.
     pub(crate) fn aimed_at(&self, leader: &str) -> PlannedFault {
         let act = match &self.leader {
-            Some(stand_in) => self.act.swapped(stand_in, leader),
+            Some(placeholder) => self.act.swapped(placeholder, leader),
             None => self.act.clone(),
         };
-        PlannedFault { act, ..self.clone() }
+        PlannedFault { act, leader: Some(leader.to_owned()), ..self.clone() }
     }
 
     /// Returns whether this fault holds the process of `node`, or may do so because that node may
@@ -95,7 +161,7 @@ mod tests {
         let plan = Plan::resolve(suite(faults).expect("a suite"), 1);
         assert!(plan.faults.len() > 10);
         for fault in &plan.faults {
-            let stand_in = fault.leader.as_ref().expect("each is one of the leader");
+            let placeholder = fault.leader.as_ref().expect("each is one of the leader");
             for leader in plan.suite.node_names() {
                 let aimed = fault.aimed_at(&leader);
                 match &aimed.act {
@@ -108,7 +174,7 @@ mod tests {
                         assert!(minority.contains(&leader.as_str()), "{act}");
                     }
                 }
-                assert_eq!(aimed.act.swapped(stand_in, &leader), fault.act);
+                assert_eq!(aimed.act.swapped(placeholder, &leader), fault.act);
             }
         }
     }

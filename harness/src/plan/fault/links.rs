@@ -5,11 +5,13 @@ use rand::rngs::ChaCha8Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Scene;
+use super::{ProcessSpec, Scene};
+use crate::plan::fault::AnyFault;
+use crate::plan::fault::FaultAct;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::shuffled;
-use crate::plan::suite::{Mistake, Step, Suite};
+use crate::plan::suite::{Mistake, Step, Suite, known_nodes};
 
 /// The highest accepted rate in bits a second. At this rate, sending the shortest packet takes as
 /// long as its detour through the harness, so a higher one has no measurable effect.
@@ -72,11 +74,7 @@ impl Shape {
 }
 
 /// Refuses [`Shape::Datacentre`] in a cluster that has no two data centres.
-pub(crate) fn have_datacentres(
-    shapes: &[Shape],
-    suite: &Suite,
-    at: &[Step],
-) -> Result<(), Mistake> {
+fn have_datacentres(shapes: &[Shape], suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
     let number = shapes.iter().position(|shape| *shape == Shape::Datacentre);
     let Some(number) = number.filter(|_| suite.cluster.datacentres.len() < 2) else {
         return Ok(());
@@ -87,7 +85,7 @@ pub(crate) fn have_datacentres(
 
 /// Returns a cut of this shape between random nodes, or around a random data centre that is not lost at
 /// that time.
-pub(crate) fn cut(shape: Shape, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Grudge {
+fn cut(shape: Shape, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Grudge {
     let all = scene.suite.node_names();
     if shape != Shape::Datacentre {
         return grudge(shape, &all, rng);
@@ -136,6 +134,121 @@ pub(crate) fn grudge(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Gr
             })
         }
     }
+}
+
+/// The keys by which a network fault selects its links.
+pub(crate) struct LinkSelection<'a> {
+    pub(crate) common: ProcessSpec,
+    pub(crate) shapes: &'a [Shape],
+    pub(crate) groups: &'a [Vec<String>],
+}
+
+impl LinkSelection<'_> {
+    /// `shapes_key` is the fault's name for `shapes`.
+    pub(crate) fn validate(
+        &self,
+        shapes_key: &str,
+        suite: &Suite,
+        at: &[Step],
+    ) -> Result<(), Mistake> {
+        let LinkSelection { common: ProcessSpec { nodes, at_once, .. }, shapes, groups } = self;
+        let below = |key: &str| [at, &[key.into()]].concat();
+        if suite.cluster.nodes < 2 {
+            return Err(Mistake::at(at, "a single node has no links"));
+        }
+        if !groups.is_empty() && (!shapes.is_empty() || !nodes.is_empty()) {
+            let other = if nodes.is_empty() { shapes_key } else { "nodes" };
+            return Err(Mistake::at(at, format!("takes `{other}` or `groups`, not both")));
+        }
+        if !at_once.is_one() && (!shapes.is_empty() || !groups.is_empty()) {
+            return Err(Mistake::at(
+                &below("at-once"),
+                "has no effect, because the shape or the groups decide the sides",
+            ));
+        }
+        for (index, shape) in shapes.iter().enumerate() {
+            let why = match shape {
+                _ if self.scope(suite).len() < shape.least_nodes() => "needs at least three nodes",
+                Shape::Datacentre if !nodes.is_empty() => {
+                    "isolates a data centre, and cannot target `nodes`"
+                }
+                Shape::Swizzle if nodes.len() == 1 => {
+                    "swizzle isolates one node after another, and cannot target a single one"
+                }
+                _ => continue,
+            };
+            return Err(Mistake::at(&[&below(shapes_key)[..], &[index.into()]].concat(), why));
+        }
+        have_datacentres(shapes, suite, &below(shapes_key))?;
+        groups_are_apart(suite, groups, &below("groups"))
+    }
+
+    /// Returns the nodes among which a shape is drawn.
+    pub(crate) fn scope(&self, suite: &Suite) -> Vec<String> {
+        if self.common.nodes.len() > 1 { self.common.nodes.clone() } else { suite.node_names() }
+    }
+
+    /// Returns the links between the groups, or those of `shape`, or else all links of the chosen nodes.
+    pub(crate) fn draw(
+        &self,
+        shape: Option<Shape>,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Grudge {
+        let all = scene.suite.node_names();
+        match (shape, &self.common.nodes[..]) {
+            _ if !self.groups.is_empty() => Grudge::split(self.groups),
+            (None, _) => Grudge::isolate_each(&self.common.victims(&scene.unreserved(), rng), &all),
+            (Some(shape), []) => cut(shape, scene, rng),
+            (Some(shape), [node]) => {
+                let links = grudge(shape, &all, rng);
+                links.renamed(swap(most_affected(&links).unwrap_or(node), node))
+            }
+            (Some(shape), nodes) => grudge(shape, nodes, rng),
+        }
+    }
+}
+
+/// Returns the first of the nodes that have most `links`.
+pub(super) fn most_affected(links: &Grudge) -> Option<&str> {
+    let count =
+        |node: &str| links.pairs().filter(|(from, to)| *from == node || *to == node).count();
+    links.nodes().into_iter().rev().max_by_key(|node| count(node))
+}
+
+/// Returns the renaming that puts two nodes in each other's place.
+pub(crate) fn swap(one: &str, other: &str) -> impl Fn(&str) -> String {
+    move |node| match node {
+        _ if node == one => other.to_owned(),
+        _ if node == other => one.to_owned(),
+        _ => node.to_owned(),
+    }
+}
+
+/// Returns the lists of selectors of a fault with `nodes` and `groups`.
+pub(crate) fn link_selectors<'a>(
+    nodes: &'a mut Vec<String>,
+    groups: &'a mut [Vec<String>],
+) -> Vec<(&'static str, &'a mut Vec<String>)> {
+    [("nodes", nodes)].into_iter().chain(groups.iter_mut().map(|it| ("groups", it))).collect()
+}
+
+fn groups_are_apart(suite: &Suite, groups: &[Vec<String>], at: &[Step]) -> Result<(), Mistake> {
+    if groups.len() == 1 {
+        return Err(Mistake::at(at, "a partition needs at least two groups"));
+    }
+    let mut seen = std::collections::BTreeSet::new();
+    for (number, group) in groups.iter().enumerate() {
+        let at = [at, &[number.into()]].concat();
+        if group.is_empty() {
+            return Err(Mistake::at(&at, "names no node"));
+        }
+        known_nodes(suite, group, &at)?;
+        if let Some(twice) = group.iter().find(|node| !seen.insert(node.as_str())) {
+            return Err(Mistake::at(&at, format!("node `{twice}` appears in the groups twice")));
+        }
+    }
+    Ok(())
 }
 
 #[cfg(test)]

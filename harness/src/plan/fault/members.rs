@@ -11,6 +11,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::plan::configuration::Weights;
+use crate::plan::fault::AnyFault;
+use crate::plan::fault::FaultAct;
 use crate::plan::schedule::PlannedFault;
 
 /// The members of a cluster at some time of a run.
@@ -77,12 +79,13 @@ impl PlannedFault {
             !self.act.holds().is_empty()
                 && holders.any(|other| other.may_overlap(self.at..self.end()))
         };
-        let members: Vec<&String> = now.weights.keys().collect();
+        let members: Vec<&String> =
+            now.weights.keys().filter(|it| self.leader.as_ref() != Some(it)).collect();
         let mut act = self.act.clone();
         for spare in now.spares.keys() {
-            let own = act.nodes();
+            let own = if act.changes_members() { act.subjects().to_vec() } else { act.nodes() };
             let links = act.links();
-            let is_member = |node: &str| now.weights.contains_key(node);
+            let is_member = |node: &str| !now.spares.contains_key(node);
             let is_idle =
                 links.is_none_or(|it| !it.pairs().any(|(a, b)| is_member(a) && is_member(b)));
             let is_free = |node: &&&String| {
@@ -228,7 +231,16 @@ mod tests {
     /// Returns a fault that lasts a second.
     fn planned(act: Act, at_ms: u64) -> PlannedFault {
         let (at, lasting) = (Duration::from_millis(at_ms), Duration::from_secs(1));
-        PlannedFault { fault: 1, spec: 0, at, after_operations: None, lasting, leader: None, act }
+        PlannedFault {
+            fault: 1,
+            spec: 0,
+            at,
+            after_operations: None,
+            lasting,
+            leader: None,
+            role: None,
+            act,
+        }
     }
 
     #[test]

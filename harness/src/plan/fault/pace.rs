@@ -17,18 +17,26 @@ const FAULT_MIN: Duration = Duration::from_millis(1);
 /// The shortest mean time from the begin of one fault to the begin of the next.
 const ROUND_MIN: Duration = Duration::from_millis(10);
 
-/// Declares the specification of a fault: its own keys, and those that say when it comes.
+/// Declares the options of a fault: its own keys, and those that select its nodes and times.
 ///
 /// With `flatten` of serde, errors would lose their line and column.
-macro_rules! timed {
+macro_rules! fault_options {
     ($(#[$about:meta])* pub struct $name:ident { $($own:tt)* }) => {
-        timed! { @open $(#[$about])* #[serde(deny_unknown_fields)] pub struct $name { $($own)* } }
+        fault_options! { @open $(#[$about])* #[serde(deny_unknown_fields)] pub struct $name { $($own)* } }
     };
     (@open $(#[$about:meta])* pub struct $name:ident { $($own:tt)* }) => {
         #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
         #[serde(rename_all = "kebab-case")]
         $(#[$about])*
         pub struct $name {
+            /// Selects the nodes. Empty: any.
+            #[serde(default, skip_serializing_if = "Vec::is_empty")]
+            #[serde(deserialize_with = "crate::plan::fault::selector::list")]
+            #[schemars(with = "crate::plan::schema::values::Selectors")]
+            pub nodes: Vec<String>,
+            /// How many of the selected nodes are affected at once; default: one.
+            #[serde(default, skip_serializing_if = "crate::plan::fault::AtOnce::is_one")]
+            pub at_once: $crate::plan::fault::AtOnce,
             $($own)*
             /// Mean time from the end of one fault to the start of the next.
             #[serde(
@@ -55,16 +63,33 @@ macro_rules! timed {
             pub lasting: std::time::Duration,
         }
 
-        impl $name {
-            /// When the fault comes, and for how long.
-            pub(crate) fn pace(&self) -> $crate::plan::fault::Pace {
+        impl $crate::plan::fault::CommonOptions for $name {
+            fn nodes_mut(&mut self) -> &mut Vec<String> {
+                &mut self.nodes
+            }
+
+            fn process(&self) -> $crate::plan::fault::ProcessSpec {
+                $crate::plan::fault::ProcessSpec::at(self.pace(), self.nodes.clone(), self.at_once)
+            }
+
+            fn pace(&self) -> $crate::plan::fault::Pace {
                 let $name { every, at, after_operations, lasting, .. } = *self;
                 $crate::plan::fault::Pace { every, at, after_operations, lasting }
             }
         }
     };
 }
-pub(crate) use timed;
+pub(crate) use fault_options;
+
+/// The keys that every fault has.
+pub(crate) trait CommonOptions {
+    fn pace(&self) -> Pace;
+
+    fn nodes_mut(&mut self) -> &mut Vec<String>;
+
+    /// Returns only these keys.
+    fn process(&self) -> super::ProcessSpec;
+}
 
 /// When a fault begins, and how long it lasts. *Invariant*: exactly one of the first three fields
 /// is set.

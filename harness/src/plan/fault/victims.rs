@@ -9,26 +9,16 @@ use rand::rngs::ChaCha8Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::leader::{has_leader, is_leader, nodes};
 use super::pace::Window;
-use super::pace::timed;
+use super::pace::fault_options;
 use super::{Act, Pace, Scene, TimedAct};
 use crate::plan::schedule::PlannedFault;
-use crate::plan::schema::values::NodesOrLeader;
 use crate::plan::shuffled;
-use crate::plan::suite::{Mistake, Step, Suite, different_nodes};
+use crate::plan::suite::{Mistake, Step, Suite};
 
-timed! {
+fault_options! {
     /// Parameters of faults that kill or stop processes.
-    pub struct ProcessSpec {
-        /// Affected nodes, or `leader`. Empty: any.
-        #[serde(default, deserialize_with = "nodes", skip_serializing_if = "Vec::is_empty")]
-        #[schemars(with = "NodesOrLeader")]
-        pub nodes: Vec<String>,
-        /// How many nodes are affected at once.
-        #[serde(default, skip_serializing_if = "AtOnce::is_one")]
-        pub at_once: AtOnce,
-    }
+    pub struct ProcessSpec {}
 }
 
 /// How many nodes a fault affects at once.
@@ -53,7 +43,7 @@ impl AtOnce {
     }
 
     /// Returns how many of `nodes` nodes that are.
-    fn of(self, nodes: usize) -> usize {
+    pub(crate) fn of(self, nodes: usize) -> usize {
         match self {
             AtOnce::One => 1,
             AtOnce::Minority => (nodes.saturating_sub(1) / 2).max(1),
@@ -70,32 +60,15 @@ impl ProcessSpec {
         ProcessSpec { nodes, at_once, every, at, after_operations, lasting }
     }
 
-    pub(crate) fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        let of_nodes = [at, &["nodes".into()]].concat();
-        if is_leader(&self.nodes) {
-            has_leader(suite, &of_nodes)
-        } else {
-            different_nodes(suite, &self.nodes, &of_nodes)
-        }
-    }
-
-    /// Validates a fault that can affect only one node at a time.
-    pub(crate) fn validate_one(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        if !self.at_once.is_one() {
-            let at = [at, &["at-once".into()]].concat();
-            return Err(Mistake::at(&at, "affects one node at a time")
-                .help("list the fault twice to affect two nodes"));
-        }
-        self.validate(suite, at)
-    }
-
     /// Validates a fault that destroys a disk. It needs a second node to recover from.
-    pub(crate) fn validate_disk_loss(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    pub(crate) fn validate_disk_loss(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
         if suite.cluster.nodes < 2 {
-            let message = "a single node has no replica from which to recover its data";
-            return Err(Mistake::at(at, message));
+            return Err(Mistake::at(
+                at,
+                "a single node has no replica from which to recover its data",
+            ));
         }
-        self.validate_one(suite, at)
+        Ok(())
     }
 
     /// Draws an act on several nodes at once.
@@ -109,8 +82,8 @@ impl ProcessSpec {
         if victims.is_empty() { Vec::new() } else { vec![scene.whole(act(victims))] }
     }
 
-    /// Draws an act on one node.
-    pub(crate) fn draw_one(
+    /// Draws an act for each chosen node.
+    pub(crate) fn draw_each(
         &self,
         scene: &Scene<'_>,
         rng: &mut ChaCha8Rng,
@@ -123,14 +96,13 @@ impl ProcessSpec {
     /// the window, or none if fewer are free.
     pub(crate) fn victims(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
         let all = scene.suite.node_names();
-        let is_any = self.nodes.is_empty() || is_leader(&self.nodes);
-        let candidates = if is_any { &all } else { &self.nodes };
+        let candidates = if self.nodes.is_empty() { &all } else { &self.nodes };
         let wanted = self.at_once.of(candidates.len());
         let is_held = |node: &String| {
             let meets = |other: &PlannedFault| other.may_hold(node) && scene.meets(other);
             scene.planned.iter().any(meets)
         };
-        if is_leader(&self.nodes) && all.iter().any(is_held) {
+        if scene.follows_leader && all.iter().any(is_held) {
             // The leader may be one of them.
             return Vec::new();
         }
@@ -142,6 +114,11 @@ impl ProcessSpec {
 }
 
 impl Scene<'_> {
+    /// Returns this scene for a fault that may affect nodes which other faults hold.
+    pub(crate) fn unreserved(&self) -> Scene<'_> {
+        Scene { planned: &[], ..*self }
+    }
+
     /// Returns `act` with a duration that fills the window.
     pub(crate) fn whole(&self, act: Act) -> TimedAct {
         TimedAct { after: Duration::ZERO, lasting: self.window.lasting, act }

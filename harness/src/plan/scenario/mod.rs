@@ -3,7 +3,6 @@
 //! Steps name nodes by their state, such as `leader`. A plan keeps these names, and a seed for all choices.
 //! The run binds the names to nodes at the start of each round.
 
-mod bindings;
 mod fault_step;
 mod validate;
 
@@ -11,16 +10,18 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::bindings::{Bindings, needs_leader};
 pub(crate) use self::fault_step::FaultStep;
 pub(crate) use self::validate::validate;
-use crate::plan::fault::leader::nodes;
+use crate::plan::fault::AnyFault;
+use crate::plan::fault::selector::{self, Bindings, Selector, State};
 use crate::plan::fault::{FilePattern, Tag};
 use crate::plan::schema::values::{DurationText, Selectors};
+use crate::plan::suite::{Mistake, Suite};
 
 /// The built-in scenarios by name.
 pub(crate) static LIBRARY: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> = LazyLock::new(|| {
@@ -28,12 +29,28 @@ pub(crate) static LIBRARY: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> = LazyL
     serde_yaml::with::singleton_map_recursive::deserialize(yaml).expect("tests parse the library")
 });
 
+/// A scenario in a plan. It has its own copy of the steps, so that a changed library does not affect replays.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ScenarioAct {
+    pub(crate) name: String,
+    /// The nodes that it reserves, which are all, because any step may target any node.
+    pub(crate) reserved: Vec<String>,
+    pub(crate) nodes: Vec<String>,
+    pub(crate) seed: u64,
+    #[serde(default)]
+    pub(crate) repeat: bool,
+    #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
+    pub(crate) timeout: Option<Duration>,
+    pub(crate) steps: Vec<ScenarioStep>,
+}
+
 /// One step of a scenario.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum ScenarioStep {
-    /// Injects a fault.
-    Start(FaultStep),
+    /// Injects a fault. `as` gives it a label, and `optional: true` lets it take effect in only one round.
+    Start(#[schemars(with = "fault_step::Written")] FaultStep),
     /// Heals the oldest active fault of this kind, or the one with this label.
     Stop(String),
     /// Waits for this time.
@@ -92,10 +109,19 @@ pub(crate) enum Trigger {
 /// Nodes by name, role or state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct Selection(
-    #[serde(deserialize_with = "nodes")]
+    #[serde(deserialize_with = "selector::list")]
     #[schemars(with = "Selectors")]
     Vec<String>,
 );
+
+impl Selection {
+    pub(crate) fn nodes(&self, bindings: &Bindings, suite: &Suite) -> Result<Vec<String>, Mistake> {
+        if self.0.is_empty() {
+            return Err(Mistake::at(&[], "names no node"));
+        }
+        bindings.select(&self.0, suite, &[])
+    }
+}
 
 impl Default for Selection {
     fn default() -> Selection {
@@ -115,7 +141,25 @@ impl ScenarioStep {
 
     pub(crate) fn has(&self, tag: Tag) -> bool {
         let watches_files = matches!(self, ScenarioStep::Await(Trigger::File { .. }));
-        watches_files && tag == Tag::InterceptsDisk || self.fault().is_some_and(|it| it.has(tag))
+        watches_files && tag == Tag::InterceptsDisk
+            || self.fault().is_some_and(|it| it.spec.has(tag))
+    }
+
+    pub(crate) fn selector_words(&self) -> Vec<String> {
+        let of_fault = self.fault().map(|it| it.spec.selector_words());
+        of_fault.or_else(|| Some(self.selection()?.0.clone())).unwrap_or_default()
+    }
+
+    /// Whether a round can only begin once the leader is known.
+    pub(crate) fn needs_leader(&self) -> bool {
+        let refers_to_leader = |word: &String| {
+            matches!(
+                Selector::parse(word).state(),
+                Some(State::Leader | State::Follower | State::Followers)
+            )
+        };
+        *self == ScenarioStep::Await(Trigger::NewLeader)
+            || self.selector_words().iter().any(refers_to_leader)
     }
 
     fn selection(&self) -> Option<&Selection> {

@@ -2,31 +2,32 @@
 
 use regex_lite::Regex;
 
-use super::{Bindings, ScenarioStep, Trigger, needs_leader};
-use crate::faults::registry::lacks;
-use crate::plan::fault::Tag;
-use crate::plan::suite::{DURATION_MAX, Suite};
+use super::{ScenarioStep, Trigger};
+use crate::plan::fault::selector::{Bindings, require_leader};
+use crate::plan::fault::{AnyFault, Tag};
+use crate::plan::suite::{DURATION_MAX, Mistake, Suite, steps};
 use crate::plan::targets::Capability;
 
-/// Checks `steps` for a round among `nodes`. An error has the index of its step.
+/// Checks `steps` for a round among `nodes`. The path of a mistake begins at the key `steps`.
 pub(crate) fn validate(
     steps: &[ScenarioStep],
     nodes: Vec<String>,
     suite: &Suite,
-) -> Result<(), (usize, String)> {
+) -> Result<(), Mistake> {
     let (mut bindings, mut active) = (Bindings { order: nodes, new_leader: None }, Vec::new());
     for (index, step) in steps.iter().enumerate() {
-        validate_step(step, &mut bindings, &mut active, suite).map_err(|why| (index, why))?;
+        let at = steps!["steps", index];
+        validate_step(step, &mut bindings, &mut active, suite)
+            .map_err(|it| Mistake { path: [&at[..], &it.path].concat(), ..it })?;
         // A kill has its effect at once, but a pause or a partition needs time.
         if let Some(fault) =
-            step.fault().filter(|it| it.has(Tag::CausesTimeouts) && !it.has_duration())
+            step.fault().filter(|it| it.spec.has(Tag::CausesTimeouts) && !it.has_duration)
         {
-            let stop = ScenarioStep::Stop(fault.label().to_owned());
+            let stop = ScenarioStep::Stop(fault.label.clone());
             if !steps[index..].iter().take_while(|it| **it != stop).any(ScenarioStep::is_wait) {
-                return Err((
-                    index,
-                    "would be healed at once; add `lasting`, or a later `sleep` or `await`"
-                        .to_owned(),
+                return Err(Mistake::at(
+                    at,
+                    "would be healed at once; add `lasting`, or a later `sleep` or `await`",
                 ));
             }
         }
@@ -39,35 +40,38 @@ fn validate_step<'s>(
     bindings: &mut Bindings,
     active: &mut Vec<&'s str>,
     suite: &Suite,
-) -> Result<(), String> {
-    if needs_leader(std::slice::from_ref(step)) && !suite.cluster.supports(Capability::Leader) {
-        return Err(lacks(suite, Capability::Leader));
+) -> Result<(), Mistake> {
+    let refuse = |why: &str| Mistake::at(&[], why);
+    if step.needs_leader() {
+        require_leader(suite, &[])?;
     }
-    step.selection().map(|it| bindings.select(it, suite)).transpose()?;
+    step.selection().map(|it| it.nodes(bindings, suite)).transpose().map_err(|it| it.up_to(&[]))?;
     match step {
         ScenarioStep::Start(fault) => {
-            fault.bind(bindings, suite)?;
-            active.push(fault.label());
+            fault.bind(bindings, suite).map_err(|it| it.below("start"))?;
+            active.push(&fault.label);
         }
         ScenarioStep::Stop(label) => {
-            let index = active.iter().position(|it| it == label);
-            active.remove(index.ok_or_else(|| {
-                format!("`{label}` is not among the active faults: [{}]", active.join(", "))
-            })?);
+            let message =
+                format!("`{label}` is not among the active faults: [{}]", active.join(", "));
+            active
+                .remove(active.iter().position(|it| it == label).ok_or_else(|| refuse(&message))?);
         }
         ScenarioStep::Sleep(time) | ScenarioStep::SleepUpTo(time) if *time > DURATION_MAX => {
-            return Err("is longer than any run".to_owned());
+            return Err(refuse("is longer than any run"));
         }
         ScenarioStep::Await(Trigger::NewLeader) => {
-            bindings.new_leader = Some(bindings.order.get(1).ok_or("needs a second node")?.clone());
+            bindings.new_leader =
+                Some(bindings.order.get(1).ok_or_else(|| refuse("needs a second node"))?.clone());
         }
         ScenarioStep::Await(Trigger::Log { pattern, .. }) => {
-            Regex::new(pattern).map_err(|it| format!("is not a regular expression: {it}"))?;
+            Regex::new(pattern)
+                .map_err(|it| refuse(&format!("is not a regular expression: {it}")))?;
         }
         ScenarioStep::Await(Trigger::File { .. })
-            if suite.cluster.supports(Capability::Instrumented) =>
+            if !suite.cluster.supports(Capability::FileOperations) =>
         {
-            return Err("file operations are observed only on external targets".to_owned());
+            return Err(refuse("file operations are observed only on external targets"));
         }
         _ => {}
     }

@@ -6,6 +6,8 @@ pub(crate) use sandbox::schema::DurationText;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
 use crate::plan::configuration::WEIGHT_MAX;
+use crate::plan::suite::ClusterSpec;
+use crate::plan::targets::interface::TargetLookup as _;
 
 macro_rules! schemas {
     (|$generator:ident| $($name:ident = $schema:tt)*) => {$(
@@ -31,22 +33,13 @@ schemas! { |generator|
         "additionalProperties": { "type": "number", "minimum": 0 },
     }
     NodeName = { "type": "string", "pattern": "^n[1-9][0-9]*$", "examples": ["n1"] }
-    NodeOrRole = {
+    Selector = {
         "type": "string",
-        "pattern": "^(n[1-9][0-9]*|role:[A-Za-z0-9_-]+)$",
-        "examples": ["n1", "role:router"],
-    }
-    NodesOrLeader = {
-        "anyOf": [
-            generator.subschema_for::<Vec<NodeOrRole>>(),
-            generator.subschema_for::<NodeOrRole>(),
-            { "const": "leader" },
-            { "type": "array", "items": { "const": "leader" } },
-        ],
+        "pattern": "^(n[1-9][0-9]*|all|role:[A-Za-z0-9_-]+|(leader|followers?|others)(:[A-Za-z0-9_-]+)?|new-leader|first|second)$",
+        "examples": ["n1", "leader", "follower", "followers", "role:router", "leader:shard1"],
     }
     Selectors = {
-        "anyOf": [{ "type": "string" }, { "type": "array", "items": { "type": "string" } }],
-        "examples": ["leader", "follower", "new-leader", "first", "second", "others", "all"],
+        "anyOf": [generator.subschema_for::<Selector>(), generator.subschema_for::<Vec<Selector>>()],
     }
     NodeGroups = {
         "type": "object",
@@ -66,5 +59,5 @@ schemas! { |generator|
     HostOrCommand = {
         "anyOf": [generator.subschema_for::<HostName>(), generator.subschema_for::<Vec<String>>()],
     }
-    TargetName = { "enum": crate::targets::registry::names() }
+    TargetName = { "enum": ClusterSpec::target_names() }
 }

@@ -19,7 +19,6 @@ use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Mistake, Step, Suite, known_nodes, steps};
-use crate::faults::registry::{self, Tag};
 use crate::plan::schema::values::{HostName, HostOrCommand};
 
 /// The forms of a host's name, for messages.
@@ -165,7 +164,7 @@ impl<'de> Deserialize<'de> for Host {
     }
 }
 
-/// Requires a host of its own for each node or for none, and no faults that need one machine.
+/// Requires a host of its own for each node or for none.
 pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
     let hosts = &suite.cluster.hosts;
     if hosts.is_empty() {
@@ -193,9 +192,7 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
             "links between hosts cannot be impaired",
         ));
     }
-    let mut faults = suite.faults.iter().enumerate();
-    faults
-        .try_for_each(|(index, fault)| possible_fault(suite, fault.kind(), steps!["faults", index]))
+    Ok(())
 }
 
 fn validate_host(host: &Host, at: &[Step]) -> Result<(), Mistake> {
@@ -212,16 +209,6 @@ fn validate_host(host: &Host, at: &[Step]) -> Result<(), Mistake> {
         return Err(Mistake::at(&below("directory"), "must be an absolute path on one line"));
     }
     Ok(())
-}
-
-/// Refuses a fault of this `kind` if the nodes run on hosts and it needs them on one machine.
-pub(crate) fn possible_fault(suite: &Suite, kind: &str, at: &[Step]) -> Result<(), Mistake> {
-    let is_local = registry::named(kind).is_some_and(|it| it.tags.contains(&Tag::NeedsOneMachine));
-    if suite.cluster.hosts.is_empty() || !is_local {
-        return Ok(());
-    }
-    let mistake = Mistake::at(at, format!("`{kind}` needs all nodes on this machine"));
-    Err(mistake.help("leave out this fault, or `cluster.hosts`"))
 }
 
 #[cfg(test)]

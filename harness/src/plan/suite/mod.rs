@@ -30,11 +30,11 @@ mod placement;
 mod rate;
 pub(crate) mod roles;
 pub(crate) mod store_options;
+mod target;
 mod timeouts;
 pub(crate) mod validate;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use schemars::JsonSchema;
@@ -43,12 +43,12 @@ use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::WorkloadSpec;
 
 use crate::plan::configuration::Weights;
+use crate::plan::fault::AnyFault;
 use crate::plan::fault::{FaultSpec, Tag};
 use crate::plan::impairment::Impairment;
 use crate::plan::scale::Policy;
 use crate::plan::schema::values::{DurationText, NodeGroups, NodeName, NodeWeights};
-use crate::plan::targets::interface::Target;
-use crate::plan::targets::{Capability, TargetSpec};
+use crate::plan::targets::TargetSpec;
 
 pub use datacentres::Places;
 pub(crate) use datacentres::known_datacentre;
@@ -56,7 +56,6 @@ pub use diagnose::SuiteError;
 #[cfg(test)]
 pub(crate) use embedded::smoke_with;
 pub use embedded::{EMBEDDED, Embedded, OF_BUGS, OF_TARGETS};
-pub(crate) use hosts::possible_fault;
 pub use hosts::{Host, Via};
 pub(crate) use locate::Step;
 #[cfg(test)]
@@ -67,6 +66,7 @@ pub use rate::{Moment, Rate};
 pub(crate) use sandbox::network::NODES_MAX;
 pub use store_options::StoreOptions;
 use store_options::{Bug, Keyspace, Sync};
+pub(crate) use target::lacks;
 pub use timeouts::Timeouts;
 pub(crate) use validate::{
     DURATION_MAX, Mistake, different_nodes, known_keyspace, known_nodes, steps, validate,
@@ -202,40 +202,6 @@ pub struct ClusterSpec {
     /// has them.
     #[serde(default)]
     pub keyspaces: BTreeMap<String, Keyspace>,
-}
-
-impl ClusterSpec {
-    /// Returns the target that `target` selects. *Requires* a valid suite.
-    pub(crate) fn database(&self) -> Arc<dyn Target> {
-        crate::targets::registry::resolve(self.target.as_ref())
-            .expect("a valid suite has a valid target")
-    }
-
-    /// Whether the target has `capability`.
-    pub(crate) fn supports(&self, capability: Capability) -> bool {
-        self.database().supports(capability)
-    }
-
-    /// Returns the target's name in messages.
-    pub(crate) fn target_name(&self) -> String {
-        self.database().name().to_owned()
-    }
-
-    /// Returns the build of the server that the suite selects with `program`, if any.
-    pub fn program(&self) -> Option<&str> {
-        let Some(TargetSpec::Described(description)) = &self.target else { return None };
-        description.program.as_deref()
-    }
-
-    /// Whether the harness appoints the primary, and fences the one before.
-    pub(crate) fn is_appointed(&self) -> bool {
-        self.supports(Capability::Failover)
-    }
-
-    /// Whether a run must show that tombstones were removed.
-    pub(crate) fn must_reap(&self) -> bool {
-        self.reap_every.is_some() && self.supports(Capability::Keyspaces)
-    }
 }
 
 impl Serialize for ClusterSpec {

@@ -1,34 +1,36 @@
-//! The roles of a suite's nodes: their validation, and the selection of nodes by role.
+//! The roles of a suite's nodes, and their validation.
 
 use itertools::Itertools as _;
-use serde_json::{Value, json};
 
 use super::{Mistake, Placement, Step, Suite, different_nodes, steps};
-use crate::plan::fault::FaultSpec;
-use crate::plan::targets::NodeRole;
-use crate::targets::registry;
-
-/// In a fault's list of nodes, `role:NAME` stands for all nodes of that role.
-const PREFIX: &str = "role:";
+use crate::plan::targets::NodeGroup;
 
 impl Suite {
-    /// Returns the target's roles in start order. Most targets have none.
-    pub(crate) fn roles(&self) -> Vec<NodeRole> {
-        registry::definition(&self.cluster)
-            .map(|it| it.description().roles.clone())
-            .unwrap_or_default()
+    /// Returns the target's groups of nodes in start order, each with its port.
+    pub(crate) fn groups(&self) -> Vec<NodeGroup> {
+        let target = self.cluster.database();
+        let mut groups = target.groups(&self.node_names());
+        for group in &mut groups {
+            group.port.get_or_insert_with(|| target.ports()[0]);
+        }
+        groups
+    }
+
+    /// Returns the named groups. Most targets have none.
+    pub(crate) fn roles(&self) -> Vec<NodeGroup> {
+        self.groups().into_iter().filter(|it| !it.name.is_empty()).collect()
     }
 
     /// Returns the nodes that serve clients, in order.
     pub(crate) fn client_nodes(&self) -> Vec<String> {
         let mut nodes = self.node_names();
-        for role in self.roles().iter().filter(|it| !it.serves_clients()) {
+        for role in self.roles().iter().filter(|it| !it.serves_clients) {
             nodes.retain(|node| !role.nodes.contains(node));
         }
         nodes
     }
 
-    pub(super) fn nodes_of_role(&self, name: &str, at: &[Step]) -> Result<Vec<String>, Mistake> {
+    pub(crate) fn nodes_of_role(&self, name: &str, at: &[Step]) -> Result<Vec<String>, Mistake> {
         let roles = self.roles();
         roles.iter().find(|it| it.name == name).map(|it| it.nodes.clone()).ok_or_else(|| {
             let known = roles.iter().map(|it| &it.name).join(", ");
@@ -38,49 +40,14 @@ impl Suite {
     }
 }
 
-impl FaultSpec {
-    /// Returns this entry with each `role:NAME` replaced by the role's nodes. `at` is the path of its keys.
-    pub(crate) fn with_roles_expanded(
-        &self,
-        suite: &Suite,
-        at: &[Step],
-    ) -> Result<FaultSpec, Mistake> {
-        let original = json!(self);
-        let mut entry = original.clone();
-        for key in ["nodes", "groups", "peers"] {
-            if let Some(list) = entry[self.kind()].get_mut(key) {
-                expand(list, suite, &[at, &[key.into()]].concat())?;
-            }
-        }
-        if entry == original {
-            return Ok(self.clone());
-        }
-        serde_json::from_value(entry).map_err(|error| Mistake::at(at, error.to_string()))
-    }
-}
-
-fn expand(list: &mut Value, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-    let Value::Array(items) = list else { return Ok(()) };
-    for mut item in std::mem::take(items) {
-        expand(&mut item, suite, at)?;
-        match item.as_str().and_then(|it| it.strip_prefix(PREFIX)) {
-            Some(role) => items.extend(suite.nodes_of_role(role, at)?.into_iter().map(Value::from)),
-            None => items.push(item),
-        }
-    }
-    Ok(())
-}
-
 /// Checks that every node has exactly one role, if the target has roles.
 pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
-    let (roles, mut unassigned) = (suite.roles(), suite.node_names());
-    if roles.is_empty() {
-        return Ok(());
-    }
+    let (roles, mut unassigned) = (suite.groups(), suite.node_names());
+    roles.iter().try_for_each(|it| validate_image(it, suite))?;
     let at = steps!["cluster", "target", "roles"];
-    for (index, NodeRole { name, nodes, .. }) in roles.iter().enumerate() {
+    for (index, NodeGroup { name, nodes, .. }) in roles.iter().enumerate() {
         let below = |key: &str| [&at[..], steps![index, key]].concat();
-        if name.is_empty()
+        if name.is_empty() && roles.len() > 1
             || !name.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it))
         {
             return Err(Mistake::at(
@@ -98,12 +65,18 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
         if let Some(node) = nodes.iter().find(|it| !unassigned.contains(it)) {
             return Err(Mistake::at(&below("nodes"), format!("{node} already has a role")));
         }
+        if !suite.member_names().iter().any(|it| nodes.contains(it)) {
+            return Err(Mistake::at(
+                &below("nodes"),
+                "has only spare nodes, which have no members to join",
+            ));
+        }
         unassigned.retain(|it| !nodes.contains(it));
     }
     if let Some(node) = unassigned.first() {
         return Err(Mistake::at(at, format!("{node} has no role")));
     }
-    if !roles.iter().any(NodeRole::serves_clients) {
+    if !roles.iter().any(|it| it.serves_clients) {
         return Err(Mistake::at(at, "no role serves clients"));
     }
     Ok(())
@@ -131,5 +104,19 @@ pub(crate) fn require_client_nodes(
         Some(node) => Err(Mistake::at(at, format!("{node} has a role with `clients: false`"))),
         None if nodes.is_empty() => Err(Mistake::at(at, "has no node that serves clients")),
         None => Ok(()),
+    }
+}
+
+fn validate_image(group: &NodeGroup, suite: &Suite) -> Result<(), Mistake> {
+    let refuse = |key: &str, message| Err(Mistake::at(steps!["cluster", "target", key], message));
+    match (&group.image, &group.volume) {
+        (None, Some(_)) => refuse("volume", "has no effect without `image`"),
+        (Some(_), _) if !suite.cluster.hosts.is_empty() => {
+            refuse("image", "runs only on this machine, not on `cluster.hosts`")
+        }
+        (_, Some(path)) if !path.starts_with('/') || path.trim_matches('/').is_empty() => {
+            refuse("volume", "must be an absolute path below the root, such as /var/lib/mysql")
+        }
+        _ => Ok(()),
     }
 }

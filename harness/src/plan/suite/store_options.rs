@@ -1,17 +1,16 @@
-//! The bundled store's options in a suite: `cluster.target.schism.KEY`, or `cluster.KEY` as before.
+//! The bundled store's options in a suite: `cluster.target.schism.KEY`, or its alias `cluster.KEY`.
 //!
-//! Both spellings end up in the public fields of [`ClusterSpec`], which plans record. Those fields
-//! have the store's types, so this is the only file of the planner that imports the store.
+//! Both spellings end up in the public fields of [`ClusterSpec`], which plans record.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-pub(crate) use store::{Bug, Keyspace, Level, Policy as ConflictPolicy, Sync};
 
 use super::locate::locate;
 use super::{ClusterSpec, Places, Step, half_a_second, maybe_duration, steps};
+pub(crate) use crate::plan::compat::{Bug, ConflictPolicy, Keyspace, Level, Sync};
 use crate::plan::configuration::Weights;
 use crate::plan::scale::Policy;
 use crate::plan::schema::values::{DurationText, NodeGroups, NodeWeights};

@@ -10,8 +10,10 @@ use workloads::WorkloadSpec;
 use super::locate::{Step, display};
 use super::rate::HIGHEST_OPEN;
 use super::{ArrivalProcess, Placement, Rate, Suite, datacentres, hosts, roles};
+use crate::plan::fault::AnyFault;
 use crate::plan::suite::{NODES_MAX, known_datacentre};
-use crate::plan::targets::Capability;
+use crate::plan::targets::interface::TargetLookup as _;
+use crate::plan::targets::{Capability, fatal_patterns};
 
 /// The largest number of clients. Each has a connection, and a machine limits the open files of a
 /// process.
@@ -85,14 +87,11 @@ pub(crate) fn validate(suite: &Suite) -> Result<(), Mistake> {
     found_by(suite)
 }
 
-/// Checks a valid suite whose faults or phases have changed. The templates of a YAML target are slow to check,
-/// and do not depend on them.
+/// Checks a valid suite whose faults or phases have changed.
 pub(crate) fn validate_faults(suite: &Suite) -> Result<(), Mistake> {
-    if crate::targets::registry::definition(&suite.cluster).is_none() {
-        return validate(suite);
-    }
     cluster(suite)?;
     phases(suite)?;
+    scale(suite)?;
     faults(suite)
 }
 
@@ -124,12 +123,13 @@ fn name(name: &str) -> Result<(), Mistake> {
 
 /// Checks the target, and that everything else in the suite can be had with it.
 fn target(suite: &Suite) -> Result<(), Mistake> {
-    let target = crate::targets::registry::resolve(suite.cluster.target.as_ref())?;
+    let target = suite.cluster.resolve_target()?;
+    fatal_patterns(&suite.cluster.own_target().fail_on_log)?;
     let name = target.name();
     let keys: [(&[Step], _, _); 3] = [
         (steps!["cluster", "spares"], suite.cluster.spares > 0, Capability::Membership),
         (steps!["cluster", "scale"], suite.cluster.scale.is_some(), Capability::Keyspaces),
-        (steps!["bug"], suite.bug.is_some(), Capability::Instrumented),
+        (steps!["bug"], suite.bug.is_some(), Capability::PlantedBugs),
     ];
     if let Some((path, _, needed)) =
         keys.iter().find(|(_, is_set, it)| *is_set && !target.supports(*it))

@@ -31,6 +31,8 @@ pub enum Capability {
     Instrumented,
     /// The harness sees the file operations of a node. Every target has this unless it is `Instrumented`.
     FileOperations,
+    /// A suite can plant a bug in the server. Every `Instrumented` target has this.
+    PlantedBugs,
 }
 
 impl Capability {
@@ -44,7 +46,8 @@ impl Capability {
             Capability::Instrumented => "built-in fault injection",
             Capability::Membership => "membership changes",
             Capability::Keyspaces => "keyspaces",
-            Capability::CrashPoints => "crash points",
+            Capability::CrashPoints => "named crash points",
+            Capability::PlantedBugs => "planted bugs",
             Capability::DiskIdentity => "data directories that identify their node",
             Capability::Upgrade => "rolling upgrades",
             Capability::FileOperations => "a data directory on FUSE",

@@ -5,13 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use results::marks::Marks;
 use tokio::net::TcpStream;
 use workloads::{BoxFuture, Driver, Speaks, Standing};
 
+use super::keyspaces::KeyspaceApi;
 use super::membership::MembershipApi;
-use super::{Capability, DEFAULT_PORT, Launch, NodeContext, Sign};
-use crate::plan::Plan;
+use super::{Capability, DEFAULT_PORT, Launch, NodeContext, NodeGroup, Sign};
 use crate::plan::suite::{Mistake, Suite};
+use crate::plan::{Plan, compat};
 
 /// A database under test: how its nodes start, how they report their state, and its clients.
 ///
@@ -30,6 +32,50 @@ pub trait Target: Send + Sync {
     /// Returns the ports on which a node listens, the client port first.
     fn ports(&self) -> Vec<u16> {
         vec![DEFAULT_PORT]
+    }
+
+    /// Divides all `nodes` into roles, in the order in which these start. By default they are one unnamed group.
+    fn groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
+        vec![NodeGroup::new("", nodes)]
+    }
+
+    /// Returns admin commands by name, for the fault `command`. Each must be safe on any node at any time. Their
+    /// words are templates, with variables such as `{{ip}}` and `{{port}}`.
+    fn actions(&self) -> BTreeMap<String, Vec<String>> {
+        BTreeMap::new()
+    }
+
+    /// Returns the driver for a run in which `node` is the first node, for clients that need its files.
+    fn driver_with(&self, _node: &NodeContext) -> Arc<dyn Driver> {
+        self.driver()
+    }
+
+    /// Whether the server runs in its own namespaces, where clock and disk faults reach it from outside.
+    #[doc(hidden)]
+    fn is_sandboxed(&self) -> bool {
+        compat::is_sandboxed(&self.capabilities())
+    }
+
+    /// Parses the coverage marks that the nodes have recorded in their files `marks`.
+    #[doc(hidden)]
+    fn recorded_marks(&self, text: &str) -> Marks {
+        compat::recorded_marks(&self.capabilities(), text)
+    }
+
+    /// Returns an error if this machine lacks something that the clients need.
+    fn check_prerequisites(&self) -> Result<()> {
+        Ok(())
+    }
+
+    /// Returns why `restart` cannot give `nodes` another program. For [`Capability::Upgrade`].
+    fn validate_upgrade(&self, _nodes: &[String]) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Returns the launch of a node that restarts with another `program`, or else with its first one. By default,
+    /// `None`, only the first word of its command changes.
+    fn relaunch(&self, _node: &NodeContext, _program: Option<&str>) -> Result<Option<Launch>> {
+        Ok(None)
     }
 
     /// Returns the optional abilities. Each [`Capability`] says what it requires.
@@ -72,6 +118,15 @@ pub trait Target: Send + Sync {
     /// replaces the first word of the command, unless [`Launch::program`] is set.
     fn uses_program(&self) -> bool {
         true
+    }
+
+    /// Sets up the members of one group, when they are ready and before the next group starts.
+    fn setup_group<'a>(
+        &'a self,
+        _suite: &'a Suite,
+        _nodes: &'a [NodeContext],
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async { Ok(()) })
     }
 
     /// Forms one cluster of `nodes`. Called once, when all of them are ready.
@@ -128,12 +183,24 @@ pub trait Target: Send + Sync {
     }
 }
 
+/// Finds the target that a cluster names. The registry of targets implements this.
+pub(crate) trait TargetLookup {
+    fn resolve_target(&self) -> Result<Arc<dyn Target>, Mistake>;
+
+    /// `None` unless the target has [`Capability::Keyspaces`].
+    fn keyspace_api(&self) -> Option<&'static dyn KeyspaceApi>;
+
+    /// Returns all names that `target` may have.
+    fn target_names() -> Vec<String>;
+}
+
 impl dyn Target {
     /// Whether the target has `capability`.
     pub(crate) fn supports(&self, capability: Capability) -> bool {
         match capability {
             Capability::Membership => self.membership().is_some(),
-            Capability::FileOperations => !self.supports(Capability::Instrumented),
+            Capability::FileOperations => self.is_sandboxed(),
+            Capability::PlantedBugs => !self.is_sandboxed(),
             other => self.capabilities().contains(&other),
         }
     }

@@ -29,22 +29,6 @@ impl fmt::Display for Sign {
 }
 
 impl Description {
-    /// Compiles the patterns of `fail-on-log`.
-    pub(crate) fn fatal_patterns(&self) -> Result<Vec<Regex>, Mistake> {
-        let patterns = self.fail_on_log.iter().enumerate().map(|(index, pattern)| {
-            let at = steps!["cluster", "target", "fail-on-log", index];
-            match Regex::new(pattern) {
-                Ok(regex) if regex.is_match("") => {
-                    Err(Mistake::at(at, "matches even an empty line"))
-                }
-                result => result.map_err(|error| {
-                    Mistake::at(at, format!("is not a regular expression: {error}"))
-                }),
-            }
-        });
-        patterns.collect()
-    }
-
     /// Refuses marks that could never be reached.
     pub(crate) fn validate_marks(&self) -> Result<(), String> {
         let has_metrics = self.metrics.as_ref().is_some_and(|it| it.starts_with("http://"));
@@ -61,4 +45,17 @@ impl Description {
             }
         })
     }
+}
+
+/// Compiles the patterns of `fail-on-log`.
+pub(crate) fn fatal_patterns(patterns: &[String]) -> Result<Vec<Regex>, Mistake> {
+    let patterns = patterns.iter().enumerate().map(|(index, pattern)| {
+        let at = steps!["cluster", "target", "fail-on-log", index];
+        match Regex::new(pattern) {
+            Ok(regex) if regex.is_match("") => Err(Mistake::at(at, "matches even an empty line")),
+            result => result
+                .map_err(|error| Mistake::at(at, format!("is not a regular expression: {error}"))),
+        }
+    });
+    patterns.collect()
 }

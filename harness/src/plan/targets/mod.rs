@@ -11,7 +11,9 @@
 //! `members` lists all nodes.
 
 mod capability;
+mod group;
 pub(crate) mod interface;
+pub(crate) mod keyspaces;
 mod marks;
 pub mod membership;
 mod node;
@@ -30,7 +32,9 @@ use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::Speaks;
 
 pub use capability::Capability;
+pub use group::NodeGroup;
 pub use marks::Sign;
+pub(crate) use marks::fatal_patterns;
 pub(crate) use node::Shell;
 pub use node::{Launch, NodeContext, Peer};
 pub use role::NodeRole;
@@ -119,6 +123,10 @@ pub struct Description {
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Speaks>")]
     pub client: Option<Speaks>,
+    /// The operations that the client implements for each datatype, such as `queue: [enqueue, dequeue]`. Workloads
+    /// that need others are refused. Empty: a subprocess client is taken to implement all.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub operations: BTreeMap<String, Vec<String>>,
     /// The URL of a node's metrics, in the text format of Prometheus.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metrics: Option<String>,
@@ -204,6 +212,12 @@ impl Description {
     /// Returns this description, with the fields of `base` where it has none.
     pub(crate) fn over(&self, base: Description) -> Description {
         let own = self.clone();
+        // A client with other options is still the same program.
+        let has_same_client = match (&own.client, &base.client) {
+            (Some(Speaks::Command(own)), Some(Speaks::Command(base))) => own.starts_with(base),
+            (own, _) => own.is_none(),
+        };
+        let inherits_operations = own.operations.is_empty() && has_same_client;
         let start = if own.start.is_empty() { base.start } else { own.start };
         Description {
             like: None,
@@ -228,6 +242,7 @@ impl Description {
             setup: if own.setup.is_empty() { base.setup } else { own.setup },
             promote: if own.promote.is_empty() { base.promote } else { own.promote },
             client: own.client.or(base.client),
+            operations: if inherits_operations { base.operations } else { own.operations },
             metrics: own.metrics.or(base.metrics),
             marks: base.marks.into_iter().chain(own.marks).collect(),
             roles: if own.roles.is_empty() { base.roles } else { own.roles },

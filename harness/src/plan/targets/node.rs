@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::Result;
 use workloads::BoxFuture;
 
-use super::StopSignal;
+use super::{NodeGroup, StopSignal};
 use crate::plan::suite::Timeouts;
 
 /// A node's addresses and directories. Paths are those of the node's machine.
@@ -30,13 +30,18 @@ pub struct NodeContext {
     pub(crate) local_home: PathBuf,
     /// The `schism` program of this run.
     pub(crate) schism: PathBuf,
-    /// False if the node's role has `clients: false`.
-    pub(crate) serves_clients: bool,
+    /// The groups of all nodes.
+    pub(crate) groups: Arc<[NodeGroup]>,
     pub(crate) timeouts: Timeouts,
     pub(crate) machine: Arc<dyn Shell>,
 }
 
 impl NodeContext {
+    /// Returns the group that this node belongs to.
+    pub fn group(&self) -> &NodeGroup {
+        self.groups.iter().find(|it| it.contains(&self.name)).expect("every node is in a group")
+    }
+
     /// Runs `command` on the node's machine. Returns an error unless it exits with 0 within `timeout`.
     pub async fn run(&self, command: &[String], timeout: Duration) -> Result<()> {
         self.machine.run(command, timeout).await.map(drop)
@@ -86,6 +91,10 @@ pub struct Launch {
     pub stop_signal: Option<StopSignal>,
     /// How long `restart` waits for a clean shutdown. `None`: 30 seconds.
     pub stop_timeout: Option<Duration>,
+    /// Whether the node has a `/tmp` of its own.
+    pub private_tmp: bool,
+    /// Regular expressions. A matching line in the node's output makes the run invalid.
+    pub fail_on_log: Vec<String>,
 }
 
 impl Launch {
@@ -100,6 +109,8 @@ impl Launch {
             metrics: None,
             stop_signal: None,
             stop_timeout: None,
+            private_tmp: false,
+            fail_on_log: Vec::new(),
             // PostgreSQL first creates and fsyncs a thousand files, which is slow on a busy disk.
             startup: Duration::from_mins(2),
         }

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_yaml::with::singleton_map;
 
-use super::{Check, Description, StopSignal};
+use super::{Check, Description, MembershipCommands, StopSignal};
 use crate::plan::schema::values::{DurationText, NodeName};
 
 /// A group of nodes that run the same command. Absent keys are inherited from the target, except `setup`.
@@ -64,6 +64,9 @@ pub struct NodeRole {
     /// A command that runs once, when these nodes are ready and before the next role starts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     setup: Vec<String>,
+    /// The commands that change the members of this role.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    membership: Option<MembershipCommands>,
 }
 
 impl NodeRole {
@@ -97,6 +100,7 @@ impl NodeRole {
             ready,
             leader,
             stop_signal: self.stop_signal,
+            membership: self.membership.clone(),
             stop_timeout: self.stop_timeout,
             ..Description::default()
         };

@@ -10,6 +10,7 @@ use anyhow::Result;
 use async_trait::async_trait;
 
 use crate::cluster::Cluster;
+use crate::plan::scenario::ScenarioAct;
 
 pub use evidence::Evidence;
 pub(crate) use evidence::{NOT_RUNNING, millis};
@@ -43,6 +44,30 @@ pub(crate) trait FaultAction: Send + 'static {
     }
 }
 
+/// How the nemesis carries out a planned fault.
+pub(crate) enum Execution {
+    Action(Box<dyn FaultAction>),
+    /// Steps that start other faults.
+    Scenario(ScenarioAct),
+}
+
+/// Something that the nemesis can carry out.
+pub(crate) trait Executable {
+    fn into_execution(self) -> Execution;
+}
+
+impl<A: FaultAction> Executable for A {
+    fn into_execution(self) -> Execution {
+        Execution::Action(Box::new(self))
+    }
+}
+
+impl Executable for ScenarioAct {
+    fn into_execution(self) -> Execution {
+        Execution::Scenario(self)
+    }
+}
+
 /// What a fault works on.
 pub(crate) struct FaultContext<'a> {
     /// Number of the fault, by which the network distinguishes the cuts of different faults.
@@ -65,11 +90,11 @@ pub(crate) enum Healed {
 
 impl Healed {
     /// Starts `nodes` again, if there are any.
-    pub(crate) async fn start_again(nodes: &[String], cluster: &mut Cluster) -> Result<Healed> {
+    pub(crate) async fn restart(nodes: &[String], cluster: &mut Cluster) -> Result<Healed> {
         if nodes.is_empty() {
             return Ok(Healed::Over);
         }
-        cluster.start_again(nodes).await?;
+        cluster.restart(nodes).await?;
         Ok(Healed::Started(nodes.to_vec()))
     }
 }

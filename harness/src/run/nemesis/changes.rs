@@ -5,31 +5,32 @@
 
 use anyhow::Result;
 
-use super::{InForce, Nemesis};
+use super::{ActiveFault, Nemesis};
 use crate::cluster::Cluster;
 
 impl Nemesis {
     /// Polls the changes that the cluster goes on with, and ends those that are complete.
     pub(crate) async fn follow_changes(&mut self, cluster: &mut Cluster) -> Result<()> {
         self.replace_corrupted_disks(cluster).await?;
-        for state in self.behind.values_mut().filter(|state| !state.action.is_over()) {
+        for state in self.recovering.values_mut().filter(|state| !state.action.is_over()) {
             let (action, context) = state.on(cluster);
             action.poll(context).await?;
         }
         let is_complete =
-            |_: &u64, state: &mut InForce| state.ends_by_itself() && state.action.is_over();
-        let complete: Vec<_> = self.behind.extract_if(.., is_complete).collect();
+            |_: &u64, state: &mut ActiveFault| state.ends_by_itself() && state.action.is_over();
+        let complete: Vec<_> = self.recovering.extract_if(.., is_complete).collect();
         complete.iter().try_for_each(|(_, state)| self.ended(state))
     }
 
     /// Returns whether a change goes on after its planned end.
     pub(crate) fn has_late_change(&self) -> bool {
-        self.behind.values().any(InForce::ends_by_itself)
+        self.recovering.values().any(ActiveFault::ends_by_itself)
     }
 
     /// Stops following the changes that still go on, and records what each waits for.
     pub(crate) async fn abandon_changes(&mut self, cluster: &mut Cluster) -> Result<()> {
-        let late: Vec<_> = self.behind.extract_if(.., |_, state| state.ends_by_itself()).collect();
+        let late: Vec<_> =
+            self.recovering.extract_if(.., |_, state| state.ends_by_itself()).collect();
         for (_, mut state) in late {
             let (action, context) = state.on(cluster);
             action.measure(context).await?;

@@ -4,6 +4,7 @@ use anyhow::Result;
 
 use super::Nemesis;
 use crate::cluster::Cluster;
+use crate::plan::fault::AnyFault;
 use crate::plan::fault::Tag;
 
 impl Nemesis {
@@ -11,11 +12,15 @@ impl Nemesis {
     /// Returns whether there was one.
     pub(crate) async fn replace_corrupted_disks(&mut self, cluster: &mut Cluster) -> Result<bool> {
         let (held, mut has_replaced) = (self.held(), false);
-        for node in cluster.corrupted_nodes().into_iter().filter(|it| !held.contains(it)) {
-            let Some(exit) = cluster.exit_on_old_copy(&node)? else { continue };
+        let corrupted = cluster
+            .nodes()
+            .iter()
+            .filter(|(name, node)| node.keeps_corruption && !held.contains(*name));
+        for node in corrupted.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+            let Some(exit) = cluster.disk(&node)?.exit_on_old_copy()? else { continue };
             let outcome = format!("{exit}; restarted with an empty directory");
             match self
-                .behind
+                .recovering
                 .values_mut()
                 .find(|it| it.fault.act.has(Tag::KeepsCorruption) && it.started.contains(&node))
             {
@@ -24,8 +29,8 @@ impl Nemesis {
                     "whether an earlier file corruption is why {node} {outcome}"
                 ))?,
             }
-            cluster.erase(&node)?;
-            cluster.start_again(&[node]).await?;
+            cluster.disk(&node)?.erase()?;
+            cluster.restart(&[node]).await?;
             has_replaced = true;
         }
         Ok(has_replaced)

@@ -4,7 +4,7 @@ use crate::cluster::catch_up::{Standings, behind};
 
 /// Returns why no disk may be lost now, or `None` if one may. `unfinished` are the nodes that have
 /// lost their disk and have not caught up since.
-pub(super) fn hindrance<'n>(
+pub(super) fn reason_to_wait<'n>(
     unfinished: impl IntoIterator<Item = &'n str>,
     standings: &Standings,
 ) -> Option<String> {
@@ -28,21 +28,22 @@ mod tests {
 
     #[test]
     fn a_disk_may_be_lost_where_all_others_are_whole() {
-        assert_eq!(hindrance([], &standings(Ok(0))), None);
+        assert_eq!(reason_to_wait([], &standings(Ok(0))), None);
     }
 
     #[test]
     fn no_second_disk_is_lost_before_the_first_is_made_good() {
-        let why = hindrance(["n2"], &standings(Ok(0))).expect("n2 has not caught up");
+        let why = reason_to_wait(["n2"], &standings(Ok(0))).expect("n2 has not caught up");
         assert_eq!(why, "n2 has not caught up since its own disk was lost");
-        let why = hindrance([], &standings(Ok(1))).expect("n2 has to catch up for another reason");
+        let why =
+            reason_to_wait([], &standings(Ok(1))).expect("n2 has to catch up for another reason");
         assert_eq!(why, "n2 has yet to sync with 1 replicas");
     }
 
     #[test]
     fn a_silent_node_that_kept_its_disk_holds_up_nothing() {
-        assert_eq!(hindrance([], &standings(Err("killed".to_owned()))), None);
-        let lost = hindrance(["n2"], &standings(Err("killed".to_owned())));
+        assert_eq!(reason_to_wait([], &standings(Err("killed".to_owned()))), None);
+        let lost = reason_to_wait(["n2"], &standings(Err("killed".to_owned())));
         assert!(lost.is_some(), "a node that lost its disk must hold up others");
     }
 }

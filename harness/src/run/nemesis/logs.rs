@@ -13,13 +13,15 @@ use serde_json::json;
 
 use super::Nemesis;
 use crate::cluster::Cluster;
+use crate::plan::targets::fatal_patterns;
 
 impl Nemesis {
     /// Records the first match of each pattern in each node's log.
     pub(crate) fn search_logs(&self, cluster: &Cluster, run: &RunDirectory) -> Result<()> {
-        let Some(target) = &cluster.definition else { return Ok(()) };
-        let patterns = target.description().fatal_patterns()?;
-        for node in cluster.addresses().keys().filter(|_| !patterns.is_empty()) {
+        for (node, state) in
+            cluster.nodes().iter().filter(|(_, it)| !it.launch.fail_on_log.is_empty())
+        {
+            let patterns = fatal_patterns(&state.launch.fail_on_log)?;
             let log = run.node(node).join("node.log");
             let failed = match first_matches(&log, &patterns) {
                 // A spare node may never have run.

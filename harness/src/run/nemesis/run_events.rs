@@ -78,7 +78,7 @@ impl Nemesis {
     /// Records that a fault was due, and is cancelled.
     pub(crate) fn skip(&self, fault: &PlannedFault, why: &str) -> Result<()> {
         self.record(Kind::Invoke, "begin", describe(fault))?;
-        self.call_off(fault, why)
+        self.cancel(fault, why)
     }
 
     /// Whether a crash was recorded, which makes the run invalid.

@@ -12,9 +12,9 @@ impl Nemesis {
         self.record(Kind::Info, "scale", note)
     }
 
-    /// Returns whether a fault waits, or is in force and has more to do by itself.
+    /// Returns whether a fault waits, or is active and has more to do by itself.
     pub(crate) fn goes_on(&self, fault: u64) -> bool {
-        let state = self.in_force.get(&fault);
-        self.held_back.contains_key(&fault) || state.is_some_and(|state| !state.action.is_over())
+        let state = self.active.get(&fault);
+        self.waiting.contains_key(&fault) || state.is_some_and(|state| !state.action.is_over())
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::plan::Plan;
 use crate::plan::configuration::Site;
 use crate::plan::suite::{ClusterSpec, Suite};
-use crate::plan::targets::NodeContext;
+use crate::plan::targets::{NodeContext, Peer};
 
 /// Returns the configuration with which `node` first starts.
 pub(super) fn of_node(plan: &Plan, node: &NodeContext) -> store::Config {
@@ -34,16 +34,18 @@ fn members(suite: &Suite, node: &NodeContext) -> Vec<store::Member> {
     let members = suite.member_names();
     let is_spare = !members.contains(&node.name);
     let known = node.nodes.iter().filter(|it| is_spare || members.contains(&it.name));
-    let entries = known.map(|it| {
-        let (Site { datacentre, rack }, weight) = (suite.site(&it.name), suite.weight(&it.name));
-        store::Member {
-            weight,
-            datacentre,
-            rack,
-            ..store::Member::new(&it.name, it.address, it.link)
-        }
-    });
-    entries.collect()
+    known.map(|peer| member(suite, peer)).collect()
+}
+
+/// Returns the entry of `peer` in a list of members.
+pub(super) fn member(suite: &Suite, peer: &Peer) -> store::Member {
+    let (Site { datacentre, rack }, weight) = (suite.site(&peer.name), suite.weight(&peer.name));
+    store::Member {
+        weight,
+        datacentre,
+        rack,
+        ..store::Member::new(&peer.name, peer.address, peer.link)
+    }
 }
 
 /// Returns the settings of keys without a keyspace, which a suite cannot change. With the store's own, `r: 1` and

@@ -11,8 +11,8 @@ use workloads::connection::Connection;
 use workloads::{BoxFuture, Trouble};
 
 use super::Bundled;
-use crate::cluster::control;
 use crate::targets::NodeContext;
+use crate::targets::bundled::control;
 use crate::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
 
 impl MembershipApi for Bundled {

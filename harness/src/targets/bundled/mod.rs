@@ -2,9 +2,11 @@
 
 pub(crate) mod clock;
 mod config;
+pub mod control;
+pub(crate) mod keyspaces;
 pub(crate) mod membership;
-pub(crate) mod placement;
 mod settings;
+pub(crate) mod survey;
 mod validate;
 
 use std::collections::BTreeMap;
@@ -12,15 +14,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use results::marks::{Hits, Marks};
+use store::mark::{Mark, hits_in};
 use workloads::{BoxFuture, Driver, Speaks};
 
 use super::membership::MembershipApi;
 use super::{Capability, Launch, NodeContext, ReplicaState, Status, Target};
+use crate::cluster::marks;
 use crate::cluster::network::{CLIENT_PORT, PEER_PORT};
-use crate::cluster::{CONFIG_FILE, control, marks};
 use crate::plan::Plan;
 use crate::plan::configuration::Configuration;
 use crate::plan::suite::{Mistake, Suite};
+use crate::plan::targets::keyspaces::CONFIG_FILE;
 
 pub(crate) use crate::plan::suite::store_options::TARGET as NAME;
 
@@ -113,4 +118,10 @@ impl Target for Bundled {
             Ok(ReplicaState { busy, digests, position: None })
         })
     }
+}
+
+/// Counts the coverage marks in the text that nodes have recorded.
+pub(crate) fn parse_marks(text: &str) -> Marks {
+    let hits = |mark: Mark| Hits { about: mark.about().to_owned(), hits: hits_in(text, mark) };
+    Mark::ALL.iter().map(|&mark| (mark.name().to_owned(), hits(mark))).collect()
 }

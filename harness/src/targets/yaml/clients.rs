@@ -12,9 +12,7 @@ use workloads::Speaks;
 
 use super::{BuiltIn, Definition};
 use crate::plan::Plan;
-
-/// Their directory, below that of a node.
-pub(super) const DIRECTORY: &str = "clients";
+use crate::targets::templates::CLIENTS_DIRECTORY;
 
 macro_rules! files {
     ($($name:literal)*) => { &[$(($name, include_str!(concat!("built-in/clients/", $name)))),*] };
@@ -52,14 +50,14 @@ impl Definition {
     pub(super) fn client_files(&self, plan: &Plan) -> impl Iterator<Item = (String, String)> {
         let templates = serde_json::json!((&self.description, &plan.faults)).to_string();
         let files = if REFERENCE.is_match(&templates) { FILES } else { &[] };
-        files.iter().map(|(name, text)| (format!("{DIRECTORY}/{name}"), (*text).to_owned()))
+        files.iter().map(|(name, text)| (format!("{CLIENTS_DIRECTORY}/{name}"), (*text).to_owned()))
     }
 
     /// Returns the client, with `{{clients}}` below `home`, the directory of a node on this machine.
     /// Its command is no template otherwise, because it belongs to no node.
     pub(crate) fn client_in(&self, home: &Path) -> Speaks {
         let Speaks::Command(words) = &self.client else { return self.client.clone() };
-        let directory = home.join(DIRECTORY).display().to_string();
+        let directory = home.join(CLIENTS_DIRECTORY).display().to_string();
         let path = |found: &Captures<'_>| match found.get(1) {
             Some(_) => results::shell_word(&directory),
             None => directory.clone(),

@@ -53,8 +53,8 @@ impl Description {
             by_role: Vec::new(),
         };
         let address: std::net::SocketAddr = ([10, 0, 0, 1], DEFAULT_PORT).into();
-        let addresses = Some(&Addresses { client: address.into(), peer: address.into() });
-        definition.templates(Variables::example("n1", DEFAULT_PORT, addresses)).launch()?;
+        let addresses = Some(&Addresses { client: address.to_string(), peer: address.to_string() });
+        definition.render_launch(Variables::example("n1", DEFAULT_PORT, addresses), None)?;
         Ok(definition)
     }
 }

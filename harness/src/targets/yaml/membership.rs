@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use minijinja::context;
 use workloads::BoxFuture;
 
@@ -13,21 +13,13 @@ use crate::plan::targets::membership::{Change, ChangeError, MembershipApi, View}
 use crate::plan::targets::{MembershipCommands, NodeContext};
 
 impl Definition {
-    fn commands(&self) -> &MembershipCommands {
-        self.description
-            .membership
-            .as_ref()
-            .expect("only a target with these commands has the capability")
+    fn commands(&self, node: &NodeContext) -> Result<&MembershipCommands> {
+        self.description_of(&node.name).membership.as_ref().context("its role has no `membership`")
     }
 
-    /// Returns the size below which the cluster must not shrink.
-    pub(crate) fn min_members(&self) -> usize {
-        self.description.membership.as_ref().and_then(|it| it.min_members).unwrap_or(2)
-    }
-
-    pub(super) fn validate_membership(&self) -> Result<(), Mistake> {
-        let Some(MembershipCommands { list, add, remove, leave, .. }) =
-            &self.description.membership
+    pub(super) fn validate_membership(&self, node: &str) -> Result<(), Mistake> {
+        let Some(MembershipCommands { list, add, remove, leave, min_members }) =
+            &self.description_of(node).membership
         else {
             return Ok(());
         };
@@ -35,10 +27,10 @@ impl Definition {
         if list.is_empty() || remove.is_empty() {
             return refuse("needs the commands `list` and `remove`");
         }
-        if self.min_members() == 0 {
+        if *min_members == Some(0) {
             return refuse("`min-members` must be at least 1");
         }
-        let templates = self.example_templates("n1");
+        let templates = self.templates(self.example_variables(node));
         templates.command("membership", list)?;
         let templates = with_subject(templates, "n2", 2, [10, 0, 0, 2].into());
         [add, remove, leave]
@@ -47,7 +39,8 @@ impl Definition {
     }
 
     async fn list_members(&self, node: &NodeContext) -> Result<View> {
-        let command = self.templates(node.into()).command("membership", &self.commands().list)?;
+        let command =
+            self.templates(node.into()).command("membership", &self.commands(node)?.list)?;
         let output = node.machine.run(&command, node.timeouts.command()).await?;
         let words: Vec<_> =
             output.split(|it: char| !it.is_ascii_alphanumeric() && it != '.').collect();
@@ -65,7 +58,7 @@ impl Definition {
 
     /// Returns the command for the next step of `change`. An error means that `via` cannot take it.
     async fn next_command(&self, via: &NodeContext, change: &Change) -> Result<Vec<String>> {
-        let MembershipCommands { add, remove, leave, .. } = self.commands();
+        let MembershipCommands { add, remove, leave, .. } = self.commands(via)?;
 
         let view = self.list_members(via).await?;
         let (command, subject) = match change {
@@ -91,12 +84,7 @@ impl Definition {
     }
 }
 
-fn with_subject<'d>(
-    templates: Templates<'d>,
-    node: &str,
-    number: usize,
-    ip: IpAddr,
-) -> Templates<'d> {
+fn with_subject(templates: Templates, node: &str, number: usize, ip: IpAddr) -> Templates {
     templates.with(context! { subject => context! { node, number, ip } })
 }
 

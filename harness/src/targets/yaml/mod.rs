@@ -2,10 +2,11 @@
 
 pub(crate) mod clients;
 mod joining;
+mod launch;
 mod membership;
+mod operations;
 mod roles;
 mod setup;
-mod templates;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,16 +14,15 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use itertools::Itertools as _;
-use sandbox::isolation::private_tmp;
-use sandbox::process::output::PIPE_VARIABLE;
 use tokio::net::TcpStream;
 use workloads::{BoxFuture, Driver, Speaks, Standing};
 
-pub(crate) use templates::{Addresses, Member, Templates, Variables};
+pub(crate) use super::templates::{Addresses, Member, Templates, Variables};
 
-use super::{Capability, Launch, NodeContext, ReplicaState, Sign, Target};
+use super::{Capability, Launch, NodeContext, NodeGroup, ReplicaState, Sign, Target};
 use crate::cluster::http;
 use crate::plan::Plan;
+use crate::plan::fault::AnyFault;
 use crate::plan::fault::FaultSpec;
 use crate::plan::suite::{Mistake, Suite, steps};
 use crate::plan::targets::membership::MembershipApi;
@@ -36,8 +36,6 @@ pub(crate) struct BuiltIn {
     pub(crate) install: &'static str,
     /// The Python package that its client imports, if any.
     pub(crate) driver: Option<&'static str>,
-    /// The workloads that its Python client implements.
-    pub(crate) workloads: &'static [&'static str],
     pub(crate) text: &'static str,
 }
 
@@ -47,15 +45,11 @@ impl BuiltIn {
         install: &'static str,
         text: &'static str,
     ) -> BuiltIn {
-        BuiltIn { name, install, driver: None, workloads: &[], text }
+        BuiltIn { name, install, driver: None, text }
     }
 
-    pub(super) const fn with_driver(
-        self,
-        package: &'static str,
-        workloads: &'static [&'static str],
-    ) -> BuiltIn {
-        BuiltIn { driver: Some(package), workloads, ..self }
+    pub(super) const fn with_driver(self, package: &'static str) -> BuiltIn {
+        BuiltIn { driver: Some(package), ..self }
     }
 
     pub(crate) fn description(&self) -> Description {
@@ -94,9 +88,11 @@ impl Definition {
                 "needs `start`, the command that starts a server, or `like`, a built-in target",
             );
         }
-        if !description.roles.is_empty() || !description.promote.is_empty() {
+        if !description.promote.is_empty() {
             if own.membership.is_some() {
-                return refuse("`membership` cannot be combined with `roles` or `promote`");
+                return refuse(
+                    "`membership` cannot be combined with `promote`: a failover counts on a majority of fixed members",
+                );
             }
             description.membership = None;
         }
@@ -109,6 +105,7 @@ impl Definition {
             let message = "only the bundled store supports these clients";
             return Err(Mistake::at(steps!["cluster", "target", "client"], message));
         }
+        operations::validate(&description.operations)?;
         let by_role = description.roles.iter().map(|it| it.over(&description)).collect_vec();
         let name = name.or(by_role.first().and_then(server_name));
         let (name, base) = (name.cloned().unwrap_or_default(), base.copied());
@@ -136,7 +133,7 @@ impl Definition {
     async fn check_ready(&self, node: &NodeContext) -> Result<()> {
         let failed = || format!("failed to connect to {}", node.address);
         match &self.description_of(&node.name).ready {
-            None if !node.serves_clients => {
+            None if !node.group().serves_clients => {
                 TcpStream::connect(node.address).await.map(drop).with_context(failed)
             }
             None => self.client.greet(node.address).await.with_context(failed),
@@ -149,39 +146,60 @@ fn server_name(description: &Description) -> Option<&String> {
     description.image.as_ref().or(description.program.as_ref()).or(description.start.first())
 }
 
-fn validate_image(description: &Description, suite: &Suite) -> Result<(), Mistake> {
-    let refuse = |key: &str, message| Err(Mistake::at(steps!["cluster", "target", key], message));
-    match (&description.image, &description.volume) {
-        (None, Some(_)) => refuse("volume", "has no effect without `image`"),
-        (Some(_), _) if !suite.cluster.hosts.is_empty() => {
-            refuse("image", "runs only on this machine, not on `cluster.hosts`")
-        }
-        (_, Some(path)) if !path.starts_with('/') || path.trim_matches('/').is_empty() => {
-            refuse("volume", "must be an absolute path below the root, such as /var/lib/mysql")
-        }
-        _ => Ok(()),
-    }
-}
-
 impl Target for Definition {
     fn name(&self) -> &str {
         &self.name
     }
 
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
-        let mut launch = self.templates(node.into()).launch()?;
+        let mut launch = self.render_launch(node.into(), None)?;
         launch.files = self.client_files(plan).chain(launch.files).collect();
-        if self.description.private_tmp.unwrap_or(!self.by_role.is_empty()) {
-            launch.environment.insert(private_tmp::VARIABLE.to_owned(), "1".to_owned());
-        }
-        if !self.description.fail_on_log.is_empty() {
-            launch.environment.insert(PIPE_VARIABLE.to_owned(), "1".to_owned());
-        }
         Ok(Launch { install: self.base.map(|it| it.install.to_owned()), ..launch })
     }
 
     fn driver(&self) -> Arc<dyn Driver> {
-        Arc::new(self.client.clone())
+        self.restrict(self.client.clone())
+    }
+
+    fn driver_with(&self, node: &NodeContext) -> Arc<dyn Driver> {
+        self.restrict(self.client_in(&node.local_home))
+    }
+
+    fn groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
+        self.node_groups(nodes)
+    }
+
+    fn actions(&self) -> BTreeMap<String, Vec<String>> {
+        self.description.actions.clone()
+    }
+
+    fn check_prerequisites(&self) -> Result<()> {
+        let Some(package) = self.missing_driver() else { return Ok(()) };
+        anyhow::bail!("the client needs python3 with {package}: pip install {package}")
+    }
+
+    fn validate_upgrade(&self, nodes: &[String]) -> Result<(), String> {
+        if !nodes.iter().all(|it| self.starts_program(it)) {
+            return Err(
+                "needs a target that has a `program`, and starts it as `{{program}}`".to_owned()
+            );
+        }
+        if !nodes.iter().map(|it| &self.description_of(it).program).all_equal() {
+            return Err("would replace different programs; select one role with `nodes`".to_owned());
+        }
+        Ok(())
+    }
+
+    fn relaunch(&self, node: &NodeContext, program: Option<&str>) -> Result<Option<Launch>> {
+        Ok(Some(self.render_launch(node.into(), program)?))
+    }
+
+    fn setup_group<'a>(
+        &'a self,
+        suite: &'a Suite,
+        nodes: &'a [NodeContext],
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(self.set_up_role(suite, nodes))
     }
 
     fn ports(&self) -> Vec<u16> {
@@ -203,16 +221,14 @@ impl Target for Definition {
     }
 
     fn membership(&self) -> Option<&dyn MembershipApi> {
-        self.description.membership.is_some().then_some(self)
+        self.node_descriptions().iter().any(|it| it.membership.is_some()).then_some(self)
     }
 
-    fn validate(&self, suite: &Suite) -> Result<(), Mistake> {
-        self.node_descriptions().iter().try_for_each(|it| validate_image(it, suite))?;
+    fn validate(&self, _: &Suite) -> Result<(), Mistake> {
         self.validate_roles()
             .and_then(|()| self.validate_templates())
-            .and_then(|()| self.validate_membership())
+            .and_then(|()| self.example_nodes().try_for_each(|it| self.validate_membership(it)))
             .map_err(|it| it.below("cluster"))?;
-        self.description.fatal_patterns()?;
         let marks = self.description.validate_marks();
         marks.map_err(|message| Mistake::at(steps!["cluster", "target", "marks"], message))
     }
@@ -245,7 +261,8 @@ impl Target for Definition {
     ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async {
             self.run_setup(&self.description.setup, suite, nodes).await?;
-            let serving = nodes.iter().filter(|it| it.serves_clients).cloned().collect_vec();
+            let serving =
+                nodes.iter().filter(|it| it.group().serves_clients).cloned().collect_vec();
             self.prepare_for_clients(suite, &serving).await
         })
     }
@@ -269,7 +286,7 @@ impl Target for Definition {
     ) -> BoxFuture<'a, Result<ReplicaState>> {
         let timeout = node.timeouts.connect.unwrap_or(timeout);
         Box::pin(async move {
-            if !node.serves_clients {
+            if !node.group().serves_clients {
                 return self.ready(node, timeout).await.map(|()| ReplicaState::default());
             }
             if let Err(error) = self.ready(node, timeout).await
@@ -290,7 +307,7 @@ impl Target for Definition {
         timeout: Duration,
     ) -> BoxFuture<'a, Result<Standing>> {
         Box::pin(async move {
-            let standing = if node.serves_clients {
+            let standing = if node.group().serves_clients {
                 self.client.standing(node.address, timeout).await?.unwrap_or_default()
             } else {
                 Standing::default()

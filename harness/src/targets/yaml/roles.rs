@@ -2,12 +2,30 @@
 
 use super::Definition;
 use crate::plan::suite::{Mistake, steps};
-use crate::plan::targets::{DEFAULT_PORT, Description};
+use crate::plan::targets::{DEFAULT_PORT, Description, NodeGroup, NodeRole};
 
 impl Definition {
-    /// Returns the settings of the whole target.
-    pub(crate) fn description(&self) -> &Description {
-        &self.description
+    /// Returns a group for each role, or else one of all `nodes`.
+    pub(super) fn node_groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
+        let groups = self.node_descriptions().iter().enumerate().map(|(index, description)| {
+            let role = self.description.roles.get(index);
+            NodeGroup {
+                name: role.map(|it| it.name.clone()).unwrap_or_default(),
+                nodes: role.map_or(nodes, |it| &it.nodes).to_vec(),
+                port: Some(description.port.unwrap_or(DEFAULT_PORT)),
+                serves_clients: role.is_none_or(NodeRole::serves_clients),
+                changes_members: description.membership.is_some(),
+                min_members: description
+                    .membership
+                    .as_ref()
+                    .and_then(|it| it.min_members)
+                    .unwrap_or(2),
+                image: description.image.clone(),
+                volume: description.volume.clone(),
+                program: description.program.clone(),
+            }
+        });
+        groups.collect()
     }
 
     pub(super) fn role_index(&self, node: &str) -> Option<usize> {
@@ -15,12 +33,12 @@ impl Definition {
     }
 
     /// Returns the settings of `node`: those of its role, or else of the target.
-    pub(crate) fn description_of(&self, node: &str) -> &Description {
+    pub(super) fn description_of(&self, node: &str) -> &Description {
         self.role_index(node).map_or(&self.description, |index| &self.by_role[index])
     }
 
     /// Returns the settings of each role, or else those of the target.
-    pub(crate) fn node_descriptions(&self) -> &[Description] {
+    pub(super) fn node_descriptions(&self) -> &[Description] {
         if self.by_role.is_empty() {
             std::slice::from_ref(&self.description)
         } else {
@@ -35,12 +53,8 @@ impl Definition {
         firsts.chain(roles.is_empty().then_some("n1"))
     }
 
-    pub(crate) fn port_of(&self, node: &str) -> u16 {
+    pub(super) fn port_of(&self, node: &str) -> u16 {
         self.description_of(node).port.unwrap_or(DEFAULT_PORT)
-    }
-
-    pub(crate) fn serves_clients(&self, node: &str) -> bool {
-        self.role_index(node).is_none_or(|index| self.description.roles[index].serves_clients())
     }
 
     pub(super) fn validate_roles(&self) -> Result<(), Mistake> {

@@ -45,7 +45,7 @@ impl Definition {
         let command = self.templates(node.into()).command("setup", setup)?;
         let may_be_early = nodes.iter().any(|it| {
             self.description_of(&it.name).ready.is_none()
-                && (self.has_subprocess_client() || !it.serves_clients)
+                && (self.has_subprocess_client() || !it.group().serves_clients)
         });
         if may_be_early {
             let _ = timeout(suite.timeouts.startup() / 2, self.await_init(suite, nodes)).await;
@@ -69,7 +69,7 @@ impl Definition {
         let Ok(connector) = workloads::connector(&*load.workload.build(), &client, &[]) else {
             return;
         };
-        for node in nodes.iter().filter(|it| it.serves_clients) {
+        for node in nodes.iter().filter(|it| it.group().serves_clients) {
             while let Err(error) = connector.connect(node.address, suite.connect_timeout()).await
                 && BrokenClient::of(&error).is_none()
             {

@@ -79,8 +79,8 @@ impl Attempt {
         let Choices { taken, offered, .. } = &self.choices;
         let reached = summary.marks.iter().filter(|(_, it)| it.hits > 0);
         let suite = &self.plan.suite;
-        let is_external = !suite.cluster.supports(Capability::Instrumented);
-        let shapes = is_external.then(|| shapes::collect(run, &suite.node_names()));
+        let sees_files = suite.cluster.supports(Capability::FileOperations);
+        let shapes = sees_files.then(|| shapes::collect(run, &suite.node_names()));
         let marks = reached.map(|(name, _)| name).chain(shapes.iter().flatten());
         state.corpus.add(taken, marks.map(String::as_str));
         state.results.add(summary);

@@ -38,11 +38,12 @@ fn complaint(from: &str, to: &str) -> String {
 fn the_configuration_of_a_node_lists_it_beside_the_members() {
     let policy = PolicyFile::parse("policy.yaml", POLICY).expect("a policy");
     let address = |port| SocketAddr::from(([127, 0, 0, 1], port));
-    let addresses = Some(Addresses { client: address(7000).into(), peer: address(7001).into() });
+    let addresses =
+        Some(Addresses { client: address(7000).to_string(), peer: address(7001).to_string() });
     let member = Member { node: "n1".to_owned(), ip: address(0).ip(), addresses };
     let variables = variables("n4", 1, address(7030), Path::new("/nodes"), vec![member]);
     let definition = policy.definition().expect("no mistake");
-    let launch = definition.templates(variables).launch().expect("no mistake");
+    let launch = definition.render_launch(variables, None).expect("no mistake");
     assert_eq!(launch.command[1..], ["node", "--config", "/nodes/n4/node.yaml"]);
     let config: store::Config =
         serde_yaml::from_str(&launch.files[CONFIGURATION]).expect("a configuration");

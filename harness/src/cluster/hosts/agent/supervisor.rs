@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::cluster::control;
+use crate::cluster::clocks;
 use crate::cluster::hosts::protocol::{FromAgent, NodeCall, Status};
 use crate::cluster::instance::{Instance, LOG};
 use crate::cluster::sync_watch::SyncWatch;
@@ -90,7 +90,7 @@ impl Supervisor {
                 return self.reply_later(number, async { watch?.finish().await });
             }
             NodeCall::ReadClock { client, patience } => {
-                return self.reply_later(number, control::clock(client, patience));
+                return self.reply_later(number, clocks::read_time(client, patience));
             }
         };
         self.report();

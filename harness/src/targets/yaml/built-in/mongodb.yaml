@@ -24,6 +24,11 @@ leader: { command: [python3, -S, "{{clients}}/mongodb_admin.py", leader, "{{home
 stop-signal: SIGTERM
 stop-timeout: 2m
 client: { command: [python3, "{{clients}}/mongodb_client.py"] }
+operations:
+  register: [read, write, cas, delete, read-replica]
+  set: [read, add, read-replica]
+  counter: [read, add]
+  transactions: [txn, read, transfer]
 setup:
   - python3
   - "{{clients}}/mongodb_admin.py"

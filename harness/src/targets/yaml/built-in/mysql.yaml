@@ -52,3 +52,8 @@ setup: [python3, "{{clients}}/mysql_client.py", --setup, "{{ip}}", "{{port}}"]
 stop-signal: SIGTERM
 stop-timeout: 2m
 client: { command: [python3, "{{clients}}/mysql_client.py"] }
+operations:
+  register: [read, write, cas, delete, read-replica]
+  set: [read, add, read-replica]
+  counter: [read, add]
+  transactions: [txn, read, transfer, select]

@@ -48,3 +48,5 @@ ready: { tcp: "{{ip}}:{{port}}" }
 stop-signal: SIGTERM
 stop-timeout: 2m
 client: { command: [python3, "{{clients}}/rabbitmq_client.py"] }
+operations:
+  queue: [enqueue, dequeue]

@@ -43,3 +43,9 @@ leader: { command: [bash, -c, "exec <>/dev/tcp/{{ip}}/{{port}} && printf srvr >&
 stop-signal: SIGTERM
 stop-timeout: 1m
 client: { command: [python3, "{{clients}}/zookeeper_client.py"] }
+operations:
+  register: [read, write, cas, delete, read-replica]
+  set: [read, add, read-replica]
+  counter: [read, add]
+  unique-ids: [generate]
+  queue: [enqueue, dequeue]

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use super::Choices;
 use super::faults::{self, Offer};
+use crate::plan::fault::FaultOptions;
 use crate::plan::fault::FaultSpec;
 use crate::plan::suite::Suite;
 use crate::plan::targets::Capability;

@@ -11,6 +11,8 @@ use serde_json::json;
 
 use super::{Choices, parsed};
 use crate::faults::registry;
+use crate::plan::fault::AnyFault;
+use crate::plan::fault::FaultOptions;
 use crate::plan::fault::{FaultSpec, Pace};
 use crate::plan::schedule;
 use crate::plan::seed::Seed;

@@ -8,6 +8,8 @@ use serde_json::{Value, json};
 use super::faults::{self, Offer};
 use super::{Choices, parsed};
 use crate::faults::registry;
+use crate::plan::fault::AnyFault;
+use crate::plan::fault::FaultOptions;
 use crate::plan::fault::FaultSpec;
 use crate::plan::scenario::ScenarioStep;
 use crate::plan::suite::Suite;

@@ -9,6 +9,8 @@
 //! bug. For the bundled store they follow from the quorums that were drawn. A suite of the user keeps its servers
 //! and keyspaces, and gets only faults that its own imply, because nothing else says what they promise.
 
+use crate::plan::fault::FaultOptions;
+
 mod bundled;
 mod chain;
 mod choices;

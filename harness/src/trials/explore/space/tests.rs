@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::*;
+use crate::plan::fault::FaultAct;
 use crate::plan::promises;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS};

@@ -1,6 +1,7 @@
 //! One pass through the steps of a scenario.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -10,11 +11,18 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::RoundContext;
-use super::trigger::{LeaderQuery, Listener};
-use crate::plan::fault::{Act, ScenarioAct, Scene, Tag, TimedAct, Window};
-use crate::plan::scenario::{Bindings, FaultStep, ScenarioStep, Trigger, needs_leader};
+use super::trigger::Listener;
+use crate::cluster::leadership::LeaderQuery;
+use crate::plan::fault::AnyFault;
+use crate::plan::fault::FaultAct;
+use crate::plan::fault::FaultOptions;
+use crate::plan::fault::selector::Bindings;
+use crate::plan::fault::{Act, Scene, Tag, TimedAct, Window};
+use crate::plan::scenario::{FaultStep, ScenarioAct, ScenarioStep, Trigger};
 use crate::plan::schedule::PlannedFault;
+use crate::plan::seed::Seed;
 use crate::plan::shuffled;
+use crate::plan::suite::Mistake;
 use crate::run::nemesis::Nemesis;
 
 pub(super) enum RoundState {
@@ -28,10 +36,16 @@ pub(super) enum RoundState {
 #[error("{0}")]
 pub(super) struct ImpossibleStep(pub(super) String);
 
-pub(super) struct Round<'p> {
+impl From<Mistake> for ImpossibleStep {
+    fn from(mistake: Mistake) -> ImpossibleStep {
+        ImpossibleStep(mistake.message)
+    }
+}
+
+pub(super) struct Round {
     /// The index of the scenario among the suite's faults.
     entry: usize,
-    act: &'p ScenarioAct,
+    act: Arc<ScenarioAct>,
     rng: ChaCha8Rng,
     /// Empty until the round has begun.
     bindings: Bindings,
@@ -42,22 +56,23 @@ pub(super) struct Round<'p> {
     /// The share of its time that a current `sleep-up-to` takes.
     sleep_share: f64,
     listener: Option<Listener>,
-    faults: Vec<StepFault<'p>>,
+    faults: Vec<StepFault>,
     /// The faults that a step or their duration has ended.
     stopped: Vec<u64>,
 }
 
 /// A fault that a step has drawn. Its times count from `drawn_at`.
-struct StepFault<'p> {
+struct StepFault {
     step: usize,
-    source: &'p FaultStep,
+    source: FaultStep,
     planned: PlannedFault,
     drawn_at: Instant,
     has_begun: bool,
 }
 
-impl<'p> Round<'p> {
-    pub(super) fn new(entry: usize, act: &'p ScenarioAct, mut rng: ChaCha8Rng) -> Round<'p> {
+impl Round {
+    pub(super) fn new(entry: usize, act: Arc<ScenarioAct>, number: usize) -> Round {
+        let mut rng = Seed(act.seed).stream(&format!("round/{number}"));
         let (bindings, leader, listener, faults, stopped) = Default::default();
         let (since, sleep_share) = (Instant::now(), rng.random());
         Round {
@@ -76,12 +91,13 @@ impl<'p> Round<'p> {
     }
 
     /// Takes steps until one has to wait. After the last one, faults with a duration run their course.
-    pub(super) async fn advance(&mut self, cx: &mut RoundContext<'_, '_>) -> Result<RoundState> {
+    pub(super) async fn advance(&mut self, cx: &mut RoundContext<'_>) -> Result<RoundState> {
         if self.bindings.order.is_empty() && !self.bind(cx) {
             return Ok(RoundState::Waiting);
         }
         self.apply_due_faults(cx).await?;
-        while let Some(step) = self.act.steps.get(self.step) {
+        let act = self.act.clone();
+        while let Some(step) = act.steps.get(self.step) {
             match self.take(step, cx).await {
                 Ok(true) => {
                     (self.step, self.since, self.sleep_share) =
@@ -97,20 +113,20 @@ impl<'p> Round<'p> {
                 }
             }
         }
-        let is_pending = self.faults.iter().any(|it| it.source.has_duration());
+        let is_pending = self.faults.iter().any(|it| it.source.has_duration);
         Ok(if is_pending { RoundState::Waiting } else { RoundState::Completed })
     }
 
     /// Heals the remaining faults, the latest first, and resumes all clients.
-    pub(super) async fn heal(&mut self, cx: &mut RoundContext<'_, '_>) -> Result<()> {
+    pub(super) async fn heal(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
         let is_cut_short = self.step < self.act.steps.len();
         while let Some(fault) = self.faults.pop() {
-            if is_cut_short || fault.source.has_duration() {
+            if is_cut_short || fault.source.has_duration {
                 cx.nemesis.allow_no_effect(fault.planned.fault);
             }
-            cx.nemesis.end(cx.cluster, fault.planned.fault).await?;
+            cx.nemesis.end_action(cx.cluster, fault.planned.fault).await?;
         }
-        cx.run.paused.send_modify(BTreeSet::clear);
+        cx.nemesis.scenarios.paused.send_modify(BTreeSet::clear);
         Ok(())
     }
 
@@ -132,12 +148,16 @@ impl<'p> Round<'p> {
     }
 
     /// Chooses the nodes, once earlier faults have released them. Returns whether it has.
-    fn bind(&mut self, cx: &mut RoundContext<'_, '_>) -> bool {
-        if cx.nemesis.is_recovering() || !cx.nemesis.claimed().is_empty() {
+    fn bind(&mut self, cx: &mut RoundContext<'_>) -> bool {
+        if !cx.nemesis.recovering.is_empty() || !cx.nemesis.claimed().is_empty() {
             return false;
         }
-        let leader =
-            needs_leader(&self.act.steps).then(|| self.leader.poll(cx.cluster, &self.act.nodes));
+        let leader = self
+            .act
+            .steps
+            .iter()
+            .any(ScenarioStep::needs_leader)
+            .then(|| self.leader.poll(cx.cluster, &self.act.nodes).ok());
         if leader == Some(None) {
             return false;
         }
@@ -149,13 +169,9 @@ impl<'p> Round<'p> {
     }
 
     /// Works on `step`, and returns whether it is done.
-    async fn take(
-        &mut self,
-        step: &'p ScenarioStep,
-        cx: &mut RoundContext<'_, '_>,
-    ) -> Result<bool> {
+    async fn take(&mut self, step: &ScenarioStep, cx: &mut RoundContext<'_>) -> Result<bool> {
         self.listen(cx)?;
-        let suite = &cx.run.plan.suite;
+        let suite = &cx.cluster.plan.clone().suite;
         match step {
             ScenarioStep::Start(source) => {
                 if self.faults.last().is_none_or(|it| it.step != self.step) {
@@ -165,7 +181,7 @@ impl<'p> Round<'p> {
             }
             ScenarioStep::Stop(label) => {
                 let step =
-                    self.faults.iter().find(|it| it.source.label() == label).map(|it| it.step);
+                    self.faults.iter().find(|it| it.source.label == *label).map(|it| it.step);
                 self.stop(|it| Some(it.step) == step, cx).await?;
             }
             ScenarioStep::Sleep(time) => return Ok(self.since.elapsed() >= *time),
@@ -173,20 +189,22 @@ impl<'p> Round<'p> {
                 return Ok(self.since.elapsed() >= time.mul_f64(self.sleep_share));
             }
             ScenarioStep::PauseClients(nodes) => {
-                let nodes = self.bindings.select(nodes, suite).map_err(ImpossibleStep)?;
-                cx.run.paused.send_modify(|paused| paused.extend(nodes));
+                let nodes = nodes.nodes(&self.bindings, suite).map_err(ImpossibleStep::from)?;
+                cx.nemesis.scenarios.paused.send_modify(|paused| paused.extend(nodes));
             }
             ScenarioStep::ResumeClients(nodes) => {
-                let nodes = self.bindings.select(nodes, suite).map_err(ImpossibleStep)?;
-                cx.run.paused.send_modify(|paused| paused.retain(|it| !nodes.contains(it)));
+                let nodes = nodes.nodes(&self.bindings, suite).map_err(ImpossibleStep::from)?;
+                cx.nemesis
+                    .scenarios
+                    .paused
+                    .send_modify(|paused| paused.retain(|it| !nodes.contains(it)));
             }
             ScenarioStep::Await(trigger) if self.has_happened(trigger, cx)? => self.listener = None,
             ScenarioStep::Await(_) => return self.keep_waiting(),
         }
         // The nemesis delays a disk loss or membership change until it is safe. Later steps must not overtake it.
-        let is_delayed = |it: &StepFault<'_>| {
-            it.step == self.step && cx.nemesis.delay(it.planned.fault).is_some()
-        };
+        let is_delayed =
+            |it: &StepFault| it.step == self.step && cx.nemesis.delay(it.planned.fault).is_some();
         if self.faults.iter().any(is_delayed) { self.keep_waiting() } else { Ok(true) }
     }
 
@@ -198,7 +216,7 @@ impl<'p> Round<'p> {
     }
 
     /// Starts to listen for the next event. A log line or file operation may be caused by the steps just before.
-    fn listen(&mut self, cx: &mut RoundContext<'_, '_>) -> Result<()> {
+    fn listen(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
         let next = self.act.steps[self.step..].iter().enumerate().find(|(_, it)| it.is_wait());
         if let (None, Some((distance, ScenarioStep::Await(trigger)))) = (&self.listener, next)
             && (distance == 0 || !matches!(trigger, Trigger::Operations { .. }))
@@ -208,30 +226,31 @@ impl<'p> Round<'p> {
         Ok(())
     }
 
-    fn has_happened(&mut self, trigger: &Trigger, cx: &mut RoundContext<'_, '_>) -> Result<bool> {
+    fn has_happened(&mut self, trigger: &Trigger, cx: &mut RoundContext<'_>) -> Result<bool> {
         if let Some(listener) = &mut self.listener {
             return listener.has_fired(cx.cluster);
         }
         if *trigger == Trigger::NewLeader {
-            self.bindings.new_leader = self.leader.poll(cx.cluster, &self.bindings.order[1..]);
+            self.bindings.new_leader = self.leader.poll(cx.cluster, &self.bindings.order[1..]).ok();
             return Ok(self.bindings.new_leader.is_some());
         }
-        Ok(!self.stopped.iter().any(|fault| cx.nemesis.is_recovering_from(*fault)))
+        Ok(!self.stopped.iter().any(|fault| cx.nemesis.recovering.contains_key(fault)))
     }
 
     fn draw(
         &mut self,
-        source: &'p FaultStep,
-        cx: &mut RoundContext<'_, '_>,
+        source: &FaultStep,
+        cx: &mut RoundContext<'_>,
     ) -> Result<(), ImpossibleStep> {
-        let suite = &cx.run.plan.suite;
-        let spec = source.bind(&self.bindings, suite).map_err(ImpossibleStep)?;
+        let suite = &cx.cluster.plan.clone().suite;
+        let spec = source.bind(&self.bindings, suite).map_err(ImpossibleStep::from)?;
         let window = Window {
             at: suite.phases.warm_up,
             lasting: spec.pace().lasting,
             after_operations: None,
         };
-        let acts = spec.draw(&Scene { suite, planned: &[], window }, &mut self.rng);
+        let acts =
+            spec.draw(&Scene { suite, planned: &[], window, follows_leader: false }, &mut self.rng);
         if acts.is_empty()
             || acts
                 .iter()
@@ -240,9 +259,8 @@ impl<'p> Round<'p> {
             return Err(ImpossibleStep("no node was free".to_owned()));
         }
         for TimedAct { after, lasting, act } in acts {
-            cx.run.last_fault += 1;
-            let (fault, spec) = (cx.run.last_fault, self.entry);
-            let lasting = if source.has_duration() { lasting } else { Duration::MAX / 2 };
+            let (fault, spec) = (cx.nemesis.number_step_fault(cx.cluster, self.step), self.entry);
+            let lasting = if source.has_duration { lasting } else { Duration::MAX / 2 };
             let planned = PlannedFault {
                 fault,
                 spec,
@@ -250,15 +268,15 @@ impl<'p> Round<'p> {
                 after_operations: None,
                 lasting,
                 leader: None,
+                role: None,
                 act,
             };
-            cx.nemesis.note_step(fault, self.step);
-            if source.is_optional() {
+            if source.is_optional {
                 cx.nemesis.allow_no_effect(fault);
             }
             self.faults.push(StepFault {
                 step: self.step,
-                source,
+                source: source.clone(),
                 planned,
                 drawn_at: Instant::now(),
                 has_begun: false,
@@ -267,7 +285,7 @@ impl<'p> Round<'p> {
         Ok(())
     }
 
-    async fn apply_due_faults(&mut self, cx: &mut RoundContext<'_, '_>) -> Result<()> {
+    async fn apply_due_faults(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
         // The duration of a delayed fault counts from its injection.
         for fault in
             self.faults.iter_mut().filter(|it| cx.nemesis.delay(it.planned.fault).is_some())
@@ -291,12 +309,12 @@ impl<'p> Round<'p> {
 
     async fn stop(
         &mut self,
-        is_due: impl Fn(&StepFault<'_>) -> bool,
-        cx: &mut RoundContext<'_, '_>,
+        is_due: impl Fn(&StepFault) -> bool,
+        cx: &mut RoundContext<'_>,
     ) -> Result<()> {
         while let Some(index) = self.faults.iter().position(&is_due) {
             let fault = self.faults.remove(index).planned.fault;
-            cx.nemesis.end(cx.cluster, fault).await?;
+            cx.nemesis.end_action(cx.cluster, fault).await?;
             self.stopped.push(fault);
         }
         Ok(())

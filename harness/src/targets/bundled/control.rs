@@ -2,10 +2,9 @@
 //! are at rest, and their wall clock.
 
 use std::net::SocketAddr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
-use sandbox::clock::{Reading, true_micros};
 use store::client::Endpoint;
 use store::client::resp::Reply;
 use store::cluster::map::ClusterMap;
@@ -113,27 +112,7 @@ pub async fn roots(node: SocketAddr, timeout: Duration) -> Result<Vec<(String, S
     rows.collect::<Option<_>>().context("KV.ROOTS did not return pairs of strings")
 }
 
-/// Returns how far the clock of a server is from that of the harness. Works with any server that
-/// speaks RESP and supports `TIME`, such as Redis.
-pub async fn clock(server: SocketAddr, timeout: Duration) -> Result<Reading> {
-    // The time to connect is not part of the measured delay.
-    let mut connection = Connection::open(server, timeout).await?;
-    let (asked_micros, start) = (true_micros(), Instant::now());
-    let reply = connection.request(&["TIME"]).await;
-    let delay = start.elapsed();
-    let reply = reply.map_err(|trouble| anyhow!("{trouble}"))?;
-    let told = told_micros(&reply);
-    let told = told.with_context(|| format!("TIME returned {reply:?}"))?;
-    Ok(Reading::new(asked_micros, told, delay))
-}
-
-/// Parses the reply to `TIME`: seconds and microseconds as strings.
-fn told_micros(reply: &Reply) -> Option<u64> {
-    let Reply::Array(parts) = reply else { return None };
-    let [Reply::Bulk(seconds), Reply::Bulk(micros)] = &parts[..] else { return None };
-    let number = |text: &[u8]| std::str::from_utf8(text).ok()?.parse::<u64>().ok();
-    number(seconds)?.checked_mul(1_000_000)?.checked_add(number(micros)?)
-}
+pub use crate::cluster::clocks::read_time as clock;
 
 /// Sends one request on a connection of its own. An error reply is an error.
 pub(crate) async fn ask(
@@ -162,17 +141,6 @@ mod tests {
         assert_eq!(field(info, "hints_pending").expect("a number"), 3);
         assert!(field(info, "hints").is_err());
         assert!(field("nodes_down:many", "nodes_down").is_err());
-    }
-
-    #[test]
-    fn the_time_is_told_in_two_numbers_and_no_other_way() {
-        let told =
-            |parts: &[&str]| told_micros(&Reply::Array(parts.iter().map(Reply::bulk).collect()));
-        assert_eq!(told(&["1700000000", "42"]), Some(1_700_000_000_000_042));
-        assert_eq!(told(&["1700000000"]), None);
-        assert_eq!(told(&["now", "0"]), None);
-        assert_eq!(told(&["18446744073710", "0"]), None);
-        assert_eq!(told_micros(&Reply::Integer(1_700_000_000)), None);
     }
 
     #[test]

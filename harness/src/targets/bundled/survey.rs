@@ -16,11 +16,6 @@ use crate::plan::scale::{Report, Survey};
 /// How long a member may take for one answer.
 const ANSWER: Duration = Duration::from_secs(1);
 
-/// Surveys nodes that the harness has started. The result is empty if none of them answers.
-pub(crate) async fn of_run(nodes: BTreeSet<Address>) -> Survey {
-    ask(&nodes, &ConnectOptions::default()).await.map(|(_, survey)| survey).unwrap_or_default()
-}
-
 /// Returns the latest map that any node at these addresses uses, and the reports of its members.
 ///
 /// *Errors*: none of them answers.

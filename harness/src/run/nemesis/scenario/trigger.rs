@@ -5,42 +5,21 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Seek, SeekFrom};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
 
 use anyhow::Result;
 use checker::{Event, Kind, Process};
 use regex_lite::Regex;
-use tokio::task::JoinSet;
 
 use super::RoundContext;
 use super::round::ImpossibleStep;
-use crate::cluster::{Cluster, leadership};
+use crate::cluster::Cluster;
 use crate::plan::fault::FilePattern;
-use crate::plan::scenario::{Bindings, Trigger};
+use crate::plan::fault::selector::Bindings;
+use crate::plan::scenario::{Selection, Trigger};
 use crate::run::recorder::Observer;
 
-const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(30);
 /// The operations of built-in workloads that the name `update` excludes.
 const READS: [&str; 5] = ["read", "read-replica", "read-at", "watch", "poll"];
-
-/// Asks nodes in the background which of them is the leader.
-#[derive(Default)]
-pub(super) struct LeaderQuery(JoinSet<leadership::Standings>);
-
-impl LeaderQuery {
-    /// Returns the leader among `nodes`, if a query has just found one.
-    pub(super) fn poll(&mut self, cluster: &Cluster, nodes: &[String]) -> Option<String> {
-        if self.0.is_empty() {
-            let mut probes = cluster.probes();
-            probes.retain(|name, _| nodes.contains(name));
-            self.0.spawn(async {
-                tokio::time::sleep(LEADER_POLL_INTERVAL).await;
-                leadership::ask(probes).await
-            });
-        }
-        cluster.leader(&self.0.try_join_next()?.ok()?)
-    }
-}
 
 /// Listens for one event on some nodes.
 pub(super) enum Listener {
@@ -60,15 +39,17 @@ impl Listener {
     pub(super) fn start(
         trigger: &Trigger,
         bindings: &Bindings,
-        cx: &mut RoundContext<'_, '_>,
+        cx: &mut RoundContext<'_>,
     ) -> Result<Option<Listener>> {
-        let select = |nodes| bindings.select(nodes, &cx.run.plan.suite).map_err(ImpossibleStep);
+        let select = |selection: &Selection| {
+            selection.nodes(bindings, &cx.cluster.plan.suite).map_err(ImpossibleStep::from)
+        };
         Ok(Some(match trigger {
             Trigger::NewLeader | Trigger::Recovery => return Ok(None),
             Trigger::Exit(nodes) => Listener::Exit(select(nodes)?),
             Trigger::Log { pattern, nodes } => {
                 let logs = select(nodes)?.into_iter().map(|node| {
-                    let path = cx.run.directory.node(&node).join("node.log");
+                    let path = cx.cluster.nodes()[&node].directory.join("node.log");
                     let length = path.metadata().map_or(0, |it| it.len());
                     (path, length)
                 });
@@ -83,7 +64,7 @@ impl Listener {
                 let (names, nodes, pending) = (names.clone(), select(nodes)?, BTreeSet::new());
                 let countdown =
                     Arc::new(Mutex::new(Countdown { names, nodes, pending, remaining: *count }));
-                cx.run.recorder.observe(Arc::<Mutex<Countdown>>::downgrade(&countdown));
+                cx.nemesis.recorder.observe(Arc::<Mutex<Countdown>>::downgrade(&countdown));
                 Listener::Operations(countdown)
             }
         }))
@@ -111,7 +92,7 @@ fn count_file_operations(
     nodes: &[String],
     pattern: &FilePattern,
 ) -> Result<u64> {
-    nodes.iter().map(|node| cluster.count_file_operations(node, pattern)).sum()
+    nodes.iter().map(|node| cluster.disk(node)?.count_operations(pattern)).sum()
 }
 
 /// Reads the complete lines from `offset` to the current end, and returns whether one matches.

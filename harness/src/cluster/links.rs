@@ -1,0 +1,125 @@
+//! The links between the nodes of a cluster, and the faults that are active on them.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context, Result};
+
+use super::network::network_faults::NetworkFaults;
+use super::network::{Carriage, Dropped, Network};
+use crate::plan::fault::Impaired;
+use crate::plan::grudge::Grudge;
+use crate::plan::impairment::Impairment;
+use crate::plan::suite::Suite;
+
+/// The number under which fenced nodes are partitioned. No fault has it.
+const FENCE: u64 = u64::MAX;
+
+/// The network of a cluster. Each change belongs to a numbered fault, and the changes of all faults add up.
+pub struct Links {
+    pub(super) network: Network,
+    faults: NetworkFaults,
+}
+
+/// Running totals of held packets.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct HeldPackets {
+    pub(crate) queued: u64,
+    pub(crate) dropped: u64,
+}
+
+impl Links {
+    pub(super) fn new(network: Network, suite: &Suite) -> Result<Links> {
+        let faults = NetworkFaults { wan: suite.wan(), ..NetworkFaults::default() };
+        let mut links = Links { network, faults };
+        links.apply_impairments().map(|()| links)
+    }
+
+    /// Drops all packets on `links`. This replaces an earlier partition of the same fault.
+    pub fn partition(&mut self, fault: u64, links: &Grudge) -> Result<()> {
+        self.faults.cuts.insert(fault, links.clone());
+        self.apply_partitions()
+    }
+
+    /// Delays, loses or alters the packets of some links.
+    pub fn impair(&mut self, fault: u64, impaired: &Impaired) -> Result<()> {
+        self.faults.impaired.insert(fault, impaired.clone());
+        self.apply_impairments()
+    }
+
+    /// Holds the packets of `links` until the fault heals. Relays hold data during any partition.
+    pub(crate) fn hold(&mut self, fault: u64, links: &Grudge) -> Result<()> {
+        if !matches!(self.network, Network::Namespaces(_)) {
+            return self.partition(fault, links);
+        }
+        self.impair(fault, &Impaired { links: links.clone(), how: Impairment::default() })?;
+        self.faults.holds.insert(fault, links.clone());
+        self.apply_holds()
+    }
+
+    /// Ends the partition and the impairment of `fault`. Those of other faults remain.
+    pub fn heal(&mut self, fault: u64) -> Result<()> {
+        if self.faults.holds.remove(&fault).is_some() {
+            self.apply_holds()?;
+        }
+        if self.faults.impaired.remove(&fault).is_some() {
+            self.apply_impairments()?;
+        }
+        self.heal_partition(fault)
+    }
+
+    pub(super) fn heal_partition(&mut self, fault: u64) -> Result<()> {
+        // Hosts have no firewall in a run without partitions.
+        self.faults.cuts.remove(&fault).map_or(Ok(()), |_| self.apply_partitions())
+    }
+
+    /// Partitions exactly the `fenced` nodes from `all` others. Their clients still reach them.
+    pub(crate) fn fence(&mut self, fenced: &BTreeSet<String>, all: &[String]) -> Result<()> {
+        self.partition(FENCE, &Grudge::isolate_each(fenced, all))
+    }
+
+    /// Whether packets pass between two nodes in both directions.
+    pub(crate) fn connects(&self, one: &str, other: &str) -> bool {
+        self.faults.connects(one, other, None)
+    }
+
+    /// Whether packets would pass between two nodes if neither was fenced.
+    pub(crate) fn would_connect(&self, one: &str, other: &str) -> bool {
+        self.faults.connects(one, other, Some(FENCE))
+    }
+
+    /// Returns the number of packets that partitions have dropped since the start, by sender and receiver.
+    pub fn dropped(&mut self) -> Result<Dropped> {
+        self.network.dropped().context("failed to read the counters of dropped packets")
+    }
+
+    /// Returns what impaired links have carried since the start.
+    pub(crate) fn carried(&self) -> Carriage {
+        self.network.carried()
+    }
+
+    pub(crate) fn held_packets(&mut self, links: &Grudge) -> Result<HeldPackets> {
+        let mut total = HeldPackets::default();
+        if !matches!(self.network, Network::Namespaces(_)) {
+            let held = self.dropped()?.into_iter().filter(|((from, to), _)| links.cuts(from, to));
+            return Ok(HeldPackets { queued: held.map(|(_, chunks)| chunks).sum(), ..total });
+        }
+        for (_, link) in self.carried().iter().filter(|((from, to), _)| links.cuts(from, to)) {
+            total.queued += link.packets;
+            total.dropped += link.overflowed + link.cut + link.lost;
+        }
+        Ok(total)
+    }
+
+    fn apply_partitions(&mut self) -> Result<()> {
+        self.network.set_cut(&self.faults.cut()).context("failed to change the partition")
+    }
+
+    fn apply_impairments(&mut self) -> Result<()> {
+        self.network.set_impairments(&self.faults.impairments()).context("failed to impair links")
+    }
+
+    fn apply_holds(&mut self) -> Result<()> {
+        let Network::Namespaces(fabric) = &mut self.network else { return Ok(()) };
+        Ok(fabric.set_held(&self.faults.holds.values().fold(Grudge::none(), Grudge::union))?)
+    }
+}

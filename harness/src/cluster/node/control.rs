@@ -1,0 +1,71 @@
+//! What faults do to the process of one node, besides killing and pausing it.
+
+use anyhow::Result;
+use sandbox::process::{ExitEvidence, FilesEvidence};
+
+use super::{Excuse, Node};
+use crate::cluster::GREETING_TIMEOUT;
+use crate::cluster::instance::Request;
+use crate::plan::targets::{Capability, Launch};
+
+impl Node {
+    /// Prevents the node from opening further files and connections. Returns `None` if it has exited, or does not
+    /// serve clients yet: it could not start without files, and that would be no bug.
+    pub(crate) async fn deny_files(&mut self) -> Result<Option<FilesEvidence>> {
+        if !self.is_started
+            || !self.runner.ask::<bool>(Request::LacksFiles)? && !self.answers_new_client().await
+        {
+            return Ok(None);
+        }
+        self.runner.ask(Request::DenyFiles)
+    }
+
+    /// Restores the limit of open files. Returns false if the node has exited meanwhile.
+    pub(crate) fn allow_files(&mut self) -> Result<bool> {
+        Ok(self.is_started && self.runner.ask(Request::AllowFiles)?)
+    }
+
+    pub(crate) async fn answers_new_client(&self) -> bool {
+        self.probe.answers(GREETING_TIMEOUT).await.is_ok()
+    }
+
+    /// Returns how the node has exited after `Cluster::allow_exit`. The caller must restart it.
+    pub(crate) fn take_allowed_exit(&mut self) -> Result<Option<ExitEvidence>> {
+        self.update_state()?;
+        if let Some(exit) = self.ended()?
+            && self.excuse(exit)? == Some(Excuse::Command)
+        {
+            self.is_started = false;
+        }
+        Ok(self.allowed_exit)
+    }
+
+    /// Returns the executables of the node's processes, as the kernel reports them.
+    pub(crate) fn executables(&mut self) -> Result<Vec<String>> {
+        self.runner.ask(Request::Executables)
+    }
+
+    /// Sets the program for the next start. `None` is the first one, or for `schism node` the build of this run.
+    pub(in crate::cluster) fn set_program(&mut self, program: Option<String>) -> Result<()> {
+        let target = &self.probe.target;
+        if let Some(launch) = target.relaunch(&self.probe.node, program.as_deref())? {
+            return self.relaunch(launch);
+        }
+        if !target.supports(Capability::Upgrade) {
+            return Ok(());
+        }
+        let first = self.launch.command.first().filter(|_| target.is_sandboxed());
+        self.runner.ask(Request::SetProgram(program.or(first.cloned())))
+    }
+
+    /// Applies the differences between `launch` and the last one. The server may have rewritten its other files.
+    fn relaunch(&mut self, launch: Launch) -> Result<()> {
+        let Launch { command, mut environment, mut files, program, .. } = launch.clone();
+        environment.retain(|name, value| self.launch.environment.get(name) != Some(&*value));
+        files.retain(|name, text| self.launch.files.get(name) != Some(&*text));
+        files.into_iter().try_for_each(|(name, text)| self.write(&name, text))?;
+        self.launch =
+            Launch { fail_on_log: std::mem::take(&mut self.launch.fail_on_log), ..launch };
+        self.runner.ask(Request::SetCommand { command, environment, program })
+    }
+}

@@ -1,0 +1,189 @@
+//! Node selectors, such as `n1`, `role:router` and `leader`, for every fault and scenario step.
+//!
+//! Selectors other than names and roles stand for positions in an order of the members that begins with the leader.
+
+use itertools::Itertools as _;
+use serde::{Deserialize, Deserializer};
+
+use super::{FaultOptions, FaultSpec};
+use crate::plan::suite::{Mistake, Step, Suite, lacks};
+use crate::plan::targets::Capability;
+
+/// One word in a list of nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Selector<'a> {
+    Node(&'a str),
+    Role(&'a str),
+    All,
+    /// `leader`, or with a role, `leader:shard1`.
+    State(State, Option<&'a str>),
+}
+
+/// Nodes that are known only during the run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum State {
+    Leader,
+    Follower,
+    Followers,
+    /// All but `leader` and `follower`, or all but `first` and `second`.
+    Others,
+    First,
+    Second,
+    NewLeader,
+}
+
+impl<'a> Selector<'a> {
+    pub(crate) fn parse(word: &'a str) -> Selector<'a> {
+        let (head, role) =
+            word.split_once(':').map_or((word, None), |(head, role)| (head, Some(role)));
+        let state = match (head, role) {
+            ("role", Some(role)) => return Selector::Role(role),
+            ("all", None) => return Selector::All,
+            ("leader", _) => State::Leader,
+            ("follower", _) => State::Follower,
+            ("followers", _) => State::Followers,
+            ("others", _) => State::Others,
+            ("first", None) => State::First,
+            ("second", None) => State::Second,
+            ("new-leader", None) => State::NewLeader,
+            _ => return Selector::Node(word),
+        };
+        Selector::State(state, role)
+    }
+
+    pub(crate) fn state(self) -> Option<State> {
+        if let Selector::State(state, _) = self { Some(state) } else { None }
+    }
+}
+
+/// Returns the first role that `words` name as in `leader:ROLE`.
+pub(crate) fn leader_role(words: &[String]) -> Option<&str> {
+    words.iter().find_map(|word| match Selector::parse(word) {
+        Selector::State(_, role) => role,
+        _ => None,
+    })
+}
+
+/// Checks that the servers of `suite` have a leader.
+pub(crate) fn require_leader(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    if suite.cluster.supports(Capability::Leader) {
+        return Ok(());
+    }
+    Err(Mistake::at(at, lacks(suite, Capability::Leader))
+        .help("a target of your own needs `leader: { command: [PROGRAM, …] }`, or http, or tcp"))
+}
+
+/// The nodes that selectors stand for.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Bindings {
+    /// If any selector refers to the leader, that is the first node.
+    pub(crate) order: Vec<String>,
+    pub(crate) new_leader: Option<String>,
+}
+
+impl Bindings {
+    /// Returns the nodes that `words` select, each once.
+    pub(crate) fn select(
+        &self,
+        words: &[String],
+        suite: &Suite,
+        at: &[Step],
+    ) -> Result<Vec<String>, Mistake> {
+        let mut nodes = Vec::new();
+        for (index, word) in words.iter().enumerate() {
+            let at = &[at, &[index.into()]].concat();
+            if words[..index].contains(word) {
+                return Err(Mistake::at(at, format!("node `{word}` is named twice")));
+            }
+            nodes.extend(self.resolve(word, suite, at)?);
+        }
+        Ok(nodes.into_iter().unique().collect())
+    }
+
+    /// Returns `spec` with names of nodes in place of all selectors. `at` is the path of its keys.
+    pub(crate) fn bind(
+        &self,
+        spec: &FaultSpec,
+        suite: &Suite,
+        at: &[Step],
+    ) -> Result<FaultSpec, Mistake> {
+        let mut bound = spec.clone();
+        for (index, (key, words)) in bound.selectors().into_iter().enumerate() {
+            let mut at = [at, &[key.into()]].concat();
+            at.extend((key == "groups").then(|| Step::from(index - 1)));
+            *words = self.select(words, suite, &at)?;
+        }
+        Ok(bound)
+    }
+
+    fn resolve(&self, word: &str, suite: &Suite, at: &[Step]) -> Result<Vec<String>, Mistake> {
+        let (state, role) = match Selector::parse(word) {
+            Selector::Node(name) if suite.node_names().iter().any(|it| it == name) => {
+                return Ok(vec![name.to_owned()]);
+            }
+            Selector::Node(name) => {
+                let nodes = suite.node_names().join(", ");
+                let help =
+                    format!("use {nodes}, role:NAME, leader, follower, followers, others or all");
+                return Err(Mistake::at(at, format!("there is no node `{name}`")).help(help));
+            }
+            Selector::Role(role) => return suite.nodes_of_role(role, at),
+            Selector::All => return Ok(self.order.clone()),
+            Selector::State(state, role) => (state, role),
+        };
+        if let Some(nodes) = role.map(|it| suite.nodes_of_role(it, at)).transpose()?
+            && !self.order.iter().all(|it| nodes.contains(it))
+        {
+            let message = format!("`{word}` is in another role than the entry's other selectors");
+            return Err(Mistake::at(at, message).help("use one entry for each role"));
+        }
+        let nodes = match state {
+            State::Leader | State::First => self.order.get(..1),
+            State::Follower | State::Second => self.order.get(1..2),
+            State::Followers => self.order.get(1..),
+            State::Others => self.order.get(2..),
+            State::NewLeader if self.new_leader.is_some() => Some(self.new_leader.as_slice()),
+            State::NewLeader => {
+                return Err(Mistake::at(at, "`new-leader` needs an earlier `await: new-leader`"));
+            }
+        };
+        let too_few =
+            || Mistake::at(at, format!("`{word}` needs more than {} nodes", self.order.len()));
+        nodes.filter(|it| !it.is_empty()).map(<[_]>::to_vec).ok_or_else(too_few)
+    }
+}
+
+impl FaultSpec {
+    /// Returns the selectors in all its keys.
+    pub(crate) fn selector_words(&self) -> Vec<String> {
+        self.clone().selectors().into_iter().flat_map(|(_, words)| std::mem::take(words)).collect()
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "expected a list of nodes, or `leader` or another selector")]
+enum OneOrMany {
+    One(String),
+    Many(Vec<String>),
+}
+
+impl OneOrMany {
+    fn into_list(self) -> Vec<String> {
+        match self {
+            OneOrMany::One(word) => vec![word],
+            OneOrMany::Many(words) => words,
+        }
+    }
+}
+
+/// Parses one selector, or a list of them.
+pub(crate) fn list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+    OneOrMany::deserialize(deserializer).map(OneOrMany::into_list)
+}
+
+/// Parses groups, each as in [`list`].
+pub(crate) fn lists<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<Vec<String>>, D::Error> {
+    Ok(Vec::deserialize(deserializer)?.into_iter().map(OneOrMany::into_list).collect())
+}

@@ -1,0 +1,57 @@
+//! What a cluster's target is and can do.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::{ClusterSpec, Suite};
+use crate::plan::targets::interface::{Target, TargetLookup as _};
+use crate::plan::targets::{Capability, Description, TargetSpec};
+
+impl ClusterSpec {
+    /// Returns the target that `target` selects. *Requires* a valid suite.
+    pub(crate) fn database(&self) -> Arc<dyn Target> {
+        self.resolve_target().expect("a valid suite has a valid target")
+    }
+
+    /// Returns the keys under `target` in the suite itself, without inherited ones.
+    pub(crate) fn own_target(&self) -> Description {
+        self.target.as_ref().map(TargetSpec::description).unwrap_or_default()
+    }
+
+    /// Returns the admin commands of the target and of the suite.
+    pub(crate) fn actions(&self) -> BTreeMap<String, Vec<String>> {
+        self.database().actions().into_iter().chain(self.own_target().actions).collect()
+    }
+
+    /// Whether the target has `capability`.
+    pub(crate) fn supports(&self, capability: Capability) -> bool {
+        self.database().supports(capability)
+    }
+
+    /// Returns the target's name in messages.
+    pub(crate) fn target_name(&self) -> String {
+        self.database().name().to_owned()
+    }
+
+    /// Returns the build of the server that the suite selects with `program`, if any.
+    pub fn program(&self) -> Option<&str> {
+        let Some(TargetSpec::Described(description)) = &self.target else { return None };
+        description.program.as_deref()
+    }
+
+    /// Whether the harness appoints the primary, and fences the one before.
+    pub(crate) fn is_appointed(&self) -> bool {
+        self.supports(Capability::Failover)
+    }
+
+    /// Whether a run must show that tombstones were removed.
+    pub(crate) fn must_reap(&self) -> bool {
+        self.reap_every.is_some() && self.supports(Capability::Keyspaces)
+    }
+}
+
+/// Returns the error message for a fault or key that needs a capability which the target lacks.
+pub(crate) fn lacks(suite: &Suite, capability: Capability) -> String {
+    let (needed, target) = (capability.description(), suite.cluster.target_name());
+    format!("needs a target with {needed}, which {target} does not have")
+}

@@ -1,0 +1,48 @@
+//! A group of nodes that run the same server. Suites call a named group a *role*.
+
+/// Nodes that run the same server, such as the routers or one shard of a database.
+///
+/// A group has its own leader and its own members. Faults select it as `role:NAME`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct NodeGroup {
+    /// Letters, digits, `-` and `_`. Empty for the only group of a target without roles.
+    pub name: String,
+    /// The nodes, including spare ones.
+    pub nodes: Vec<String>,
+    /// The port on which they serve. `None`: the first of the target's ports.
+    pub port: Option<u16>,
+    /// Whether clients and final reads use these nodes.
+    pub serves_clients: bool,
+    /// Whether the target's membership commands apply to these nodes.
+    pub changes_members: bool,
+    /// The size below which membership changes do not shrink the group.
+    pub min_members: usize,
+    /// The container image in which they run: a `docker save` archive, an OCI directory or a local Docker image.
+    pub image: Option<String>,
+    /// The path in the image at which the data directory also appears. `None`: it holds the image's volumes.
+    pub volume: Option<String>,
+    /// The value of `{{program}}` in templates.
+    pub(crate) program: Option<String>,
+}
+
+impl NodeGroup {
+    /// Returns a group that serves clients, and runs without an image.
+    pub fn new(name: &str, nodes: &[String]) -> NodeGroup {
+        NodeGroup {
+            name: name.to_owned(),
+            nodes: nodes.to_vec(),
+            port: None,
+            serves_clients: true,
+            changes_members: true,
+            min_members: 1,
+            image: None,
+            volume: None,
+            program: None,
+        }
+    }
+
+    pub(crate) fn contains(&self, node: &str) -> bool {
+        self.nodes.iter().any(|it| it == node)
+    }
+}

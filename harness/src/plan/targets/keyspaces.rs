@@ -1,0 +1,57 @@
+//! The interface of a target whose keys are placed by the suite's `keyspaces` and `weights`.
+
+use std::net::SocketAddr;
+
+use anyhow::Result;
+use workloads::BoxFuture;
+
+use super::NodeContext;
+use super::membership::View;
+use crate::plan::configuration::Configuration;
+use crate::plan::scale::Survey;
+use crate::plan::suite::Suite;
+
+/// The configuration file of such a node, in its directory.
+pub(crate) const CONFIG_FILE: &str = "node.yaml";
+
+/// What faults need to know of a target with [`Capability::Keyspaces`](super::Capability::Keyspaces).
+pub(crate) trait KeyspaceApi: Sync {
+    /// Whether all copies of an acknowledged write to `keyspace` may be on these `nodes`.
+    fn may_hold_all_copies(
+        &self,
+        configuration: &Configuration,
+        keyspace: &str,
+        nodes: &[String],
+    ) -> bool;
+
+    /// Returns the replicas of `key` in the order of the preference list.
+    fn primaries(&self, configuration: &Configuration, key: &str) -> Vec<String>;
+
+    /// Asks `node` whether its replica sets are those of `configuration`.
+    fn has_adopted<'a>(
+        &'a self,
+        configuration: &'a Configuration,
+        node: &'a str,
+        address: SocketAddr,
+    ) -> BoxFuture<'a, Result<bool>>;
+
+    /// Reads the configuration with which `node` starts next.
+    fn configuration(&self, node: &NodeContext) -> Result<Configuration>;
+
+    /// Returns the text of the node's [`CONFIG_FILE`] after `edit`.
+    fn edit_config(&self, node: &NodeContext, edit: ConfigEdit<'_>) -> Result<String>;
+
+    /// Asks the nodes at these addresses for their load. The result is empty if none answers.
+    fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, Survey>;
+}
+
+/// A change of a node's configuration file.
+#[derive(Clone, Copy)]
+pub(crate) enum ConfigEdit<'a> {
+    /// Sets quorums and weights.
+    Apply(&'a Configuration),
+    /// Makes the node join, possibly in place of a dead member.
+    Join { replaces: Option<&'a str> },
+    /// Lists the current members, by which the node finds its cluster after a lost disk.
+    Members(&'a View, &'a Suite),
+}

@@ -1,0 +1,135 @@
+//! Runs scenarios. The nemesis treats each fault that a step starts like a planned one.
+
+mod round;
+mod trigger;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use anyhow::Result;
+use checker::{FaultWindow, Kind};
+use tokio::sync::watch;
+
+use self::round::{Round, RoundState};
+use super::Nemesis;
+use super::notes::describe;
+use crate::cluster::Cluster;
+use crate::plan::scenario::ScenarioAct;
+use crate::plan::schedule::PlannedFault;
+use crate::run::fault::Evidence;
+
+/// The scenarios of a run.
+#[derive(Default)]
+pub(super) struct Scenarios {
+    pub(super) active: BTreeMap<u64, ActiveScenario>,
+    /// The nodes whose clients are paused.
+    paused: watch::Sender<BTreeSet<String>>,
+    /// How many faults their steps have started.
+    faults: u64,
+}
+
+/// What a round works on.
+struct RoundContext<'a> {
+    cluster: &'a mut Cluster,
+    nemesis: &'a mut Nemesis,
+}
+
+pub(super) struct ActiveScenario {
+    fault: PlannedFault,
+    act: Arc<ScenarioAct>,
+    round: Round,
+    completed: usize,
+    /// Why each of the other rounds ended early.
+    abandoned: Vec<String>,
+}
+
+impl Nemesis {
+    /// Returns the nodes whose clients must not begin an operation.
+    pub(crate) fn paused_clients(&self) -> watch::Receiver<BTreeSet<String>> {
+        self.scenarios.paused.subscribe()
+    }
+
+    pub(crate) fn runs_scenario(&self) -> bool {
+        !self.scenarios.active.is_empty()
+    }
+
+    pub(super) fn begin_scenario(&mut self, fault: &PlannedFault, act: ScenarioAct) -> Result<()> {
+        let act = Arc::new(act);
+        let round = Round::new(fault.spec, act.clone(), 0);
+        let scenario = ActiveScenario {
+            fault: fault.clone(),
+            act,
+            round,
+            completed: 0,
+            abandoned: Vec::new(),
+        };
+        self.scenarios.active.insert(fault.fault, scenario);
+        self.record(Kind::Info, "begin", describe(fault))
+    }
+
+    /// Takes all steps that are due. Scenarios overlap only in edited plans, and then take turns.
+    pub(crate) async fn advance_scenario(&mut self, cluster: &mut Cluster) -> Result<()> {
+        let Some((number, mut scenario)) = self.scenarios.active.pop_first() else { return Ok(()) };
+        if scenario.advance(&mut RoundContext { cluster, nemesis: self }).await? {
+            return scenario.record_end(self);
+        }
+        self.scenarios.active.insert(number, scenario);
+        Ok(())
+    }
+
+    /// Ends the scenario with this fault number, if there is an active one.
+    pub(super) async fn end_scenario(&mut self, cluster: &mut Cluster, number: u64) -> Result<()> {
+        let Some(mut scenario) = self.scenarios.active.remove(&number) else { return Ok(()) };
+        // The time limit always interrupts a last round, which matters only if that was stuck.
+        if scenario.completed == 0 || scenario.round.time_in_step() > scenario.fault.lasting / 3 {
+            scenario.abandoned.push(format!("`lasting` ran out {}", scenario.round.position(self)));
+        }
+        scenario.round.heal(&mut RoundContext { cluster, nemesis: self }).await?;
+        scenario.record_end(self)
+    }
+
+    /// Returns a number for a fault of `step`, above those of all planned faults.
+    fn number_step_fault(&mut self, cluster: &Cluster, step: usize) -> u64 {
+        self.scenarios.faults += 1;
+        let fault = cluster.plan.faults.iter().map(|it| it.fault).max().unwrap_or(0)
+            + self.scenarios.faults;
+        self.step_notes.entry(fault).or_default().insert(FaultWindow::STEP.into(), step.into());
+        fault
+    }
+
+    fn allow_no_effect(&mut self, fault: u64) {
+        self.step_notes.entry(fault).or_default().insert(FaultWindow::OPTIONAL.into(), true.into());
+    }
+
+    /// Returns the reason if `fault` was requested, but is not safe to inject yet.
+    fn delay(&self, fault: u64) -> Option<&str> {
+        self.waiting.get(&fault).map(|(_, why)| why.as_str())
+    }
+}
+
+impl ActiveScenario {
+    /// Returns whether the scenario is over.
+    async fn advance(&mut self, cx: &mut RoundContext<'_>) -> Result<bool> {
+        match self.round.advance(cx).await? {
+            RoundState::Waiting => return Ok(false),
+            RoundState::Completed => self.completed += 1,
+            RoundState::Abandoned(why) => self.abandoned.push(why),
+        }
+        self.round.heal(cx).await?;
+        self.round =
+            Round::new(self.fault.spec, self.act.clone(), self.completed + self.abandoned.len());
+        Ok(!self.act.repeat)
+    }
+
+    fn record_end(&self, nemesis: &Nemesis) -> Result<()> {
+        let mut evidence = Evidence::default().with("rounds completed", self.completed);
+        evidence.set_effective(self.completed > 0);
+        if let Some(why) = self.abandoned.first() {
+            evidence.note("rounds abandoned", self.abandoned.len());
+            evidence.note(FaultWindow::REASON, why);
+            evidence.note_unchecked(&format!("a round of the scenario {}: {why}", self.fault.act));
+        }
+        nemesis.record(Kind::Invoke, "end", describe(&self.fault))?;
+        nemesis.record_end(&self.fault, &evidence)
+    }
+}

@@ -1,0 +1,141 @@
+//! Which nodes of the bundled store hold a key, and how their configuration files change.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use store::Keyspace;
+use store::client::ConnectOptions;
+use store::cluster::ring::{NodeId, Ring, Site, Token};
+use workloads::BoxFuture;
+
+use super::{Bundled, config, control, survey};
+use crate::plan::configuration::{self, Configuration};
+use crate::plan::scale::Survey;
+use crate::plan::targets::NodeContext;
+use crate::plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit, KeyspaceApi};
+
+impl KeyspaceApi for Bundled {
+    fn may_hold_all_copies(
+        &self,
+        configuration: &Configuration,
+        keyspace: &str,
+        nodes: &[String],
+    ) -> bool {
+        let Some(&Keyspace { n, w, .. }) = configuration.keyspaces.get(keyspace) else {
+            return false;
+        };
+        let copies = configuration.centres().into_values().map(|centre| {
+            let among = centre.iter().filter(|node| nodes.contains(node)).count();
+            (among.min(n), centre.len().min(n))
+        });
+        store::config::may_hold_all_copies(w, &copies.collect::<Vec<_>>())
+    }
+
+    fn primaries(&self, configuration: &Configuration, key: &str) -> Vec<String> {
+        let keyspace = key.split_once(':').and_then(|(name, _)| configuration.keyspaces.get(name));
+        let n = keyspace.map_or_else(|| Keyspace::default().n, |keyspace| keyspace.n);
+        let list = ring(configuration).preference(Token::of(key.as_bytes()), n);
+        list.primaries.iter().map(ToString::to_string).collect()
+    }
+
+    fn has_adopted<'a>(
+        &'a self,
+        configuration: &'a Configuration,
+        node: &'a str,
+        address: SocketAddr,
+    ) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            let roots = control::roots(address, Duration::from_millis(250)).await?;
+            let is_of_suite = |set: &String| {
+                set.split_once('/')
+                    .is_some_and(|(name, _)| configuration.keyspaces.contains_key(name))
+            };
+            let reported: BTreeSet<_> =
+                roots.into_iter().map(|(set, _)| set).filter(is_of_suite).collect();
+            Ok(reported == replica_sets(configuration, node))
+        })
+    }
+
+    fn configuration(&self, node: &NodeContext) -> Result<Configuration> {
+        let store::Config { keyspaces, members, .. } = read_config(node)?;
+        let site = |it: &store::Member| {
+            let (datacentre, rack) = (it.datacentre.clone(), it.rack.clone());
+            (it.node.clone(), configuration::Site { datacentre, rack })
+        };
+        let sites = members.iter().map(site).collect();
+        let seeds = members
+            .iter()
+            .filter_map(|it| Some((it.node.clone(), it.token_seed.clone()?)))
+            .collect();
+        let weights = members.into_iter().map(|member| (member.node, member.weight)).collect();
+        Ok(Configuration { keyspaces, weights, sites, seeds })
+    }
+
+    fn edit_config(&self, node: &NodeContext, edit: ConfigEdit<'_>) -> Result<String> {
+        let mut file = read_config(node)?;
+        match edit {
+            ConfigEdit::Apply(Configuration { keyspaces, weights, .. }) => {
+                file.keyspaces.clone_from(keyspaces);
+                for member in &mut file.members {
+                    member.weight = weights.get(&member.node).copied().unwrap_or(member.weight);
+                }
+            }
+            ConfigEdit::Join { replaces } => {
+                (file.join, file.replaces) = (true, replaces.map(str::to_owned))
+            }
+            ConfigEdit::Members(view, suite) => {
+                let members = node.nodes.iter().filter_map(|peer| {
+                    let member = view.members.get(&peer.name)?;
+                    let (weight, token_seed) =
+                        (member.weight.unwrap_or(1), member.token_seed.clone());
+                    Some(store::Member { weight, token_seed, ..config::member(suite, peer) })
+                });
+                (file.members, file.join, file.replaces) = (members.collect(), false, None);
+            }
+        }
+        serde_yaml::to_string(&file).context("failed to write a node's configuration as YAML")
+    }
+
+    fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, Survey> {
+        Box::pin(async {
+            let nodes = nodes.into_iter().map(Into::into).collect();
+            survey::ask(&nodes, &ConnectOptions::default())
+                .await
+                .map(|(_, survey)| survey)
+                .unwrap_or_default()
+        })
+    }
+}
+
+fn read_config(node: &NodeContext) -> Result<store::Config> {
+    let path = node.local_home.join(CONFIG_FILE);
+    let text = std::fs::read_to_string(&path)
+        .with_context(|| format!("failed to read {}", path.display()))?;
+    store::yaml::parse(&text).with_context(|| format!("failed to parse {}", path.display()))
+}
+
+fn ring(Configuration { weights, sites, seeds, .. }: &Configuration) -> Ring {
+    let id = |node: &str| NodeId::new(node).expect("nodes are named n1, n2, …");
+    let sites = sites.iter().map(|(node, it)| {
+        (id(node), Site { datacentre: it.datacentre.clone(), rack: it.rack.clone() })
+    });
+    let seeds = seeds.iter().map(|(node, seed)| (id(node), seed.clone())).collect();
+    Ring::with_seeds(
+        weights.iter().map(|(node, weight)| (id(node), *weight)),
+        sites.collect(),
+        &seeds,
+    )
+}
+
+/// Returns the replica sets of `node`, named as in its Merkle roots: `accounts/n1,n2,n3`.
+pub(crate) fn replica_sets(configuration: &Configuration, node: &str) -> BTreeSet<String> {
+    let ring = ring(configuration);
+    let sets = configuration.keyspaces.iter().flat_map(|(name, keyspace)| {
+        let sets = ring.replica_sets(keyspace.n).into_iter();
+        let own = sets.filter(|set| set.nodes().iter().any(|member| member.as_str() == node));
+        own.map(move |set| format!("{name}/{set}"))
+    });
+    sets.collect()
+}

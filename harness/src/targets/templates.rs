@@ -1,0 +1,193 @@
+//! Renders the templates in commands and files, with the variables of one node of any target.
+
+use std::net::IpAddr;
+use std::path::PathBuf;
+
+use minijinja::{Environment, UndefinedBehavior, Value, context};
+use sandbox::image::{ENTRYPOINT, EXEC_SCRIPT};
+use serde::Serialize;
+
+use crate::plan::suite::{Mistake, NODES_MAX, Suite, steps};
+use crate::plan::targets::{DEFAULT_PORT, NodeContext, NodeGroup};
+
+/// The directory `{{clients}}`, below that of a node.
+pub(super) const CLIENTS_DIRECTORY: &str = "clients";
+
+/// The values that templates can use.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Variables {
+    /// Name of the node.
+    pub(crate) node: String,
+    /// Number of the node, from 1.
+    pub(crate) number: usize,
+    /// Address of the node.
+    pub(crate) ip: IpAddr,
+    /// Its port for clients.
+    pub(crate) port: u16,
+    /// The node's directory, with the target's files.
+    pub(crate) home: PathBuf,
+    /// The node's data directory, below `home`.
+    pub(crate) data: PathBuf,
+    /// All nodes except `spares`.
+    pub(crate) members: Vec<Member>,
+    /// The nodes that start outside the cluster.
+    pub(crate) spares: Vec<Member>,
+}
+
+/// One of all nodes.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Member {
+    pub(crate) node: String,
+    pub(crate) ip: IpAddr,
+    /// Where clients and other nodes reach it, if it is a member of a cluster that works already.
+    #[serde(flatten)]
+    pub(crate) addresses: Option<Addresses>,
+}
+
+/// Where a member of a cluster of the bundled store is reached.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Addresses {
+    pub(crate) client: String,
+    pub(crate) peer: String,
+}
+
+impl From<&NodeContext> for Variables {
+    fn from(node: &NodeContext) -> Variables {
+        let peers = |is_spare: bool| {
+            node.nodes.iter().filter(move |it| it.is_spare == is_spare).map(|it| Member {
+                node: it.name.clone(),
+                ip: it.address.ip(),
+                addresses: None,
+            })
+        };
+        Variables {
+            node: node.name.clone(),
+            number: node.nodes.iter().position(|it| it.name == node.name).unwrap_or_default() + 1,
+            ip: node.address.ip(),
+            port: node.address.port(),
+            home: node.home.clone(),
+            data: node.data.clone(),
+            members: peers(false).collect(),
+            spares: peers(true).collect(),
+        }
+    }
+}
+
+/// The templates of a target, with the variables of one node. A mistake's path begins at `target`.
+pub(crate) struct Templates {
+    environment: Environment<'static>,
+    variables: Value,
+}
+
+impl Variables {
+    /// Returns made-up values for `node`, to find mistakes before anything is started.
+    pub(crate) fn example(node: &str, port: u16, addresses: Option<&Addresses>) -> Variables {
+        let (node, ip, home) =
+            (node.to_owned(), IpAddr::from([10, 0, 0, 1]), PathBuf::from("nodes/n1"));
+        // A template may name a node that only larger clusters have.
+        let members: Vec<_> = (1..=NODES_MAX)
+            .map(|it| Member { node: format!("n{it}"), ip, addresses: addresses.cloned() })
+            .collect();
+        let number = members.iter().position(|it| it.node == node).unwrap_or_default() + 1;
+        Variables {
+            node,
+            number,
+            ip,
+            port,
+            data: home.join("data"),
+            home,
+            spares: members.clone(),
+            members,
+        }
+    }
+}
+
+impl Templates {
+    pub(crate) fn new(groups: &[NodeGroup], variables: Variables) -> Templates {
+        let members_of = |group: &NodeGroup| {
+            let members = group
+                .nodes
+                .iter()
+                .filter_map(|node| variables.members.iter().find(|it| it.node == *node));
+            members
+                .map(|it| context! { node => it.node, ip => it.ip, port => group.port })
+                .collect::<Value>()
+        };
+        let named = groups.iter().filter(|it| !it.name.is_empty());
+        let roles: Value = named.map(|it| (it.name.as_str(), members_of(it))).collect();
+        let group = groups.iter().find(|it| it.contains(&variables.node)).unwrap_or(&groups[0]);
+
+        let mut environment = Environment::new();
+        environment.set_undefined_behavior(UndefinedBehavior::Strict);
+        environment.set_keep_trailing_newline(true);
+        environment.add_filter("quote", quote);
+        let program = group.program.as_deref().unwrap_or_default();
+        let clients = variables.home.join(CLIENTS_DIRECTORY);
+        let (exec, entrypoint) = match group.image {
+            Some(_) => (variables.home.join(EXEC_SCRIPT), Value::from(ENTRYPOINT)),
+            None => ("env".into(), Value::UNDEFINED),
+        };
+        let variables = context! { role => group.name, roles, program, clients, exec, entrypoint, ..Value::from_serialize(variables) };
+        Templates { environment, variables }
+    }
+
+    /// Returns the templates of a node of a run.
+    pub(crate) fn of(node: &NodeContext) -> Templates {
+        Templates::new(&node.groups, node.into())
+    }
+
+    /// Returns templates with made-up values, for validation.
+    pub(crate) fn example(suite: &Suite, node: &str) -> Templates {
+        Templates::new(&suite.groups(), Variables::example(node, DEFAULT_PORT, None))
+    }
+
+    /// Adds the variables in the map `more`, which take precedence.
+    pub(super) fn with(self, more: Value) -> Self {
+        Templates { variables: context! { ..more, ..self.variables }, ..self }
+    }
+
+    pub(crate) fn command(&self, field: &str, words: &[String]) -> Result<Vec<String>, Mistake> {
+        words.iter().map(|word| self.text(field, word)).collect()
+    }
+
+    pub(super) fn text(&self, field: &str, text: &str) -> Result<String, Mistake> {
+        self.environment.render_str(text, &self.variables).map_err(|error| {
+            Mistake::at(steps!["target", field], describe_error(self, text, &error))
+        })
+    }
+}
+
+/// Returns `text` as one word for a shell.
+fn quote(text: &str) -> Result<String, minijinja::Error> {
+    let refused = |why: shlex::QuoteError| {
+        minijinja::Error::new(minijinja::ErrorKind::InvalidOperation, why.to_string())
+    };
+    shlex::try_quote(text).map(String::from).map_err(refused)
+}
+
+/// The names of all values.
+const KNOWN: &[&str] = &[
+    "ip", "port", "node", "number", "home", "data", "program", "members", "spares", "role",
+    "roles", "clients", "exec",
+];
+
+/// Returns what is wrong in a template, without the name that the engine gives to it.
+fn describe_error(
+    Templates { environment, variables }: &Templates,
+    text: &str,
+    error: &minijinja::Error,
+) -> String {
+    let known = KNOWN.join(", ");
+    let template = environment.template_from_str(text);
+    let named = template.map(|it| it.undeclared_variables(false)).unwrap_or_default();
+    let mut unknown: Vec<&String> = named
+        .iter()
+        .filter(|name| variables.get_attr(name).is_ok_and(|it| it.is_undefined()))
+        .collect();
+    unknown.sort();
+    if let Some(name) = unknown.first() {
+        return format!("there is no value `{name}`; there are {known}");
+    }
+    let detail = error.detail().map(|detail| format!(": {detail}")).unwrap_or_default();
+    format!("{}{detail}; there are the values {known}", error.kind())
+}

@@ -1,0 +1,104 @@
+//! Renders the launch of a node from the templates of a YAML target.
+
+use std::collections::BTreeMap;
+
+use minijinja::context;
+use sandbox::image::ENTRYPOINT;
+
+use super::Definition;
+use crate::plan::suite::{Mistake, steps};
+use crate::plan::targets::{Check, Description, Launch};
+use crate::targets::Target as _;
+use crate::targets::templates::{Templates, Variables};
+
+impl Definition {
+    pub(super) fn templates(&self, variables: Variables) -> Templates {
+        Templates::new(&self.groups(std::slice::from_ref(&variables.node)), variables)
+    }
+
+    pub(super) fn example_variables(&self, node: &str) -> Variables {
+        Variables::example(node, self.port_of(node), None)
+    }
+
+    /// Returns how a node starts with `program`, or else with the target's own.
+    pub(crate) fn render_launch(
+        &self,
+        variables: Variables,
+        program: Option<&str>,
+    ) -> Result<Launch, Mistake> {
+        let description = self.description_of(&variables.node);
+        let templates = self.templates(variables);
+        let Some(program) = program else { return templates.launch(description) };
+        let launch = templates.with(context! { program }).launch(description)?;
+        Ok(Launch { program: Some(program.to_owned()), ..launch })
+    }
+
+    /// Renders all templates for one node of each role.
+    pub(super) fn validate_templates(&self) -> Result<(), Mistake> {
+        for node in self.example_nodes() {
+            self.render_launch(self.example_variables(node), None).map_err(|mut mistake| {
+                if let Some(index) = self.role_index(node) {
+                    mistake.path.splice(1..1, ["roles".into(), index.into()]);
+                }
+                mistake
+            })?;
+        }
+        self.templates(self.example_variables("n1"))
+            .command("setup", &self.description.setup)
+            .map(drop)
+    }
+
+    /// Whether `program` decides what `node` runs.
+    pub(super) fn starts_program(&self, node: &str) -> bool {
+        let launch = |program| {
+            let launch = self.render_launch(self.example_variables(node), program).ok()?;
+            Some(Launch { program: None, ..launch })
+        };
+        launch(None) != launch(Some(""))
+    }
+}
+
+impl Templates {
+    /// Returns how the node is started. Fails if any template has a mistake, also one that is needed later.
+    fn launch(&self, target: &Description) -> Result<Launch, Mistake> {
+        if target.stop_timeout.is_some_and(|it| it.is_zero()) {
+            return Err(Mistake::at(steps!["target", "stop-timeout"], "must be greater than zero"));
+        }
+        let mut command = self.command("start", &target.start)?;
+        if command.is_empty() {
+            command.push(ENTRYPOINT.to_owned());
+        }
+        for (field, check) in [("ready", &target.ready), ("leader", &target.leader)] {
+            check.as_ref().map(|check| self.check(field, check)).transpose()?;
+        }
+        self.command("setup", &target.setup)?;
+        self.command("promote", &target.promote)?;
+        Ok(Launch {
+            environment: self.map("environment", &target.environment)?,
+            files: self.map("files", &target.files)?,
+            metrics: target.metrics.as_ref().map(|url| self.text("metrics", url)).transpose()?,
+            program: target.program.clone(),
+            stop_signal: target.stop_signal,
+            stop_timeout: target.stop_timeout,
+            private_tmp: target.private_tmp.unwrap_or(!target.roles.is_empty()),
+            fail_on_log: target.fail_on_log.clone(),
+            ..Launch::new(command)
+        })
+    }
+
+    pub(super) fn check(&self, field: &str, check: &Check) -> Result<Check, Mistake> {
+        Ok(match check {
+            Check::Tcp(address) => Check::Tcp(self.text(field, address)?),
+            Check::Http(url) => Check::Http(self.text(field, url)?),
+            Check::Command(command) => Check::Command(self.command(field, command)?),
+        })
+    }
+
+    fn map(
+        &self,
+        field: &str,
+        map: &BTreeMap<String, String>,
+    ) -> Result<BTreeMap<String, String>, Mistake> {
+        map.iter().map(|(name, text)| Ok((name.clone(), self.text(field, text)?))).collect()
+    }
+}

@@ -1,0 +1,69 @@
+//! Restricts a client to the operations that its target declares.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use checker::Function;
+use workloads::{Connector, Datatype, Driver, Operations, Speaks};
+
+use super::Definition;
+use crate::plan::suite::{Mistake, steps};
+
+/// The keys of `operations`.
+const DATATYPES: [(&str, Datatype); 11] = [
+    ("register", Datatype::Register),
+    ("siblings", Datatype::Siblings),
+    ("set", Datatype::Set),
+    ("transactions", Datatype::Transactional),
+    ("counter", Datatype::Counter),
+    ("unique-ids", Datatype::UniqueIds),
+    ("queue", Datatype::Queue),
+    ("lock", Datatype::Lock),
+    ("log", Datatype::Log),
+    ("watch", Datatype::Watch),
+    ("custom", Datatype::Custom),
+];
+
+pub(super) fn validate(operations: &BTreeMap<String, Vec<String>>) -> Result<(), Mistake> {
+    let known = DATATYPES.map(|(name, _)| name);
+    let Some(name) = operations.keys().find(|it| !known.contains(&it.as_str())) else {
+        return Ok(());
+    };
+    let at = steps!["cluster", "target", "operations", name.as_str()];
+    Err(Mistake::at(at, "is not a datatype").help(format!("there are: {}", known.join(", "))))
+}
+
+impl Definition {
+    pub(super) fn restrict(&self, client: Speaks) -> Arc<dyn Driver> {
+        let operations = self.description.operations.clone();
+        if operations.is_empty() {
+            Arc::new(client)
+        } else {
+            Arc::new(Restricted { client, operations })
+        }
+    }
+}
+
+struct Restricted {
+    client: Speaks,
+    operations: BTreeMap<String, Vec<String>>,
+}
+
+impl Driver for Restricted {
+    fn supports(&self, datatype: Datatype, f: &Function) -> bool {
+        let key = DATATYPES.iter().find(|(_, it)| *it == datatype);
+        let mut declared =
+            key.and_then(|(name, _)| self.operations.get(*name)).into_iter().flatten();
+        // The client protocol spells `read-replica` with an underscore.
+        let wanted = f.name().replace('_', "-");
+        self.client.supports(datatype, f) && declared.any(|it| it.replace('_', "-") == wanted)
+    }
+
+    fn connector(&self, operations: &Operations) -> Arc<dyn Connector> {
+        Driver::connector(&self.client, operations)
+    }
+
+    fn is_direct(&self) -> bool {
+        self.client.is_direct()
+    }
+}
