@@ -16,7 +16,7 @@ use crate::run::fault::Executable;
 /// A kind of fault. In validation, `at` is the path of its keys in the file.
 pub(super) trait Fault {
     /// The keys in a suite, declared with `fault_options!`.
-    type Options: CommonOptions + JsonSchema;
+    type Options: CommonOptions + JsonSchema + Clone;
     /// One injection as data in the plan, with every random choice made.
     type Act: Affected + Clone;
 
@@ -67,7 +67,9 @@ pub(super) trait Fault {
 
     /// Whether the suite lets the seed choose the nodes, so that a member may replace a spare one.
     fn affects_any(spec: &Self::Options) -> bool {
-        spec.process().nodes.is_empty()
+        Self::selectors(&mut spec.clone())
+            .iter()
+            .all(|(key, words)| *key == "peers" || words.is_empty())
     }
 
     /// Narrows a membership change to its first candidate that is possible `now`, or says why none is.

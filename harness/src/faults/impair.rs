@@ -148,10 +148,6 @@ impl Fault for Impair {
         link_selectors(&mut spec.nodes, &mut spec.groups)
     }
 
-    fn affects_any(spec: &ImpairSpec) -> bool {
-        spec.nodes.is_empty() && spec.groups.is_empty()
-    }
-
     /// The links stay random.
     fn aim(_: &ImpairSpec, _: &mut serde_json::Value, _: impl FnOnce() -> Vec<String>) {}
 

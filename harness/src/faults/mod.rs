@@ -33,6 +33,7 @@ mod power_loss;
 mod reconfigure;
 mod remove;
 mod replace;
+mod reset;
 mod restart;
 mod reweigh;
 mod rollback;

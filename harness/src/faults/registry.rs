@@ -35,6 +35,7 @@ pub(crate) mod data {
     pub use crate::faults::partition::PartitionSpec;
     pub use crate::faults::reconfigure::ReconfigureSpec;
     pub use crate::faults::replace::Replacement;
+    pub use crate::faults::reset::{ResetAct, ResetSpec};
     pub use crate::faults::restart::{Restart, RestartSpec};
     pub use crate::faults::reweigh::{ReweighSpec, Reweighing};
     pub use crate::faults::scenario::ScenarioSpec;
@@ -139,6 +140,7 @@ faults! {
     CrashPoint(CrashPointSpec => CrashPointAct) = crash_point::CrashPoint,
     Hold(HoldSpec => HoldAct) = hold::Hold,
     Scenario(ScenarioSpec => ScenarioAct) = scenario::Scenario,
+    Reset(ResetSpec => ResetAct) = reset::Reset,
 }
 
 static CUSTOM: Mutex<Vec<&'static Registered>> = Mutex::new(Vec::new());

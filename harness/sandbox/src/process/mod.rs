@@ -18,6 +18,7 @@
 //! Source: proc_pid_stat(5), prctl(2).
 
 pub mod command;
+mod connections;
 mod evidence;
 mod files;
 mod killer;
@@ -46,6 +47,7 @@ use tokio::process::Child;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::isolation::{container, fork_setup};
+pub use connections::{Connections, ResetEvidence};
 pub use evidence::{ExitEvidence, FilesEvidence, ProcessError, StateEvidence};
 pub use killer::Killer;
 pub use shutdown::WrappedShutdown;

@@ -18,7 +18,7 @@ use sandbox::disk::DataDirectory;
 use sandbox::footprint::Footprint;
 use sandbox::image::Rootfs;
 use sandbox::isolation::private_tmp;
-use sandbox::process::{ExitEvidence, NodeProcess, ProcessError, Start, WrappedShutdown};
+use sandbox::process::{Connections, ExitEvidence, NodeProcess, Start, WrappedShutdown};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use workloads::antithesis::{AssertionLog, OUTPUT_VARIABLE};
@@ -77,6 +77,8 @@ pub(super) enum ProcessOrder {
     Pause,
     /// Sends SIGCONT. Answered by the states of its threads, or `None` if it has ended.
     Resume,
+    /// Resets connections after a stall. Answered by the evidence, or `None` if the process has ended.
+    Reset(Connections, Duration),
 }
 
 /// How a process ended that was ordered to.
@@ -115,6 +117,9 @@ impl Instance {
             ProcessOrder::Kill => Ok(ended(process.kill().await?)),
             ProcessOrder::PowerOff => Ok(ended(self.power_off().await?)),
             ProcessOrder::Terminate => Ok(ended(process.stop(signal, STOP_DEADLINE).await?)),
+            ProcessOrder::Reset(selected, stall) => {
+                unless_ended(process.reset_connections(&selected, stall).await, process)
+            }
             ProcessOrder::Pause => unless_ended(process.pause().await, process),
             _ => unless_ended(process.resume().await, process),
         }
@@ -172,12 +177,12 @@ impl Instance {
 
 /// Returns the evidence of an operation, or `null` if it failed because the process has ended.
 fn unless_ended(
-    evidence: Result<impl Serialize, ProcessError>,
+    evidence: Result<impl Serialize, impl Into<anyhow::Error>>,
     process: &mut NodeProcess,
 ) -> Result<Value> {
     match evidence {
         Err(_) if !process.is_running()? => Ok(Value::Null),
-        evidence => Ok(json!(evidence?)),
+        evidence => Ok(json!(evidence.map_err(Into::into)?)),
     }
 }
 

@@ -1,14 +1,29 @@
 //! What faults do to the process of one node, besides killing and pausing it.
 
-use anyhow::Result;
-use sandbox::process::{ExitEvidence, FilesEvidence};
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use sandbox::process::{Connections, ExitEvidence, FilesEvidence, ResetEvidence};
 
 use super::{Excuse, Node};
 use crate::cluster::GREETING_TIMEOUT;
-use crate::cluster::instance::Request;
+use crate::cluster::instance::{ProcessOrder, Request};
 use crate::plan::targets::{Capability, Launch};
 
 impl Node {
+    /// Resets connections of the node, if it is running.
+    pub(crate) async fn reset_connections(
+        &mut self,
+        selected: Connections,
+        stall: Duration,
+    ) -> Result<Option<ResetEvidence>> {
+        if !self.is_running() {
+            return Ok(None);
+        }
+        let result = self.runner.order(ProcessOrder::Reset(selected, stall)).await;
+        result.context("failed to reset connections; that needs Linux 5.6, and in a container the capability SYS_PTRACE")
+    }
+
     /// Prevents the node from opening further files and connections. Returns `None` if it has exited, or does not
     /// serve clients yet: it could not start without files, and that would be no bug.
     pub(crate) async fn deny_files(&mut self) -> Result<Option<FilesEvidence>> {

@@ -1,0 +1,139 @@
+//! Resets the TCP connections between running nodes.
+//!
+//! A short partition only delays data, because TCP retransmits it. A reset discards data that the sender has already
+//! written, so the application must notice that, reconnect and resend. Little data is in flight on a fast network,
+//! so before each round one receiver stops reading for a moment.
+
+use std::num::NonZeroU16;
+use std::time::Duration;
+
+use itertools::Itertools as _;
+use sandbox::process::{Connections, ResetEvidence};
+use tokio::time::Instant;
+
+use super::prelude::*;
+use crate::plan::fault::links::{LinkSelection, link_selectors};
+use crate::plan::grudge::Grudge;
+
+/// The time between two rounds, in which nodes can reconnect.
+const INTERVAL: Duration = Duration::from_millis(200);
+const LONG_STALL: Duration = Duration::from_millis(60);
+/// Enough for a signal to stop a running thread.
+const SHORT_STALL: Duration = Duration::from_millis(2);
+
+fault_options! {
+    /// Parameters of connection resets.
+    pub struct ResetSpec {
+        /// Or the links between these groups.
+        #[serde(default, deserialize_with = "selector::lists", skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<Selectors>")]
+        groups: Vec<Vec<String>>,
+        /// Only connections with this port at one end; default: all.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        port: Option<NonZeroU16>,
+    }
+}
+
+impl ResetSpec {
+    fn selection(&self) -> LinkSelection<'_> {
+        LinkSelection { common: self.process(), shapes: &[], groups: &self.groups }
+    }
+}
+
+/// Connection resets in a plan.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ResetAct {
+    links: Grudge,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    port: Option<NonZeroU16>,
+}
+
+affects!(ResetAct.links);
+
+pub(super) struct Reset {
+    act: ResetAct,
+    rounds: u64,
+    next_round: Instant,
+    total: ResetEvidence,
+}
+
+impl Fault for Reset {
+    type Options = ResetSpec;
+    type Act = ResetAct;
+
+    const MANUAL: Manual = Manual {
+        kind: "reset",
+        what: "TCP connections between running nodes are reset, about four times a second. Unlike a short \
+               partition, this discards data that was already sent. Before each reset, one of the nodes is paused \
+               for 60 ms, and loses what arrives meanwhile. Connections of clients stay open.",
+        evidence: "connections reset, and unread bytes discarded",
+        example: "reset: { every: 2s, lasting: 1s }",
+    };
+    const NODES: &str = "Resets the connections of some of these to all other nodes; default: any.";
+    const TAGS: &[Tag] = &[Tag::NeedsNamespaces];
+
+    fn selectors(spec: &mut ResetSpec) -> Vec<(&'static str, &mut Vec<String>)> {
+        link_selectors(&mut spec.nodes, &mut spec.groups)
+    }
+
+    fn validate(spec: &ResetSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        spec.selection().validate("shapes", suite, at)
+    }
+
+    fn draw(spec: &ResetSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let links = spec.selection().draw(None, scene, rng);
+        vec![scene.whole(Act::Reset(ResetAct { links, port: spec.port }))]
+    }
+
+    fn describe(act: &ResetAct) -> String {
+        act.links.links() + &act.port.map(|port| format!(", port {port}")).unwrap_or_default()
+    }
+
+    fn action(act: ResetAct) -> impl Executable {
+        Reset { act, rounds: 0, next_round: Instant::now(), total: ResetEvidence::default() }
+    }
+}
+
+#[async_trait]
+impl FaultAction for Reset {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        let (addresses, port) = (cx.cluster.addresses(), self.act.port.map(u16::from));
+        let receivers = self.act.links.pairs().map(|(_, to)| to).unique().collect_vec();
+        // The receivers take turns to be first, so that data is lost in each direction.
+        let first = (cx.fault + self.rounds) as usize % receivers.len().max(1);
+        for (index, node) in receivers[first..].iter().chain(&receivers[..first]).enumerate() {
+            let senders = addresses.iter().filter(|(sender, _)| self.act.links.cuts(sender, node));
+            let peers = senders.map(|(_, address)| address.ip()).collect();
+            let stall = if index == 0 { LONG_STALL } else { SHORT_STALL };
+            let reset =
+                cx.cluster.node(node)?.reset_connections(Connections { peers, port }, stall);
+            let ResetEvidence { connections, discarded_bytes } = reset.await?.unwrap_or_default();
+            self.total.connections += connections;
+            self.total.discarded_bytes += discarded_bytes;
+        }
+        (self.rounds, self.next_round) = (self.rounds + 1, Instant::now() + INTERVAL);
+        cx.evidence.set_effective(self.total.connections > 0);
+        cx.evidence.note("connections reset", self.total.connections);
+        cx.evidence.note("bytes discarded", self.total.discarded_bytes);
+        Ok(())
+    }
+
+    async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        if Instant::now() < self.next_round { Ok(()) } else { self.inject(cx).await }
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        if self.total.connections == 0 {
+            cx.evidence.note(
+                checker::FaultWindow::REASON,
+                "the nodes had no matching TCP connection to reset",
+            );
+        } else if self.total.discarded_bytes == 0 {
+            cx.evidence.note_unchecked(
+                "whether nodes resend lost data: a `reset` hit only idle connections",
+            );
+        }
+        Ok(Healed::Over)
+    }
+}
