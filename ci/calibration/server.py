@@ -47,6 +47,19 @@ def fsync(path: Path) -> None:
     os.close(descriptor)
 
 
+def forward(primary: str, request: Message) -> Message:
+    try:
+        connection = socket.create_connection((primary, PORT), timeout=0.5)
+    except OSError as cause:
+        return error(UNAVAILABLE, repr(cause))
+    try:
+        with connection:
+            connection.sendall(json.dumps(request).encode() + b"\n")
+            return dict(json.loads(connection.makefile().readline()))
+    except (OSError, ValueError) as cause:
+        return error(UNKNOWN_OUTCOME, repr(cause))
+
+
 class Primary:
     """Carries out one request at a time."""
 
@@ -143,28 +156,16 @@ class Replica:
 
     def poll(self) -> None:
         while True:
-            reply = self.forward({"type": "copy"})
+            reply = forward(self.primary, {"type": "copy"})
             if reply.get("type") != "error":
                 self.copy = reply
             time.sleep(0.1)
-
-    def forward(self, request: Message) -> Message:
-        try:
-            connection = socket.create_connection((self.primary, PORT), timeout=0.5)
-        except OSError as cause:
-            return error(UNAVAILABLE, repr(cause))
-        try:
-            with connection:
-                connection.sendall(json.dumps(request).encode() + b"\n")
-                return dict(json.loads(connection.makefile().readline()))
-        except (OSError, ValueError) as cause:
-            return error(UNKNOWN_OUTCOME, repr(cause))
 
     def serve(self, request: Message, send: Send) -> None:
         if request["type"] == "read_replica":
             send(read(self.copy, request["key"]))
             return
-        reply = self.forward(request)
+        reply = forward(self.primary, request)
         # A primary that is merely slow must not expose the defect.
         is_cut_off = reply.get("code") == UNAVAILABLE
         if self.defect == "stale-replica" and request["type"] == "read" and is_cut_off:

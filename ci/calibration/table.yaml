@@ -35,6 +35,13 @@ launches:
         start: [python3, server.py, "{{ip}}", "{{members[0].ip}}", "{{data}}"]
         client: { command: [python3, client.py] }
     phases: { quiesce: 10s }
+  replicator:
+    cluster:
+      nodes: 2
+      target:
+        start: [python3, replicator.py, "{{ip}}", "{{members[0].ip}}"]
+        client: { command: [python3, client.py] }
+    phases: { quiesce: 10s }
   # The bundled store, whose defects are its planted bugs.
   store:
     cluster: { nodes: 2, timeout: 300ms, keyspaces: { register: { policy: register, n: 1, r: 1, w: 1 } } }
@@ -65,6 +72,8 @@ rows:
       workloads: [{ workload: { register: { keys: 1, read-ratio: 0.7 } }, clients: 4, placement: per-node, rate: 50, timeout: 5s }]
   - { fault: impair, options: { like: flaky }, defect: skips-unreachable-peer, found-by: lost-writes, launches: [dynamic], suite: *pair }
   - { fault: hold, defect: skips-unreachable-peer, found-by: lost-writes, launches: [dynamic], suite: *pair }
+  - { fault: reset, seconds: 2, defect: does-not-resend, found-by: lost-writes, survives: hold, launches: [replicator] }
+  - { fault: port-partition, options: { port: 7001 }, seconds: 3, defect: trusts-heartbeats, found-by: stale-reads, survives: hold, launches: [replicator] }
   - { fault: client-partition, seconds: 3, defect: socket-timeout-is-fatal, found-by: crashes, launches: [dynamic] }
 
   # Clocks

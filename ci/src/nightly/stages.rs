@@ -84,6 +84,7 @@ const TARGET_SUITES: &[&str] = &[
     "galera-flush",
     "mongodb-majority",
     "mongodb-sharded",
+    "mongodb-shard-join",
     "rabbitmq-quorum",
     "zookeeper",
 ];

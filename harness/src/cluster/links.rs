@@ -1,9 +1,13 @@
 //! The links between the nodes of a cluster, and the faults that are active on them.
 
-use std::collections::BTreeSet;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, Ipv4Addr};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
+use sandbox::network::nftables::Firewall;
 
+use super::hosts::FirewallCall;
 use super::network::network_faults::NetworkFaults;
 use super::network::{Carriage, Dropped, Network};
 use crate::plan::fault::Impaired;
@@ -18,6 +22,8 @@ const FENCE: u64 = u64::MAX;
 pub struct Links {
     pub(super) network: Network,
     faults: NetworkFaults,
+    /// The packet filters in the nodes' namespaces, created when a port is first blocked.
+    firewalls: BTreeMap<String, Firewall>,
 }
 
 /// Running totals of held packets.
@@ -30,7 +36,7 @@ pub(crate) struct HeldPackets {
 impl Links {
     pub(super) fn new(network: Network, suite: &Suite) -> Result<Links> {
         let faults = NetworkFaults { wan: suite.wan(), ..NetworkFaults::default() };
-        let mut links = Links { network, faults };
+        let mut links = Links { network, faults, firewalls: BTreeMap::new() };
         links.apply_impairments().map(|()| links)
     }
 
@@ -70,6 +76,64 @@ impl Links {
     pub(super) fn heal_partition(&mut self, fault: u64) -> Result<()> {
         // Hosts have no firewall in a run without partitions.
         self.faults.cuts.remove(&fault).map_or(Ok(()), |_| self.apply_partitions())
+    }
+
+    /// Drops the packets of one port on `links`, until [`Links::unblock_port`].
+    pub(crate) fn block_port(&mut self, fault: u64, links: &Grudge, port: u16) -> Result<()> {
+        for node in links.nodes() {
+            let senders = links.pairs().filter(|(_, to)| *to == node);
+            let peers: Vec<_> = senders.map(|(from, _)| self.ipv4(from)).collect();
+            let result = match &self.network {
+                Network::Hosts(hosts) => {
+                    hosts.call_firewall(node, FirewallCall::BlockPort { fault, port, peers })
+                }
+                _ => self
+                    .firewall(node)
+                    .and_then(|it| Ok(it.block_port(fault, port, &peers, false)?)),
+            };
+            result.with_context(|| format!("failed to block port {port} of {node}"))?;
+        }
+        Ok(())
+    }
+
+    /// Opens the port that `fault` blocks on `links`, and returns the packets that it has dropped.
+    pub(crate) fn unblock_port(&mut self, fault: u64, links: &Grudge) -> Result<Dropped> {
+        let mut dropped = Dropped::new();
+        for to in links.nodes() {
+            let counts = match &self.network {
+                Network::Hosts(hosts) => {
+                    hosts.call_firewall(to, FirewallCall::UnblockPort(fault))?
+                }
+                _ => self.firewall(to)?.unblock_port(fault)?,
+            };
+            let count = |from: &str| {
+                Some(((from.to_owned(), to.to_owned()), *counts.get(&self.ipv4(from))?))
+            };
+            dropped.extend(links.nodes().into_iter().filter_map(count));
+        }
+        Ok(dropped)
+    }
+
+    fn firewall(&mut self, node: &str) -> Result<&mut Firewall> {
+        let Network::Namespaces(fabric) = &self.network else {
+            bail!("relays have no packet filter")
+        };
+        let address = fabric.address(node);
+        Ok(match self.firewalls.entry(node.to_owned()) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => {
+                let installed =
+                    fabric.within(node, || Firewall::install(address, &[], &BTreeSet::new()))?;
+                entry.insert(installed.context("a packet filter for one node needs Linux 5.13")?)
+            }
+        })
+    }
+
+    fn ipv4(&self, node: &str) -> Ipv4Addr {
+        let IpAddr::V4(address) = self.network.ip(node) else {
+            unreachable!("nodes have IPv4 addresses")
+        };
+        address
     }
 
     /// Partitions exactly the `fenced` nodes from `all` others. Their clients still reach them.

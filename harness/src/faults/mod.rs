@@ -29,6 +29,7 @@ mod on_disk;
 mod out_of_files;
 mod partition;
 mod pause;
+mod port_partition;
 mod power_loss;
 mod reconfigure;
 mod remove;

@@ -185,12 +185,21 @@ impl FaultAction for Partition {
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         cx.cluster.links().heal(cx.fault)?;
-        let packets = dropped_by(&self.grudge, &self.before, &cx.cluster.links().dropped()?);
-        cx.evidence.set_effective(packets.values().any(|&count| count > 0));
-        cx.evidence.note("packets dropped", packets.values().sum::<u64>());
-        cx.evidence.note("by link", packets);
+        note_dropped(&self.grudge, &self.before, &cx.cluster.links().dropped()?, cx.evidence);
         Ok(Healed::Over)
     }
+}
+
+pub(super) fn note_dropped(
+    links: &Grudge,
+    before: &Dropped,
+    after: &Dropped,
+    evidence: &mut Evidence,
+) {
+    let packets = dropped_by(links, before, after);
+    evidence.set_effective(packets.values().any(|&count| count > 0));
+    evidence.note("packets dropped", packets.values().sum::<u64>());
+    evidence.note("by link", packets);
 }
 
 /// Returns the packets dropped on the links of `grudge` between two readings of the counters.

@@ -33,6 +33,7 @@ pub(crate) mod data {
     pub use crate::faults::lose_datacentre::{DatacentreSpec, LostDatacentre};
     pub use crate::faults::membership::MemberSpec;
     pub use crate::faults::partition::PartitionSpec;
+    pub use crate::faults::port_partition::{PortPartitionAct, PortPartitionSpec};
     pub use crate::faults::reconfigure::ReconfigureSpec;
     pub use crate::faults::replace::Replacement;
     pub use crate::faults::reset::{ResetAct, ResetSpec};
@@ -141,6 +142,7 @@ faults! {
     Hold(HoldSpec => HoldAct) = hold::Hold,
     Scenario(ScenarioSpec => ScenarioAct) = scenario::Scenario,
     Reset(ResetSpec => ResetAct) = reset::Reset,
+    PortPartition(PortPartitionSpec => PortPartitionAct) = port_partition::PortPartition,
 }
 
 static CUSTOM: Mutex<Vec<&'static Registered>> = Mutex::new(Vec::new());

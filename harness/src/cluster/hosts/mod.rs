@@ -32,8 +32,8 @@ use crate::plan::Plan;
 use crate::plan::grudge::Grudge;
 pub(crate) use connection::Agent;
 use connection::{Connection, Pending};
-pub(super) use protocol::NodeCall;
-use protocol::{Call, FirewallCall, Hello, Welcome};
+use protocol::{Call, Hello, Welcome};
+pub(super) use protocol::{FirewallCall, NodeCall};
 use transport::Build;
 
 const SSH_PORT: u16 = 22;
@@ -112,6 +112,14 @@ impl Hosts {
             Some(((from.clone(), to.clone()), *counts.get(&self.address(from))?))
         });
         Ok(counted.collect())
+    }
+
+    pub(super) fn call_firewall<T: DeserializeOwned>(
+        &self,
+        node: &str,
+        call: FirewallCall,
+    ) -> Result<T> {
+        self.agent(node).send(Call::Firewall(call))?.wait()
     }
 
     /// Ends all agents, and waits until they have removed what they have made.

@@ -68,13 +68,17 @@ pub(super) struct Welcome {
 
 /// A call about cuts.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum FirewallCall {
+pub(in crate::cluster) enum FirewallCall {
     /// Creates the table, without cutting anything.
     Install { peers: Vec<Ipv4Addr>, open_ports: BTreeSet<u16> },
     /// Drops packets from these peers, and from no others.
     Cut(Vec<Ipv4Addr>),
     /// Answered by each peer with the number of its packets that were dropped.
     Dropped,
+    /// Drops packets of one port from these peers.
+    BlockPort { fault: u64, port: u16, peers: Vec<Ipv4Addr> },
+    /// Opens the port that a fault blocks. Answered like `Dropped`.
+    UnblockPort(u64),
 }
 
 /// A call about the node.

@@ -1,4 +1,4 @@
-//! Cuts on a user's host: a table of its own that drops what arrives from other hosts.
+//! A table that drops what arrives at one node: partitions on a user's host, and blocked ports anywhere.
 //!
 //! As `nft list ruleset` shows it:
 //!
@@ -15,8 +15,11 @@
 //! The host heals itself in two ways. The table belongs to the socket that created it, so the kernel
 //! deletes it when this process ends, however it ends (Linux 5.13). And cuts expire unless they are
 //! renewed, for a process that hangs. No other table is read or changed.
+//!
+//! Each blocked port has a chain and a set of its own. They are at the receiver and not on the bridge of a run,
+//! because the packets of impaired links bypass the bridge.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
@@ -30,7 +33,7 @@ use netlink_packet_netfilter::nftables::{
 
 use super::message::batch;
 use super::rule::{
-    ACCEPT, CHAIN, add, chain, compare, conclude, drop_pairs, load_bytes, load_meta,
+    ACCEPT, CHAIN, add, chain, compare, conclude, delete_chain, drop_pairs, load_bytes, load_meta,
 };
 use super::set::Set;
 use super::{Netfilter, Pair, TABLE};
@@ -39,6 +42,7 @@ use super::{Netfilter, Pair, TABLE};
 const TRANSPORT_HEADER: u32 = 2;
 const PORT_OFFSETS: [u32; 2] = [0, 2];
 const PROTOCOL_TCP: u8 = 6;
+const PROTOCOL_UDP: u8 = 17;
 const RENEW_EVERY: Duration = Duration::from_secs(1);
 
 /// The table of schism on this host. Dropping it deletes the table.
@@ -47,6 +51,10 @@ pub struct Firewall {
     netfilter: Netfilter,
     own: Ipv4Addr,
     cut: Vec<Pair>,
+    peers: Vec<Pair>,
+    open_ports: BTreeSet<u16>,
+    /// The faults that block a port.
+    port_faults: BTreeSet<u64>,
     /// When the lease of the cuts began.
     leased: Instant,
 }
@@ -65,15 +73,25 @@ impl Firewall {
             (NfTablesMessage::NewTable(TableMessage { attributes }), NLM_F_CREATE | NLM_F_EXCL),
             (chain(CHAIN, InetHookNumber::LocalIn), NLM_F_CREATE),
             (Set::Leased.make(), NLM_F_CREATE),
+            (Set::Supervised.make(), NLM_F_CREATE),
             (Set::Dropped.make(), NLM_F_CREATE),
             (Set::Dropped.add(&pairs(peers, own)), NLM_F_CREATE),
         ];
-        let open = open_ports.iter().flat_map(|&port| PORT_OFFSETS.map(|at| accept_port(at, port)));
+        let open =
+            open_ports.iter().flat_map(|&port| on_port(PROTOCOL_TCP, port, &[conclude(ACCEPT)]));
         let rules = open.chain([drop_pairs(&[Set::Leased, Set::Dropped])]);
         changes.extend(rules.map(|rule| (add(CHAIN, rule), NLM_F_CREATE | NLM_F_APPEND)));
         let mut netfilter = Netfilter::open()?;
         netfilter.commit(batch(IPv4, changes))?;
-        Ok(Firewall { netfilter, own, cut: Vec::new(), leased: Instant::now() })
+        Ok(Firewall {
+            netfilter,
+            own,
+            cut: Vec::new(),
+            peers: pairs(peers, own),
+            open_ports: open_ports.clone(),
+            port_faults: BTreeSet::new(),
+            leased: Instant::now(),
+        })
     }
 
     /// Drops packets from these peers, and from no others, until the lease ends.
@@ -84,7 +102,8 @@ impl Firewall {
 
     /// Begins the lease of the cuts in force anew, unless that was just done.
     pub fn renew(&mut self) -> io::Result<()> {
-        if self.cut.is_empty() || self.leased.elapsed() < RENEW_EVERY {
+        if self.cut.is_empty() && self.port_faults.is_empty() || self.leased.elapsed() < RENEW_EVERY
+        {
             Ok(())
         } else {
             self.apply()
@@ -97,9 +116,54 @@ impl Firewall {
         Ok(counts.into_iter().map(|(pair, packets)| (pair.from, packets)).collect())
     }
 
+    /// Drops TCP and UDP packets of `port` from `peers`. If it `is_leased`, that ends unless it is renewed.
+    pub fn block_port(
+        &mut self,
+        fault: u64,
+        port: u16,
+        peers: &[Ipv4Addr],
+        is_leased: bool,
+    ) -> io::Result<()> {
+        if self.open_ports.contains(&port) {
+            return Err(io::Error::other(format!("port {port} is used for SSH")));
+        }
+        let (set, name) = (Set::Port(fault), Set::Port(fault).name());
+        let drop = if is_leased {
+            self.apply()?;
+            drop_pairs(&[Set::Supervised, set])
+        } else {
+            drop_pairs(&[set])
+        };
+        let rules =
+            [PROTOCOL_TCP, PROTOCOL_UDP].into_iter().flat_map(|it| on_port(it, port, &drop));
+        let created =
+            [chain(&name, InetHookNumber::LocalIn), set.make(), set.add(&pairs(peers, self.own))];
+        let changes = created.into_iter().chain(rules.map(|rule| add(&name, rule)));
+        self.netfilter.commit(batch(IPv4, changes.map(|it| (it, NLM_F_CREATE)).collect()))?;
+        self.port_faults.insert(fault);
+        Ok(())
+    }
+
+    /// Opens the port that `fault` blocks, if any. Returns how many packets from each peer it has dropped.
+    pub fn unblock_port(&mut self, fault: u64) -> io::Result<BTreeMap<Ipv4Addr, u64>> {
+        if !self.port_faults.remove(&fault) {
+            return Ok(BTreeMap::new());
+        }
+        let set = Set::Port(fault);
+        let counts = self.netfilter.counts_of(set, IPv4)?;
+        self.netfilter
+            .commit(batch(IPv4, vec![(delete_chain(&set.name()), 0), (set.delete(), 0)]))?;
+        Ok(counts.into_iter().map(|(pair, packets)| (pair.from, packets)).collect())
+    }
+
     fn apply(&mut self) -> io::Result<()> {
         self.leased = Instant::now();
-        let changes = vec![(Set::Leased.clear(), 0), (Set::Leased.add(&self.cut), NLM_F_CREATE)];
+        let changes = vec![
+            (Set::Leased.clear(), 0),
+            (Set::Leased.add(&self.cut), NLM_F_CREATE),
+            (Set::Supervised.clear(), 0),
+            (Set::Supervised.add(&self.peers), NLM_F_CREATE),
+        ];
         self.netfilter.commit(batch(IPv4, changes))
     }
 }
@@ -108,12 +172,15 @@ fn pairs(peers: &[Ipv4Addr], to: Ipv4Addr) -> Vec<Pair> {
     peers.iter().map(|&from| Pair { from, to }).collect()
 }
 
-fn accept_port(offset: u32, port: u16) -> Vec<Expressions> {
-    vec![
-        load_meta(MetaKey::L4Proto),
-        compare(Operator::Equal, vec![PROTOCOL_TCP]),
-        load_bytes(TRANSPORT_HEADER, offset, 2),
-        compare(Operator::Equal, port.to_be_bytes().to_vec()),
-        conclude(ACCEPT),
-    ]
+/// Returns two rules that apply `action` to packets from and to `port`.
+fn on_port(protocol: u8, port: u16, action: &[Expressions]) -> [Vec<Expressions>; 2] {
+    PORT_OFFSETS.map(|offset| {
+        let condition = [
+            load_meta(MetaKey::L4Proto),
+            compare(Operator::Equal, vec![protocol]),
+            load_bytes(TRANSPORT_HEADER, offset, 2),
+            compare(Operator::Equal, port.to_be_bytes().to_vec()),
+        ];
+        [&condition, action].concat()
+    })
 }

@@ -29,6 +29,12 @@ pub(super) fn chain(name: &str, hook: InetHookNumber) -> NfTablesMessage {
     NfTablesMessage::NewChain(ChainMessage { attributes })
 }
 
+/// Returns the message that deletes a chain with its rules.
+pub(super) fn delete_chain(name: &str) -> NfTablesMessage {
+    let attributes = vec![ChainAttribute::Table(TABLE.into()), ChainAttribute::Name(name.into())];
+    NfTablesMessage::DeleteChain(ChainMessage { attributes })
+}
+
 /// Returns the message that adds a rule to the chain.
 pub(super) fn add(chain: &str, rule: Vec<Expressions>) -> NfTablesMessage {
     let expressions = rule.into_iter().map(Into::into).collect();

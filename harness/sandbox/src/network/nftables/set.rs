@@ -57,6 +57,10 @@ pub(super) enum Set {
     Leased,
     /// All pairs, each with the number of packets it lost to cuts.
     Dropped,
+    /// The pairs for which a numbered fault blocks a port, each with its count of packets.
+    Port(u64),
+    /// All pairs on a host, for a [`LEASE`] after each heartbeat. Ports are blocked only for these.
+    Supervised,
 }
 
 impl Set {
@@ -66,6 +70,8 @@ impl Set {
             Set::Detoured => "detoured",
             Set::Leased => "leased",
             Set::Dropped => "dropped",
+            Set::Supervised => "supervised",
+            Set::Port(fault) => return format!("port{fault}"),
         };
         name.to_owned()
     }
@@ -76,17 +82,17 @@ impl Set {
             SetAttribute::Table(TABLE.into()),
             SetAttribute::Name(self.name()),
             // The kernel requires an id, although sets are addressed by name.
-            SetAttribute::Id(self as u32),
+            SetAttribute::Id(0),
             SetAttribute::KeyType(TYPE_OF_PAIRS),
             SetAttribute::KeyLen(PAIR_BYTES),
             SetAttribute::Description(vec![SetDescription::Size(PAIRS_MAX)]),
         ];
-        if self == Set::Dropped {
+        if matches!(self, Set::Dropped | Set::Port(_)) {
             // Each element gets a counter of its own, which starts at zero.
             let counter = ExpressionAttribute::Name("counter".into());
             attributes.push(SetAttribute::Expression(counter));
         }
-        if self == Set::Leased {
+        if matches!(self, Set::Leased | Set::Supervised) {
             let lease_ms = LEASE.as_millis() as u64;
             attributes
                 .extend([SetAttribute::Flags(SetFlags::Timeout), SetAttribute::Timeout(lease_ms)]);
@@ -108,6 +114,11 @@ impl Set {
     /// Returns the message that removes all pairs: deleting elements without naming any.
     pub(super) fn clear(self) -> NfTablesMessage {
         NfTablesMessage::DeleteSetElement(SetElementMessage { attributes: self.place() })
+    }
+
+    pub(super) fn delete(self) -> NfTablesMessage {
+        let attributes = vec![SetAttribute::Table(TABLE.into()), SetAttribute::Name(self.name())];
+        NfTablesMessage::DeleteSet(SetMessage { attributes })
     }
 
     /// Returns the request for all pairs.

@@ -62,7 +62,15 @@ impl Netfilter {
         &mut self,
         family: NetfilterProtoFamily,
     ) -> io::Result<Vec<(Pair, u64)>> {
-        let first = self.send(vec![message(family, 0, Set::Dropped.list().into(), NLM_F_DUMP)])?;
+        self.counts_of(Set::Dropped, family)
+    }
+
+    pub(super) fn counts_of(
+        &mut self,
+        set: Set,
+        family: NetfilterProtoFamily,
+    ) -> io::Result<Vec<(Pair, u64)>> {
+        let first = self.send(vec![message(family, 0, set.list().into(), NLM_F_DUMP)])?;
         let mut counts = Vec::new();
         while let Some(datagram) = self.receive()? {
             for listed in messages(&datagram)? {

@@ -128,6 +128,12 @@ impl Dispatcher {
             (FirewallCall::Dropped, Some(firewall)) => {
                 Ok(json!(BTreeMap::from_iter(firewall.dropped()?)))
             }
+            (FirewallCall::BlockPort { fault, port, peers }, Some(firewall)) => {
+                Ok(json!(firewall.block_port(fault, port, &peers, true)?))
+            }
+            (FirewallCall::UnblockPort(fault), Some(firewall)) => {
+                Ok(json!(firewall.unblock_port(fault)?))
+            }
             (_, None) => bail!("the nftables table for partitions was not created"),
         }
     }

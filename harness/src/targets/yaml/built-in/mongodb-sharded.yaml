@@ -36,6 +36,11 @@ operations:
   set: [read, add, read-replica]
   counter: [read, add]
   transactions: [txn, read, transfer]
+membership:
+  list: [python3, -S, "{{clients}}/mongodb_admin.py", members, "{{home}}", "{{ip}}:{{port}}"]
+  add: [python3, "{{clients}}/mongodb_admin.py", add, "{{home}}", "{{ip}}:{{port}}", "{{subject.ip}}:{{port}}"]
+  remove: [python3, "{{clients}}/mongodb_admin.py", remove, "{{home}}", "{{ip}}:{{port}}", "{{subject.ip}}:{{port}}"]
+  min-members: 3
 setup:
   - python3
   - "{{clients}}/mongodb_admin.py"

@@ -22,13 +22,13 @@ const CONCURRENT_RUNS: usize = 6;
 /// These faults touch no disk, clock or start of an external server. All others, and thus new ones,
 /// need every native launch.
 const NEED_ONE_LAUNCH: &str = "partition impair hold client-partition pause out-of-files command \
-    scenario crash-at swap-disks reconfigure reweigh join leave remove replace lose-datacentre";
+    reset port-partition scenario crash-at swap-disks reconfigure reweigh join leave remove replace lose-datacentre";
 
 /// Returns a workspace with the Python servers and their client.
 pub(super) fn workspace() -> Workspace {
     require::target(&["python3"]);
     let workspace = Workspace::new();
-    for file in ["server.py", "objects.py", "client.py"] {
+    for file in ["server.py", "objects.py", "replicator.py", "client.py"] {
         fs::copy(project("ci/calibration").join(file), workspace.path(file)).unwrap();
     }
     workspace

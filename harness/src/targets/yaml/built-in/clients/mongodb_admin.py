@@ -1,4 +1,4 @@
-"""Forms and checks MongoDB clusters: `mongodb_admin.py COMMAND HOME ADDRESS [REPLICA_SETS]`.
+"""Manages MongoDB clusters: `mongodb_admin.py COMMAND HOME ADDRESS [REPLICA_SETS | MEMBER]`.
 
 HOME is a node's directory. A replica set is written as `name/host:port,host:port`, and several are
 separated by spaces.
@@ -7,6 +7,7 @@ separated by spaces.
 from __future__ import annotations
 
 import json
+import re
 import socket
 import struct
 import sys
@@ -92,10 +93,38 @@ def set_up_shards(home: Path, address: str, shards: str) -> None:
     router.admin.command("shardCollection", "schism.item", key={"_id": "hashed"})
 
 
+def list_members(_: Path, address: str) -> None:
+    """Prints the members. A node that still copies the data fails, so that a join waits for it."""
+    state = ask(address, b"isMaster")
+    if not (HAS_REPLICA_SET in state and (IS_PRIMARY in state or IS_SECONDARY in state)):
+        sys.exit("neither a primary nor a secondary")
+    print(b" ".join(re.findall(rb"[\d.]+:\d+(?=\0)", state)).decode())
+
+
+def set_member(address: str, host: str, is_member: bool) -> None:
+    direct = connect(address, directConnection=True, serverSelectionTimeoutMS=2000)
+    primary = direct.admin.command("isMaster")["primary"]
+    admin = connect(primary, directConnection=True, serverSelectionTimeoutMS=2000).admin
+    if host == primary and not is_member:
+        # A primary cannot remove itself. The harness repeats the request.
+        admin.command("replSetStepDown", 30)
+        return
+    config = admin.command("replSetGetConfig")["config"]
+    if any(it["host"] == host for it in config["members"]) == is_member:
+        return
+    new = {"_id": max(it["_id"] for it in config["members"]) + 1, "host": host}
+    others = [it for it in config["members"] if it["host"] != host]
+    config.update(members=[*others, new] if is_member else others, version=config["version"] + 1)
+    admin.command("replSetReconfig", config)
+
+
 if __name__ == "__main__":
     commands: dict[str, Any] = {
         "ready": ready,
         "leader": leader,
+        "members": list_members,
+        "add": lambda _, address, host: set_member(address, host, is_member=True),
+        "remove": lambda _, address, host: set_member(address, host, is_member=False),
         "set-up-replicas": set_up_replicas,
         "set-up-shards": set_up_shards,
     }

@@ -1,0 +1,106 @@
+//! Drops the packets of one port between some nodes, as a wrong firewall rule does.
+//!
+//! Heartbeats on another port still arrive, so a failure detector may not notice that replication has stopped.
+
+use std::num::NonZeroU16;
+
+use rand::seq::IndexedRandom;
+
+use super::partition::note_dropped;
+use super::prelude::*;
+use crate::cluster::Dropped;
+use crate::plan::fault::links::{LinkSelection, Shape, link_selectors};
+use crate::plan::grudge::Grudge;
+
+fault_options! {
+    /// Parameters of partitions of one port.
+    pub struct PortPartitionSpec {
+        /// The TCP or UDP port, at either end.
+        port: NonZeroU16,
+        /// The shapes of `partition`, of which one is chosen each time; default: one node is isolated.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        shapes: Vec<Shape>,
+        /// Or the links between these groups.
+        #[serde(default, deserialize_with = "selector::lists", skip_serializing_if = "Vec::is_empty")]
+        #[schemars(with = "Vec<Selectors>")]
+        groups: Vec<Vec<String>>,
+    }
+}
+
+impl PortPartitionSpec {
+    fn selection(&self) -> LinkSelection<'_> {
+        LinkSelection { common: self.process(), shapes: &self.shapes, groups: &self.groups }
+    }
+}
+
+/// A partition of one port in a plan.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PortPartitionAct {
+    links: Grudge,
+    port: NonZeroU16,
+}
+
+affects!(PortPartitionAct.links);
+
+pub(super) struct PortPartition(PortPartitionAct);
+
+impl Fault for PortPartition {
+    type Options = PortPartitionSpec;
+    type Act = PortPartitionAct;
+
+    const MANUAL: Manual = Manual {
+        kind: "port-partition",
+        what: "Packets from and to one port are dropped between some nodes. Their other ports stay reachable, and \
+               clients are not affected. Needs Linux 5.13.",
+        evidence: "packets dropped, by directed link",
+        example: "port-partition: { port: 7001, every: 2s, lasting: 1s }",
+    };
+    const NODES: &str = super::partition::Partition::NODES;
+    const TAGS: &[Tag] = &[Tag::CutsLinks, Tag::CausesTimeouts, Tag::NeedsNamespaces];
+
+    fn selectors(spec: &mut PortPartitionSpec) -> Vec<(&'static str, &mut Vec<String>)> {
+        link_selectors(&mut spec.nodes, &mut spec.groups)
+    }
+
+    fn validate(spec: &PortPartitionSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        spec.selection().validate("shapes", suite, at)
+    }
+
+    fn draw(spec: &PortPartitionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let links = spec.selection().draw(spec.shapes.choose(rng).copied(), scene, rng);
+        vec![scene.whole(Act::PortPartition(PortPartitionAct { links, port: spec.port }))]
+    }
+
+    fn describe(act: &PortPartitionAct) -> String {
+        format!("{}, port {}", act.links, act.port)
+    }
+
+    fn action(act: PortPartitionAct) -> impl Executable {
+        PortPartition(act)
+    }
+}
+
+#[async_trait]
+impl FaultAction for PortPartition {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        cx.cluster.links().block_port(cx.fault, &self.0.links, self.0.port.get())
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        let PortPartitionAct { links, port } = &self.0;
+        note_dropped(
+            links,
+            &Dropped::new(),
+            &cx.cluster.links().unblock_port(cx.fault, links)?,
+            cx.evidence,
+        );
+        if !cx.evidence.shows_effect() {
+            cx.evidence.note(
+                checker::FaultWindow::REASON,
+                format!("the nodes sent each other nothing on port {port}"),
+            );
+        }
+        Ok(Healed::Over)
+    }
+}
