@@ -11,6 +11,7 @@ use super::input::load_suite;
 use super::{Failure, command_name, exit_code, print_error, say, style};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
+use crate::plan::fault::AtOnce;
 use crate::plan::fault::{CrashKind, CrashPointSpec, FaultSpec};
 use crate::plan::suite::{Suite, validate};
 use crate::plan::words::duration;
@@ -72,7 +73,7 @@ impl CrashPointsArguments {
         }
         spec.by = self.by.or(spec.by).or(Some(CrashKind::PowerLoss));
         spec.lasting = self.window.unwrap_or(spec.lasting);
-        (spec.every, spec.after_operations) = (None, None);
+        (spec.every, spec.after_operations, spec.at_once) = (None, None, AtOnce::One);
         suite.phases.faults = spec.at.get_or_insert_default().saturating_add(spec.lasting);
         (suite.faults, suite.found_by) = (vec![FaultSpec::CrashPoint(spec)], None);
         // A crash may come at any time, so the files of the first start need their fsync too.

@@ -46,3 +46,6 @@ mod wipe;
 
 pub use self::custom::{CustomFault, Injection, register};
 pub use crate::run::fault::Evidence;
+
+#[cfg(test)]
+mod tests;

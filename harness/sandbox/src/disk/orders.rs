@@ -144,9 +144,8 @@ impl Hits {
     }
 
     /// Writes these counts to `directory`, as a node with so many hits would.
-    #[cfg(test)]
-    pub fn leave(&self, directory: &Path) {
-        self.write(&open(directory, "hits").unwrap()).unwrap();
+    pub fn save(&self, directory: &Path) -> io::Result<()> {
+        self.write(&open(directory, "hits")?)
     }
 
     fn write(&self, file: &File) -> io::Result<()> {

@@ -295,11 +295,11 @@ mod tests {
         let excuses = |node: &mut Node| [KILLED, PANICKED].map(|exit| node.excuse(exit).unwrap());
         assert_eq!(excuses(&mut node), [None, None]);
         let reached = Hits { crashes: 1, slow_syncs: 9, ..Hits::default() };
-        reached.leave(&home.path().join("disk-faults"));
+        reached.save(&home.path().join("disk-faults")).unwrap();
         assert_eq!(excuses(&mut node), [Some(Excuse::ReachedPoint), None]);
         node.hits_before = reached;
         assert_eq!(excuses(&mut node), [None, None], "the point was reached by an earlier process");
-        Hits { full: 1, ..reached }.leave(&home.path().join("disk-faults"));
+        Hits { full: 1, ..reached }.save(&home.path().join("disk-faults")).unwrap();
         assert_eq!(excuses(&mut node), [Some(Excuse::BadDisk); 2]);
         node.hits_before = Hits { full: 1, ..reached };
         assert_eq!(excuses(&mut node), [None, None], "an earlier process was refused the write");
@@ -313,7 +313,7 @@ mod tests {
         let mut node = node(home.path(), "while :; do sleep 1; done").await;
         assert_eq!(node.end_at_point().await.unwrap(), None, "the node has not reached the point");
         assert_eq!(node.ended().unwrap(), None, "the node must still run");
-        Hits { crashes: 1, ..Hits::default() }.leave(&home.path().join("disk-faults"));
+        Hits { crashes: 1, ..Hits::default() }.save(&home.path().join("disk-faults")).unwrap();
         assert_eq!(node.end_at_point().await.unwrap(), Some(KILLED));
         assert!(!node.is_started, "the end must not be reported as a crash later");
     }

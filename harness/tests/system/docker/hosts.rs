@@ -87,3 +87,31 @@ fn a_harness_killed_during_a_partition_leaves_usable_containers() {
     await_nothing_left(&containers);
     on(&containers, &text).schism(RUN, 0);
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn a_scenario_deposes_the_leader_of_etcd_on_three_containers() {
+    let containers = Containers::start(3, "an external target, with every fault");
+    containers.install("etcd");
+    let suite = "
+suite: contained
+cluster:
+  nodes: 3
+  target: etcd
+workloads: [{ workload: { register: {} }, clients: 3, rate: 30, timeout: 5s }]
+phases: { warm-up: 1s, faults: 25s, recovery: 1s, quiesce: 1m }
+faults:
+  - scenario:
+      at: 0s
+      lasting: 25s
+      steps:
+        - start: { reset: { nodes: follower } }
+        - stop: reset
+        - start: { port-partition: { port: 2380, nodes: leader } }
+        - await: new-leader
+        - stop: port-partition
+        - start: { kill: { nodes: new-leader } }
+";
+    assert_has(&on(&containers, suite).schism(RUN, 0).out, "4 faults, 4 with evidence");
+    await_nothing_left(&containers);
+}

@@ -12,6 +12,7 @@ mod ready_made;
 mod restarts;
 mod roles;
 mod scenarios;
+mod selectors;
 mod shrinking;
 
 use std::fs;
