@@ -1,7 +1,7 @@
 //! The server under test: counters in memory, with a log on disk.
 //!
 //! Requests are lines: `increment KEY AMOUNT`, `read KEY` and `reload`. The bug: `reload` reads the log
-//! without flushing it first. `--fixed` corrects that.
+//! without flushing it first. `--fixed` corrects that. With `--proxy=ADDRESS`, it only forwards requests.
 
 use std::collections::HashMap;
 use std::error::Error;
@@ -32,11 +32,14 @@ impl Server {
                 if env::args().any(|it| it == "--fixed") {
                     self.log.flush()?;
                 }
-                self.counters.clear();
+                let before = std::mem::take(&mut self.counters);
                 for (key, value) in
                     fs::read_to_string("log")?.lines().filter_map(|it| it.split_once(' '))
                 {
                     self.counters.insert(key.to_owned(), value.parse()?);
+                }
+                if !before.is_empty() && before != self.counters {
+                    eprintln!("error: the log differs from the counters in memory");
                 }
                 Ok(self.counters.len() as i64)
             }
@@ -46,9 +49,23 @@ impl Server {
 }
 
 fn serve(server: &Mutex<Server>, mut stream: TcpStream) -> Result<()> {
+    if let Some(address) = env::args().find_map(|it| it.strip_prefix("--proxy=").map(String::from))
+    {
+        return forward(&stream, &TcpStream::connect(address)?);
+    }
     for request in BufReader::new(stream.try_clone()?).lines() {
         let reply = server.lock().unwrap().execute(&request?)?;
         stream.write_all(format!("{reply}\n").as_bytes())?;
+    }
+    Ok(())
+}
+
+fn forward(mut client: &TcpStream, mut storage: &TcpStream) -> Result<()> {
+    let mut replies = BufReader::new(storage).lines();
+    for request in BufReader::new(client).lines() {
+        storage.write_all(format!("{}\n", request?).as_bytes())?;
+        let reply = replies.next().ok_or("the storage node has closed the connection")??;
+        client.write_all(format!("{reply}\n").as_bytes())?;
     }
     Ok(())
 }

@@ -30,8 +30,8 @@ evidence. A cancelled fault does not count if another of its kind took effect.
 const CUSTOM: &str = "
 ## Faults of your own
 
-A Rust program that depends on schism implements `harness::faults::CustomFault`, whose documentation has an example, and calls \
-`harness::faults::register::<MyFault>()` at the start of `main`.
+A Rust program that depends on schism implements `harness::api::CustomFault`, whose documentation has an example, and calls \
+`harness::api::register_fault::<MyFault>()` at the start of `main`.
 
 | you write | schism provides |
 |---|---|

@@ -138,8 +138,7 @@ mod tests {
     #[test]
     fn it_takes_two_different_nodes() {
         for (nodes, expected) in [
-            ("[n1]", "nodes: names two nodes, not 1"),
-            ("[n1, n2, n3]", "nodes: names two nodes, not 3"),
+            ("[n1, n2], at-once: all", "at-once: has no effect"),
             ("[n1, n1]", "nodes[1]: node `n1` is named twice"),
             ("[n1, n9]", "nodes[1]: there is no node `n9`"),
         ] {

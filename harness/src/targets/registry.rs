@@ -50,9 +50,7 @@ static REGISTERED: LazyLock<RwLock<Vec<Arc<dyn Target>>>> =
 /// ```
 /// use std::sync::Arc;
 ///
-/// use harness::plan::Plan;
-/// use harness::targets::{self, Launch, NodeContext, Target};
-/// use workloads::{Driver, Speaks};
+/// use harness::api::{Driver, Launch, NodeContext, Plan, Protocol, Target, register_target};
 ///
 /// struct Valkey;
 ///
@@ -67,17 +65,17 @@ static REGISTERED: LazyLock<RwLock<Vec<Arc<dyn Target>>>> =
 ///     }
 ///
 ///     fn driver(&self) -> Arc<dyn Driver> {
-///         Arc::new(Speaks::Redis)
+///         Arc::new(Protocol::Redis)
 ///     }
 /// }
 ///
-/// targets::register(Valkey);
+/// register_target(Valkey);
 /// let suite = "
 ///     suite: valkey
 ///     cluster: { nodes: 1, target: valkey }
 ///     workloads: [{ workload: { register: {} }, clients: 2 }]
 ///     phases: { warm-up: 1s, faults: 0s, recovery: 0s, quiesce: 5s }";
-/// assert!(harness::plan::suite::Suite::parse("valkey.yaml", suite).is_ok());
+/// assert!(harness::api::Suite::parse("valkey.yaml", suite).is_ok());
 /// ```
 pub fn register(target: impl Target + 'static) {
     let name = target.name();
@@ -174,7 +172,7 @@ mod tests {
     #[test]
     fn what_is_missing_or_unknown_is_named() {
         for (yaml, expected) in [
-            ("postgress", ": there is no target `postgress`; there are schism, etcd, redis, "),
+            ("postgress", ": there is no target `postgress`; there are schism, "),
             ("{ like: x }", ".like: there is no target `x`"),
             ("{ like: schism, port: 1 }", ": schism is not defined in YAML"),
             ("{ client: redis }", ": needs `start`"),

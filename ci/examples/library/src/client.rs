@@ -5,12 +5,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::{Function, Value};
+use harness::api::{
+    BoxFuture, Client, Completion, Connector, Datatype, Driver, Function, Invocation, Operations,
+    Value,
+};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
-use workloads::{
-    BoxFuture, Client, Completion, Connector, Datatype, Driver, Invocation, Operations,
-};
 
 pub struct CounterDriver;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use harness::faults::{CustomFault, Evidence, Injection};
+use harness::api::{CustomFault, Evidence, Injection};
 
 use crate::client::Connection;
 

@@ -8,9 +8,9 @@ mod workload;
 use target::CounterServer;
 
 fn main() -> std::process::ExitCode {
-    harness::targets::register(CounterServer { is_fixed: false });
-    harness::targets::register(CounterServer { is_fixed: true });
-    workloads::registry::register::<workload::Increments>();
-    harness::faults::register::<fault::Reload>();
-    harness::cli::main().into()
+    harness::api::register_target(CounterServer { is_fixed: false });
+    harness::api::register_target(CounterServer { is_fixed: true });
+    harness::api::register_workload::<workload::Increments>();
+    harness::api::register_fault::<fault::Reload>();
+    harness::api::run_cli().into()
 }

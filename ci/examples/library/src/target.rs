@@ -2,9 +2,7 @@
 
 use std::sync::Arc;
 
-use harness::plan::Plan;
-use harness::targets::{Launch, NodeContext, Target};
-use workloads::Driver;
+use harness::api::{Driver, Launch, NodeContext, NodeGroup, Plan, Target};
 
 use crate::client::CounterDriver;
 
@@ -17,6 +15,18 @@ impl Target for CounterServer {
         if self.is_fixed { "counter-fixed" } else { "counter" }
     }
 
+    /// The first node holds the counters. Any others are proxies, and clients then use only these.
+    fn groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
+        let (first, others) = nodes.split_at(1);
+        let mut storage = NodeGroup::new("storage", first);
+        storage.serves_clients = others.is_empty();
+        if others.is_empty() {
+            vec![storage]
+        } else {
+            vec![storage, NodeGroup::new("proxy", others)]
+        }
+    }
+
     fn launch(&self, _: &Plan, node: &NodeContext) -> anyhow::Result<Launch> {
         let program = std::env::current_exe()?.with_file_name("counter-server");
         let mut launch = Launch::new([
@@ -25,6 +35,10 @@ impl Target for CounterServer {
             node.data.display().to_string(),
         ]);
         launch.command.extend(self.is_fixed.then(|| "--fixed".to_owned()));
+        if node.group().name == "proxy" {
+            launch.command.push(format!("--proxy={}", node.nodes[0].address));
+        }
+        launch.fail_on_log = vec!["^error: ".to_owned()];
         Ok(launch)
     }
 

@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
-use checker::{Budget, Checker, Function, ModelChecker, SequentialModel, Value};
+use harness::api::{
+    Budget, ChaCha8Rng, Checker, Function, Generator, Invocation, ModelChecker, SequentialModel,
+    Value, Workload, WorkloadOptions,
+};
 use rand::RngExt;
-use workloads::{ChaCha8Rng, Generator, Invocation, Workload, WorkloadOptions};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Counter(i64);

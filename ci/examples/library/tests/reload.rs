@@ -1,7 +1,6 @@
 //! Runs real servers under the fault `reload`.
 
-use checker::Verdict;
-use harness::Runner;
+use harness::api::{Runner, Verdict};
 
 fn runner() -> Runner {
     Runner::new(env!("CARGO_BIN_EXE_counter-schism"), env!("CARGO_TARGET_TMPDIR"))
@@ -12,6 +11,8 @@ fn a_reload_loses_increments() -> anyhow::Result<()> {
     let run = runner().run("tests/reload.yaml", 1)?;
     let violation = run.findings.iter().find(|it| it.verdict == Verdict::Invalid);
     assert!(violation.is_some_and(|it| it.uses_custom_model()), "{run}");
+    let logged = run.findings.iter().find(|it| it.checker == "assertions");
+    assert!(logged.is_some_and(|it| it.verdict == Verdict::Invalid), "{run}");
     println!("{run}");
     Ok(())
 }

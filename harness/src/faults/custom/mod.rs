@@ -29,7 +29,7 @@ use crate::cluster::Cluster;
 /// So if the server does not answer, return [`Evidence::default`]. Other faults wait during a call.
 ///
 /// ```
-/// use harness::faults::{CustomFault, Evidence, Injection};
+/// use harness::api::{CustomFault, Evidence, Injection};
 /// use tokio::net::TcpStream;
 ///
 /// #[derive(serde::Deserialize)]
@@ -59,8 +59,8 @@ use crate::cluster::Cluster;
 ///     }
 /// }
 ///
-/// harness::faults::register::<IdleClients>();
-/// let suite = harness::plan::suite::Suite::parse("idle.yaml", "
+/// harness::api::register_fault::<IdleClients>();
+/// let suite = harness::api::Suite::parse("idle.yaml", "
 ///     suite: idle
 ///     cluster: { nodes: 3, target: etcd }
 ///     workloads: [{ workload: { register: {} }, clients: 3 }]

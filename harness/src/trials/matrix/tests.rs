@@ -121,7 +121,7 @@ fn a_mistake_is_shown_where_its_author_made_it() {
     17 |     faults: [{ partition: { groups: [[n1], [n4]], at: 0s, lasting: 1s } }]
        |                                             ^^
        |
-       = help: the cluster's nodes are n1, n2, n3
+       = help: use n1, n2, n3, role:NAME, leader, follower, followers, others or all
 
     error: table[1][2]: gives no reason why LIN is violated
      --> matrix.yaml:4:19

@@ -101,7 +101,7 @@ fn every_defect_is_found_and_every_control_run_is_valid() {
             Ok(verdicts) => format!("{label}: {verdicts}"),
             Err(verdicts) => format!("{label}: {verdicts} (FAILED)"),
         });
-        eprintln!("{fault:17}{defect:27}{launch:8}{}", cells.format("; "));
+        eprintln!("{fault:17}{defect:27}{launch:11}{}", cells.format("; "));
     }
     assert!(results.values().all(Result::is_ok), "repeat a row with {SELECTION}='FAULT LAUNCH'");
 }

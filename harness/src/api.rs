@@ -1,0 +1,40 @@
+//! Everything that a test suite in Rust needs. [The guide] has a complete example.
+//!
+//! | To | Implement | Then call |
+//! |---|---|---|
+//! | start your server | [`Target`] | [`register_target`] |
+//! | talk to it | [`Driver`], [`Connector`], [`Client`] | |
+//! | send your own operations | [`WorkloadOptions`], [`Workload`], [`Generator`] | [`register_workload`] |
+//! | check them | [`SequentialModel`] or [`Checker`] | [`ModelChecker::new`], or [`check`] without a cluster |
+//! | inject your own fault | [`CustomFault`], which gets the [`Cluster`] | [`register_fault`] |
+//!
+//! Register these at the start of your binary, and then call [`run_cli`]. Tests run it with a [`Runner`].
+//!
+//! [The guide]: https://github.com/OWNER/schism/blob/main/docs/guides/library.md
+
+#[doc(inline)]
+pub use checker::{
+    Anomaly, Budget, CheckResult, Checker, Counterexample, Event, Finding, Function, History,
+    ModelChecker, Operation, SequentialModel, TypedHistory, Value, Verdict, check, check_within,
+};
+#[doc(inline)]
+pub use sandbox::network::{grudge::Grudge, impairment::Impairment};
+#[doc(inline)]
+pub use workloads::{
+    BoxFuture, ChaCha8Rng, Client, Completion, Connector, Datatype, Driver, Generator, Invocation,
+    Operations, Speaks as Protocol, Standing as Leadership, Workload, WorkloadOptions,
+    registry::register as register_workload,
+};
+
+#[doc(inline)]
+pub use crate::{
+    cli::main as run_cli,
+    cluster::{Cluster, Disk, Links},
+    faults::{CustomFault, Evidence, Injection, register as register_fault},
+    plan::{Plan, fault::Impaired, suite::Suite},
+    targets::{
+        Capability, Launch, Mistake as ValidationError, NodeContext, NodeGroup, Peer, ReplicaState,
+        Status, Target, membership, register as register_target,
+    },
+    trials::runner::{RunResult, Runner},
+};
