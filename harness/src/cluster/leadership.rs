@@ -1,5 +1,6 @@
 //! Finds out which node leads a cluster, and appoints another.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -40,6 +41,8 @@ async fn ask_within(nodes: BTreeMap<String, Probe>, timeout: fn(&Probe) -> Durat
 pub(crate) struct LeaderQuery {
     task: JoinSet<(Standings, Instant)>,
     has_been_answered: bool,
+    /// All nodes that claimed to lead in the last answer.
+    pub(crate) leaders: Vec<String>,
 }
 
 impl LeaderQuery {
@@ -55,10 +58,9 @@ impl LeaderQuery {
     ) -> Result<String, &'static str> {
         if let Some(Ok((standings, time))) = self.task.try_join_next() {
             self.has_been_answered = true;
-            if let Some(leader) =
-                cluster.leader(&standings).filter(|_| time.elapsed() < Self::AGE_MAX)
-            {
-                return Ok(leader);
+            self.leaders = cluster.leaders(&standings, nodes);
+            if let Some(leader) = self.leaders.first().filter(|_| time.elapsed() < Self::AGE_MAX) {
+                return Ok(leader.clone());
             }
         }
         if self.task.is_empty() {
@@ -79,14 +81,18 @@ const NO_ANSWER: &str = "nodes have not reported yet whether they are the leader
                          slow, or a `client-partition` blocks the query";
 
 impl Cluster {
-    /// Returns the node that leads. A node that was cut off may believe so, too; then it is the one
-    /// that reaches more of the others.
-    pub(crate) fn leader(&self, standings: &Standings) -> Option<String> {
-        let leaders = standings.iter().filter(|(_, standing)| standing.leads);
+    /// Returns the nodes that claim to lead, the most credible one first: a partitioned node may have been deposed.
+    /// Among the leaders of several roles, the order of `nodes` decides.
+    fn leaders(&self, standings: &Standings, nodes: &[String]) -> Vec<String> {
         let reached =
             |name: &str| self.nodes.keys().filter(|it| self.links.connects(name, it)).count();
-        let leader = leaders.max_by_key(|(name, standing)| (reached(name), standing.received));
-        leader.map(|(name, _)| name.clone())
+        let rank = |name: &str| {
+            nodes.iter().position(|it| self.nodes[name].probe.node.group().contains(it))
+        };
+        let mut leaders: Vec<_> =
+            standings.keys().filter(|it| standings[*it].leads).cloned().collect();
+        leaders.sort_by_key(|it| (Reverse(reached(it)), rank(it), Reverse(standings[it].received)));
+        leaders
     }
 
     /// Writes into the directory of each node that `name` is the primary, for their next start.

@@ -111,6 +111,12 @@ impl FaultAction for Damage {
                 cx.cluster.disk(node)?.corrupt(cx.fault, pattern, (*decay).into(), false)?;
             self.is_damaged = damage.is_some();
             cx.evidence.set_effective(self.is_damaged);
+            if !self.is_damaged {
+                cx.evidence.note(
+                    checker::FaultWindow::REASON,
+                    format!("no file with content matches `{files}`"),
+                );
+            }
             cx.evidence.note("damaged", damage.unwrap_or_else(|| "nothing".to_owned()));
             cx.cluster.restart(self.node()).await?;
         }

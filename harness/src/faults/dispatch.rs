@@ -18,7 +18,7 @@ use crate::plan::fault::links;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::scenario::ScenarioStep;
-use crate::plan::suite::{different_nodes, known_nodes};
+use crate::plan::suite::known_nodes;
 use crate::run::fault::Execution;
 
 impl AnyFault for FaultSpec {
@@ -32,11 +32,6 @@ impl AnyFault for FaultSpec {
         let at = &[at, &[self.kind().into()]].concat();
         dispatch!(self, |spec| F::SELECTS.validate(&spec.process(), at))?;
         let BoundSpec { spec, .. } = BoundSpec::new(self, suite, None, at)?;
-        different_nodes(
-            suite,
-            dispatch!(&spec, |spec| &spec.nodes),
-            &[at, &["nodes".into()][..]].concat(),
-        )?;
         dispatch!(&spec, |spec| F::validate(spec, suite, at))?;
         self.pace().validate(suite, at)
     }
@@ -77,6 +72,10 @@ impl FaultSpec {
 }
 
 impl FaultOptions for FaultSpec {
+    fn common(&self) -> ProcessSpec {
+        dispatch!(self, |spec| spec.process())
+    }
+
     fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
         dispatch!(self, |spec| F::selectors(spec))
     }

@@ -45,7 +45,12 @@ impl PartitionSpec {
 
 /// Cuts nodes off one after another during the first third of `lasting`, and reconnects them in
 /// another order during the last third.
-fn swizzle(nodes: &[String], lasting: Duration, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+fn swizzle(
+    nodes: &[String],
+    all: &[String],
+    lasting: Duration,
+    rng: &mut ChaCha8Rng,
+) -> Vec<TimedAct> {
     let victims = &shuffled(nodes, rng)[..=nodes.len() / 2];
     let back = shuffled(victims, rng);
     let step = lasting / 3 / victims.len() as u32;
@@ -54,7 +59,7 @@ fn swizzle(nodes: &[String], lasting: Duration, rng: &mut ChaCha8Rng) -> Vec<Tim
         let after = step * number;
         let turn = back.iter().position(|it| it == node).unwrap_or(0) as u32;
         let stays = lasting.saturating_sub(after + step * turn);
-        TimedAct { after, lasting: stays, act: Act::Partition(Grudge::isolate(node, nodes)) }
+        TimedAct { after, lasting: stays, act: Act::Partition(Grudge::isolate(node, all)) }
     })
     .collect()
 }
@@ -77,7 +82,8 @@ impl Fault for Partition {
         evidence: "packets dropped, by directed link",
         example: "partition: { shapes: [halves, one-way, swizzle], every: 2s, lasting: 1s }",
     };
-    const NODES: &str = "Isolates some of these. With `shapes`, a single node is isolated or on the minority side, and several nodes are split among themselves.";
+    const NODES: &str = "Isolates some of these. With `shapes`, one of them is isolated or on the minority side; \
+                         but in a target with roles, several named nodes or roles are split among themselves.";
     const TAGS: &[Tag] = &[Tag::CutsLinks, Tag::CausesTimeouts];
     const OFFERS: &[Offer] = &[
         ("cut in two", 4, "shapes: [halves, isolate], every: 500ms, lasting: 1400ms"),
@@ -120,7 +126,10 @@ impl Fault for Partition {
 
     fn draw(spec: &PartitionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let PartitionSpec { shapes, primaries_of, .. } = spec;
-        let all = spec.selection().scope(scene.suite);
+        let all = spec
+            .selection()
+            .subset(scene.suite, scene.follows_leader)
+            .unwrap_or_else(|| scene.suite.node_names());
         if let Some(key) = primaries_of {
             let configuration = configuration::at(scene.suite, scene.planned, scene.window.at);
             let alone = scene
@@ -132,7 +141,10 @@ impl Fault for Partition {
             return vec![scene.whole(Act::Partition(Grudge::isolate_each(&alone, &all)))];
         }
         match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {
-            Some(Shape::Swizzle) => swizzle(&all, scene.window.lasting, rng),
+            Some(Shape::Swizzle) => {
+                let nodes = if spec.nodes.is_empty() { &all } else { &spec.nodes };
+                swizzle(nodes, &all, scene.window.lasting, rng)
+            }
             shape => vec![scene.whole(Act::Partition(spec.selection().draw(shape, scene, rng)))],
         }
     }
@@ -235,7 +247,7 @@ mod tests {
     #[test]
     fn a_swizzle_cuts_a_majority_off_one_by_one_and_all_are_back_in_time() {
         let lasting = Duration::from_secs(3);
-        let acts = swizzle(&names(5), lasting, &mut Seed(1).stream("swizzle"));
+        let acts = swizzle(&names(5), &names(5), lasting, &mut Seed(1).stream("swizzle"));
         assert_eq!(acts.len(), 3);
         let begins: Vec<Duration> = acts.iter().map(|timed| timed.after).collect();
         let ends: Vec<Duration> = acts.iter().map(|it| it.after + it.lasting).collect();

@@ -17,7 +17,7 @@ fault_options! {
     pub struct PortPartitionSpec {
         /// The TCP or UDP port, at either end.
         port: NonZeroU16,
-        /// The shapes of `partition`, of which one is chosen each time; default: one node is isolated.
+        /// The shapes of `partition` except swizzle, of which one is chosen each time; default: isolate.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         shapes: Vec<Shape>,
         /// Or the links between these groups.
@@ -64,6 +64,12 @@ impl Fault for PortPartition {
     }
 
     fn validate(spec: &PortPartitionSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        if spec.shapes.contains(&Shape::Swizzle) {
+            return Err(Mistake::at(
+                &[at, &["shapes".into()]].concat(),
+                "only `partition` has the shape swizzle",
+            ));
+        }
         spec.selection().validate("shapes", suite, at)
     }
 

@@ -47,17 +47,10 @@ impl ScenarioSpec {
     }
 
     fn act(&self, suite: &Suite, seed: u64) -> ScenarioAct {
-        let words = self.steps().iter().flat_map(ScenarioStep::selector_words).collect_vec();
-        let of_role =
-            selector::leader_role(&words).and_then(|it| suite.nodes_of_role(it, &[]).ok());
         ScenarioAct {
             name: self.name.clone().unwrap_or_else(|| format!("of {} steps", self.steps.len())),
             reserved: suite.node_names(),
-            nodes: if self.nodes.is_empty() {
-                of_role.unwrap_or_else(|| suite.node_names())
-            } else {
-                self.nodes.clone()
-            },
+            nodes: if self.nodes.is_empty() { suite.node_names() } else { self.nodes.clone() },
             seed,
             repeat: self.repeat,
             timeout: self.timeout,

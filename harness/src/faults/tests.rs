@@ -206,3 +206,15 @@ fn selectors_that_could_hit_the_wrong_node_are_refused() {
         assert!(error.contains(reason), "{error}");
     }
 }
+
+#[test]
+fn a_selected_node_is_isolated_from_all_others() {
+    for selector in ["n2", "followers", "leader:shard", "followers:shard"] {
+        let fault = json!({ "partition": { "nodes": selector, "shapes": ["isolate"], "at": "0s", "lasting": "1s" } });
+        check_nodes(
+            &Plan::resolve(suite(cluster_size(selector), &fault).unwrap(), 1),
+            selector,
+            "one",
+        );
+    }
+}

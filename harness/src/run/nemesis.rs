@@ -30,9 +30,8 @@ use anyhow::Result;
 use checker::{Event, Function, Kind, Note, Process, Value};
 use serde_json::json;
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
-use self::disk_loss::reason_to_wait;
 use self::notes::{describe, given_up};
 use crate::cluster::Cluster;
 use crate::cluster::catch_up::{self, Back, Recovery, Standings, Watch};
@@ -47,9 +46,6 @@ use crate::run::recorder::Recorder;
 
 /// Interval between two checks whether the nodes that are waited for still run.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// How long nodes may take to answer whether a disk may be lost. All other faults wait meanwhile.
-const STATUS_TIMEOUT: Duration = Duration::from_millis(10);
 
 /// Injects and heals faults, and records them.
 pub struct Nemesis {
@@ -67,6 +63,9 @@ pub struct Nemesis {
     /// By the index of an entry in the suite, and the planned time.
     leaders: BTreeMap<(usize, Duration), binding::LeaderBinding>,
     scenarios: scenario::Scenarios,
+    /// The further faults that end with a planned one.
+    companions: BTreeMap<u64, Vec<u64>>,
+    unplanned_faults: u64,
     /// The groups in which a membership change has begun.
     pub(super) changed_groups: BTreeSet<String>,
     /// Whether nodes have yet to follow another primary.
@@ -124,6 +123,8 @@ impl Nemesis {
             leaders: BTreeMap::new(),
             scenarios: scenario::Scenarios::default(),
             changed_groups: BTreeSet::new(),
+            companions: BTreeMap::new(),
+            unplanned_faults: 0,
             is_failing_over: false,
             step_notes: BTreeMap::new(),
             has_seen_crash: false,
@@ -187,7 +188,7 @@ impl Nemesis {
             Some(why) => Err(why),
         };
         match aimed {
-            Ok(aimed) => self.inject(cluster, &aimed).await,
+            Ok(acts) => self.inject_all(cluster, &fault, acts).await,
             Err(why) => {
                 self.waiting.insert(fault.fault, (fault, why));
                 Ok(())
@@ -220,6 +221,9 @@ impl Nemesis {
     /// Heals `fault`, and records its evidence. Does nothing if the fault is not active.
     pub async fn end(&mut self, cluster: &mut Cluster, fault: u64) -> Result<()> {
         self.end_scenario(cluster, fault).await?;
+        for companion in self.companions.remove(&fault).unwrap_or_default() {
+            self.end_action(cluster, companion).await?;
+        }
         self.end_action(cluster, fault).await
     }
 
@@ -295,37 +299,6 @@ impl Nemesis {
             state.evidence.note(asked, given_up(standing));
             self.ended(&state)
         })
-    }
-
-    /// Returns why `fault` must not begin now.
-    async fn reason_to_wait(&mut self, cluster: &Cluster, fault: &PlannedFault) -> Option<String> {
-        // The steps of a scenario wait by themselves.
-        if !fault.act.moves_keys() || fault.act.has(Tag::HasSteps) {
-            return None;
-        }
-        if self.is_failing_over {
-            return Some("not all nodes follow the new primary yet".to_owned());
-        }
-        let mut open = self.active.values().chain(self.recovering.values());
-        let unfinished =
-            reason_to_wait(open.clone().filter_map(ActiveFault::wiped), &Standings::new());
-        if unfinished.is_some() {
-            return unfinished;
-        }
-        if open.clone().any(ActiveFault::is_change) {
-            return Some("a membership change is in progress".to_owned());
-        }
-        if open.any(|other| other.fault.act.moves_keys()) {
-            return Some("nodes have not caught up since they were reconfigured".to_owned());
-        }
-        let nodes = cluster.probes();
-        let ask = || tokio::spawn(async move { catch_up::ask(&nodes).await });
-        let answers = timeout(STATUS_TIMEOUT, self.asked.get_or_insert_with(ask)).await;
-        let Ok(answers) = answers else {
-            return Some("not every node has reported whether it has caught up".to_owned());
-        };
-        self.asked = None;
-        reason_to_wait([], &answers.expect("the task that asks the nodes does not panic"))
     }
 
     async fn inject(&mut self, cluster: &mut Cluster, fault: &PlannedFault) -> Result<()> {

@@ -2,7 +2,7 @@
 
 use rand::rngs::ChaCha8Rng;
 
-use super::{Act, Membership, Pace, Scene, TimedAct};
+use super::{Act, Membership, Pace, ProcessSpec, Scene, TimedAct};
 use crate::plan::configuration::Reconfiguration;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
@@ -24,6 +24,9 @@ pub(crate) trait AnyFault {
 /// An entry of a suite's faults.
 pub(crate) trait FaultOptions: AnyFault {
     fn pace(&self) -> Pace;
+
+    /// Returns the keys that every fault has.
+    fn common(&self) -> ProcessSpec;
 
     /// Returns each list of selectors with its key, `nodes` first.
     fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)>;

@@ -7,7 +7,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
 use super::selector::{Bindings, Selector, State, leader_role, require_leader};
-use super::{Act, FaultAct, FaultOptions, FaultSpec};
+use super::{Act, FaultAct, FaultOptions, FaultSpec, ProcessSpec};
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::{Mistake, Step, Suite};
 
@@ -30,26 +30,20 @@ impl BoundSpec {
         at: &[Step],
     ) -> Result<BoundSpec, Mistake> {
         let words = entry.selector_words();
-        let states: Vec<_> = words.iter().filter_map(|it| Selector::parse(it).state()).collect();
-        let mut bindings = Bindings { order: suite.node_names(), new_leader: None };
-        if states.is_empty() {
+        let mut bindings = Bindings::new(suite.node_names(), &words, suite);
+        if words.iter().all(|it| Selector::parse(it).state().is_none()) {
             let spec = bindings.bind(entry, suite, at)?;
             return Ok(BoundSpec { spec, follows_leader: false, leader: None, role: None });
         }
         let (mut spec, role) = (entry.clone(), leader_role(&words).map(str::to_owned));
-        let (key, first_list) =
-            spec.selectors().into_iter().find(|(_, it)| !it.is_empty()).expect("there are words");
-        let at_key = &[at, &[key.into()]].concat();
-        if let Some(role) = &role {
-            bindings.order = suite.nodes_of_role(role, at_key)?;
+        for (key, list) in spec.selectors() {
+            let at = &[at, &[key.into()]].concat();
+            role.iter().try_for_each(|role| suite.nodes_of_role(role, at).map(drop))?;
+            list.iter().try_for_each(|word| validate_selector(word, key, &bindings, suite, at))?;
         }
-        validate_selectors(&words, &bindings, suite, at_key)?;
-        if key == "nodes"
-            && words.len() == 1
-            && states == [State::Leader]
-            && entry.draws_around_leader()
-        {
-            *first_list = bindings.order;
+        if entry.is_drawn_around_leader() {
+            let (_, nodes) = spec.selectors().swap_remove(0);
+            *nodes = bindings.order;
             return Ok(BoundSpec { spec, follows_leader: true, leader: None, role });
         }
         bindings.order.retain(|it| suite.member_names().contains(it));
@@ -61,34 +55,45 @@ impl BoundSpec {
     }
 }
 
-/// Refuses selectors that would not keep their meaning when the leader takes the place of its placeholder.
-fn validate_selectors(
-    words: &[String],
+/// Refuses a selector that would not keep its meaning when the leader takes the place of its placeholder.
+fn validate_selector(
+    word: &String,
+    key: &str,
     bindings: &Bindings,
     suite: &Suite,
     at: &[Step],
 ) -> Result<(), Mistake> {
-    for word in words {
-        let why = match Selector::parse(word) {
-            Selector::State(State::First | State::Second | State::NewLeader, _) => {
-                "has a meaning only in the steps of a scenario".to_owned()
+    let spans_roles = bindings.order == bindings.all && suite.roles().len() > 1;
+    let why = match Selector::parse(word) {
+        Selector::State(State::First | State::Second | State::NewLeader, _) => {
+            "has a meaning only in the steps of a scenario".to_owned()
+        }
+        Selector::State(state, _) if spans_roles && state != State::Leader => {
+            format!("is ambiguous, because each role has its own leader; write `{word}:ROLE`")
+        }
+        Selector::State(..) => return require_leader(suite, at),
+        Selector::All if key != "groups" => return Ok(()),
+        Selector::All | Selector::Node(_) | Selector::Role(_) => {
+            let nodes = bindings.select(std::slice::from_ref(word), suite, at)?;
+            if !nodes.iter().any(|it| bindings.order.contains(it)) {
+                return Ok(());
             }
-            Selector::State(State::Leader, _) | Selector::All => continue,
-            Selector::State(..) if leader_role(words).is_none() && suite.roles().len() > 1 => {
-                format!("is ambiguous, because each role has its own leader; write `{word}:ROLE`")
-            }
-            Selector::State(..) => continue,
-            Selector::Node(_) | Selector::Role(_) => {
-                let nodes = bindings.select(std::slice::from_ref(word), suite, at)?;
-                if !nodes.iter().any(|it| bindings.order.contains(it)) {
-                    continue;
-                }
-                "may include the leader; use `follower`, `followers` or `others`".to_owned()
-            }
-        };
-        return Err(Mistake::at(at, format!("`{word}` {why}")));
+            "may include the leader; use `follower`, `followers` or `others`".to_owned()
+        }
+    };
+    Err(Mistake::at(at, format!("`{word}` {why}")))
+}
+
+impl FaultSpec {
+    /// Whether its only selector is the leader, and further nodes may join that.
+    pub(crate) fn is_drawn_around_leader(&self) -> bool {
+        let ProcessSpec { nodes, at_once, .. } = self.common();
+        let [word] = &nodes[..] else { return false };
+        let Selector::State(State::Leader, role) = Selector::parse(word) else { return false };
+        (role.is_none() || !at_once.is_one())
+            && self.selector_words() == nodes
+            && self.draws_around_leader()
     }
-    require_leader(suite, at)
 }
 
 impl Act {

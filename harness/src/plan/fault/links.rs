@@ -168,7 +168,11 @@ impl LinkSelection<'_> {
         }
         for (index, shape) in shapes.iter().enumerate() {
             let why = match shape {
-                _ if self.scope(suite).len() < shape.least_nodes() => "needs at least three nodes",
+                _ if self.subset(suite, false).map_or(suite.cluster.nodes, |it| it.len())
+                    < shape.least_nodes() =>
+                {
+                    "needs at least three nodes"
+                }
                 Shape::Datacentre if !nodes.is_empty() => {
                     "isolates a data centre, and cannot target `nodes`"
                 }
@@ -183,9 +187,12 @@ impl LinkSelection<'_> {
         groups_are_apart(suite, groups, &below("groups"))
     }
 
-    /// Returns the nodes among which a shape is drawn.
-    pub(crate) fn scope(&self, suite: &Suite) -> Vec<String> {
-        if self.common.nodes.len() > 1 { self.common.nodes.clone() } else { suite.node_names() }
+    /// Returns the selected nodes if a shape splits them among themselves: all nodes, or several named ones of a
+    /// target with roles. Otherwise a shape is drawn around one of them.
+    pub(crate) fn subset(&self, suite: &Suite, follows_leader: bool) -> Option<Vec<String>> {
+        let count = self.common.nodes.len();
+        let names_roles = count > 1 && !follows_leader && !suite.roles().is_empty();
+        (names_roles || count == suite.cluster.nodes).then(|| self.common.nodes.clone())
     }
 
     /// Returns the links between the groups, or those of `shape`, or else all links of the chosen nodes.
@@ -200,11 +207,25 @@ impl LinkSelection<'_> {
             _ if !self.groups.is_empty() => Grudge::split(self.groups),
             (None, _) => Grudge::isolate_each(&self.common.victims(&scene.unreserved(), rng), &all),
             (Some(shape), []) => cut(shape, scene, rng),
-            (Some(shape), [node]) => {
-                let links = grudge(shape, &all, rng);
+            (Some(shape), _)
+                if let Some(nodes) = self.subset(scene.suite, scene.follows_leader) =>
+            {
+                grudge(shape, &nodes, rng)
+            }
+            (Some(shape), nodes) => {
+                let node = &nodes[rng.random_range(0..nodes.len())];
+                // A node is in a minority only among its own replicas.
+                let role = scene
+                    .suite
+                    .groups()
+                    .into_iter()
+                    .find(|it| it.contains(node))
+                    .map(|it| it.nodes);
+                let role =
+                    role.filter(|it| shape != Shape::Isolate && it.len() >= shape.least_nodes());
+                let links = grudge(shape, &role.unwrap_or(all), rng);
                 links.renamed(swap(most_affected(&links).unwrap_or(node), node))
             }
-            (Some(shape), nodes) => grudge(shape, nodes, rng),
         }
     }
 }

@@ -76,12 +76,27 @@ pub(crate) fn require_leader(suite: &Suite, at: &[Step]) -> Result<(), Mistake> 
 /// The nodes that selectors stand for.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Bindings {
-    /// If any selector refers to the leader, that is the first node.
+    pub(crate) all: Vec<String>,
+    /// The nodes that states select from. If any selector refers to the leader, that is the first.
     pub(crate) order: Vec<String>,
+    /// How many nodes at the end of `order` are in roles that have another leader.
+    pub(crate) led_by_others: usize,
     pub(crate) new_leader: Option<String>,
 }
 
 impl Bindings {
+    /// Returns the bindings for `words` among `all` nodes, with the first node as the leader.
+    pub(crate) fn new(all: Vec<String>, words: &[String], suite: &Suite) -> Bindings {
+        // An unknown role is reported when its selector is resolved.
+        let role = leader_role(words).and_then(|it| suite.nodes_of_role(it, &[]).ok());
+        let order = all.iter().filter(|node| role.as_ref().is_none_or(|it| it.contains(node)));
+        Bindings { order: order.cloned().collect(), all, ..Bindings::default() }
+    }
+
+    pub(crate) fn followers(&self) -> &[String] {
+        self.order.get(1..self.order.len() - self.led_by_others).unwrap_or_default()
+    }
+
     /// Returns the nodes that `words` select, each once.
     pub(crate) fn select(
         &self,
@@ -128,7 +143,7 @@ impl Bindings {
                 return Err(Mistake::at(at, format!("there is no node `{name}`")).help(help));
             }
             Selector::Role(role) => return suite.nodes_of_role(role, at),
-            Selector::All => return Ok(self.order.clone()),
+            Selector::All => return Ok(self.all.clone()),
             Selector::State(state, role) => (state, role),
         };
         if let Some(nodes) = role.map(|it| suite.nodes_of_role(it, at)).transpose()?
@@ -140,7 +155,7 @@ impl Bindings {
         let nodes = match state {
             State::Leader | State::First => self.order.get(..1),
             State::Follower | State::Second => self.order.get(1..2),
-            State::Followers => self.order.get(1..),
+            State::Followers => Some(self.followers()),
             State::Others => self.order.get(2..),
             State::NewLeader if self.new_leader.is_some() => Some(self.new_leader.as_slice()),
             State::NewLeader => {

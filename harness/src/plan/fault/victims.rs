@@ -23,7 +23,7 @@ fault_options! {
 
 /// How many nodes a fault affects at once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case", expecting = "one, minority, majority or all")]
 pub enum AtOnce {
     /// One node.
     #[default]

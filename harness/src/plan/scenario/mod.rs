@@ -176,3 +176,9 @@ impl ScenarioStep {
         }
     }
 }
+
+/// Returns the bindings of `steps` among `nodes`, with the first possible node as the leader.
+pub(crate) fn bindings(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> Bindings {
+    let words: Vec<_> = steps.iter().flat_map(ScenarioStep::selector_words).collect();
+    Bindings::new(nodes, &words, suite)
+}

@@ -14,7 +14,7 @@ pub(crate) fn validate(
     nodes: Vec<String>,
     suite: &Suite,
 ) -> Result<(), Mistake> {
-    let (mut bindings, mut active) = (Bindings { order: nodes, new_leader: None }, Vec::new());
+    let (mut bindings, mut active) = (super::bindings(steps, nodes, suite), Vec::new());
     for (index, step) in steps.iter().enumerate() {
         let at = steps!["steps", index];
         validate_step(step, &mut bindings, &mut active, suite)

@@ -143,8 +143,11 @@ fn target(suite: &Suite) -> Result<(), Mistake> {
         if let Err(error) = workloads::connector(&*load.workload.build(), &*target.driver(), &[]) {
             let mistake =
                 Mistake::at(steps!["workloads", index, "workload"], format!("{name}: {error}"));
-            return Err(mistake
-                .help("`schism targets --support` shows which workloads run on which target"));
+            return Err(mistake.help(if suite.cluster.own_target().operations.is_empty() {
+                "`schism targets --support` shows which workloads run on which target"
+            } else {
+                "`cluster.target.operations` must list each of them under its datatype"
+            }));
         }
     }
     Ok(())

@@ -2,14 +2,19 @@
 
 use std::time::Duration;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Context, Result, anyhow};
+use checker::Kind;
 
 use super::Nemesis;
+use super::notes::describe;
 use crate::cluster::Cluster;
 use crate::cluster::leadership::LeaderQuery;
-use crate::plan::fault::{AnyFault, FaultAct, Tag};
+use crate::plan::fault::selector::Bindings;
+use crate::plan::fault::{Act, AnyFault, FaultAct, FaultOptions, Scene, Tag, Window};
 use crate::plan::schedule::PlannedFault;
+use crate::plan::seed::Seed;
 use crate::plan::targets::NodeGroup;
+use crate::plan::{Plan, shuffled};
 
 /// A first answer within this time does not delay the fault until the next poll.
 const QUICK_ANSWER: Duration = Duration::from_millis(10);
@@ -19,36 +24,42 @@ const QUICK_ANSWER: Duration = Duration::from_millis(10);
 pub(super) struct LeaderBinding {
     query: LeaderQuery,
     leader: Option<String>,
+    /// The acts for the current members, if these are not the planned ones.
+    acts: Option<Vec<Act>>,
 }
 
 impl Nemesis {
-    /// Returns `fault` with its final nodes. An error says why it must wait.
+    /// Returns the acts of `fault` with their final nodes: one, or several if nodes have joined. An error says why it
+    /// must wait.
     pub(super) async fn bind(
         &mut self,
         cluster: &mut Cluster,
         fault: &PlannedFault,
-    ) -> Result<PlannedFault> {
-        let mut bound = fault.clone();
+    ) -> Result<Vec<Act>> {
+        let mut acts = vec![fault.act.clone()];
         if fault.leader.is_some() {
-            bound = fault.aimed_at(&self.find_leader(cluster, fault).await?);
-            bound = self.among_members(cluster, bound)?;
+            let leader = self.find_leader(cluster, fault).await?;
+            acts = match self.redraw(cluster, fault, &leader)? {
+                Some(acts) => acts,
+                None => vec![self.among_members(cluster, fault.aimed_at(&leader))?.act],
+            };
         }
-        if !fault.act.changes_members() || fault.act.has(Tag::HasSteps) {
-            return Ok(bound);
+        let bound = acts.first().context("the cluster has fewer members than planned")?;
+        if !bound.changes_members() || bound.has(Tag::HasSteps) {
+            return Ok(acts);
         }
         // If the change has to wait, the leader may be another one by then.
         self.leaders.remove(&(fault.spec, fault.at));
         let mut groups = cluster.groups.to_vec();
-        let rank =
-            |group: &NodeGroup| bound.act.subjects().iter().position(|it| group.contains(it));
+        let rank = |group: &NodeGroup| bound.subjects().iter().position(|it| group.contains(it));
         groups.retain(|group| group.changes_members && rank(group).is_some());
         groups.sort_by_key(rank);
         let mut refusal = "the role of its nodes has no `membership`".to_owned();
         for group in groups {
-            match bound.act.chosen(&cluster.members().snapshot(&group, self.held())?) {
+            match bound.chosen(&cluster.members().snapshot(&group, self.held())?) {
                 Ok(act) => {
                     self.changed_groups.insert(group.name);
-                    return Ok(PlannedFault { act, ..bound });
+                    return Ok(vec![act]);
                 }
                 Err(why) => refusal = why,
             }
@@ -56,10 +67,74 @@ impl Nemesis {
         Err(anyhow!(refusal))
     }
 
+    /// Draws the entry of `fault` again if nodes have joined or left, and returns the acts that fall to `fault`.
+    fn redraw(
+        &mut self,
+        cluster: &Cluster,
+        fault: &PlannedFault,
+        leader: &str,
+    ) -> Result<Option<Vec<Act>>> {
+        let Plan { suite, faults, seed, .. } = &*cluster.plan;
+        // A shrunk plan has no entries.
+        let entry = suite.faults.get(fault.spec).filter(|it| it.kind() == fault.act.kind());
+        let Some(entry) = entry.filter(|it| !it.is_drawn_around_leader()) else { return Ok(None) };
+        let binding = self.leaders.entry((fault.spec, fault.at)).or_default();
+        let mut members = suite.node_names();
+        members.retain(|it| !cluster.is_spare(it));
+        if binding.acts.is_none() && members != suite.member_names() {
+            let mut rng = Seed(*seed).stream(&format!("redraw/{}", fault.fault));
+            let mut bindings =
+                Bindings::new(shuffled(&members, &mut rng), &entry.selector_words(), suite);
+            bindings.order.sort_by_key(|it| it != leader);
+            let spec = bindings
+                .bind(entry, suite, &[])
+                .and_then(|it| it.validate(suite, &[]).map(|()| it));
+            let window = Window { at: fault.at, lasting: fault.lasting, after_operations: None };
+            let scene = Scene { suite, planned: &[], window, follows_leader: true };
+            let drawn = spec.map_err(|it| anyhow!(it.message))?.draw(&scene, &mut rng);
+            binding.acts =
+                Some(drawn.into_iter().filter(|it| it.after.is_zero()).map(|it| it.act).collect());
+        }
+        let siblings = faults.iter().filter(|it| (it.spec, it.at) == (fault.spec, fault.at));
+        let earlier = siblings.clone().filter(|it| it.fault < fault.fault).count();
+        let own = |acts: &Vec<Act>| {
+            acts.iter().skip(earlier).step_by(siblings.count().max(1)).cloned().collect()
+        };
+        Ok(binding.acts.as_ref().map(own))
+    }
+
+    /// Injects the `acts` of `fault`. Each but the first is a fault of its own, and ends with it.
+    pub(super) async fn inject_all(
+        &mut self,
+        cluster: &mut Cluster,
+        fault: &PlannedFault,
+        acts: Vec<Act>,
+    ) -> Result<()> {
+        for (index, act) in acts.into_iter().enumerate() {
+            let mut bound = PlannedFault { act, ..fault.clone() };
+            if index > 0 {
+                bound.fault = self.next_fault_number(cluster);
+                self.companions.entry(fault.fault).or_default().push(bound.fault);
+                self.record(Kind::Invoke, "begin", describe(&bound))?;
+            }
+            self.inject(cluster, &bound).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns a number for a fault that the plan does not list.
+    pub(super) fn next_fault_number(&mut self, cluster: &Cluster) -> u64 {
+        self.unplanned_faults += 1;
+        cluster.plan.faults.iter().map(|it| it.fault).max().unwrap_or(0) + self.unplanned_faults
+    }
+
     async fn find_leader(&mut self, cluster: &Cluster, fault: &PlannedFault) -> Result<String> {
-        let (key, nodes) = ((fault.spec, fault.at), fault.electorate(&cluster.plan.suite, &[])?);
+        let (key, mut nodes) =
+            ((fault.spec, fault.at), fault.electorate(&cluster.plan.suite, &[])?);
+        // Of several roles, that of the placeholder comes first.
+        nodes.sort_by_key(|it| fault.leader.as_ref() != Some(it));
         let is_first_attempt = !self.leaders.contains_key(&key);
-        let LeaderBinding { query, leader } = self.leaders.entry(key).or_default();
+        let LeaderBinding { query, leader, .. } = self.leaders.entry(key).or_default();
         let mut result = leader.clone().map_or_else(|| query.poll(cluster, &nodes), Ok);
         if result.is_err() && is_first_attempt {
             tokio::time::sleep(QUICK_ANSWER).await;
@@ -77,10 +152,22 @@ impl Nemesis {
         let plan = cluster.plan.clone();
         // No other fault holds a node while one of the leader does.
         let others = if fault.leader.is_some() { &[] } else { &plan.faults[..] };
+        // Faults that were drawn together must stay on different nodes.
+        let planned_at = plan.faults.iter().find(|it| it.fault == fault.fault).map(|it| it.at);
+        let siblings = plan.faults.iter().filter(|it| {
+            it.spec == fault.spec && Some(it.at) == planned_at && it.fault > fault.fault
+        });
+        let pending = siblings.map(|it| {
+            fault.leader.as_ref().map_or_else(|| it.clone(), |leader| it.aimed_at(leader))
+        });
+        let begun =
+            self.active.values().map(|it| it.fault.clone()).filter(|it| it.spec == fault.spec);
+        let mut busy = self.claimed();
+        busy.extend(pending.chain(begun).flat_map(|it| it.act.subjects().to_vec()));
         for group in cluster.groups.clone().iter() {
-            if group.nodes.iter().any(|it| cluster.is_spare(it)) || plan.changes_members() {
-                fault = fault
-                    .among_members(&cluster.members().snapshot(group, self.claimed())?, others);
+            if group.nodes.iter().any(|it| cluster.is_spare(it)) {
+                fault =
+                    fault.among_members(&cluster.members().snapshot(group, busy.clone())?, others);
             }
         }
         Ok(fault)

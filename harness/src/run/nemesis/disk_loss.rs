@@ -1,10 +1,58 @@
 //! Decides when a fault may destroy a disk without destroying the last copy of a write.
 
-use crate::cluster::catch_up::{Standings, behind};
+use std::time::Duration;
+
+use tokio::time::timeout;
+
+use super::{ActiveFault, Nemesis};
+use crate::cluster::Cluster;
+use crate::cluster::catch_up::{self, Standings, behind};
+use crate::plan::fault::{AnyFault, Tag};
+use crate::plan::schedule::PlannedFault;
+
+/// How long nodes may take to answer whether a disk may be lost. All other faults wait meanwhile.
+const STATUS_TIMEOUT: Duration = Duration::from_millis(10);
+
+impl Nemesis {
+    /// Returns why `fault` must not begin now.
+    pub(super) async fn reason_to_wait(
+        &mut self,
+        cluster: &Cluster,
+        fault: &PlannedFault,
+    ) -> Option<String> {
+        // The steps of a scenario wait by themselves.
+        if !fault.act.moves_keys() || fault.act.has(Tag::HasSteps) {
+            return None;
+        }
+        if self.is_failing_over {
+            return Some("not all nodes follow the new primary yet".to_owned());
+        }
+        let mut open = self.active.values().chain(self.recovering.values());
+        let unfinished =
+            reason_to_wait(open.clone().filter_map(ActiveFault::wiped), &Standings::new());
+        if unfinished.is_some() {
+            return unfinished;
+        }
+        if open.clone().any(ActiveFault::is_change) {
+            return Some("a membership change is in progress".to_owned());
+        }
+        if open.any(|other| other.fault.act.moves_keys()) {
+            return Some("nodes have not caught up since they were reconfigured".to_owned());
+        }
+        let nodes = cluster.probes();
+        let ask = || tokio::spawn(async move { catch_up::ask(&nodes).await });
+        let answers = timeout(STATUS_TIMEOUT, self.asked.get_or_insert_with(ask)).await;
+        let Ok(answers) = answers else {
+            return Some("not every node has reported whether it has caught up".to_owned());
+        };
+        self.asked = None;
+        reason_to_wait([], &answers.expect("the task that asks the nodes does not panic"))
+    }
+}
 
 /// Returns why no disk may be lost now, or `None` if one may. `unfinished` are the nodes that have
 /// lost their disk and have not caught up since.
-pub(super) fn reason_to_wait<'n>(
+fn reason_to_wait<'n>(
     unfinished: impl IntoIterator<Item = &'n str>,
     standings: &Standings,
 ) -> Option<String> {

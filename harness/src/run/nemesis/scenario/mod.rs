@@ -24,8 +24,6 @@ pub(super) struct Scenarios {
     pub(super) active: BTreeMap<u64, ActiveScenario>,
     /// The nodes whose clients are paused.
     paused: watch::Sender<BTreeSet<String>>,
-    /// How many faults their steps have started.
-    faults: u64,
 }
 
 /// What a round works on.
@@ -88,11 +86,9 @@ impl Nemesis {
         scenario.record_end(self)
     }
 
-    /// Returns a number for a fault of `step`, above those of all planned faults.
+    /// Returns a number for a fault of `step`.
     fn number_step_fault(&mut self, cluster: &Cluster, step: usize) -> u64 {
-        self.scenarios.faults += 1;
-        let fault = cluster.plan.faults.iter().map(|it| it.fault).max().unwrap_or(0)
-            + self.scenarios.faults;
+        let fault = self.next_fault_number(cluster);
         self.step_notes.entry(fault).or_default().insert(FaultWindow::STEP.into(), step.into());
         fault
     }

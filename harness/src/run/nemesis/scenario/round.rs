@@ -18,7 +18,7 @@ use crate::plan::fault::FaultAct;
 use crate::plan::fault::FaultOptions;
 use crate::plan::fault::selector::Bindings;
 use crate::plan::fault::{Act, Scene, Tag, TimedAct, Window};
-use crate::plan::scenario::{FaultStep, ScenarioAct, ScenarioStep, Trigger};
+use crate::plan::scenario::{self, FaultStep, ScenarioAct, ScenarioStep, Trigger};
 use crate::plan::schedule::PlannedFault;
 use crate::plan::seed::Seed;
 use crate::plan::shuffled;
@@ -47,6 +47,7 @@ pub(super) struct Round {
     entry: usize,
     act: Arc<ScenarioAct>,
     rng: ChaCha8Rng,
+    shuffled_nodes: Vec<String>,
     /// Empty until the round has begun.
     bindings: Bindings,
     leader: LeaderQuery,
@@ -76,6 +77,7 @@ impl Round {
         let (bindings, leader, listener, faults, stopped) = Default::default();
         let (since, sleep_share) = (Instant::now(), rng.random());
         Round {
+            shuffled_nodes: shuffled(&act.nodes, &mut rng),
             entry,
             act,
             rng,
@@ -152,19 +154,22 @@ impl Round {
         if !cx.nemesis.recovering.is_empty() || !cx.nemesis.claimed().is_empty() {
             return false;
         }
-        let leader = self
-            .act
-            .steps
-            .iter()
-            .any(ScenarioStep::needs_leader)
-            .then(|| self.leader.poll(cx.cluster, &self.act.nodes).ok());
-        if leader == Some(None) {
-            return false;
+        let mut members = self.shuffled_nodes.clone();
+        members.retain(|node| !cx.cluster.is_spare(node));
+        let mut bindings = scenario::bindings(&self.act.steps, members, &cx.cluster.plan.suite);
+        if self.act.steps.iter().any(ScenarioStep::needs_leader) {
+            let Ok(leader) = self.leader.poll(cx.cluster, &bindings.order) else { return false };
+            let role = |node: &String| cx.cluster.nodes()[node].probe.node.group();
+            let is_led_by_other = |node: &String| {
+                !role(node).contains(&leader)
+                    && self.leader.leaders.iter().any(|it| role(node).contains(it))
+            };
+            bindings.order.sort_by_key(|it| {
+                (is_led_by_other(it), !role(it).contains(&leader), *it != leader)
+            });
+            bindings.led_by_others = bindings.order.iter().filter(|it| is_led_by_other(it)).count();
         }
-        let (mut order, leader) = (shuffled(&self.act.nodes, &mut self.rng), leader.flatten());
-        order.retain(|node| !cx.cluster.is_spare(node));
-        order.sort_by_key(|node| Some(node) != leader.as_ref());
-        (self.bindings.order, self.since) = (order, Instant::now());
+        (self.bindings, self.since) = (bindings, Instant::now());
         !self.bindings.order.is_empty()
     }
 
@@ -231,7 +236,7 @@ impl Round {
             return listener.has_fired(cx.cluster);
         }
         if *trigger == Trigger::NewLeader {
-            self.bindings.new_leader = self.leader.poll(cx.cluster, &self.bindings.order[1..]).ok();
+            self.bindings.new_leader = self.leader.poll(cx.cluster, self.bindings.followers()).ok();
             return Ok(self.bindings.new_leader.is_some());
         }
         Ok(!self.stopped.iter().any(|fault| cx.nemesis.recovering.contains_key(fault)))
@@ -249,8 +254,8 @@ impl Round {
             lasting: spec.pace().lasting,
             after_operations: None,
         };
-        let acts =
-            spec.draw(&Scene { suite, planned: &[], window, follows_leader: false }, &mut self.rng);
+        let follows_leader = self.act.steps[self.step].needs_leader();
+        let acts = spec.draw(&Scene { suite, planned: &[], window, follows_leader }, &mut self.rng);
         if acts.is_empty()
             || acts
                 .iter()

@@ -92,3 +92,33 @@ fn log_patterns_and_actions_apply_to_the_bundled_store() {
         run(&suite, code);
     }
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn followers_are_the_members_at_the_injection() {
+    let entries = "join: { at: 0s, lasting: 5s }, \
+                   slow-start: { nodes: followers, at-once: all, at: 5s, lasting: 2s }";
+    let mut suite = suite(3, "", entries);
+    (suite["cluster"]["spares"], suite["phases"]["faults"]) = (json!(1), json!("7s"));
+    let target = &mut suite["cluster"]["target"];
+    target["leader"] = json!({ "command": shell("test {{node}} = n2") });
+    target["setup"] = shell("mkdir m; touch m/n1 m/n2");
+    target["membership"] = yaml("{ list: [ls, m], add: [touch, m/n3], remove: ['false'] }");
+    let mut nodes: Vec<_> =
+        faults(&history(&run(&suite, 0)))[1..].iter().map(|it| it.nodes.join(" ")).collect();
+    nodes.sort();
+    assert_eq!(nodes, ["n1", "n3"]);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_leader_of_another_role_is_neither_a_follower_nor_a_new_leader() {
+    let steps = "start: { pause: { nodes: followers, at-once: all } }, await: new-leader";
+    let mut suite = suite(4, "", &format!("scenario: {{ steps: [{steps}], at: 0s, lasting: 4s }}"));
+    suite["phases"]["faults"] = json!("4s");
+    let target = &mut suite["cluster"]["target"];
+    target["leader"] = json!({ "command": shell("test {{node}} = n1 -o {{node}} = n3") });
+    target["roles"] = yaml("[{ name: a, nodes: [n1, n2] }, { name: b, nodes: [n3, n4] }]");
+    let paused = faults(&history(&run(&suite, 2)))[1].nodes.join(" ");
+    assert!(paused == "n2" || paused == "n4", "{paused}");
+}
