@@ -1,4 +1,4 @@
-//! Compares the throughput of a cluster with etcd and Redis. The module `contest` does the work.
+//! Compares the throughput of a cluster with etcd and Redis. The module `comparison` does the work.
 //!
 //! ```text
 //! cargo bench -p schism --bench cluster -- --quick
@@ -9,8 +9,8 @@
 
 #![cfg_attr(test, allow(dead_code, unused_imports, reason = "tests are compiled, not called"))]
 
-mod contest;
+mod comparison;
 
 fn main() -> anyhow::Result<()> {
-    contest::run()
+    comparison::run()
 }

@@ -17,13 +17,13 @@ mod joining;
 mod nodes;
 mod report;
 
-#[path = "../../cluster/contest/answer.rs"]
+#[path = "../../cluster/comparison/answer.rs"]
 mod answer;
-#[path = "../../cluster/contest/ground.rs"]
+#[path = "../../cluster/comparison/ground.rs"]
 mod ground;
-#[path = "../../cluster/contest/resp.rs"]
+#[path = "../../cluster/comparison/resp.rs"]
 mod resp;
-#[path = "../../cluster/contest/server.rs"]
+#[path = "../../cluster/comparison/server.rs"]
 mod server;
 
 use std::io::{self, Write as _};
