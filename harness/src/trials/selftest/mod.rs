@@ -9,9 +9,9 @@
 //!             └─► twin: one run ─► valid?                               ─► a Row of the table
 //! ```
 
-mod hunt;
 mod row;
 mod table;
+mod trial;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -21,7 +21,7 @@ use std::time::Duration;
 use anyhow::Result;
 use store::Bug;
 
-use hunt::Hunt;
+use trial::Hunt;
 
 use crate::trials::Seeds;
 use crate::trials::executor::Executor;

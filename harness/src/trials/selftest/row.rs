@@ -3,7 +3,7 @@
 use checker::Verdict;
 use store::Bug;
 
-use super::hunt::{Found, Report};
+use super::trial::{Found, Report};
 
 /// The results of one bug: how often it was found, what that took, and the verdicts on its healthy
 /// twin.

@@ -2,8 +2,8 @@
 
 use checker::Verdict;
 
-use super::hunt::detector;
 use super::row::Row;
+use super::trial::detector;
 
 const HEAD: [&str; 8] = [
     "bug",
@@ -58,7 +58,7 @@ mod tests {
 
     use store::Bug;
 
-    use super::super::hunt::{Found, Report};
+    use super::super::trial::{Found, Report};
     use super::*;
 
     #[test]
