@@ -1,18 +1,17 @@
 //! `schism matrix`: compares runs of each configuration under each fault with what theory predicts.
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::Context;
 use checker::Verdict;
 use clap::Args;
 
-use super::execution::{Execution, conclude, duration_or_seconds};
+use super::execution::conclude;
+use super::search::SearchOptions;
 use super::{Failure, print_error, say, text_file};
-use crate::cluster::tier::Tier;
 use crate::plan::aliases;
-use crate::trials::home;
-use crate::trials::matrix::{Cell, EMBEDDED, Matrix, Survey, Tally, grid};
+use crate::trials::matrix::{Cell, EMBEDDED, Matrix, Tally, grid, run_cells};
 
 const EXAMPLES: &str = "\
 Rows are configurations, columns are faults. Each cell predicts which properties hold and which are
@@ -28,7 +27,7 @@ limit was reached, 255 the harness failed.";
 
 /// Arguments of `schism matrix`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("2")))]
+#[command(after_help = EXAMPLES, mut_arg("runs", |it| it.default_value("runs/matrix")))]
 #[command(mut_arg("seeds", |it| it.default_value("3")))]
 pub(crate) struct MatrixArguments {
     /// File with predictions of your own; if omitted, the built-in ci/suites/matrix.yaml
@@ -43,25 +42,7 @@ pub(crate) struct MatrixArguments {
     #[arg(long)]
     print: bool,
     #[command(flatten)]
-    execution: Execution,
-    /// First seed, if --seeds is a count [default: 1]
-    #[arg(long, value_name = "SEED")]
-    first_seed: Option<u64>,
-    /// Time to repeat runs until a predicted violation appears; a number alone is seconds
-    #[arg(long, visible_alias = "patience", value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
-    timeout: Duration,
-    /// Directory for runs of cells that differ from their prediction
-    #[arg(long, value_name = "DIR", default_value = "runs/matrix")]
-    runs: PathBuf,
-    /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(
-        long = "network-mode",
-        visible_alias = "tier",
-        value_name = "MODE",
-        value_enum,
-        default_value_t
-    )]
-    tier: Tier,
+    search: SearchOptions,
 }
 
 /// Runs the selected cells, and prints the table.
@@ -88,19 +69,14 @@ pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
         return Ok(0);
     }
     let begun = Instant::now();
-    let survey = Survey {
-        seeds: arguments.execution.seeds_from(arguments.first_seed)?,
-        timeout: arguments.timeout,
-        runs: home(&arguments.runs),
-        executor: arguments.execution.executor(arguments.tier)?,
-    };
-    let (tallies, result) = survey.execute(&matrix, &numbers, print_error);
+    let search = arguments.search.start()?;
+    let (tallies, result) = run_cells(&search, &matrix, &numbers, print_error);
     say(&grid(&matrix, &tallies))?;
     let verdict = Verdict::worst(tallies.values().map(Tally::verdict));
     let kept = if verdict == Verdict::Valid || tallies.is_empty() {
         String::new()
     } else {
-        format!("; runs that differ from the prediction are in {}", survey.runs.display())
+        format!("; runs that differ from the prediction are in {}", search.runs.display())
     };
     let runs: u64 = tallies.values().map(|tally| tally.runs).sum();
     let plural = if tallies.len() == 1 { "" } else { "s" };

@@ -41,6 +41,7 @@ mod run;
 mod run_options;
 mod scale;
 mod schema;
+mod search;
 mod selftest;
 mod serve;
 mod shrink;

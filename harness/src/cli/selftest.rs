@@ -1,17 +1,15 @@
 //! `schism selftest`: checks that planted bugs are found, and that runs without them are valid.
 
-use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use checker::Verdict;
 use clap::Args;
 use store::Bug;
 
-use super::execution::{Execution, conclude, duration_or_seconds};
+use super::execution::conclude;
+use super::search::SearchOptions;
 use super::{Failure, print_error, say};
-use crate::cluster::tier::Tier;
-use crate::trials::home;
-use crate::trials::selftest::{Selftest, table};
+use crate::trials::selftest::{run_trials, table};
 
 const EXAMPLES: &str = "\
 For each bug and seed, the suite of the bug is run until the expected checker reports a violation.
@@ -27,52 +25,29 @@ run was invalid, 2 a control run was unknown or the time limit was reached, 255 
 
 /// Arguments of `schism selftest`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("2")))]
+#[command(after_help = EXAMPLES, mut_arg("runs", |it| it.default_value("runs/selftest")))]
 #[command(mut_arg("seeds", |it| it.default_value("20")))]
 pub(crate) struct SelftestArguments {
     /// Test only these bugs (see `schism bugs`); if omitted, all
     bugs: Vec<Bug>,
     #[command(flatten)]
-    execution: Execution,
-    /// First seed, if --seeds is a count [default: 1]
-    #[arg(long, value_name = "SEED")]
-    first_seed: Option<u64>,
-    /// Time to search for a bug with one seed; a number alone is seconds
-    #[arg(long, visible_alias = "patience", value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
-    timeout: Duration,
-    /// Directory for runs that do not end as expected
-    #[arg(long, value_name = "DIR", default_value = "runs/selftest")]
-    runs: PathBuf,
-    /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(
-        long = "network-mode",
-        visible_alias = "tier",
-        value_name = "MODE",
-        value_enum,
-        default_value_t
-    )]
-    tier: Tier,
+    search: SearchOptions,
 }
 
-/// Runs the selected bugs with their healthy twins, and prints the table.
+/// Runs the selected bugs with their control runs, and prints the table.
 pub(crate) fn selftest(arguments: &SelftestArguments) -> Result<u8, Failure> {
     super::bugs::check_available(true)?;
     let begun = Instant::now();
     let is_asked = |bug: &Bug| arguments.bugs.is_empty() || arguments.bugs.contains(bug);
-    let asked = Selftest {
-        bugs: Bug::ALL.iter().copied().filter(is_asked).collect(),
-        seeds: arguments.execution.seeds_from(arguments.first_seed)?,
-        timeout: arguments.timeout,
-        runs: home(&arguments.runs),
-        executor: arguments.execution.executor(arguments.tier)?,
-    };
-    let (rows, result) = asked.execute(print_error);
+    let bugs: Vec<Bug> = Bug::ALL.iter().copied().filter(is_asked).collect();
+    let search = arguments.search.start()?;
+    let (rows, result) = run_trials(&search, &bugs, print_error);
     say(&table(&rows))?;
     let verdict = Verdict::worst(rows.iter().map(crate::trials::selftest::Row::verdict));
     let kept = if verdict == Verdict::Valid || rows.is_empty() {
         String::new()
     } else {
-        format!("; unexpected runs are in {}", asked.runs.display())
+        format!("; unexpected runs are in {}", search.runs.display())
     };
     print_error(&format!("\n{} bugs in {:.0?}{kept}", rows.len(), begun.elapsed()));
     conclude(verdict, result)

@@ -9,6 +9,7 @@ pub(crate) mod explore;
 pub(crate) mod matrix;
 mod outcome;
 pub(crate) mod runner;
+pub(crate) mod search;
 mod seeds;
 pub(crate) mod selftest;
 pub(crate) mod shrink;

@@ -30,7 +30,7 @@ use crate::plan::suite::{
 
 pub(crate) use grid::grid;
 pub(crate) use prediction::{Fate, Prediction};
-pub(crate) use survey::Survey;
+pub(crate) use survey::run_cells;
 pub(crate) use tally::Tally;
 
 /// The table embedded in the binary.

@@ -9,11 +9,11 @@ use crate::trials::Outcome;
 
 /// How long a cell is tried.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Patience {
+pub(crate) struct Budget {
     /// Number of runs in which a promise that holds must not be found broken.
     pub(crate) runs: u64,
     /// How long runs are repeated until a promise that breaks is found broken.
-    pub(crate) hunt: Duration,
+    pub(crate) timeout: Duration,
 }
 
 /// A prediction, and its results.
@@ -75,10 +75,10 @@ impl Tally {
 
     /// Returns whether further runs are useless: every promise that breaks was found broken or its
     /// time is up, and every promise that holds had its runs or was found broken.
-    pub(super) fn is_over(&self, patience: &Patience) -> bool {
+    pub(super) fn is_over(&self, budget: &Budget) -> bool {
         let any = |fate| self.sights.iter().any(|it| it.said.fate == fate && it.broken.is_none());
-        let is_missing = any(Fate::Breaks) && self.took < patience.hunt;
-        let is_untried = any(Fate::Holds) && self.runs < patience.runs;
+        let is_missing = any(Fate::Breaks) && self.took < budget.timeout;
+        let is_untried = any(Fate::Holds) && self.runs < budget.runs;
         self.runs > 0 && !is_missing && (self.has_unexpected_violation() || !is_untried)
     }
 
@@ -135,12 +135,12 @@ pub(super) mod tests {
         Prediction { promise, checkers: vec![checker.to_owned()], fate, why }
     }
 
-    const PATIENCE: Patience = Patience { runs: 2, hunt: Duration::from_secs(12) };
+    const BUDGET: Budget = Budget { runs: 2, timeout: Duration::from_secs(12) };
 
     /// Returns how many runs with these verdicts are made, and the final verdict.
     fn tried(fate: Fate, verdicts: &[(&str, Verdict)]) -> (u64, Verdict) {
         let mut tally = Tally::new(&[said("LIN", "linearizability", fate, "")]);
-        while !tally.is_over(&PATIENCE) {
+        while !tally.is_over(&BUDGET) {
             tally.add(tally.runs + 1, &outcome(verdicts));
         }
         (tally.runs, tally.verdict())

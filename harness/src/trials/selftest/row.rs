@@ -5,34 +5,34 @@ use store::Bug;
 
 use super::trial::{Found, Report};
 
-/// The results of one bug: how often it was found, what that took, and the verdicts on its healthy
-/// twin.
+/// The results of one bug: how often it was found, what that took, and the verdicts on its control
+/// runs.
 #[derive(Clone, Debug)]
 pub(crate) struct Row {
     pub(super) bug: Bug,
     pub(super) found: Vec<Found>,
     pub(super) missed: usize,
-    pub(super) twins: Vec<Verdict>,
+    pub(super) controls: Vec<Verdict>,
 }
 
 impl Row {
     pub(super) fn new(bug: Bug) -> Row {
-        Row { bug, found: Vec::new(), missed: 0, twins: Vec::new() }
+        Row { bug, found: Vec::new(), missed: 0, controls: Vec::new() }
     }
 
     pub(super) fn add(&mut self, report: &Report) {
         match report {
             Report::Found(found) => self.found.push(*found),
             Report::Missed { .. } => self.missed += 1,
-            Report::Twin(verdict) => self.twins.push(*verdict),
+            Report::Control(verdict) => self.controls.push(*verdict),
         }
     }
 
     /// Returns whether the harness passed: invalid if it missed the bug or reported a violation of
-    /// the healthy twin, unknown if a run was inconclusive.
+    /// the control run, unknown if a run was inconclusive.
     pub(crate) fn verdict(&self) -> Verdict {
-        let hunted = if self.missed == 0 { Verdict::Valid } else { Verdict::Invalid };
-        Verdict::worst(self.twins.iter().copied().chain([hunted]))
+        let searches = if self.missed == 0 { Verdict::Valid } else { Verdict::Invalid };
+        Verdict::worst(self.controls.iter().copied().chain([searches]))
     }
 
     /// Returns a quantile of `measure` over the seeds with which the bug was found.
@@ -44,8 +44,8 @@ impl Row {
         results::quantile(itertools::sorted(self.found.iter().map(measure)).as_slice(), per_mille)
     }
 
-    pub(super) fn twins_that_were(&self, verdict: Verdict) -> usize {
-        self.twins.iter().filter(|it| **it == verdict).count()
+    pub(super) fn count_controls(&self, verdict: Verdict) -> usize {
+        self.controls.iter().filter(|it| **it == verdict).count()
     }
 }
 
@@ -66,10 +66,10 @@ mod tests {
             row.verdict()
         };
         let (found, missed) = (Report::Found(found), Report::Missed { runs: 2 });
-        let twin = Report::Twin;
-        assert_eq!(row(&[found.clone(), twin(Verdict::Valid)]), Verdict::Valid);
-        assert_eq!(row(&[found.clone(), missed, twin(Verdict::Valid)]), Verdict::Invalid);
-        assert_eq!(row(&[found.clone(), twin(Verdict::Unknown)]), Verdict::Unknown);
-        assert_eq!(row(&[found, twin(Verdict::Invalid)]), Verdict::Invalid);
+        let control = Report::Control;
+        assert_eq!(row(&[found.clone(), control(Verdict::Valid)]), Verdict::Valid);
+        assert_eq!(row(&[found.clone(), missed, control(Verdict::Valid)]), Verdict::Invalid);
+        assert_eq!(row(&[found.clone(), control(Verdict::Unknown)]), Verdict::Unknown);
+        assert_eq!(row(&[found, control(Verdict::Invalid)]), Verdict::Invalid);
     }
 }

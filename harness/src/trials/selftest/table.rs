@@ -24,7 +24,7 @@ pub(crate) fn table(rows: &[Row]) -> String {
 }
 
 fn cells(row: &Row) -> [String; 8] {
-    let hunted = row.found.len() + row.missed;
+    let searches = row.found.len() + row.missed;
     let or_none = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
     let seconds = |per_mille| {
         or_none(
@@ -33,23 +33,23 @@ fn cells(row: &Row) -> [String; 8] {
     };
     [
         row.bug.to_string(),
-        format!("{}/{hunted}", row.found.len()),
+        format!("{}/{searches}", row.found.len()),
         seconds(500),
         seconds(950),
         or_none(row.quantile(|it| it.operations, 500).map(|it| it.to_string())),
         or_none(row.quantile(|it| it.witness, 500).map(|it| it.to_string())),
         detector(row.bug),
-        twins(row),
+        controls(row),
     ]
 }
 
-/// Formats the verdicts on the healthy twins: `20/20 valid`, followed by other verdicts if there
+/// Formats the verdicts on the control runs: `20/20 valid`, followed by other verdicts if there
 /// are any.
-fn twins(row: &Row) -> String {
-    let count = |verdict| row.twins_that_were(verdict);
+fn controls(row: &Row) -> String {
+    let count = |verdict| row.count_controls(verdict);
     let others = [Verdict::Unknown, Verdict::Invalid].into_iter().filter(|it| count(*it) > 0);
     let others = others.map(|verdict| format!(", {} {verdict}", count(verdict)));
-    format!("{}/{} valid{}", count(Verdict::Valid), row.twins.len(), others.collect::<String>())
+    format!("{}/{} valid{}", count(Verdict::Valid), row.controls.len(), others.collect::<String>())
 }
 
 #[cfg(test)]
@@ -69,8 +69,8 @@ mod tests {
             row.add(&Report::Found(Found { runs: 1, took, operations: 100 * seconds, witness: 3 }));
         }
         row.add(&Report::Missed { runs: 9 });
-        row.add(&Report::Twin(Verdict::Valid));
-        row.add(&Report::Twin(Verdict::Unknown));
+        row.add(&Report::Control(Verdict::Valid));
+        row.add(&Report::Control(Verdict::Unknown));
         insta::assert_snapshot!(table(&[row]), @r"
         bug            found  median s  95 % s  operations  counterexample  found by         control run
         ack-one-short  3/4    3.0       9.0     300         3               linearizability  1/2 valid, 1 unknown

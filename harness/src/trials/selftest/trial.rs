@@ -1,18 +1,15 @@
-//! One trial of the selftest: a bug with one seed, repeated until it is found, or its healthy twin,
-//! run once.
+//! One trial of the selftest: a bug with one seed, repeated until it is found, or its control run.
 
 use std::fmt;
-use std::fs;
 use std::time::Duration;
 
 use anyhow::Result;
 use checker::Verdict;
 use store::Bug;
 
-use super::Selftest;
-use crate::plan::Plan;
 use crate::plan::suite::{Embedded, Suite};
 use crate::trials::Outcome;
+use crate::trials::search::{NextRun, Progress, Search};
 
 /// Distance between the seeds of repeated runs, so that they do not overlap with those of other
 /// trials.
@@ -20,11 +17,11 @@ const SEEDS_APART: u64 = 1_000_000;
 
 /// One trial.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Hunt {
+pub(super) struct Trial {
     pub(super) bug: Bug,
     pub(super) seed: u64,
     /// Whether the bug is left out.
-    pub(super) is_healthy: bool,
+    pub(super) is_control: bool,
 }
 
 /// The result of a trial.
@@ -34,8 +31,8 @@ pub(super) enum Report {
     Found(Found),
     /// The checker did not find the bug in this number of runs.
     Missed { runs: u64 },
-    /// The verdict on the healthy twin.
-    Twin(Verdict),
+    /// The verdict on the control run.
+    Control(Verdict),
 }
 
 /// How much it took to find a bug.
@@ -44,69 +41,70 @@ pub(super) struct Found {
     pub(super) runs: u64,
     pub(super) took: Duration,
     pub(super) operations: u64,
-    /// Number of operations in the smallest witness.
+    /// Number of operations in the smallest counterexample.
     pub(super) witness: usize,
 }
 
 impl Report {
     /// Returns whether the result is as expected.
-    pub(super) fn is_as_it_should(&self) -> bool {
-        matches!(self, Report::Found(_) | Report::Twin(Verdict::Valid))
+    pub(super) fn is_as_expected(&self) -> bool {
+        matches!(self, Report::Found(_) | Report::Control(Verdict::Valid))
     }
 }
 
-impl Hunt {
+impl Trial {
     /// Executes the trial. Runs are kept only if the result is not as expected.
-    pub(super) fn execute(&self, how: &Selftest) -> Result<Report> {
-        let home = how.runs.join(format!("{}-{}", self.name(), self.seed));
-        let suite = if self.is_healthy { suite_of(self.bug).healthy() } else { suite_of(self.bug) };
-        let run = |number: u64| {
-            let seed = self.seed.wrapping_add(number * SEEDS_APART);
-            how.executor
-                .run_plan(&Plan::resolve(suite.clone(), seed), &home.join(number.to_string()))
-                // A stopped run may have been the only one.
-                .inspect_err(|_| drop(fs::remove_dir(&home)))
-        };
-        let report = if self.is_healthy {
-            Report::Twin(run(0)?.verdict)
-        } else {
-            self.until_found(how.timeout, run)?
-        };
-        if report.is_as_it_should() {
-            // If the directory cannot be removed, it does no harm.
-            let _ = fs::remove_dir_all(&home);
-        }
-        Ok(report)
-    }
-
-    fn until_found(
-        &self,
-        timeout: Duration,
-        run: impl Fn(u64) -> Result<Outcome>,
-    ) -> Result<Report> {
-        let detector = detector(self.bug);
-        let (mut took, mut operations, mut runs) = (Duration::ZERO, 0, 0);
-        while runs == 0 || took < timeout {
-            let outcome = run(runs)?;
-            runs += 1;
-            took += outcome.took;
-            operations += outcome.operations;
-            let anomalies = outcome.anomalies_of(&detector).iter();
-            if let Some(witness) = anomalies.map(|anomaly| anomaly.witness.len()).min() {
-                return Ok(Report::Found(Found { runs, took, operations, witness }));
-            }
-        }
-        Ok(Report::Missed { runs })
+    pub(super) fn execute(&self, search: &Search) -> Result<Report> {
+        let home = search.runs.join(format!("{}-{}", self.name(), self.seed));
+        let suite = if self.is_control { suite_of(self.bug).healthy() } else { suite_of(self.bug) };
+        let report = Report::Missed { runs: 0 };
+        let progress = TrialProgress { trial: *self, report, took: Duration::ZERO, operations: 0 };
+        Ok(search.repeat(&suite, &home, progress)?.report)
     }
 
     /// Returns the command that repeats the trial.
     pub(super) fn repeat(&self) -> String {
-        let healthy = if self.is_healthy { " --control" } else { "" };
-        format!("; repeat: schism run {} --seed {}{healthy}", self.bug, self.seed)
+        let control = if self.is_control { " --control" } else { "" };
+        format!("; repeat: schism run {} --seed {}{control}", self.bug, self.seed)
     }
 
     fn name(&self) -> String {
-        format!("{}{}", self.bug, if self.is_healthy { "-control" } else { "" })
+        format!("{}{}", self.bug, if self.is_control { "-control" } else { "" })
+    }
+}
+
+/// The report of a trial if it ended now, and the totals of its runs.
+struct TrialProgress {
+    trial: Trial,
+    report: Report,
+    took: Duration,
+    operations: u64,
+}
+
+impl Progress for TrialProgress {
+    fn next_run(&self, search: &Search) -> Option<NextRun> {
+        let Report::Missed { runs } = self.report else { return None };
+        let seed = self.trial.seed.wrapping_add(runs * SEEDS_APART);
+        (runs == 0 || self.took < search.timeout)
+            .then(|| NextRun { seed, directory_name: runs.to_string() })
+    }
+
+    fn record(&mut self, _: u64, outcome: &Outcome) {
+        let Report::Missed { runs } = self.report else { return };
+        self.took += outcome.took;
+        self.operations += outcome.operations;
+        let (runs, took, operations) = (runs + 1, self.took, self.operations);
+        let detector = detector(self.trial.bug);
+        let sizes = outcome.anomalies_of(&detector).iter().map(|anomaly| anomaly.witness.len());
+        self.report = match sizes.min() {
+            _ if self.trial.is_control => Report::Control(outcome.verdict),
+            Some(witness) => Report::Found(Found { runs, took, operations, witness }),
+            None => Report::Missed { runs },
+        };
+    }
+
+    fn is_as_expected(&self) -> bool {
+        self.report.is_as_expected()
     }
 }
 
@@ -120,7 +118,7 @@ fn suite_of(bug: Bug) -> Suite {
     Suite::parse(suite.name, suite.text).expect("embedded suites are valid")
 }
 
-impl fmt::Display for Hunt {
+impl fmt::Display for Trial {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}, seed {}", self.name(), self.seed)
     }
@@ -135,8 +133,8 @@ impl fmt::Display for Report {
             }
             Report::Missed { runs: 1 } => f.write_str("NOT FOUND in a run"),
             Report::Missed { runs } => write!(f, "NOT FOUND in {runs} runs"),
-            Report::Twin(Verdict::Valid) => f.write_str("valid"),
-            Report::Twin(verdict) => {
+            Report::Control(Verdict::Valid) => f.write_str("valid"),
+            Report::Control(verdict) => {
                 write!(f, "{}, although no bug is planted", verdict.to_string().to_uppercase())
             }
         }

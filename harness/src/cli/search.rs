@@ -1,0 +1,49 @@
+//! The options that `matrix` and `selftest` share. Each sets its defaults for `--seeds` and `--runs` with `mut_arg`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+
+use super::Failure;
+use super::execution::{Execution, duration_or_seconds};
+use crate::cluster::tier::Tier;
+use crate::trials::home;
+use crate::trials::search::Search;
+
+#[derive(Debug, Args)]
+#[command(mut_arg("jobs", |it| it.default_value("2")))]
+pub(super) struct SearchOptions {
+    #[command(flatten)]
+    execution: Execution,
+    /// First seed, if --seeds is a count [default: 1]
+    #[arg(long, value_name = "SEED")]
+    first_seed: Option<u64>,
+    /// Time to repeat a suite until its expected violation appears; a number alone is seconds
+    #[arg(long, visible_alias = "patience", value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
+    timeout: Duration,
+    /// Directory for runs that do not end as expected
+    #[arg(long, value_name = "DIR", required = false)]
+    runs: PathBuf,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(
+        long = "network-mode",
+        visible_alias = "tier",
+        value_name = "MODE",
+        value_enum,
+        default_value_t
+    )]
+    tier: Tier,
+}
+
+impl SearchOptions {
+    /// Returns the settings, and starts the time limit.
+    pub(super) fn start(&self) -> Result<Search, Failure> {
+        Ok(Search {
+            seeds: self.execution.seeds_from(self.first_seed)?,
+            timeout: self.timeout,
+            runs: home(&self.runs),
+            executor: self.execution.executor(self.tier)?,
+        })
+    }
+}

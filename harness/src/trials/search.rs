@@ -1,0 +1,76 @@
+//! Repeats a suite with new seeds until an expected violation is found, for `matrix` and `selftest`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::executor::{Executor, Stop};
+use super::{Outcome, Seeds};
+use crate::plan::Plan;
+use crate::plan::suite::Suite;
+
+/// The settings that all searches of a command share.
+pub(crate) struct Search {
+    pub(crate) seeds: Seeds,
+    /// How long one suite is searched for an expected violation.
+    pub(crate) timeout: Duration,
+    /// Directory for runs. Only those of searches with an unexpected result are kept.
+    pub(crate) runs: PathBuf,
+    pub(crate) executor: Executor,
+}
+
+/// The results of one suite's runs so far, which decide whether its search continues.
+pub(super) trait Progress {
+    /// Returns `None` when further runs are useless.
+    fn next_run(&self, search: &Search) -> Option<NextRun>;
+
+    fn record(&mut self, seed: u64, outcome: &Outcome);
+
+    fn is_as_expected(&self) -> bool;
+
+    /// Whether the result must be reported even if the search is stopped early.
+    fn is_conclusive(&self) -> bool {
+        false
+    }
+}
+
+pub(super) struct NextRun {
+    pub(super) seed: u64,
+    pub(super) directory_name: String,
+}
+
+impl Search {
+    /// Runs `suite` below `home` until `progress` needs no more runs.
+    pub(super) fn repeat<P: Progress>(
+        &self,
+        suite: &Suite,
+        home: &Path,
+        mut progress: P,
+    ) -> Result<P> {
+        while let Some(NextRun { seed, directory_name }) = progress.next_run(self) {
+            let plan = Plan::resolve(suite.clone(), seed);
+            match self.executor.run_plan(&plan, &home.join(directory_name)) {
+                Ok(outcome) => progress.record(seed, &outcome),
+                Err(error) if error.is::<Stop>() && progress.is_conclusive() => break,
+                Err(error) => {
+                    // The directory is empty if the stopped run was the only one.
+                    let _ = fs::remove_dir(home);
+                    return Err(error);
+                }
+            }
+        }
+        if progress.is_as_expected() {
+            let _ = fs::remove_dir_all(home);
+        }
+        Ok(progress)
+    }
+}
+
+impl Drop for Search {
+    /// Removes the directory for runs unless any were kept.
+    fn drop(&mut self) {
+        let _ = fs::remove_dir(&self.runs);
+    }
+}
