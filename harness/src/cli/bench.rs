@@ -47,6 +47,9 @@ pub(crate) struct BenchArguments {
     /// Measure running servers of the suite's kind instead of starting any; this overwrites keys of the keyspace
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', conflicts_with = "tier")]
     address: Vec<Address>,
+    /// Do not write the records first, because an earlier benchmark left them on the servers at --address
+    #[arg(long, requires = "address", conflicts_with = "tier")]
+    skip_load: bool,
     #[command(flatten)]
     access: AccessArguments,
     /// Random seed; generated if omitted
@@ -84,7 +87,14 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     super::profile::warn_about_measurements();
     print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
     let (steps, measured) = mpsc::channel();
-    let session = Session { benchmark, seed: Seed(plan.seed), origin, report: print_error, steps };
+    let session = Session {
+        benchmark,
+        skip_load: arguments.skip_load,
+        seed: Seed(plan.seed),
+        origin,
+        report: print_error,
+        steps,
+    };
     let checks = if arguments.address.is_empty() {
         info.tier = ground::enter(&plan, arguments.tier)?;
         until_signal(session.on_cluster(&plan, &directory))

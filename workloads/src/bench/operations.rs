@@ -74,6 +74,11 @@ impl Operations {
         Operations { mix, distribution, random, ranks, initial, stored: 0, ahead, fresh: 0, failed }
     }
 
+    /// Treats the initial records as stored. *Requires* that no operation was drawn yet.
+    pub fn assume_loaded(&mut self) {
+        (self.stored, self.fresh) = (self.initial, self.initial);
+    }
+
     /// Returns how many of the initial records are not stored yet.
     pub fn unloaded(&self) -> u64 {
         self.initial.saturating_sub(self.stored + self.ahead.len() as u64)

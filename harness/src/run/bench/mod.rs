@@ -36,6 +36,8 @@ const CONNECT_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20);
 /// A benchmark that is about to run.
 pub(crate) struct Session {
     pub(crate) benchmark: Benchmark,
+    /// Whether the servers already hold the initial records.
+    pub(crate) skip_load: bool,
     pub(crate) seed: Seed,
     /// The time from which the log of latencies counts.
     pub(crate) origin: Instant,
@@ -98,9 +100,13 @@ impl Session {
         let mut operations =
             Operations::new(mix, distribution, records, self.seed.stream("bench/operations"));
         let mut generator = Generator::connect(&self.benchmark, servers, self.seed).await?;
-        let mut loading = Loading::new(&mut operations, self.benchmark.timeout, self.report);
-        generator.drive(&mut loading).await?;
-        loading.finish()?;
+        if self.skip_load {
+            operations.assume_loaded();
+        } else {
+            let mut loading = Loading::new(&mut operations, self.benchmark.timeout, self.report);
+            generator.drive(&mut loading).await?;
+            loading.finish()?;
+        }
         let mut step = async |rate| self.step(&mut generator, &mut operations, rate).await;
         let mut judged = Vec::new();
         for pace in &self.benchmark.rates {

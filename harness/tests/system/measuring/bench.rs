@@ -95,6 +95,17 @@ fn a_read_modify_write_is_one_operation_of_two_requests() {
 }
 
 #[test]
+fn skip_load_sends_only_the_measured_operations() {
+    let server = against(|request| if request == 0 { Some("$-1\r\n") } else { OK });
+    let load = "--skip-load --mix c --rates 100 --warm-up 0s --duration 100ms --timeout 1m";
+    let step = step(&server, load, 0);
+    assert_eq!((step.due, step.troubles.missing), (10, 1));
+    for line in ["bench --skip-load", "bench --skip-load --network-mode relays"] {
+        Scratch::new().schism(line, 254);
+    }
+}
+
+#[test]
 fn a_ramp_ends_below_what_the_server_can_do() {
     let (scratch, server) =
         (Scratch::new(), against(|_| OK.inspect(|_| std::thread::sleep(Duration::from_millis(3)))));
