@@ -18,17 +18,19 @@
 
 #![expect(clippy::print_stdout, reason = "what a benchmark prints is its result")]
 
+mod commands;
+
 use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Child, Command, ExitCode, Stdio};
+use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
 use futures_util::future::try_join_all;
 use harness::cluster::Cluster;
 use harness::cluster::network::fabric::Fabric;
-use harness::cluster::{control, sandbox};
+use harness::cluster::sandbox;
 use harness::plan::Plan;
 use harness::plan::grudge::Grudge;
 use harness::plan::seed::Seed;
@@ -37,6 +39,8 @@ use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use results::RunDirectory;
 use workloads::connection::Connection;
+
+use commands::process::{Process, command};
 
 const PROGRAM: &str = "SCHISM_PROGRAM";
 const SUITE: &str = "
@@ -68,7 +72,7 @@ struct Rounds {
 
 fn main() -> Result<ExitCode> {
     let arguments: Vec<String> = std::env::args().collect();
-    if arguments.get(1).is_some_and(|first| first == "node") {
+    if arguments.get(1).is_some_and(|first| first == "node" || first == "store") {
         if let Some(program) = std::env::var_os(PROGRAM) {
             return Err(Command::new(program).args(&arguments[1..]).exec().into());
         }
@@ -157,15 +161,12 @@ async fn loads(rounds: &Rounds, sync: &str, scratch: &Path) -> Result<()> {
         let directory = directory(scratch)?;
         let home = directory.path().with_extension("bare");
         let cluster = Cluster::start(&plan, &directory).await?;
-        let (bare, mut servers) = bare(&directory, &home).await?;
+        let (bare, servers) = bare(&directory, &home).await?;
         cluster.ready().await?;
         let apart = cluster.addresses().into_values();
         let pairs: Vec<[SocketAddr; 2]> = apart.zip(bare).map(Into::into).collect();
         rounds_of_both.push(answers(&pairs, round as u64, rounds.requests).await?);
-        for server in &mut servers {
-            server.kill()?;
-            server.wait()?;
-        }
+        drop(servers);
         cluster.stop().await?;
     }
     println!("5 nodes, sync {sync}:");
@@ -222,9 +223,9 @@ fn compare(rounds: &[[Vec<Answer>; 2]]) {
 }
 
 /// Starts the nodes of `directory` a second time, on loopback and with their own disks.
-async fn bare(directory: &RunDirectory, home: &Path) -> Result<(Vec<SocketAddr>, Vec<Child>)> {
+async fn bare(directory: &RunDirectory, home: &Path) -> Result<(Vec<SocketAddr>, Process)> {
     std::fs::create_dir_all(home)?;
-    let (mut nodes, mut servers) = (Vec::new(), Vec::new());
+    let mut nodes = Vec::new();
     for number in 1..=NODES {
         let config = directory.node(&format!("n{number}")).join("node.yaml");
         let mut config = std::fs::read_to_string(config)?;
@@ -239,19 +240,9 @@ async fn bare(directory: &RunDirectory, home: &Path) -> Result<(Vec<SocketAddr>,
         let config = config.replace(there, home.to_str().context("a path without a name")?);
         let path = home.join(format!("n{number}.yaml"));
         std::fs::write(&path, config)?;
-        let mut command = Command::new(std::env::current_exe()?);
-        command.args(["node", "--config"]).arg(path).stdout(Stdio::null()).stderr(Stdio::null());
-        servers.push(command.spawn()?);
         nodes.push(SocketAddr::from(([127, 0, 0, 1], 7000 + 10 * u16::from(number))));
     }
-    let deadline = Instant::now() + PATIENCE;
-    for &node in &nodes {
-        while !control::quiet(node, PATIENCE).await.is_ok_and(|quiet| quiet.catching_up == 0) {
-            anyhow::ensure!(Instant::now() < deadline, "{node} is not ready after {PATIENCE:?}");
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    }
-    Ok((nodes, servers))
+    Ok((nodes, Process::store_up(&mut command(std::env::current_exe()?), home).await?))
 }
 
 /// Sends the same requests to both nodes of each pair, with one client for each pair. Returns the

@@ -9,6 +9,8 @@
 
 #![cfg_attr(test, allow(dead_code, unused_imports, reason = "tests are compiled, not called"))]
 
+#[path = "../commands/mod.rs"]
+mod commands;
 mod comparison;
 
 fn main() -> anyhow::Result<()> {

@@ -11,6 +11,8 @@
 
 #![cfg_attr(test, allow(dead_code, unused_imports, reason = "tests are compiled, not called"))]
 
+#[path = "../commands/mod.rs"]
+mod commands;
 mod trial;
 
 fn main() -> anyhow::Result<()> {

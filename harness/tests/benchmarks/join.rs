@@ -16,6 +16,8 @@ fn a_node_that_is_killed_while_it_joins_goes_on_where_it_stopped() {
     let arguments = trial::Arguments::parse_from(line.split(' ').chain([directory]));
     let report = trial::perform(&arguments).expect("the new node holds what the others hold");
     assert_eq!(report.joined.kills, 4);
+    assert_eq!(report.joined.before.answered() + report.joined.before.failed, 50, "{report}");
+    assert!(report.joined.during.answered() > 0, "{report}");
     assert!(report.records > 7000, "{report}");
     // After each kill, some megabytes are sent again that had arrived and were not stored. Without any
     // progress between the kills, it would be three times as much as the node holds.

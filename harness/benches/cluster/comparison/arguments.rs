@@ -22,20 +22,19 @@ pub(crate) struct Arguments {
     /// How long each load is measured, in seconds.
     #[arg(long, default_value_t = 3.0, value_parser = seconds)]
     seconds: f64,
-    /// Number of keys, which are used with equal probability.
-    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1..))]
+    /// Number of keys, which are used with equal probability and loaded before each measurement.
+    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]
     keys: u64,
     /// Size of every value in bytes.
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u16).range(40..=8192))]
     pub(crate) value_bytes: u16,
     /// Numbers of clients, with a row for each.
-    #[arg(long, value_delimiter = ',', default_values_t = [1, 16, 64], value_parser = clap::value_parser!(u16).range(1..=1024))]
+    #[arg(long, value_delimiter = ',', default_values_t = [1, 16, 64], value_parser = clap::value_parser!(u16).range(1..=1000))]
     clients: Vec<u16>,
-    /// Spread the clients of our store over its nodes, each of which coordinates. Without this
-    /// option they use one node, as those of etcd use the leader and those of Redis the primary.
-    #[arg(long)]
-    pub(crate) spread: bool,
-    /// A small run: 2000 keys, one round, a fifth of a second for each load.
+    /// Has no effect: `schism bench` always spreads its clients over the nodes.
+    #[arg(long, hide = true)]
+    spread: bool,
+    /// A small run: 200 keys, one round, a fifth of a second for each load.
     #[arg(long)]
     quick: bool,
     /// Only this part.
@@ -50,7 +49,7 @@ pub(crate) struct Arguments {
     /// Only these systems.
     #[arg(long, value_name = "SYSTEM", value_delimiter = ',')]
     system: Vec<System>,
-    /// Also measure the store of another release, whose `schism` program this is.
+    /// Also measure the store of another release, with the `schism bench` of this program.
     #[arg(long, value_name = "PROGRAM")]
     pub(crate) before: Option<PathBuf>,
     /// Where a temporary directory for the data is created; should not be in memory.
@@ -64,20 +63,25 @@ pub(crate) struct Arguments {
 /// A part of the benchmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Part {
-    /// Three servers of each system, with our load generator.
+    /// Three servers of each system.
     Cluster,
-    /// One server of each system, with `redis-benchmark`.
+    /// One server of our store and of Redis, with and without pipelining.
     Single,
     /// Three servers of our store, with and without recording coverage marks. Not run unless it is named.
     Marks,
 }
 
-const QUICK_KEYS: u64 = 2000;
+const QUICK_KEYS: u64 = 200;
 const QUICK_SECONDS: f64 = 0.2;
 
 impl Arguments {
     pub(crate) fn keys(&self) -> u64 {
         if self.quick { QUICK_KEYS } else { self.keys }
+    }
+
+    /// Returns the options of `schism bench` that describe the records.
+    pub(crate) fn record_options(&self) -> String {
+        format!("--records {} --value-bytes {}", self.keys(), self.value_bytes)
     }
 
     pub(crate) fn rounds(&self) -> usize {
@@ -107,7 +111,7 @@ impl Arguments {
     /// Returns the loads, which are the rows of the tables.
     pub(crate) fn cells(&self) -> Vec<Cell> {
         let mixes = chosen(Mix::value_variants(), &self.mix);
-        let row = |mix| self.clients.iter().map(move |&clients| Cell { mix, clients });
+        let row = |mix| self.clients.iter().map(move |&clients| Cell { mix, clients, pipeline: 1 });
         mixes.into_iter().flat_map(row).collect()
     }
 
@@ -115,7 +119,7 @@ impl Arguments {
     pub(crate) fn program(&self, system: System) -> &Path {
         match &self.before {
             Some(before) if system.is_before() => before,
-            _ => Path::new(env!("CARGO_BIN_EXE_schism")),
+            _ => Path::new(crate::commands::SCHISM),
         }
     }
 

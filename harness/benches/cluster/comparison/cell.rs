@@ -1,6 +1,7 @@
 //! One load: the number of clients, and their mix of operations.
 
 use std::fmt;
+use std::time::Duration;
 
 use clap::ValueEnum;
 
@@ -8,8 +9,10 @@ use clap::ValueEnum;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Cell {
     pub(crate) mix: Mix,
-    /// Number of clients, each with its own connection and one request in flight.
+    /// Number of clients, each with its own connection.
     pub(crate) clients: u16,
+    /// Requests in flight on each connection.
+    pub(crate) pipeline: u8,
 }
 
 /// The mix of operations.
@@ -23,15 +26,21 @@ pub(crate) enum Mix {
     Get,
 }
 
-impl Mix {
-    /// Returns whether the operation is a write. `draw` is random, and must be even as often as
-    /// odd.
-    pub(crate) fn writes(self, draw: u64) -> bool {
-        match self {
-            Mix::Set => true,
-            Mix::Half => draw.is_multiple_of(2),
-            Mix::Get => false,
-        }
+impl Cell {
+    /// Returns the options of `schism bench` for one closed-loop step of this load.
+    pub(crate) fn options(self, warm_up: Duration, duration: Duration) -> String {
+        let mix = match self.mix {
+            Mix::Set => "update=1",
+            Mix::Half => "a",
+            Mix::Get => "c",
+        };
+        format!(
+            "--mix {mix} --connections {} --pipeline {} --rates closed-loop --warm-up {}ms --duration {}ms",
+            self.clients,
+            self.pipeline,
+            warm_up.as_millis(),
+            duration.as_millis()
+        )
     }
 }
 
@@ -43,6 +52,7 @@ impl fmt::Display for Cell {
             Mix::Get => "get",
         };
         let plural = if self.clients == 1 { "" } else { "s" };
-        write!(f, "{mix}, {} client{plural}", self.clients)
+        write!(f, "{mix}, {} client{plural}", self.clients)?;
+        if self.pipeline > 1 { write!(f, ", pipeline {}", self.pipeline) } else { Ok(()) }
     }
 }

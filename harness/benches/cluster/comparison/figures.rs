@@ -13,22 +13,19 @@ pub(crate) struct Figures {
     pub(crate) p99: f64,
     /// 99.9th percentile of the latency in microseconds, if it was measured.
     pub(crate) p999: Option<f64>,
-    /// Processor time of the servers for each operation in microseconds, if it was measured.
-    pub(crate) server_micros: Option<f64>,
-    /// Processor time of the clients for each operation in microseconds, if it was measured.
+    /// CPU time of the clients for each operation in microseconds, if it was measured.
     pub(crate) client_micros: Option<f64>,
 }
 
 impl Figures {
-    /// Returns the figures for latencies in nanoseconds, of operations answered within `seconds`.
-    pub(crate) fn of(latencies: &Histogram<u64>, seconds: f64) -> Figures {
+    /// Returns the figures for latencies in nanoseconds and a `rate` per second.
+    pub(crate) fn of(latencies: &Histogram<u64>, rate: f64) -> Figures {
         let micros = |quantile| latencies.value_at_quantile(quantile) as f64 / 1e3;
         Figures {
-            rate: latencies.len() as f64 / seconds,
+            rate,
             p50: micros(0.5),
             p99: micros(0.99),
             p999: Some(micros(0.999)),
-            server_micros: None,
             client_micros: None,
         }
     }
@@ -42,7 +39,6 @@ impl Figures {
             p50: of(|figures| Some(figures.p50))?,
             p99: of(|figures| Some(figures.p99))?,
             p999: of(|figures| figures.p999),
-            server_micros: of(|figures| figures.server_micros),
             client_micros: of(|figures| figures.client_micros),
         })
     }
@@ -58,7 +54,6 @@ impl Figures {
             p50,
             p99: p50 * 2.0,
             p999: Some(p50 * 10.0),
-            server_micros: Some(p50 / 2.0),
             client_micros: Some(p50 / 4.0),
         }
     }
@@ -82,7 +77,7 @@ mod tests {
     fn a_histogram_is_told_in_microseconds() {
         let mut latencies = Histogram::new(3).unwrap();
         (1..=1000).for_each(|micros| latencies.record(micros * 1000).unwrap());
-        let figures = Figures::of(&latencies, 2.0);
+        let figures = Figures::of(&latencies, 500.0);
         assert!((figures.rate - 500.0).abs() < 1e-9);
         let near = |told: f64, micros: f64| (told / micros - 1.0).abs() < 0.002;
         assert!(near(figures.p50, 500.0) && near(figures.p99, 990.0), "{figures:?}");

@@ -14,7 +14,6 @@ use super::system::System;
 pub(crate) struct Versions {
     etcd: Option<String>,
     redis: Option<String>,
-    redis_benchmark: Option<String>,
     before: Option<String>,
 }
 
@@ -28,12 +27,7 @@ impl Versions {
             ),
             None => None,
         };
-        Ok(Versions {
-            before,
-            etcd: version("etcd")?,
-            redis: version("redis-server")?,
-            redis_benchmark: version("redis-benchmark")?,
-        })
+        Ok(Versions { before, etcd: version("etcd")?, redis: version("redis-server")? })
     }
 
     /// Returns the version of a system.
@@ -44,11 +38,6 @@ impl Versions {
             System::Etcd => self.etcd.as_deref(),
             System::Redis => self.redis.as_deref(),
         }
-    }
-
-    /// Returns the version of `redis-benchmark`.
-    pub(crate) fn redis_benchmark(&self) -> Option<&str> {
-        self.redis_benchmark.as_deref()
     }
 }
 

@@ -5,33 +5,34 @@
 //! ```
 //!
 //! The difference is far smaller than the drift of a shared machine from one second to the next. So both clusters
-//! run during the whole round, and get the load in short turns. Each round has new processes, because one process
-//! can be a little faster than another of the same program. The sides start first in turn, so use an even number of
-//! rounds. Most marks of a healthy cluster are hit when operations meet on a key, so few keys are the worst case.
+//! run during the whole round, and get the load in short turns of `schism bench`.
+//!
+//! Each round has new processes, because one process can be a little faster than another of the same program.
+//! The sides start first in turn, so use an even number of rounds. Most marks of a healthy cluster are hit when
+//! operations meet on a key, so few keys are the worst case.
 //!
 //! *Limitations*: both sides run the same program, so both pay for the test whether marks are recorded. What a cluster
 //! does in the background can fall into a turn of the other.
 
 use std::fmt::Write as _;
 use std::io::{self, Write as _};
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use harness::Ratio;
-use harness::plan::seed::Seed;
 use store::Policy;
+use store::mark::{Mark, hits_in};
 
-use super::answer::{self, Ledger};
 use super::arguments::Arguments;
 use super::cell::Cell;
-use super::cluster::{Cluster, Size};
-use super::drive::{Pace, fill, load};
 use super::durability::Durability;
-use super::ground::Ground;
-use super::ours::{self, Program};
 use super::system::System;
+use crate::commands::SCHISM;
+use crate::commands::local_cluster::LocalCluster;
+use crate::commands::process::{Process, command};
 
+const MARKS_VARIABLE: &str = "SCHISM_MARKS";
+const MARKS_FILE: &str = "marks";
 const TURN: Duration = Duration::from_millis(40);
 const WARM_UP: Duration = Duration::from_millis(5);
 const CONFIDENCE: f64 = 0.95;
@@ -49,9 +50,8 @@ struct Round {
 
 /// A filled cluster of a round.
 struct Side {
-    cluster: Cluster,
-    ledger: Arc<Ledger>,
-    ground: Ground,
+    _nodes: Process,
+    cluster: LocalCluster,
 }
 
 /// Measures every load on every policy of our store, and returns the table.
@@ -98,23 +98,23 @@ async fn round(
 ) -> Result<Round> {
     let mut sides = Vec::new();
     for side in [first, 1 - first] {
-        sides.push(Side::start(arguments, policy, durability, cell, side == WITH).await?);
+        sides.push(Side::start(arguments, policy, durability, side == WITH).await?);
     }
     // From the order of their starts to the order of their indexes.
     sides.rotate_left(first);
-    let pace = Pace { warm_up: WARM_UP, length: TURN, keys: arguments.keys() };
+    let load =
+        format!("--skip-load {} {}", arguments.record_options(), cell.options(WARM_UP, TURN));
     let pairs = arguments.length().div_duration_f64(TURN).ceil() as usize;
     let mut answers = [0; 2];
     for pair in 0..pairs {
         let leader = (first + pair) % 2;
         for side in [leader, 1 - leader] {
-            let Side { cluster, ledger, .. } = &sides[side];
-            let (answered, _) = load(cluster, cell, pace, ledger, Seed(pair as u64)).await?;
-            answers[side] += answered.len();
+            let run = sides[side].cluster.bench(&format!("{load} --seed {pair}"))?;
+            answers[side] += run.finish().await?.latencies.len();
         }
     }
     ensure!(!answers.contains(&0), "nothing was answered in {:?}", arguments.length());
-    Ok(Round { answers, hits: ours::hits(&sides[WITH].ground)? })
+    Ok(Round { answers, hits: sides[WITH].hits()? })
 }
 
 impl Side {
@@ -122,17 +122,23 @@ impl Side {
         arguments: &Arguments,
         policy: Policy,
         durability: Durability,
-        cell: Cell,
         records_marks: bool,
     ) -> Result<Side> {
-        let ground = Ground::new(&arguments.dir)?;
-        let program = Program { path: arguments.program(System::OursRegister), records_marks };
-        let mut cluster = ours::start(program, policy, Size::Three, durability, &ground).await?;
-        if !arguments.spread {
-            cluster.gather();
+        let cluster = LocalCluster::new(&arguments.dir, policy, durability.ours())?;
+        let mut schism = command(SCHISM);
+        schism.env_remove(MARKS_VARIABLE);
+        if records_marks {
+            schism.env(MARKS_VARIABLE, cluster.path().join(MARKS_FILE));
         }
-        let ledger = Arc::new(Ledger::new(cell.clients, arguments.value_bytes));
-        fill(&cluster, &ledger, arguments.keys(), answer::key).await?;
-        Ok(Side { cluster, ledger, ground })
+        let side = Side { _nodes: cluster.start(&mut schism).await?, cluster };
+        side.cluster.load(&arguments.record_options()).await?;
+        Ok(side)
+    }
+
+    /// Returns the hits that the nodes have recorded so far, which is more than half of all.
+    fn hits(&self) -> Result<u64> {
+        let text = std::fs::read_to_string(self.cluster.path().join(MARKS_FILE));
+        let text = text.context("failed to read the marks of the nodes")?;
+        Ok(Mark::ALL.iter().map(|mark| hits_in(&text, *mark)).sum())
     }
 }

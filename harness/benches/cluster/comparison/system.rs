@@ -3,7 +3,10 @@
 use std::fmt;
 
 use clap::ValueEnum;
+use serde_json::{Value, json};
 use store::Policy;
+
+use super::durability::Durability;
 
 /// The systems that are compared, in the order of the tables.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
@@ -39,6 +42,26 @@ impl System {
             System::OursRegister | System::BeforeRegister => Some(Policy::Register),
             System::OursLww | System::BeforeLww => Some(Policy::Lww),
             System::Etcd | System::Redis => None,
+        }
+    }
+
+    /// Returns the `cluster` section of a benchmark file.
+    pub(crate) fn cluster(self, nodes: u8, durability: Durability) -> Value {
+        let quorum = nodes / 2 + 1;
+        match self {
+            System::Etcd => json!({ "nodes": nodes, "target": "etcd" }),
+            System::Redis => json!({ "nodes": nodes, "target": {
+                "like": "redis",
+                "client": if nodes > 1 { "redis-wait" } else { "redis" },
+                // Without Sentinel, which could start a failover under load.
+                "start": ["{{program}}", "{{home}}/redis.conf", "--appendfsync", durability.redis()],
+            }}),
+            _ => json!({
+                "nodes": nodes,
+                "sync": durability.ours(),
+                "timeout": format!("{}ms", store::Limits::default().deadline_ms),
+                "keyspaces": { "bench": { "policy": self.policy(), "n": nodes, "r": quorum, "w": quorum } },
+            }),
         }
     }
 

@@ -17,11 +17,10 @@ pub(crate) struct Tally<Row> {
 /// A column in microseconds, with its name.
 type Column = (&'static str, fn(&Figures) -> Option<f64>);
 
-const COLUMNS: [Column; 5] = [
+const COLUMNS: [Column; 4] = [
     ("p50", |figures| Some(figures.p50)),
     ("p99", |figures| Some(figures.p99)),
     ("p99.9", |figures| figures.p999),
-    ("CPU, servers", |figures| figures.server_micros),
     ("CPU, clients", |figures| figures.client_micros),
 ];
 
@@ -54,7 +53,7 @@ impl<Row: Copy + Ord + Display> Tally<Row> {
         table
     }
 
-    /// Returns the table of latencies and processor time, with a row for each load and system.
+    /// Returns the table of latencies and CPU time, with a row for each load and system.
     pub(crate) fn latencies(&self) -> String {
         let columns = self.columns();
         let heads = columns.iter().map(|(name, _)| (*name).to_owned()).collect();
@@ -190,7 +189,7 @@ mod tests {
     fn who_is_absent_leaves_no_column_and_what_was_not_measured_a_dash() {
         let mut tally = tally(&[System::OursLww, System::Redis]);
         tally.add("set", System::OursLww, Figures::example(2e6));
-        let unseen = Figures { p999: None, server_micros: None, ..Figures::example(1000.0) };
+        let unseen = Figures { p999: None, ..Figures::example(1000.0) };
         tally.add("get", System::Redis, unseen);
         let rates = "\
 | load | system | ours, /s | redis, /s | ours : redis |
@@ -200,10 +199,10 @@ mod tests {
 ";
         assert_eq!(tally.rates(), rates);
         let latencies = "\
-| load | system | p50 | p99 | p99.9 | CPU, servers | CPU, clients |
-|---|---|---:|---:|---:|---:|---:|
-| get | redis | 1000 | 2000 | – | – | 250 |
-| set | ours, lww | 0.50 | 1.00 | 5.00 | 0.25 | 0.12 |
+| load | system | p50 | p99 | p99.9 | CPU, clients |
+|---|---|---:|---:|---:|---:|
+| get | redis | 1000 | 2000 | – | 250 |
+| set | ours, lww | 0.50 | 1.00 | 5.00 | 0.12 |
 ";
         assert_eq!(tally.latencies(), latencies);
     }
@@ -213,7 +212,7 @@ mod tests {
         let mut tally = tally(&[System::Redis]);
         let unseen = Figures { p999: None, client_micros: None, ..Figures::example(1000.0) };
         tally.add("get", System::Redis, unseen);
-        let head = "| load | system | p50 | p99 | CPU, servers |\n";
+        let head = "| load | system | p50 | p99 |\n";
         assert!(tally.latencies().starts_with(head), "{}", tally.latencies());
     }
 

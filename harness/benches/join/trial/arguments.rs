@@ -28,9 +28,9 @@ pub(crate) struct Arguments {
     pub(crate) seed: u64,
     /// How long the clients are measured before the node joins, in seconds.
     #[arg(long, default_value_t = 10)]
-    pub(crate) before_seconds: u64,
-    /// The `schism` program of the nodes, such as that of another release.
-    #[arg(long, value_name = "PROGRAM", default_value = env!("CARGO_BIN_EXE_schism"))]
+    pub(crate) before_seconds: usize,
+    /// The `schism` program of the nodes, such as that of another release that has `store up`.
+    #[arg(long, value_name = "PROGRAM", default_value = crate::commands::SCHISM)]
     pub(crate) program: PathBuf,
     /// Where a temporary directory for the data is created; should not be in memory.
     #[arg(long, value_name = "DIRECTORY", default_value_os_t = std::env::temp_dir())]
@@ -47,6 +47,11 @@ impl Arguments {
     /// The number of keys of the cluster, of which the new node gets three quarters.
     pub(crate) fn keys(&self) -> u64 {
         (self.size / u64::from(self.value_bytes) * 4 / 3).max(1)
+    }
+
+    /// Returns the options of `schism bench` that describe the records.
+    pub(crate) fn record_options(&self) -> String {
+        format!("--records {} --value-bytes {}", self.keys(), self.value_bytes)
     }
 }
 

@@ -8,16 +8,16 @@ use rand::Rng as _;
 use tokio::time::{Instant, sleep};
 
 use super::arguments::Arguments;
-use super::clients::{Clients, Latencies};
-use super::nodes::{Nodes, live_keys};
+use super::clients::{self, Latencies};
+use super::nodes::{JOINING, Nodes, live_keys};
 
 /// How long a join may take.
-const DEADLINE: Duration = Duration::from_mins(30);
+pub(crate) const DEADLINE: Duration = Duration::from_mins(30);
 /// Pause before the nodes are asked again how far they are, which takes time from clients.
-const LOOK_AGAIN: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Pause before the nodes are asked again while the new node must still be killed at a certain number of
 /// records.
-const LOOK_CLOSELY: Duration = Duration::from_millis(5);
+const KILL_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// How a join went.
 pub(crate) struct Joined {
@@ -27,6 +27,8 @@ pub(crate) struct Joined {
     pub(crate) is_member: Duration,
     /// When the others had removed what the new node took over.
     pub(crate) complete: Duration,
+    /// Latencies of clients before the join.
+    pub(crate) before: Latencies,
     /// Latencies of clients until the change was complete.
     pub(crate) during: Latencies,
     /// Latencies of clients while the others removed records.
@@ -37,12 +39,10 @@ pub(crate) struct Joined {
     pub(crate) kills: usize,
 }
 
-/// Starts the new node, and returns when its join is complete.
-pub(crate) async fn join(
-    nodes: &mut Nodes,
-    clients: &Clients,
-    arguments: &Arguments,
-) -> Result<Joined> {
+/// Starts the clients and then the new node, and returns when the join is complete.
+pub(crate) async fn join(nodes: &mut Nodes, arguments: &Arguments) -> Result<Joined> {
+    let mut clients = clients::start(&nodes.cluster, arguments)?;
+    clients.await_steps(arguments.before_seconds).await?;
     let sent_before = nodes.sent_bytes().await?;
     let begun = Instant::now();
     nodes.start_joining()?;
@@ -51,13 +51,13 @@ pub(crate) async fn join(
     while nodes.ensure_joined().await.is_err() {
         nodes.ensure_running()?;
         ensure!(begun.elapsed() < DEADLINE, "the join is not complete after {DEADLINE:?}");
-        if let Ok(info) = nodes.joining_info().await {
+        if let Ok(info) = nodes.info(JOINING).await {
             let change = info.get("cluster_change").map(String::as_str);
             if change.is_some_and(|phase| phase != "copy") {
                 has_keys.get_or_insert_with(|| begun.elapsed());
             }
-            if change.is_some_and(|phase| phase == "none") {
-                joined.get_or_insert_with(|| (begun.elapsed(), clients.take()));
+            if joined.is_none() && change == Some("none") {
+                joined = Some((begun.elapsed(), clients.finished_steps()?));
             }
             let held = live_keys(&info)?;
             if moments.last().is_some_and(|moment| held >= *moment) {
@@ -67,13 +67,26 @@ pub(crate) async fn join(
                 kills += 1;
             }
         }
-        sleep(if moments.is_empty() { LOOK_AGAIN } else { LOOK_CLOSELY }).await;
+        sleep(if moments.is_empty() { POLL_INTERVAL } else { KILL_POLL_INTERVAL }).await;
     }
     let complete = begun.elapsed();
     let sent_bytes = nodes.sent_bytes().await? - sent_before;
-    let (is_member, during) = joined.unwrap_or_else(|| (complete, clients.take()));
-    let (has_keys, after) = (has_keys.unwrap_or(is_member), clients.take());
-    Ok(Joined { has_keys, is_member, complete, during, after, sent_bytes, kills })
+    let last_step = clients.finished_steps()?;
+    let (is_member, last_step_of_change) = joined.unwrap_or((complete, last_step));
+    clients.await_steps(last_step + 1).await?;
+    let steps = clients.stop()?;
+    let (earlier, after) = steps.split_at(last_step_of_change + 1);
+    let (before, during) = earlier.split_at(arguments.before_seconds);
+    Ok(Joined {
+        has_keys: has_keys.unwrap_or(is_member),
+        is_member,
+        complete,
+        before: Latencies::of(before)?,
+        during: Latencies::of(during)?,
+        after: Latencies::of(after)?,
+        sent_bytes,
+        kills,
+    })
 }
 
 /// The numbers of records at which the new node is killed, in descending order.

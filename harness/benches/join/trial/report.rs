@@ -15,13 +15,11 @@ pub(crate) struct Report {
     pub(crate) joined: Joined,
     /// How long the engine alone takes to load these records.
     pub(crate) alone: Duration,
-    /// Latencies of clients before the join.
-    pub(crate) before: Latencies,
 }
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Report { records, bytes, joined, alone, before } = self;
+        let Report { records, bytes, joined, alone } = self;
         let megabytes = *bytes as f64 / 1e6;
         let line = |name: &str, took: Duration| {
             let seconds = took.as_secs_f64();
@@ -40,7 +38,7 @@ impl fmt::Display for Report {
         writeln!(f, "{}", line("engine alone", *alone))?;
         let ratio = alone.as_secs_f64() / joined.is_member.as_secs_f64();
         writeln!(f, "| join : engine alone | | {ratio:.2} |\n")?;
-        let Joined { during, after, .. } = joined;
+        let Joined { before, during, after, .. } = joined;
         writeln!(f, "| requests | before | during the change | while others remove keys |")?;
         writeln!(f, "|---|---:|---:|---:|")?;
         for (name, quantile) in [("p50", 0.5), ("p99", 0.99), ("p99.9", 0.999), ("longest", 1.0)] {
