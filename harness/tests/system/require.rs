@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use crate::runner::skip;
+use crate::workspace::Workspace;
 
 /// Requires a program, given by an absolute path or found on `PATH`. Returns its path.
 pub(crate) fn program(name: &str) -> PathBuf {
@@ -24,8 +25,7 @@ pub(crate) fn programs(names: &[&str]) {
 
 /// Requires that runs can isolate their nodes in network namespaces.
 pub(crate) fn namespaces() {
-    let doctor = Command::new(env!("CARGO_BIN_EXE_schism")).arg("doctor").output().unwrap();
-    let report = String::from_utf8(doctor.stdout).unwrap();
+    let (_, report) = Workspace::empty().try_schism("doctor");
     if report.contains("relays (loopback)") {
         skip("this machine refuses network namespaces; see `schism doctor`");
     }

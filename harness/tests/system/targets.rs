@@ -2,41 +2,25 @@
 //! real ones where these are installed (Debian: etcd-server, redis-server, postgresql, nats-server).
 
 use std::fs;
-use std::path::Path;
-use std::process::{Command, Output};
 
 use crate::require;
+use crate::workspace::{Workspace, project};
 
 /// A client that answers reads with text.
 const TEXT_FOR_NUMBERS: &str = r#"[python3, -c, 'import json, sys; [print(json.dumps(
   {"type": m["type"] + "_ok", "in_reply_to": m["msg_id"], "value": "7"}), flush=True)
   for m in map(json.loads, sys.stdin)]']"#;
 
-fn schism(arguments: &[&str], directory: &Path) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_schism"))
-        .args(arguments)
-        .current_dir(directory)
-        .env("SCHISM_RUN", "targets-test")
-        .output()
-        .expect("the binary can be started")
-}
-
-fn said(output: &Output) -> String {
-    let (out, err) = (&output.stdout, &output.stderr);
-    format!("{}\n{}", String::from_utf8_lossy(err), String::from_utf8_lossy(out))
-}
-
 /// Runs the example suite in `ci/examples/own-server` after `edit`.
 fn own_server(edit: impl Fn(String) -> String) -> (Option<i32>, String) {
-    let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("../ci/examples/own-server");
-    let scratch = tempfile::tempdir().expect("a scratch directory");
+    let example = project("ci/examples/own-server");
+    let workspace = Workspace::empty();
     for file in ["server.py", "client.py"] {
-        fs::copy(example.join(file), scratch.path().join(file)).expect("the example has this file");
+        fs::copy(example.join(file), workspace.path(file)).expect("the example has this file");
     }
     let suite = fs::read_to_string(example.join("suite.yaml")).expect("the example has a suite");
-    fs::write(scratch.path().join("suite.yaml"), edit(suite)).expect("a suite");
-    let output = schism(&["run", "suite.yaml", "--seed", "1"], scratch.path());
-    (output.status.code(), said(&output))
+    workspace.write("suite.yaml", &edit(suite));
+    workspace.try_schism("run suite.yaml --seed 1")
 }
 
 /// Returns `text` with `from`, which must be there, replaced by `to`.
@@ -87,7 +71,7 @@ fn the_timeline_waits_for_clients_that_start_slowly() {
 #[ignore = "slow tier"]
 fn a_test_template_finds_the_same_race_and_passes_once_it_is_mended() {
     require::target(&["python3"]);
-    let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("../ci/examples/own-server");
+    let example = project("ci/examples/own-server");
     let text = fs::read_to_string(example.join("template.yaml")).expect("the example has a suite");
     let directory = example.join("template");
     let text =
@@ -226,12 +210,9 @@ fn a_server_that_does_not_end_when_asked_to_does_not_keep_the_disks_of_others_mo
 
 /// Runs an embedded suite after `edit`, and returns the exit code and the output.
 fn embedded(name: &str, edit: impl Fn(String) -> String) -> (Option<i32>, String) {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    let suite = schism(&["suites", name], scratch.path()).stdout;
-    let suite = edit(String::from_utf8_lossy(&suite).into_owned());
-    fs::write(scratch.path().join("suite.yaml"), suite).expect("a suite");
-    let output = schism(&["run", "suite.yaml", "--seed", "1"], scratch.path());
-    (output.status.code(), said(&output))
+    let workspace = Workspace::empty();
+    workspace.write("suite.yaml", &edit(workspace.schism(&format!("suites {name}"), 0).out));
+    workspace.try_schism("run suite.yaml --seed 1")
 }
 
 #[test]
@@ -277,11 +258,10 @@ fn a_server_without_transactions_is_refused_before_it_starts() {
 fn etcd_keeps_its_promises_whatever_the_faults_are() {
     require::fuse();
     require::target(&["etcd"]);
-    let scratch = tempfile::tempdir().expect("a scratch directory");
+    let workspace = Workspace::empty();
     let run = |seed: u32| {
-        let output = schism(&["run", "etcd-swarm", "--seed", &seed.to_string()], scratch.path());
+        let (found, said) = workspace.try_schism(&format!("run etcd-swarm --seed {seed}"));
         // A fault may have found nothing to strike; then not everything could be judged.
-        let (found, said) = (output.status.code(), said(&output));
         assert!(matches!(found, Some(0 | 2)), "seed {seed}: {said}");
     };
     // They mostly wait.
@@ -319,13 +299,12 @@ fn assert_conclusive_run(
 ) -> String {
     require::target(&[program]);
     for _ in 0..3 {
-        let scratch = tempfile::tempdir().expect("a scratch directory");
-        let output = schism(&["run", suite, "--seed", "1"], scratch.path());
-        let nodes = fs::read_dir(scratch.path().join(format!("runs/{suite}/latest/nodes")));
+        let workspace = Workspace::empty();
+        let (code, report) = workspace.try_schism(&format!("run {suite} --seed 1"));
+        let nodes = fs::read_dir(workspace.path(&format!("runs/{suite}/latest/nodes")));
         let nodes = nodes.into_iter().flatten().flatten();
         let mut logs = nodes.flat_map(|node| fs::read(node.path().join("node.log")));
         let is_reached = logs.any(|log| shows_scenario(&String::from_utf8_lossy(&log)));
-        let (code, report) = (output.status.code(), said(&output));
         if code != Some(2) && (code != Some(0) || is_reached) {
             assert_eq!(code, Some(expected), "{report}");
             return report;
@@ -375,7 +354,7 @@ fn compare_and_set_is_linearizable_on_etcd() {
 #[ignore = "slow tier"]
 fn locks_and_plain_watches_are_valid_on_etcd() {
     require::target(&["etcd"]);
-    let here = crate::workspace::Workspace::new();
+    let here = Workspace::new();
     let suite = "suite: objects
 cluster: { nodes: 1, target: etcd }
 workloads:
@@ -391,7 +370,7 @@ phases: { warm-up: 6s, faults: 0s, recovery: 0s, quiesce: 30s }
 #[ignore = "slow tier"]
 fn a_nats_stream_is_a_valid_log() {
     require::target(&["nats-server"]);
-    let here = crate::workspace::Workspace::new();
+    let here = Workspace::new();
     let suite = "suite: log
 cluster: { nodes: 3, target: nats }
 workloads: [{ workload: { log: {} }, clients: 3, rate: 100, timeout: 10s }]

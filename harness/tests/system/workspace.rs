@@ -5,7 +5,11 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use checker::History;
 use serde_json::Value;
+
+/// The binary under test.
+pub(crate) const SCHISM: &str = env!("CARGO_BIN_EXE_schism");
 
 pub(crate) struct Workspace(tempfile::TempDir);
 
@@ -15,10 +19,21 @@ pub(crate) struct Printed {
     pub(crate) err: String,
 }
 
+impl Printed {
+    /// Returns standard error, followed by standard output.
+    pub(crate) fn both(self) -> String {
+        self.err + &self.out
+    }
+}
+
 impl Workspace {
+    pub(crate) fn empty() -> Workspace {
+        Workspace(tempfile::tempdir().unwrap())
+    }
+
     /// Creates a directory with the suites `good.yaml` and `bad.yaml`, whose runs are valid and invalid.
     pub(crate) fn new() -> Workspace {
-        let workspace = Workspace(tempfile::tempdir().unwrap());
+        let workspace = Workspace::empty();
         workspace.suite("good", "200ms", "true");
         workspace.suite("bad", "200ms", "echo the balance is wrong; false");
         workspace
@@ -96,7 +111,7 @@ phases: {{ warm-up: {lasting}, faults: 0s, recovery: 0s, quiesce: 60s }}
     }
 
     pub(crate) fn command(&self, line: &str) -> Command {
-        let mut command = self.program(env!("CARGO_BIN_EXE_schism"));
+        let mut command = self.program(SCHISM);
         command.args(line.split_whitespace());
         command
     }
@@ -105,6 +120,25 @@ phases: {{ warm-up: {lasting}, faults: 0s, recovery: 0s, quiesce: 60s }}
     #[track_caller]
     pub(crate) fn schism(&self, line: &str, code: i32) -> Printed {
         expect(&mut self.command(line), code)
+    }
+
+    /// Calls `schism`, and returns its exit code and both output streams.
+    pub(crate) fn try_schism(&self, line: &str) -> (Option<i32>, String) {
+        let Output { status, stdout, stderr } = self.command(line).output().unwrap();
+        (status.code(), String::from_utf8_lossy(&[stderr, stdout].concat()).into_owned())
+    }
+
+    /// Runs the suite with this `text`, which must end with `code`. Returns both output streams.
+    #[track_caller]
+    pub(crate) fn run_suite(&self, text: &str, options: &str, code: i32) -> String {
+        self.write("suite.yaml", text);
+        self.schism(&format!("run suite.yaml {options}"), code).both()
+    }
+
+    /// Returns the history of the latest run of the suite with this `name`.
+    #[track_caller]
+    pub(crate) fn history(&self, name: &str) -> History {
+        History::parse(self.read(&format!("runs/{name}/latest/history.jsonl")).as_bytes()).unwrap()
     }
 }
 

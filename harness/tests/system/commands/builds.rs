@@ -1,7 +1,7 @@
 //! Tests `bisect` and `compare` with builds of the server under test.
 
 use crate::require;
-use crate::workspace::{Workspace, assert_has, project};
+use crate::workspace::{SCHISM, Workspace, assert_has, project};
 
 const SUITE: &str = r#"
 suite: own
@@ -62,10 +62,7 @@ fn a_build_of_the_bundled_store_is_a_schism_binary_and_needs_a_verdict_to_be_goo
     let here = Workspace::new();
     here.suite("by-build", "200ms", "test \"$(cat build)\" = ./v1");
     for build in ["v1", "v2", "v3"] {
-        here.script(
-            build,
-            &format!("echo $0 >build; exec '{}' \"$@\"", env!("CARGO_BIN_EXE_schism")),
-        );
+        here.script(build, &format!("echo $0 >build; exec '{SCHISM}' \"$@\""));
     }
     let bisect =
         |builds: &str, code| here.schism(&format!("bisect by-build.yaml --times 1 {builds}"), code);

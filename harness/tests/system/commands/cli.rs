@@ -1,44 +1,21 @@
 //! Tests the messages and exit codes for mistakes of a new user.
 
-use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::Stdio;
 
 use crate::require;
-
-fn schism(arguments: &[&str], directory: &Path) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_schism"))
-        .args(arguments)
-        .current_dir(directory)
-        .env_remove("CARGO")
-        .env("SCHISM_RUN", "cli-test")
-        .output()
-        .expect("the binary can be started")
-}
-
-/// Runs `schism`, and returns the exit code and standard error.
-fn refused(arguments: &[&str], directory: &Path) -> (Option<i32>, String) {
-    let output = schism(arguments, directory);
-    (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
-}
-
-fn scratch() -> tempfile::TempDir {
-    tempfile::tempdir().expect("a scratch directory")
-}
+use crate::workspace::{SCHISM, Workspace, assert_has, expect, project};
 
 const SUITE: &str = include_str!("../../../../ci/suites/smoke.yaml");
 
 #[test]
 fn an_unknown_command_is_wrong_usage() {
-    let (code, text) = refused(&["brake"], scratch().path());
-    assert_eq!(code, Some(254), "{text}");
-    assert!(text.contains("unrecognized subcommand 'brake'"), "{text}");
+    let text = Workspace::empty().schism("brake", 254).err;
+    assert_has(&text, "unrecognized subcommand 'brake'");
 }
 
 #[test]
 fn help_groups_the_commands_on_one_screen() {
-    let output = schism(&["--help"], scratch().path());
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert_eq!(output.status.code(), Some(0));
+    let text = Workspace::empty().schism("--help", 0).out;
     assert!(text.lines().count() <= 40 && text.lines().all(|it| it.len() <= 80), "{text}");
     for word in ["run", "demo", "replay", "check", "selftest", "Exit codes", "Get started:\n  init"]
     {
@@ -48,15 +25,13 @@ fn help_groups_the_commands_on_one_screen() {
 
 #[test]
 fn help_on_checking_fits_two_screens() {
-    let output = schism(&["check", "--help"], scratch().path());
-    let lines = String::from_utf8_lossy(&output.stdout).lines().count();
+    let lines = Workspace::empty().schism("check --help", 0).out.lines().count();
     assert!((40..=90).contains(&lines), "{lines} lines");
 }
 
 #[test]
 fn help_on_running_names_every_fault_in_a_column_of_its_own() {
-    let output = schism(&["run", "--help"], scratch().path());
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
+    let text = Workspace::empty().schism("run --help", 0).out;
     let list = text.lines().skip_while(|line| !line.starts_with("Faults")).skip(1);
     let first_column =
         list.filter(|line| !line.starts_with("   ")).filter_map(|it| it.split_whitespace().next());
@@ -67,74 +42,64 @@ fn help_on_running_names_every_fault_in_a_column_of_its_own() {
 
 #[test]
 fn a_fault_is_told_with_its_evidence_and_an_unknown_one_with_those_there_are() {
-    let output = schism(&["faults", "kill"], scratch().path());
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert_eq!(output.status.code(), Some(0));
+    let text = Workspace::empty().schism("faults kill", 0).out;
     assert!(text.contains("evidence: the wait status") && !text.contains("partition"), "{text}");
-    let (code, text) = refused(&["faults", "murder"], scratch().path());
-    assert_eq!(code, Some(254), "{text}");
+    let text = Workspace::empty().schism("faults murder", 254).err;
     assert!(text.contains("`murder`") && text.contains("partition, impair"), "{text}");
 }
 
 #[test]
 fn a_suite_that_is_not_there_is_named_with_those_there_are() {
-    let (code, text) = refused(&["run", "smok"], scratch().path());
-    assert_eq!(code, Some(254), "{text}");
+    let text = Workspace::empty().schism("run smok", 254).err;
     assert!(text.contains("smok") && text.contains("smoke, sloppy-handoff"), "{text}");
 }
 
 #[test]
 fn a_wrong_node_name_is_shown_where_it_stands() {
-    let scratch = scratch();
+    let workspace = Workspace::empty();
     let text = SUITE.replacen("- kill: {", "- kill: { nodes: [n7],", 1);
-    std::fs::write(scratch.path().join("mine.yaml"), text).expect("a suite");
-    let (code, text) = refused(&["run", "mine.yaml"], scratch.path());
-    assert_eq!(code, Some(254), "{text}");
-    assert!(text.contains("mine.yaml:28:"), "{text}");
-    assert!(text.contains("there is no node `n7`"), "{text}");
-    assert!(text.contains("n1, n2, n3, n4, n5"), "{text}");
+    workspace.write("mine.yaml", &text);
+    let text = workspace.schism("run mine.yaml", 254).err;
+    assert_has(&text, "mine.yaml:28:");
+    assert_has(&text, "there is no node `n7`");
+    assert_has(&text, "n1, n2, n3, n4, n5");
 }
 
 #[test]
 fn broken_yaml_is_shown_where_it_breaks_and_nothing_is_left() {
-    let scratch = scratch();
-    std::fs::write(scratch.path().join("mine.yaml"), "suite: [oops\n").expect("a suite");
-    let (code, text) = refused(&["run", "mine.yaml"], scratch.path());
-    assert_eq!(code, Some(254), "{text}");
-    assert!(text.contains("mine.yaml:"), "{text}");
-    assert!(!scratch.path().join("runs").exists(), "a run directory was made for nothing");
+    let workspace = Workspace::empty();
+    workspace.write("mine.yaml", "suite: [oops\n");
+    let text = workspace.schism("run mine.yaml", 254).err;
+    assert_has(&text, "mine.yaml:");
+    assert!(!workspace.path("runs").exists(), "a run directory was made for nothing");
 }
 
 #[test]
 fn a_directory_that_cannot_be_made_is_named_before_anything_starts() {
-    let scratch = scratch();
-    std::fs::write(scratch.path().join("runs"), "a file in the way").expect("a file");
-    let (code, text) = refused(&["run", "smoke"], scratch.path());
-    assert_eq!(code, Some(254), "{text}");
-    assert!(text.contains("runs"), "{text}");
+    let workspace = Workspace::empty();
+    workspace.write("runs", "a file in the way");
+    let text = workspace.schism("run smoke", 254).err;
+    assert_has(&text, "runs");
 }
 
 #[test]
 fn the_same_seed_prints_the_same_plan() {
-    let scratch = scratch();
-    let plan = |seed: &str| {
-        schism(&["run", "smoke", "--plan-only", "--seed", seed], scratch.path()).stdout
-    };
+    let workspace = Workspace::empty();
+    let plan =
+        |seed: &str| workspace.schism(&format!("run smoke --plan-only --seed {seed}"), 0).out;
     assert_eq!(plan("5"), plan("5"));
     assert_ne!(plan("5"), plan("6"));
 }
 
 #[test]
 fn a_history_that_is_none_is_refused_with_its_line() {
-    let scratch = scratch();
+    let workspace = Workspace::empty();
     let event = r#"{"time":1,"process":0,"type":"invoke","f":"read","key":"register:0"}"#;
-    std::fs::write(scratch.path().join("h.jsonl"), format!("{event}\n{{oops\n")).expect("a file");
-    let (code, text) = refused(&["check", "h.jsonl"], scratch.path());
-    assert_eq!(code, Some(254), "{text}");
+    workspace.write("h.jsonl", &format!("{event}\n{{oops\n"));
+    let text = workspace.schism("check h.jsonl", 254).err;
     assert!(text.contains("h.jsonl") && text.contains("line 2"), "{text}");
-    let (code, text) = refused(&["check", "nowhere.jsonl"], scratch.path());
-    assert_eq!(code, Some(254), "{text}");
-    assert!(text.contains("nowhere.jsonl"), "{text}");
+    let text = workspace.schism("check nowhere.jsonl", 254).err;
+    assert_has(&text, "nowhere.jsonl");
 }
 
 /// A write, and a read that returns its value, as in the help of `schism check`.
@@ -146,35 +111,28 @@ const WRITE_AND_READ: &str = r#"{"time":120000,"process":3,"type":"invoke","f":"
 
 #[test]
 fn a_directory_and_an_empty_file_are_told_from_a_history() {
-    let scratch = scratch();
-    let (code, text) = refused(&["check", "."], scratch.path());
-    assert_eq!(code, Some(254), "{text}");
-    assert!(text.contains("not a run directory"), "{text}");
-    std::fs::write(scratch.path().join("empty.jsonl"), "").expect("a file");
-    let output = schism(&["check", "empty.jsonl"], scratch.path());
-    let text = String::from_utf8_lossy(&output.stdout);
-    assert_eq!(output.status.code(), Some(2), "{text}");
-    assert!(text.contains("no operations"), "{text}");
+    let workspace = Workspace::empty();
+    let text = workspace.schism("check .", 254).err;
+    assert_has(&text, "not a run directory");
+    workspace.write("empty.jsonl", "");
+    let text = workspace.schism("check empty.jsonl", 2).out;
+    assert_has(&text, "no operations");
 }
 
 #[test]
 fn a_certificate_holds_for_its_own_history_in_any_format_and_for_no_other() {
-    let scratch = scratch();
+    let workspace = Workspace::empty();
     let (rest, last) = WRITE_AND_READ.split_at(WRITE_AND_READ.len() - 4);
     let other = format!("{rest}{}", last.replace('2', "1"));
-    std::fs::write(scratch.path().join("h.jsonl"), WRITE_AND_READ).expect("a file");
-    std::fs::write(scratch.path().join("other.jsonl"), other).expect("a file");
-    let keep = ["check", "h.jsonl", "--certificate", "h.cert", "--export", "h.edn"];
-    assert_eq!(schism(&keep, scratch.path()).status.code(), Some(0));
+    workspace.write("h.jsonl", WRITE_AND_READ);
+    workspace.write("other.jsonl", &other);
+    workspace.schism("check h.jsonl --certificate h.cert --export h.edn", 0);
     for (history, code) in [("h.jsonl", 0), ("h.edn", 0), ("other.jsonl", 254)] {
-        let (found, text) = refused(&["check", history, "--verify", "h.cert"], scratch.path());
-        assert_eq!(found, Some(code), "{history}: {text}");
+        workspace.schism(&format!("check {history} --verify h.cert"), code);
     }
-    let causal = ["check", "h.jsonl", "-p", "causal", "--certificate", "h.cert"];
-    assert_eq!(schism(&causal, scratch.path()).status.code(), Some(0));
-    let verified = schism(&["check", "h.jsonl", "--verify", "h.cert"], scratch.path());
-    let said = String::from_utf8_lossy(&verified.stdout).into_owned();
-    assert_eq!(said, "The certificate is verified: h.jsonl is valid (causal).\n");
+    workspace.schism("check h.jsonl -p causal --certificate h.cert", 0);
+    let output = workspace.schism("check h.jsonl --verify h.cert", 0).out;
+    assert_eq!(output, "The certificate is verified: h.jsonl is valid (causal).\n");
 }
 
 /// A read that returns 0 before any write.
@@ -184,53 +142,44 @@ const READ_OF_ZERO: &str = r#"{"time":1000,"process":4,"type":"invoke","f":"read
 
 #[test]
 fn what_a_register_began_with_is_unknown_until_it_is_said() {
-    let scratch = scratch();
+    let workspace = Workspace::empty();
     let history = format!("{READ_OF_ZERO}{WRITE_AND_READ}");
-    std::fs::write(scratch.path().join("h.jsonl"), history).expect("a file");
-    let check = |arguments: &[&str]| {
-        let output = schism(&[&["check", "h.jsonl"], arguments].concat(), scratch.path());
-        let text = String::from_utf8_lossy(&output.stdout);
-        (output.status.code(), text.split_whitespace().collect::<Vec<_>>().join(" "))
-    };
-    for promises in [&[][..], &["-p", "linearizable,sequential,causal,sessions"]] {
-        let (code, text) = check(promises);
-        assert_eq!(code, Some(2), "{text}");
+    workspace.write("h.jsonl", &history);
+    let check =
+        |options: &str, code| workspace.schism(&format!("check h.jsonl {options}"), code).out;
+    for properties in ["", "-p linearizable,sequential,causal,sessions"] {
+        let text = check(properties, 2).split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(text.contains("possible initial value") && text.contains("--initial 0"), "{text}");
-        for (initial, expected) in [("0", 0), ("nil", 1), ("7", 1)] {
-            let (code, text) = check(&[&["--initial", initial], promises].concat());
-            assert_eq!(code, Some(expected), "{initial}: {text}");
+        for (initial, code) in [("0", 0), ("nil", 1), ("7", 1)] {
+            check(&format!("--initial {initial} {properties}"), code);
         }
     }
-    for (initial, verdict) in [(&[][..], 2), (&["--initial", "0"], 0), (&["--initial", "nil"], 1)] {
-        check(&[&["--certificate", "h.cert"], initial].concat());
-        let (code, text) = check(&["--verify", "h.cert"]);
-        assert_eq!(code, Some(verdict), "{initial:?}: {text}");
+    for (initial, code) in [("", 2), ("--initial 0", 0), ("--initial nil", 1)] {
+        check(&format!("--certificate h.cert {initial}"), code);
+        check("--verify h.cert", code);
     }
 }
 
 #[test]
 fn what_keys_are_taken_for_is_said_unless_it_was_asked_for() {
-    let scratch = scratch();
-    std::fs::write(scratch.path().join("h.jsonl"), WRITE_AND_READ).expect("a file");
-    let told = |arguments: &[&str]| {
-        let output = schism(&[&["check", "h.jsonl"], arguments].concat(), scratch.path());
-        let text = String::from_utf8_lossy(&output.stdout);
+    let workspace = Workspace::empty();
+    workspace.write("h.jsonl", WRITE_AND_READ);
+    let names_model = |options: &str| {
+        let text = workspace.schism(&format!("check h.jsonl {options}"), 0).out;
         text.split_whitespace()
             .collect::<Vec<_>>()
             .join(" ")
             .contains("inferred model: register; override with -m")
     };
-    assert_eq!([told(&[]), told(&["-m", "register"])], [true, false]);
+    assert_eq!([names_model(""), names_model("-m register")], [true, false]);
 }
 
 #[test]
 fn an_option_that_nothing_would_look_at_is_refused() {
-    let scratch = scratch();
-    std::fs::write(scratch.path().join("h.jsonl"), WRITE_AND_READ).expect("a file");
-    let check = |arguments: &str| {
-        let arguments: Vec<&str> = arguments.split(' ').collect();
-        refused(&[&["check", "h.jsonl"], &arguments[..]].concat(), scratch.path())
-    };
+    let workspace = Workspace::empty();
+    workspace.write("h.jsonl", WRITE_AND_READ);
+    let check =
+        |options: &str, code| workspace.schism(&format!("check h.jsonl {options}"), code).err;
     for (arguments, needs) in [
         ("-p sessions -m lock", "-p linearizability"),
         ("-p durable --failed-cas-observes", "-p linearizability"),
@@ -240,18 +189,16 @@ fn an_option_that_nothing_would_look_at_is_refused() {
         ("--verify h.cert -m lock", "--model"),
         ("--verify h.cert --export h.edn", "--export"),
     ] {
-        let (code, text) = check(arguments);
-        assert_eq!(code, Some(254), "{arguments}: {text}");
-        assert!(text.contains(needs), "{arguments}: {text}");
+        assert_has(&check(arguments, 254), needs);
     }
     for arguments in ["-m register", "-p linearizable -m register", "-p staleness --quorum 3/1/1"] {
-        assert_eq!(check(arguments).0, Some(0), "{arguments}");
+        check(arguments, 0);
     }
 }
 
 #[test]
 fn a_recorded_history_is_judged_and_the_worst_verdict_counts() {
-    let histories = Path::new(env!("CARGO_MANIFEST_DIR")).join("../checker/testdata");
+    let histories = project("checker/testdata");
     let named = |ending: &str| {
         let mut names: Vec<String> = std::fs::read_dir(&histories)
             .expect("the checker's recorded histories")
@@ -262,32 +209,26 @@ fn a_recorded_history_is_judged_and_the_worst_verdict_counts() {
         names.into_iter().next().expect("one of each verdict")
     };
     let (valid, invalid) = (named(".valid.jsonl"), named(".invalid.jsonl"));
-    let code = |arguments: &[&str]| schism(arguments, &histories).status.code();
-    assert_eq!(code(&["check", &valid]), Some(0), "{valid}");
-    assert_eq!(code(&["check", &invalid]), Some(1), "{invalid}");
-    assert_eq!(
-        code(&["check", "empty.unknown.jsonl"]),
-        Some(2),
-        "an empty history must be unknown"
-    );
-    assert_eq!(code(&["check", "register-unknown-function.unknown.jsonl", &valid]), Some(2));
-    assert_eq!(
-        code(&["check", &invalid, "empty.unknown.jsonl"]),
-        Some(1),
-        "the worst verdict must count"
-    );
+    let check = |files: &[&str], code| {
+        expect(Workspace::empty().command("check").args(files).current_dir(&histories), code)
+    };
+    check(&[&valid], 0);
+    check(&[&invalid], 1);
+    check(&["empty.unknown.jsonl"], 2);
+    check(&["register-unknown-function.unknown.jsonl", &valid], 2);
+    check(&[&invalid, "empty.unknown.jsonl"], 1);
 }
 
 #[test]
 fn findings_of_several_histories_are_one_json_document() {
-    let histories = Path::new(env!("CARGO_MANIFEST_DIR")).join("../checker/testdata");
+    let histories = project("checker/testdata");
     let (valid, invalid) = ("register-in-order.valid.jsonl", "register-stale-read.invalid.jsonl");
-    let output = schism(&["check", "--json", valid, invalid], &histories);
-    let all: serde_json::Value = serde_json::from_slice(&output.stdout).expect("one document");
+    let mut command = Workspace::empty().command(&format!("check --json {valid} {invalid}"));
+    let json = expect(command.current_dir(histories), 1).out;
+    let all: serde_json::Value = serde_json::from_str(&json).expect("one document");
     let told = |at: usize| (&all[at]["history"], &all[at]["verdict"]);
     assert_eq!(told(0), (&valid.into(), &"valid".into()));
     assert_eq!(told(1), (&invalid.into(), &"invalid".into()));
-    assert_eq!(output.status.code(), Some(1));
 }
 
 /// Returns a history that is hard to judge: clients concurrently swap each of seven values for each
@@ -314,105 +255,89 @@ fn hard_to_judge() -> String {
 
 #[test]
 fn a_search_that_takes_too_long_ends_as_unknown_and_says_that_its_time_was_up() {
-    let scratch = scratch();
-    std::fs::write(scratch.path().join("hard.jsonl"), hard_to_judge()).expect("a file");
+    let workspace = Workspace::empty();
+    workspace.write("hard.jsonl", &hard_to_judge());
     for budget in ["0s", "30ms"] {
-        let judged = schism(&["check", "hard.jsonl", "--time-budget", budget], scratch.path());
-        let text = String::from_utf8_lossy(&judged.stdout);
+        let text = workspace.schism(&format!("check hard.jsonl --time-budget {budget}"), 2).out;
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert_eq!(judged.status.code(), Some(2), "{budget}: {text}");
         assert!(text.contains("the search gave up at its time limit"), "{budget}: {text}");
     }
-    let (code, text) = refused(&["check", "hard.jsonl", "--time-budget", "soon"], scratch.path());
-    assert_eq!(code, Some(254), "{text}");
-    assert!(text.contains("such as 500ms"), "{text}");
+    let text = workspace.schism("check hard.jsonl --time-budget soon", 254).err;
+    assert_has(&text, "such as 500ms");
 }
 
 #[test]
 fn a_reader_who_has_seen_enough_is_no_failure_but_a_full_disk_is() {
-    let code = |stdout: Stdio| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_schism"));
-        let output = command.arg("suites").stdout(stdout).stderr(Stdio::piped()).output();
-        let output = output.expect("the binary can be started");
-        (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
-    };
+    let error =
+        |stdout: Stdio, code| expect(Workspace::empty().command("suites").stdout(stdout), code).err;
     let (reader, writer) = std::io::pipe().expect("a pipe");
     drop(reader);
-    assert_eq!(code(writer.into()), (Some(0), String::new()));
+    assert_eq!(error(writer.into(), 0), "");
     let full = std::fs::File::options().write(true).open("/dev/full").expect("Linux has one");
-    let (code, text) = code(full.into());
-    assert_eq!(code, Some(255), "{text}");
-    assert!(text.contains("failed to write to standard output"), "{text}");
+    let text = error(full.into(), 255);
+    assert_has(&text, "failed to write to standard output");
 }
 
 #[test]
 fn a_plan_edited_into_nonsense_is_refused_where_it_stands() {
-    let scratch = scratch();
-    let plan = schism(&["run", "smoke", "--plan-only", "--seed", "5"], scratch.path()).stdout;
-    let plan = String::from_utf8(plan).expect("a plan is text");
+    let workspace = Workspace::empty();
+    let plan = workspace.schism("run smoke --plan-only --seed 5", 0).out;
     let edited = plan.replacen("kill:\n    - n", "kill:\n    - n9", 1);
     assert_ne!(plan, edited);
-    std::fs::write(scratch.path().join("plan.yaml"), edited).expect("a plan");
-    let (code, text) = refused(&["replay", "plan.yaml"], scratch.path());
-    assert_eq!(code, Some(254), "{text}");
+    workspace.write("plan.yaml", &edited);
+    let text = workspace.schism("replay plan.yaml", 254).err;
     assert!(text.contains("there is no node `n9") && text.contains("plan.yaml:"), "{text}");
-    assert!(!scratch.path().join("runs").exists(), "a run directory was made for nothing");
+    assert!(!workspace.path("runs").exists(), "a run directory was made for nothing");
 }
 
 #[test]
 fn a_suite_taken_for_a_plan_and_the_reverse_are_answered_with_the_right_command() {
-    let directory = scratch();
-    std::fs::write(directory.path().join("suite.yaml"), SUITE).unwrap();
-    let plan = schism(&["run", "smoke", "--seed", "7", "--plan-only"], directory.path());
-    std::fs::write(directory.path().join("plan.yaml"), plan.stdout).unwrap();
+    let workspace = Workspace::empty();
+    workspace.write("suite.yaml", SUITE);
+    let plan = workspace.schism("run smoke --seed 7 --plan-only", 0);
+    workspace.write("plan.yaml", &plan.out);
     let told = [
-        (["replay", "suite.yaml"], "`schism run suite.yaml`"),
-        (["replay", "smoke"], "`schism run smoke`"),
-        (["run", "plan.yaml"], "`schism replay plan.yaml`"),
-        (["run", "."], "`schism replay .`"),
+        ("replay suite.yaml", "`schism run suite.yaml`"),
+        ("replay smoke", "`schism run smoke`"),
+        ("run plan.yaml", "`schism replay plan.yaml`"),
+        ("run .", "`schism replay .`"),
     ];
     for (arguments, command) in told {
-        let (code, text) = refused(&arguments, directory.path());
-        assert_eq!(code, Some(254), "{arguments:?}: {text}");
-        assert!(text.contains(command), "{arguments:?}: {text}");
+        assert_has(&workspace.schism(arguments, 254).err, command);
     }
 }
 
 #[test]
 fn man_pages_keep_the_lines_of_their_examples() {
-    let directory = scratch();
-    assert!(schism(&["man", "pages"], directory.path()).status.success());
-    let page = std::fs::read_to_string(directory.path().join("pages/schism-check.1")).unwrap();
+    let workspace = Workspace::empty();
+    workspace.schism("man pages", 0);
+    let page = workspace.read("pages/schism-check.1");
     let notes = page.split_once(".SH NOTES\n.nf\n").expect("notes that are not filled").1;
-    assert!(notes.contains("\n  schism check history.edn"), "{notes}");
-    assert!(notes.contains("\n.fi\n"), "{notes}");
+    assert_has(notes, "\n  schism check history.edn");
+    assert_has(notes, "\n.fi\n");
 }
 
 #[test]
 fn a_port_in_use_is_named() {
-    let scratch = scratch();
+    let workspace = Workspace::empty();
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = taken.local_addr().expect("bound").to_string();
-    let (code, text) = refused(&["node", "--listen", &address], scratch.path());
-    assert_eq!(code, Some(255), "{text}");
+    let text = workspace.schism(&format!("node --listen {address}"), 255).err;
     assert!(text.contains(&address) && text.contains("in use"), "{text}");
-    let (code, text) = refused(
-        &["node", "--listen", &free_address(), "--metrics", &address, "--data", "none"],
-        scratch.path(),
-    );
-    assert_eq!(code, Some(255), "{text}");
+    let free = free_address();
+    let text =
+        workspace.schism(&format!("node --listen {free} --metrics {address} --data none"), 255).err;
     assert!(text.contains(&format!("for `metrics` at {address}")), "{text}");
-    assert!(!scratch.path().join("none").exists(), "data were made for nothing");
+    assert!(!workspace.path("none").exists(), "data were made for nothing");
 }
 
 #[test]
 fn a_node_whose_data_directory_is_a_file_says_so() {
-    let scratch = scratch();
-    std::fs::write(scratch.path().join("data"), "a file in the way").expect("a file");
-    let (code, text) =
-        refused(&["node", "--listen", &free_address(), "--data", "data"], scratch.path());
-    assert_eq!(code, Some(255), "{text}");
-    assert!(text.contains("data"), "{text}");
+    let workspace = Workspace::empty();
+    workspace.write("data", "a file in the way");
+    let free = free_address();
+    let text = workspace.schism(&format!("node --listen {free} --data data"), 255).err;
+    assert_has(&text, "data");
 }
 
 /// Returns an address where no process listens: it was bound and released just now.
@@ -422,31 +347,22 @@ fn free_address() -> String {
 }
 
 /// Runs `schism` where network namespaces are not allowed: in a user namespace whose limit for them
-/// is 0, created with a tool that every Debian has. Returns the exit code, and both output streams.
-fn without_namespaces(arguments: &[&str], directory: &Path) -> (Option<i32>, String) {
+/// is 0, created with a tool that every Debian has. Asserts `code`, and returns both output streams.
+fn without_namespaces(workspace: &Workspace, line: &str, code: i32) -> String {
     require::user_namespaces();
     let limited = "echo 0 > /proc/sys/user/max_net_namespaces && exec \"$0\" \"$@\"";
-    let output = Command::new("unshare")
-        .args(["--user", "--map-root-user", "sh", "-c", limited, env!("CARGO_BIN_EXE_schism")])
-        .args(arguments)
-        .env("SCHISM_RUN", "cli-test")
-        .current_dir(directory)
-        .output()
-        .expect("unshare of util-linux can be started");
-    let text = [output.stderr, output.stdout].concat();
-    (output.status.code(), String::from_utf8_lossy(&text).into_owned())
+    let mut unshare = workspace.program("unshare");
+    unshare.args(["--user", "--map-root-user", "sh", "-c", limited, SCHISM]);
+    expect(unshare.args(line.split(' ')), code).both()
 }
 
 #[test]
 fn a_machine_without_namespaces_is_told_the_remedy() {
-    let scratch = scratch();
-    let insists = ["run", "smoke", "--seed", "1", "--tier", "namespaces"];
-    let (code, text) = without_namespaces(&insists, scratch.path());
-    assert_eq!(code, Some(255), "{text}");
+    let workspace = Workspace::empty();
+    let text = without_namespaces(&workspace, "run smoke --seed 1 --tier namespaces", 255);
     assert!(text.contains("namespace") && text.contains("schism doctor"), "{text}");
-    let (code, text) = without_namespaces(&["doctor"], scratch.path());
-    assert_eq!(code, Some(0), "{text}");
-    assert!(text.contains("remedy: a limit of namespaces is reached"), "{text}");
+    let text = without_namespaces(&workspace, "doctor", 0);
+    assert_has(&text, "remedy: a limit of namespaces is reached");
     let tier = text.lines().last().unwrap_or_default();
     assert!(
         tier.starts_with("ok      network mode") && tier.contains("relays (loopback)"),
@@ -472,13 +388,11 @@ faults:
 
 #[test]
 fn a_machine_without_namespaces_runs_suites_on_relays_and_says_so_in_a_line() {
-    let scratch = scratch();
-    std::fs::write(scratch.path().join("short.yaml"), SHORT).expect("a suite");
-    let run = ["run", "short.yaml", "--seed", "1"];
-    let (code, text) = without_namespaces(&run, scratch.path());
-    assert_eq!(code, Some(0), "{text}");
+    let workspace = Workspace::empty();
+    workspace.write("short.yaml", SHORT);
+    let text = without_namespaces(&workspace, "run short.yaml --seed 1", 0);
     let told: Vec<&str> = text.lines().filter(|line| line.starts_with("network ")).collect();
     let [told] = told[..] else { panic!("{text}") };
     assert!(told.contains("relays") && told.contains("schism doctor"), "{told}");
-    assert!(text.contains("seed 1 · relays (loopback)"), "{text}");
+    assert_has(&text, "seed 1 · relays (loopback)");
 }

@@ -1,17 +1,14 @@
 //! Tests `schism compare` on recorded runs: what it prints, and the exit code that CI relies on.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
-/// Returns exit code and output of `schism compare BEFORE AFTER`.
-fn compare(before: &Path, after: &Path) -> (Option<i32>, String) {
-    let output = Command::new(env!("CARGO_BIN_EXE_schism"))
-        .arg("compare")
-        .args([before, after])
-        .output()
-        .expect("the binary can be started");
-    let said = [output.stdout, output.stderr].concat();
-    (output.status.code(), String::from_utf8_lossy(&said).into_owned())
+use crate::workspace::{Workspace, expect};
+
+/// Returns the output of `schism compare BEFORE AFTER`, which must end with `code`.
+#[track_caller]
+fn compare(before: &Path, after: &Path, code: i32) -> String {
+    let printed = expect(Workspace::empty().command("compare").args([before, after]), code);
+    printed.out + &printed.err
 }
 
 /// Copies the recorded run `times` times to `home`, where each took `factor` times as long to answer as the last.
@@ -42,68 +39,68 @@ fn runs(home: &Path, times: u32, factor: f64, verdict: &str) -> PathBuf {
 
 #[test]
 fn the_exit_code_says_whether_the_second_side_is_worse() {
-    let scratch = tempfile::tempdir().unwrap();
-    let make = |name: &str, times, factor, verdict| {
-        runs(&scratch.path().join(name), times, factor, verdict)
-    };
+    let workspace = Workspace::empty();
+    let make =
+        |name: &str, times, factor, verdict| runs(&workspace.path(name), times, factor, verdict);
     let base = make("base", 4, 1.0, "valid");
-    let (code, said) = compare(&base, &make("same", 3, 1.0, "valid"));
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.starts_with("No difference found (runs: 4 before, 3 after)."), "{said}");
+    let output = compare(&base, &make("same", 3, 1.0, "valid"), 0);
+    assert!(output.starts_with("No difference found (runs: 4 before, 3 after)."), "{output}");
 
     let slow = make("slow", 4, 3.0, "valid");
-    let (code, said) = compare(&base, &slow);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.starts_with("Worse") && said.contains("p99") && said.contains("3.00 ("), "{said}");
-    let (code, said) = compare(&slow, &base);
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.starts_with("Better"), "{said}");
+    let output = compare(&base, &slow, 1);
+    assert!(
+        output.starts_with("Worse") && output.contains("p99") && output.contains("3.00 ("),
+        "{output}"
+    );
+    let output = compare(&slow, &base, 0);
+    assert!(output.starts_with("Better"), "{output}");
 
-    let (code, said) = compare(&base, &make("broken", 4, 1.0, "invalid"));
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("0 of 4") && said.contains("4 of 4  violated more often"), "{said}");
-    let (code, said) = compare(&base, &make("once", 1, 1.0, "invalid"));
-    assert_eq!(code, Some(2), "{said}");
-    assert!(said.contains("not significant") && said.contains("three runs on each side"), "{said}");
+    let output = compare(&base, &make("broken", 4, 1.0, "invalid"), 1);
+    assert!(
+        output.contains("0 of 4") && output.contains("4 of 4  violated more often"),
+        "{output}"
+    );
+    let output = compare(&base, &make("once", 1, 1.0, "invalid"), 2);
+    assert!(
+        output.contains("not significant") && output.contains("three runs on each side"),
+        "{output}"
+    );
 }
 
 #[test]
 fn directories_that_happen_to_be_called_before_and_after_are_compared_like_any_others() {
-    let scratch = tempfile::tempdir().unwrap();
+    let workspace = Workspace::empty();
     let [before, after] = [("before", 4), ("after", 3)]
-        .map(|(name, times)| runs(&scratch.path().join(name), times, 1.0, "valid"));
-    let (code, said) = compare(&before, &after);
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.starts_with("No difference found (runs: 4 before, 3 after)."), "{said}");
+        .map(|(name, times)| runs(&workspace.path(name), times, 1.0, "valid"));
+    let output = compare(&before, &after, 0);
+    assert!(output.starts_with("No difference found (runs: 4 before, 3 after)."), "{output}");
 }
 
 #[test]
 fn a_round_that_lacks_a_run_is_left_out_on_both_sides() {
-    let scratch = tempfile::tempdir().unwrap();
+    let workspace = Workspace::empty();
     for (side, rounds) in [("before", 1..=4), ("after", 2..=5)] {
         for round in rounds {
-            runs(&scratch.path().join(format!("{side}/{round:04}")), 1, 1.0, "valid");
+            runs(&workspace.path(&format!("{side}/{round:04}")), 1, 1.0, "valid");
         }
     }
-    let (code, said) = compare(&scratch.path().join("before"), &scratch.path().join("after"));
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.starts_with("No difference found (runs: 3 before, 3 after)."), "{said}");
+    let output = compare(&workspace.path("before"), &workspace.path("after"), 0);
+    assert!(output.starts_with("No difference found (runs: 3 before, 3 after)."), "{output}");
 }
 
 #[test]
 fn sides_that_cannot_be_compared_are_refused_with_a_reason() {
-    let scratch = tempfile::tempdir().unwrap();
-    let run = runs(&scratch.path().join("run"), 1, 1.0, "valid");
+    let workspace = Workspace::empty();
+    let run = runs(&workspace.path("run"), 1, 1.0, "valid");
     for (after, reason) in [
-        (scratch.path().join("empty"), "has no finished run"),
+        (workspace.path("empty"), "has no finished run"),
         (PathBuf::from("smoke"), "one side has runs already"),
-        (scratch.path().join("nowhere"), "nowhere"),
+        (workspace.path("nowhere"), "nowhere"),
     ] {
         if after.ends_with("empty") {
             std::fs::create_dir(&after).unwrap();
         }
-        let (code, said) = compare(&run, &after);
-        assert_eq!(code, Some(254), "{said}");
-        assert!(said.contains(reason), "{said}");
+        let output = compare(&run, &after, 254);
+        assert!(output.contains(reason), "{output}");
     }
 }

@@ -1,36 +1,15 @@
 //! Tests `schism check` with histories of other tools: single files, and the directories that other
 //! harnesses leave.
 
-use std::path::Path;
-use std::process::Command;
-
-/// The result of the command: exit code, standard output and standard error.
-struct Answer {
-    code: Option<i32>,
-    told: String,
-    errors: String,
-}
-
-fn check(directory: &Path, arguments: &str) -> Answer {
-    let output = Command::new(env!("CARGO_BIN_EXE_schism"))
-        .arg("check")
-        .args(arguments.split_whitespace())
-        .current_dir(directory)
-        .output()
-        .expect("the binary can be started");
-    let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("text");
-    Answer { code: output.status.code(), told: text(output.stdout), errors: text(output.stderr) }
-}
+use crate::workspace::{Workspace, assert_has};
 
 /// Creates a directory with these files.
-fn files(files: &[(&str, &str)]) -> tempfile::TempDir {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
+fn files(files: &[(&str, &str)]) -> Workspace {
+    let workspace = Workspace::empty();
     for (name, text) in files {
-        let path = scratch.path().join(name);
-        std::fs::create_dir_all(path.parent().expect("a directory")).expect("a directory");
-        std::fs::write(path, text).expect("a file");
+        workspace.write(name, text);
     }
-    scratch
+    workspace
 }
 
 const FRESH: &str =
@@ -55,68 +34,64 @@ const OF_JEPSEN: &str = "\
 
 #[test]
 fn a_file_that_cannot_be_read_costs_only_its_own_verdict() {
-    let scratch = files(&[
+    let workspace = files(&[
         ("a.txt", FRESH),
         ("b.txt", "9\t:ok\t:read\t1\n"),
         ("c.txt", STALE),
         ("d.txt", "nothing to see\n"),
     ]);
-    let told = check(scratch.path(), "a.txt b.txt c.txt missing.txt d.txt");
-    assert_eq!(told.code, Some(254), "{}", told.errors);
+    let printed = workspace.schism("check a.txt b.txt c.txt missing.txt d.txt", 254);
     assert!(
-        told.told.contains("a.txt\nValid") && told.told.contains("c.txt\nInvalid"),
+        printed.out.contains("a.txt\nValid") && printed.out.contains("c.txt\nInvalid"),
         "{}",
-        told.told
+        printed.out
     );
     for why in
         ["b.txt as a history: line 1: process 9", "failed to open missing.txt", "nothing to see"]
     {
-        assert!(told.errors.contains(why), "{}", told.errors);
+        assert_has(&printed.err, why);
     }
 
-    let told = check(scratch.path(), "--json a.txt b.txt c.txt");
-    let all: serde_json::Value = serde_json::from_str(&told.told).expect("one document");
+    let printed = workspace.schism("check --json a.txt b.txt c.txt", 254);
+    let all: serde_json::Value = serde_json::from_str(&printed.out).expect("one document");
     let verdicts = [0, 1, 2].map(|at| all[at]["verdict"].as_str().expect("a verdict"));
-    assert_eq!((told.code, verdicts), (Some(254), ["valid", "unknown", "invalid"]));
+    assert_eq!(verdicts, ["valid", "unknown", "invalid"]);
     let error = all[1]["error"].as_str().expect("an error");
     assert!(error.contains("process 9 completes an operation it never invoked"), "{error}");
-    assert!(all[0].get("error").is_none() && all[0].get("warnings").is_none(), "{}", told.told);
+    assert!(all[0].get("error").is_none() && all[0].get("warnings").is_none(), "{}", printed.out);
 }
 
 #[test]
 fn a_history_cut_short_is_judged_up_to_there_with_a_warning() {
     let cut = format!("{OF_JEPSEN}{}", &OF_JEPSEN[..30]);
-    let scratch = files(&[("cut.edn", &cut), ("only.edn", &OF_JEPSEN[..30])]);
-    let told = check(scratch.path(), "--json cut.edn");
+    let workspace = files(&[("cut.edn", &cut), ("only.edn", &OF_JEPSEN[..30])]);
+    let printed = workspace.schism("check --json cut.edn", 0);
     let warning = "line 5 is truncated and was ignored";
-    assert_eq!((told.code, told.errors), (Some(0), format!("warning: cut.edn: {warning}\n")));
-    let all: serde_json::Value = serde_json::from_str(&told.told).expect("one document");
+    assert_eq!(printed.err, format!("warning: cut.edn: {warning}\n"));
+    let all: serde_json::Value = serde_json::from_str(&printed.out).expect("one document");
     assert_eq!(all[0]["warnings"], serde_json::json!([warning]));
-    let told = check(scratch.path(), "only.edn");
-    assert_eq!(told.code, Some(254));
-    assert!(told.errors.contains("line 1: the file is truncated here"), "{}", told.errors);
+    let printed = workspace.schism("check only.edn", 254);
+    assert_has(&printed.err, "line 1: the file is truncated here");
 }
 
 #[test]
 fn the_directory_of_a_jepsen_run_is_judged_by_its_history() {
-    let scratch = files(&[
+    let workspace = files(&[
         ("store/etcd/20261102T101500.000Z/history.edn", OF_JEPSEN),
         ("store/etcd/20261102T101500.000Z/results.edn", "{:valid? true}\n"),
         ("store/etcd/20261102T101500.000Z/test.jepsen", "JEPSEN\0\0"),
         ("store/etcd/20261102T093000.000Z/test.jepsen", "JEPSEN\0\0"),
         ("old/history.txt", STALE),
     ]);
-    let etcd = scratch.path().join("store/etcd");
+    let etcd = workspace.path("store/etcd");
     std::os::unix::fs::symlink("20261102T101500.000Z", etcd.join("latest")).expect("a link");
     for path in ["store/etcd/20261102T101500.000Z", "store/etcd/latest", "store/etcd"] {
-        let told = check(scratch.path(), path);
-        assert_eq!(told.code, Some(0), "{path}: {}", told.errors);
+        workspace.schism(&format!("check {path}"), 0);
     }
-    assert_eq!(check(scratch.path(), "old").code, Some(1));
-    let told = check(scratch.path(), "store/etcd/20261102T093000.000Z");
-    assert_eq!(told.code, Some(254));
-    assert!(told.errors.contains("only as test.jepsen"), "{}", told.errors);
-    assert!(told.errors.contains("write-history!"), "{}", told.errors);
+    workspace.schism("check old", 1);
+    let printed = workspace.schism("check store/etcd/20261102T093000.000Z", 254);
+    assert_has(&printed.err, "only as test.jepsen");
+    assert_has(&printed.err, "write-history!");
 }
 
 /// Returns an operation in the format in which etcd's tests write Porcupine histories.
@@ -136,7 +111,7 @@ fn the_clients_of_an_etcd_report_are_judged_together() {
     let none = r#"{"Range":{"KVs":[],"Count":0},"Revision":2}"#;
     let (wrote, read) = (operation(1, put, done, 100), operation(2, get, four, 200));
     let watch = r#"{"Request":{"Key":"a","Revision":1},"Responses":[{"IsProgressNotify":true,"Revision":2}]}"#;
-    let scratch = files(&[
+    let workspace = files(&[
         ("missed/client-1/watch.json", watch),
         ("missed/client-2/operations.json", &wrote),
         ("fine/client-1/watch.json.gz", ""),
@@ -146,35 +121,33 @@ fn the_clients_of_an_etcd_report_are_judged_together() {
         ("lost/client-2/operations.json", &operation(2, get, none, 200)),
     ]);
     for incomplete in ["fine", "missed/client-2/operations.json"] {
-        let result = check(scratch.path(), incomplete);
-        assert_eq!(result.code, Some(0));
-        assert!(result.errors.contains("watch.json"), "{}", result.errors);
+        let result = workspace.schism(&format!("check {incomplete}"), 0);
+        assert_has(&result.err, "watch.json");
     }
-    assert_eq!(check(scratch.path(), "missed").code, Some(1));
-    assert_eq!(check(scratch.path(), "lost").code, Some(1));
-    let told = check(scratch.path(), "fine/client-2/operations.json");
-    assert_eq!(told.code, Some(254));
-    assert!(told.errors.contains("only one client") && told.errors.contains("fine"));
+    workspace.schism("check missed", 1);
+    workspace.schism("check lost", 1);
+    let printed = workspace.schism("check fine/client-2/operations.json", 254);
+    assert!(printed.err.contains("only one client") && printed.err.contains("fine"));
 }
 
 #[test]
 fn records_that_no_poll_reached_are_accepted_only_on_request() {
     let log = "0 :invoke :send 1\n0 :ok :send 0\n0 :invoke :poll 0\n0 :ok :poll [[0 1]]\n\
                0 :invoke :send 2\n0 :ok :send 1\n";
-    let scratch = files(&[("log.txt", log)]);
-    let codes = ["log.txt", "log.txt --allow-unpolled", "log.txt --allow-unpolled -p fifo"]
-        .map(|arguments| check(scratch.path(), arguments).code);
-    assert_eq!(codes, [Some(2), Some(0), Some(254)]);
+    let workspace = files(&[("log.txt", log)]);
+    workspace.schism("check log.txt", 2);
+    workspace.schism("check log.txt --allow-unpolled", 0);
+    workspace.schism("check log.txt --allow-unpolled -p fifo", 254);
 }
 
 #[test]
 fn without_times_events_are_told_by_their_lines() {
-    let scratch = files(&[("stale.txt", STALE)]);
-    let told = check(scratch.path(), "stale.txt --pictures drawn").told;
-    let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(told.contains("at line 2, before W2 began at line 4"), "{told}");
-    assert!(told.contains("began, line ended, line") && !told.contains(" ms"), "{told}");
-    let drawn = std::fs::read_dir(scratch.path().join("drawn")).expect("pictures").flatten();
+    let workspace = files(&[("stale.txt", STALE)]);
+    let printed = workspace.schism("check stale.txt --pictures drawn", 1).out;
+    let printed = printed.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(printed.contains("at line 2, before W2 began at line 4"), "{printed}");
+    assert!(printed.contains("began, line ended, line") && !printed.contains(" ms"), "{printed}");
+    let drawn = std::fs::read_dir(workspace.path("drawn")).expect("pictures").flatten();
     let picture = drawn.map(|file| std::fs::read_to_string(file.path()).expect("a picture"));
     assert!(picture.last().expect("a picture").contains(">line 1<"));
 }
@@ -197,17 +170,15 @@ const TWO_KEYS: &str = r#"{"time":10,"process":0,"type":"invoke","f":"write","ke
 fn an_export_has_one_key_a_file_and_the_same_verdicts() {
     let one: String =
         TWO_KEYS.lines().filter(|line| line.contains("a:1")).collect::<Vec<_>>().join("\n");
-    let scratch = files(&[("two.jsonl", TWO_KEYS), ("one.jsonl", &one), ("taken", "")]);
-    assert_eq!(check(scratch.path(), "two.jsonl --export keys").code, Some(1));
-    let names = ["keys/a-1.edn", "keys/a-1-2.edn"];
-    let codes = names.map(|name| check(scratch.path(), name).code);
-    assert_eq!(codes, [Some(1), Some(0)]);
-    assert_eq!(check(scratch.path(), "one.jsonl --export one.edn").code, Some(0));
-    let text = std::fs::read_to_string(scratch.path().join("one.edn")).expect("an export");
+    let workspace = files(&[("two.jsonl", TWO_KEYS), ("one.jsonl", &one), ("taken", "")]);
+    workspace.schism("check two.jsonl --export keys", 1);
+    workspace.schism("check keys/a-1.edn", 1);
+    workspace.schism("check keys/a-1-2.edn", 0);
+    workspace.schism("check one.jsonl --export one.edn", 0);
+    let text = workspace.read("one.edn");
     assert!(text.lines().count() == 4 && text.starts_with("{:index 0, "), "{text}");
-    let told = check(scratch.path(), "two.jsonl --export taken");
-    assert_eq!(told.code, Some(254));
-    assert!(told.errors.contains("name a directory"), "{}", told.errors);
+    let printed = workspace.schism("check two.jsonl --export taken", 254);
+    assert_has(&printed.err, "name a directory");
 }
 
 const WRITE_SKEW: &str = "\
@@ -219,24 +190,22 @@ const WRITE_SKEW: &str = "\
 
 #[test]
 fn transactions_are_judged_drawn_and_certified_for_the_level_asked() {
-    let scratch = files(&[("h.edn", WRITE_SKEW)]);
+    let workspace = files(&[("h.edn", WRITE_SKEW)]);
     for (options, code, proved) in [
         ("--pictures drawn", 1, "invalid (strict-serializable)"),
         ("-p snapshot-isolation", 0, "valid (snapshot-isolation)"),
     ] {
-        let judged = check(scratch.path(), &format!("h.edn --certificate h.cert {options}"));
-        assert_eq!(judged.code, Some(code), "{}{}", judged.told, judged.errors);
-        assert!(judged.told.contains("G2-item (write skew)"), "{}", judged.told);
-        let verified = check(scratch.path(), "h.edn --verify h.cert");
-        assert_eq!(verified.code, Some(code), "{}", verified.errors);
-        assert!(verified.told.contains(proved), "{}", verified.told);
+        let judged = workspace.schism(&format!("check h.edn --certificate h.cert {options}"), code);
+        assert_has(&judged.out, "G2-item (write skew)");
+        let verified = workspace.schism("check h.edn --verify h.cert", code);
+        assert_has(&verified.out, proved);
     }
-    assert_eq!(std::fs::read_dir(scratch.path().join("drawn")).expect("a directory").count(), 1);
+    assert_eq!(std::fs::read_dir(workspace.path("drawn")).expect("a directory").count(), 1);
 }
 
 #[test]
 fn a_history_of_plume_is_checked_against_the_models_of_elle() {
-    let scratch = files(&[("h.txt", "w(1,1,0,0)\nw(2,1,0,1)\nr(2,1,1,2)\nr(1,0,1,2)\n")]);
+    let workspace = files(&[("h.txt", "w(1,1,0,0)\nw(2,1,0,1)\nr(2,1,1,2)\nr(1,0,1,2)\n")]);
     for (options, code, text) in [
         ("", 1, "strong-session-serializable"),
         ("-p read-atomic --format plume", 0, "monotonic atomic view"),
@@ -245,8 +214,8 @@ fn a_history_of_plume_is_checked_against_the_models_of_elle() {
         ("--verify h.cert", 1, "invalid (strong-session-causal)"),
         ("-p update-atomic", 254, "the nearest level is read-atomic"),
     ] {
-        let answer = check(scratch.path(), &format!("h.txt {options}"));
-        let output = answer.told + &answer.errors;
-        assert!(answer.code == Some(code) && output.contains(text), "{options}: {output}");
+        let answer = workspace.schism(&format!("check h.txt {options}"), code);
+        let output = answer.out + &answer.err;
+        assert!(output.contains(text), "{options}: {output}");
     }
 }

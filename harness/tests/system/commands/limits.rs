@@ -1,12 +1,12 @@
 //! Tests that input beyond the documented limits is refused, with little memory.
 
-use crate::workspace::{Workspace, assert_has, expect};
+use crate::workspace::{SCHISM, Workspace, assert_has, expect};
 
 /// Calls `schism` with 512 MiB of memory and the output of the shell command `input`. Returns its refusal.
 fn refusal(workspace: &Workspace, input: &str, arguments: &str) -> String {
     let script = format!("ulimit -d 524288; ({input}) | \"$0\" {arguments}");
     let mut shell = workspace.program("sh");
-    shell.args(["-c", &script, env!("CARGO_BIN_EXE_schism")]).env("RAYON_NUM_THREADS", "2");
+    shell.args(["-c", &script, SCHISM]).env("RAYON_NUM_THREADS", "2");
     expect(&mut shell, 254).err
 }
 

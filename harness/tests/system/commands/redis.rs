@@ -3,11 +3,11 @@
 //! Both are in Debian's package redis-tools.
 
 use std::net::SocketAddr;
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use crate::require;
+use crate::workspace::Workspace;
 
 /// A node that is killed at the end of the test.
 struct Node {
@@ -29,12 +29,11 @@ fn loopback(last: u8) -> String {
     format!("127.{}.{}.{last}", (pid >> 8) & 0xff, pid & 0xff)
 }
 
-fn start(arguments: &[&str], address: &str, home: &Path) -> Node {
+fn start(arguments: &[&str], address: &str, workspace: &Workspace) -> Node {
     require::programs(&["redis-cli", "redis-benchmark"]);
-    let child = Command::new(env!("CARGO_BIN_EXE_schism"))
-        .arg("node")
+    let child = workspace
+        .command("node")
         .args(arguments)
-        .current_dir(home)
         .stderr(Stdio::null())
         .spawn()
         .expect("the binary can be started");
@@ -114,16 +113,16 @@ fn speaks_redis(node: &Node) {
 #[test]
 #[ignore = "slow tier"]
 fn one_node_serves_redis_cli_and_redis_benchmark() {
-    let home = tempfile::tempdir().expect("a scratch directory");
+    let workspace = Workspace::empty();
     let address = format!("{}:6379", loopback(1));
-    let node = start(&["--listen", &address, "--sync", "100ms"], &address, home.path());
+    let node = start(&["--listen", &address, "--sync", "100ms"], &address, &workspace);
     speaks_redis(&node);
 }
 
 #[test]
 #[ignore = "slow tier"]
 fn a_cluster_serves_redis_cli_and_redis_benchmark() {
-    let home = tempfile::tempdir().expect("a scratch directory");
+    let workspace = Workspace::empty();
     let member = |last| {
         let ip = loopback(last);
         format!("  - {{ node: n{last}, client: \"{ip}:7000\", peer: \"{ip}:7001\" }}\n")
@@ -138,8 +137,8 @@ fn a_cluster_serves_redis_cli_and_redis_benchmark() {
                  default: {{ policy: register, n: 3, r: 2, w: 2 }}\n"
             );
             let file = format!("node{last}.yaml");
-            std::fs::write(home.path().join(&file), config).expect("a configuration");
-            start(&["--config", &file], &format!("{}:7000", loopback(last)), home.path())
+            workspace.write(&file, &config);
+            start(&["--config", &file], &format!("{}:7000", loopback(last)), &workspace)
         })
         .collect();
     // Nodes that have just started may not be connected to each other yet.

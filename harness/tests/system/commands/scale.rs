@@ -2,8 +2,7 @@
 
 use std::fs;
 use std::net::{IpAddr, SocketAddr};
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -11,9 +10,10 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use store::client::resp::Reply;
-use tempfile::TempDir;
 use tokio::time::{sleep, timeout};
 use workloads::connection::Connection;
+
+use crate::workspace::{Workspace, assert_has};
 
 const ANSWER: Duration = Duration::from_secs(5);
 /// A change takes a few seconds, and several times as long on a busy machine.
@@ -23,7 +23,7 @@ const CONFIGURATION: &str = "cluster: scaled\nnode: NODE\ndata: DATA\nmembers:\n
 
 /// A cluster that begins with the member `n1`, and can get `n2`.
 struct Site {
-    scratch: TempDir,
+    workspace: Workspace,
     /// Addresses that no other test uses, because they depend on the process id.
     n1: SocketAddr,
     n2: SocketAddr,
@@ -32,31 +32,31 @@ struct Site {
 
 impl Site {
     async fn start() -> Site {
-        let scratch = tempfile::tempdir().expect("a scratch directory");
+        let workspace = Workspace::empty();
         let [.., high, low] = std::process::id().to_be_bytes();
         let address = |node| SocketAddr::new(IpAddr::from([127, high | 1, low, node]), 7000);
         let (n1, n2) = (address(1), address(2));
         let configuration = CONFIGURATION.replace("NODE", "n1").replace("DATA", "n1")
             + &format!("  - {{ node: n1, client: '{n1}', peer: '{}:7001' }}\n", n1.ip());
-        fs::write(scratch.path().join("n1.yaml"), configuration).expect("it can be written");
+        workspace.write("n1.yaml", &configuration);
         let policy = POLICY.replace("N1", &n1.to_string()).replace("N2", &n2.to_string());
-        fs::write(scratch.path().join("policy.yaml"), policy).expect("it can be written");
-        let first = schism(&["node", "--config", "n1.yaml"], scratch.path());
-        let site = Site { scratch, n1, n2, first };
+        workspace.write("policy.yaml", &policy);
+        let first = schism(&["node", "--config", "n1.yaml"], &workspace);
+        let site = Site { workspace, n1, n2, first };
         until("n1 serves clients", async || ask(n1, &["PING"]).await.is_some()).await;
         site
     }
 
     fn exists(&self, path: &str) -> bool {
-        self.scratch.path().join(path).exists()
+        self.workspace.path(path).exists()
     }
 
     /// Runs `schism scale` until its log has a line with `word`, and then interrupts it.
     async fn scale_until(&self, word: &str, options: &[&str]) {
-        let log = self.scratch.path().join("log.jsonl");
+        let log = self.workspace.path("log.jsonl");
         let _ = fs::remove_file(&log);
         let arguments = [&["scale", "policy.yaml", "--log", "log.jsonl"], options].concat();
-        let mut scale = schism(&arguments, self.scratch.path());
+        let mut scale = schism(&arguments, &self.workspace);
         let told = || fs::read_to_string(&log).unwrap_or_default();
         until(&format!("{word} is logged"), async || told().contains(word)).await;
         let pid = Pid::from_raw(scale.id().cast_signed());
@@ -74,7 +74,7 @@ impl Drop for Site {
     fn drop(&mut self) {
         let _ = self.first.kill();
         let _ = self.first.wait();
-        let marker = self.scratch.path().join("schism-nodes/n2").display().to_string();
+        let marker = self.workspace.path("schism-nodes/n2").display().to_string();
         for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {
             let line = fs::read(entry.path().join("cmdline")).unwrap_or_default();
             let pid = entry.file_name().to_string_lossy().parse().ok();
@@ -103,10 +103,14 @@ target:
         {%- endfor %}
 "#;
 
-fn schism(arguments: &[&str], directory: &Path) -> Child {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_schism"));
-    command.args(arguments).current_dir(directory).stdout(Stdio::null()).stderr(Stdio::null());
-    command.spawn().expect("the binary can be started")
+fn schism(arguments: &[&str], workspace: &Workspace) -> Child {
+    workspace
+        .command("")
+        .args(arguments)
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .expect("the binary can be started")
 }
 
 async fn ask(node: SocketAddr, request: &[&str]) -> Option<Reply> {
@@ -160,19 +164,10 @@ async fn a_cluster_grows_and_shrinks_with_its_load_and_keeps_what_was_written() 
 
 #[test]
 fn a_cluster_that_no_member_of_answers_is_named() {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
+    let workspace = Workspace::empty();
     let silent = "127.1.2.3:7000";
     let policy = POLICY.replace("N1", silent).replace("N2", "127.1.2.4:7000");
-    fs::write(scratch.path().join("policy.yaml"), policy).expect("it can be written");
-    let ended = Command::new(env!("CARGO_BIN_EXE_schism"))
-        .args(["scale", "policy.yaml"])
-        .current_dir(scratch.path())
-        .output()
-        .expect("the binary can be started");
-    let told = String::from_utf8_lossy(&ended.stderr).into_owned();
-    assert_eq!(ended.status.code(), Some(255), "{told}");
-    assert!(
-        told.contains(&format!("failed to reach the cluster: {silent} does not answer")),
-        "{told}"
-    );
+    workspace.write("policy.yaml", &policy);
+    let error = workspace.schism("scale policy.yaml", 255).err;
+    assert_has(&error, &format!("failed to reach the cluster: {silent} does not answer"));
 }

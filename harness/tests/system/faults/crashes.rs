@@ -3,13 +3,14 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::leftovers::processes_of;
+use crate::workspace::Workspace;
 
 const DEADLINE: Duration = Duration::from_mins(1);
 
@@ -31,21 +32,20 @@ faults:
 ";
 
 /// Starts a run, and returns when it is in its warm-up.
-fn start(scratch: &Path, run: &str, suite: &str) -> (Child, PathBuf) {
-    fs::write(scratch.join("unlucky.yaml"), suite).unwrap();
-    let said = scratch.join("said");
-    let child = Command::new(env!("CARGO_BIN_EXE_schism"))
-        .args(["run", "unlucky.yaml", "--seed", "1"])
-        .current_dir(scratch)
+fn start(workspace: &Workspace, run: &str, suite: &str) -> (Child, PathBuf) {
+    workspace.write("unlucky.yaml", suite);
+    let output = workspace.path("said");
+    let child = workspace
+        .command("run unlucky.yaml --seed 1")
         .env("SCHISM_RUN", run)
         .stdin(Stdio::null())
-        .stdout(fs::File::create(scratch.join("verdict")).unwrap())
-        .stderr(fs::File::create(&said).unwrap())
+        .stdout(fs::File::create(workspace.path("verdict")).unwrap())
+        .stderr(fs::File::create(&output).unwrap())
         .spawn()
         .unwrap();
-    let said = || fs::read_to_string(&said).unwrap();
-    await_that(|| said().contains("warm-up"), said);
-    (child, scratch.join("runs/unlucky/latest"))
+    let output = || fs::read_to_string(&output).unwrap();
+    await_that(|| output().contains("warm-up"), output);
+    (child, workspace.path("runs/unlucky/latest"))
 }
 
 fn await_that(holds: impl Fn() -> bool, seen: impl Fn() -> String) {
@@ -61,25 +61,25 @@ fn await_that(holds: impl Fn() -> bool, seen: impl Fn() -> String) {
 }
 
 /// Waits for the end of the run, which must report a violation that names n2. Returns its history.
-fn assert_blames_n2(mut child: Child, directory: &Path, scratch: &Path) -> String {
+fn assert_blames_n2(mut child: Child, directory: &Path, workspace: &Workspace) -> String {
     let code = child.wait().unwrap().code();
-    let verdict = fs::read_to_string(scratch.join("verdict")).unwrap();
-    let said = fs::read_to_string(scratch.join("said")).unwrap();
-    assert_eq!(code, Some(1), "{said}\n{verdict}");
+    let verdict = workspace.read("verdict");
+    let output = workspace.read("said");
+    assert_eq!(code, Some(1), "{output}\n{verdict}");
     assert!(verdict.contains("node crash") && verdict.contains("Node n2"), "{verdict}");
     fs::read_to_string(directory.join("history.jsonl")).unwrap()
 }
 
 #[test]
 fn a_node_that_ends_by_itself_is_a_violation_whatever_is_done_to_it_later() {
-    let scratch = tempfile::tempdir().unwrap();
+    let workspace = Workspace::empty();
     let run = format!("fallen-{}", std::process::id());
-    let (child, directory) = start(scratch.path(), &run, UNLUCKY);
+    let (child, directory) = start(&workspace, &run, UNLUCKY);
     let processes = processes_of(&run);
     let n2 = processes.iter().find(|process| process.command.contains("n2/node.yaml"));
     let n2 = n2.unwrap_or_else(|| panic!("n2 is not among {processes:?}")).pid;
     kill(Pid::from_raw(i32::try_from(n2).unwrap()), Signal::SIGABRT).unwrap();
-    let history = assert_blames_n2(child, &directory, scratch.path());
+    let history = assert_blames_n2(child, &directory, &workspace);
     assert_eq!(history.matches("\"f\":\"crash\"").count(), 1, "a crash must be recorded once");
     let exit = fs::read_to_string(directory.join("nodes/n2/exit")).unwrap();
     assert!(exit.contains("SIGABRT"), "{exit}");
@@ -95,22 +95,22 @@ fn a_node_that_ends_by_itself_is_a_violation_whatever_is_done_to_it_later() {
 
 #[test]
 fn a_node_that_does_not_come_back_from_a_kill_is_a_violation() {
-    let scratch = tempfile::tempdir().unwrap();
+    let workspace = Workspace::empty();
     let run = format!("gone-{}", std::process::id());
-    let (child, directory) = start(scratch.path(), &run, UNLUCKY);
+    let (child, directory) = start(&workspace, &run, UNLUCKY);
     fs::write(directory.join("nodes/n2/node.yaml"), "what a node cannot read").unwrap();
-    let history = assert_blames_n2(child, &directory, scratch.path());
+    let history = assert_blames_n2(child, &directory, &workspace);
     let back = history.lines().find(|line| line.contains("after its restart")).unwrap();
     assert!(back.contains("exited with code 254"), "{back}");
 }
 
 #[test]
 fn a_node_that_lost_its_disk_and_does_not_come_back_is_a_violation_and_is_not_waited_for() {
-    let scratch = tempfile::tempdir().unwrap();
+    let workspace = Workspace::empty();
     let run = format!("wiped-{}", std::process::id());
-    let (child, directory) = start(scratch.path(), &run, &UNLUCKY.replace("- kill:", "- wipe:"));
+    let (child, directory) = start(&workspace, &run, &UNLUCKY.replace("- kill:", "- wipe:"));
     fs::write(directory.join("nodes/n2/node.yaml"), "what a node cannot read").unwrap();
-    let history = assert_blames_n2(child, &directory, scratch.path());
+    let history = assert_blames_n2(child, &directory, &workspace);
     let wipe = |line: &&str| line.contains("\"kind\":\"wipe\"") && line.contains("\"bit\":true");
     let end = history.lines().find(wipe).unwrap();
     assert!(end.contains("\"caught up\":\"never: it does not answer"), "{end}");

@@ -1,39 +1,15 @@
 //! Tests every fault on a real cluster: each leaves evidence of its effect, and causes the
 //! violations it should cause.
 
-use std::io::BufReader;
-use std::path::Path;
-use std::process::{Command, Output};
+use checker::{Checker, Faults, History, Operation};
 
-use checker::{Checker, FaultWindow, Faults, History, Operation};
+use crate::workspace::Workspace;
 
-/// Runs a suite called `name`. Returns exit code, output and faults.
-fn run(name: &str, text: &str, seed: &str) -> (Option<i32>, String, Vec<FaultWindow>) {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    std::fs::write(scratch.path().join("suite.yaml"), text).expect("a suite");
-    let output = schism(&["run", "suite.yaml", "--seed", seed], scratch.path());
-    (output.status.code(), said(&output), history(scratch.path(), name).faults())
-}
-
-fn schism(arguments: &[&str], directory: &Path) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_schism"))
-        .args(arguments)
-        .current_dir(directory)
-        .env("SCHISM_RUN", "faults-test")
-        .output()
-        .expect("the binary can be started")
-}
-
-fn said(output: &Output) -> String {
-    let (out, err) = (&output.stdout, &output.stderr);
-    format!("{}\n{}", String::from_utf8_lossy(err), String::from_utf8_lossy(out))
-}
-
-/// Returns the history of the last run of the suite `name`, which is empty if there is none.
-fn history(directory: &Path, name: &str) -> History {
-    let file = directory.join("runs").join(name).join("latest/history.jsonl");
-    let Ok(file) = std::fs::File::open(file) else { return History::default() };
-    History::parse(BufReader::new(file)).expect("well-formed")
+/// Runs the suite called `name`, which must be valid, and returns its history.
+fn valid_run(name: &str, text: &str) -> History {
+    let workspace = Workspace::empty();
+    workspace.run_suite(text, "--seed 1", 0);
+    workspace.history(name)
 }
 
 /// One fault of each kind in sequence. A store that keeps its promises survives them. The gaps let
@@ -135,14 +111,9 @@ fn every_fault_leaves_evidence_and_a_sound_store_survives_it() {
         ("one-datacentre", ONE_DATACENTRE),
         ("one-corrupted-file", ONE_CORRUPTED_FILE),
     ];
-    let runs = suites.map(|(name, text)| std::thread::spawn(move || run(name, text, "1")));
-    let mut faults = Vec::new();
-    for run in runs {
-        let (code, said, found) = run.join().expect("the run does not panic");
-        let idle: Vec<_> = found.iter().filter(|fault| !fault.bit).collect();
-        assert_eq!(code, Some(0), "{said}\nwithout evidence: {idle:#?}");
-        faults.extend(found);
-    }
+    let runs =
+        suites.map(|(name, text)| std::thread::spawn(move || valid_run(name, text).faults()));
+    let faults = runs.map(std::thread::JoinHandle::join).map(Result::unwrap).concat();
     let kinds: Vec<&str> = faults.iter().map(|fault| fault.kind.as_str()).collect();
     // The bundled store has no `crash-point`.
     for entry in harness::plan::fault::catalogue().iter().filter(|it| it.kind != "crash-point") {
@@ -174,8 +145,7 @@ faults:
   - {fault}
 "
     );
-    let (code, output, faults) = run("single", &suite, "1");
-    assert_eq!(code, Some(0), "{output}");
+    let faults = valid_run("single", &suite).faults();
     assert!(matches!(&faults[..], [fault] if fault.bit), "{faults:#?}");
 }
 
@@ -226,8 +196,11 @@ faults:
 fn no_end_that_a_fault_brought_about_passes_for_a_crash() {
     // Many of these faults are too short to have an effect, so the run may be unknown. But it must
     // not report a crash.
-    let (code, said, _) = run("brief", BRIEF, "1");
-    assert!(matches!(code, Some(0 | 2)) && !said.contains("node crash"), "{said}");
+    let workspace = Workspace::empty();
+    workspace.write("suite.yaml", BRIEF);
+    let (code, output) = workspace.try_schism("run suite.yaml --seed 1");
+    assert!(matches!(code, Some(0 | 2)) && !output.contains("node crash"), "{output}");
+    assert!(!workspace.history("brief").faults().is_empty());
 }
 
 /// Writes are acknowledged before they are synced, and then all nodes lose their power.
@@ -249,12 +222,10 @@ faults:
 
 #[test]
 fn without_power_what_was_acknowledged_and_not_synced_is_lost_and_found_out() {
-    let (code, said, _) = run("unsynced", UNSYNCED, "1");
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("lost acknowledged"), "{said}");
+    let output = Workspace::empty().run_suite(UNSYNCED, "--seed 1", 1);
+    assert!(output.contains("lost acknowledged"), "{output}");
     let synced = UNSYNCED.replace("sync: never", "sync: always");
-    let (code, said, _) = run("unsynced", &synced, "1");
-    assert_eq!(code, Some(0), "{said}");
+    valid_run("unsynced", &synced);
 }
 
 /// The later wall clock wins, and the clock of one node is behind.
@@ -277,11 +248,9 @@ faults:
 
 #[test]
 fn a_clock_that_is_behind_costs_updates_where_clocks_decide_and_nowhere_else() {
-    let (code, said, _) = run("by-the-clock", BY_THE_CLOCK, "1");
-    assert_eq!(code, Some(1), "{said}");
+    Workspace::empty().run_suite(BY_THE_CLOCK, "--seed 1", 1);
     let by_tags = BY_THE_CLOCK.replace("policy: lww", "policy: register");
-    let (code, said, _) = run("by-the-clock", &by_tags, "1");
-    assert_eq!(code, Some(0), "{said}");
+    valid_run("by-the-clock", &by_tags);
 }
 
 /// Each fault affects one node, which has clients that use only that node.
@@ -309,11 +278,7 @@ faults:
 /// The effect of a fault on a process must be visible to its clients, not only to the harness.
 #[test]
 fn clients_see_what_a_fault_does_to_their_node() {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    std::fs::write(scratch.path().join("suite.yaml"), ONE_NODE_EACH).expect("a suite");
-    let output = schism(&["run", "suite.yaml", "--seed", "1"], scratch.path());
-    assert_eq!(output.status.code(), Some(0), "{}", said(&output));
-    let history = history(scratch.path(), "one-node-each");
+    let history = valid_run("one-node-each", ONE_NODE_EACH);
     let faults = history.faults();
     // Returns the operations on the node affected by `kind` that were running during the fault.
     let under = |kind: &str| -> Vec<&Operation> {
@@ -403,10 +368,9 @@ const ON_THE_DEAD: [&str; 27] = [
 
 #[test]
 fn a_fault_of_any_kind_that_finds_nothing_to_break_makes_the_run_unknown() {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    std::fs::write(scratch.path().join("suite.yaml"), NOBODY_HOME).expect("a suite");
-    let drawn = schism(&["run", "suite.yaml", "--seed", "1", "--plan-only"], scratch.path());
-    let drawn = String::from_utf8(drawn.stdout).expect("a plan is text");
+    let workspace = Workspace::empty();
+    workspace.write("suite.yaml", NOBODY_HOME);
+    let drawn = workspace.schism("run suite.yaml --seed 1 --plan-only", 0).out;
     let (above, _) = drawn.split_once("\nfaults:\n").expect("a plan lists its faults");
     let fault = |number: usize, at: usize, lasting: usize, act: &str| {
         format!(
@@ -417,11 +381,10 @@ fn a_fault_of_any_kind_that_finds_nothing_to_break_makes_the_run_unknown() {
     let idle = idle.map(|(at, act)| fault(at + 2, 1000 + at * 100, 300, act));
     let plan = [format!("{above}\nfaults:\n"), fault(1, 500, 3900, "kill: [n1, n2]")];
     let plan: String = plan.into_iter().chain(idle).collect();
-    std::fs::write(scratch.path().join("plan.yaml"), plan).expect("a plan");
+    workspace.write("plan.yaml", &plan);
 
-    let output = schism(&["replay", "plan.yaml"], scratch.path());
-    assert_eq!(output.status.code(), Some(2), "{}", said(&output));
-    let history = history(scratch.path(), "nobody-home");
+    workspace.schism("replay plan.yaml", 2);
+    let history = workspace.history("nobody-home");
     let told = Faults::new().check(&history).summary;
     let unnamed = (2..=26).find(|number| !told.contains(&format!("fault {number} (")));
     assert_eq!(unnamed, None, "{told}");

@@ -7,12 +7,12 @@
 //! cargo ci slow faults::rate --nocapture
 //! ```
 
-use std::io::BufReader;
-use std::process::Command;
 use std::time::Duration;
 
 use checker::History;
 use harness::plan::Plan;
+
+use crate::workspace::Workspace;
 
 /// Ten faults a second are six hundred a minute. The nodes with clock faults are neither killed nor
 /// paused, because they must answer for their time.
@@ -40,24 +40,13 @@ const FAULTS_MIN: usize = 60;
 #[test]
 #[ignore = "slow tier"]
 fn ten_faults_a_second_all_bite() {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    std::fs::write(scratch.path().join("hasty.yaml"), HASTY).expect("a suite");
-    let output = Command::new(env!("CARGO_BIN_EXE_schism"))
-        .args(["run", "hasty.yaml", "--seed", "1"])
-        .current_dir(scratch.path())
-        .env("SCHISM_RUN", "haste-test")
-        .output()
-        .expect("the binary can be started");
-    let said = [output.stderr, output.stdout].concat();
+    let workspace = Workspace::empty();
     // The verdict is valid only if every planned fault took effect, left evidence and ended.
-    assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&said));
-    let run = scratch.path().join("runs/hasty/latest");
-    let plan = std::fs::read_to_string(run.join("plan.yaml")).expect("a plan");
+    workspace.run_suite(HASTY, "--seed 1", 0);
+    let plan = workspace.read("runs/hasty/latest/plan.yaml");
     let plan = Plan::parse("plan.yaml", &plan).expect("as it was written");
     assert!(plan.faults.len() >= FAULTS_MIN, "only {} faults in six seconds", plan.faults.len());
-    let history = std::fs::File::open(run.join("history.jsonl")).expect("a history");
-    let history = History::parse(BufReader::new(history)).expect("well-formed");
-    let late = lateness(&plan, &history);
+    let late = lateness(&plan, &workspace.history("hasty"));
     let within = |part: f64| late[((late.len() - 1) as f64 * part) as usize];
     let (half, most, all) = (within(0.5), within(0.9), within(1.0));
     eprintln!(

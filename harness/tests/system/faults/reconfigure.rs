@@ -1,10 +1,9 @@
 //! Tests a real cluster whose configuration or members are changed: the checkers must expect the
 //! cluster as it is after the change.
 
-use std::io::BufReader;
-use std::process::Command;
-
 use checker::{Function, History};
+
+use crate::workspace::Workspace;
 
 /// The change removes one replica of each key, and one node never holds keys. With R = W = 2, every
 /// read of the new replicas overlaps with every write that the old ones acknowledged.
@@ -106,21 +105,9 @@ fn valid_run(name: &str, suite: &str) -> History {
 
 /// Runs the `suite` of this `name`, asserts its exit code, and returns its history and output.
 fn run(name: &str, suite: &str, code: i32) -> (History, String) {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    std::fs::write(scratch.path().join("suite.yaml"), suite).expect("a suite");
-    let output = Command::new(env!("CARGO_BIN_EXE_schism"))
-        .args(["run", "suite.yaml", "--seed", "1"])
-        .current_dir(scratch.path())
-        .env("SCHISM_RUN", "reconfigure-test")
-        .output()
-        .expect("the binary can be started");
-    let said =
-        [output.stderr, output.stdout].map(|said| String::from_utf8_lossy(&said).into_owned());
-    assert_eq!(output.status.code(), Some(code), "{}", said.concat());
-
-    let run = scratch.path().join(format!("runs/{name}/latest"));
-    let history = std::fs::File::open(run.join("history.jsonl")).expect("a history");
-    (History::parse(BufReader::new(history)).expect("well-formed"), said.concat())
+    let workspace = Workspace::empty();
+    let output = workspace.run_suite(suite, "--seed 1", code);
+    (workspace.history(name), output)
 }
 
 #[test]

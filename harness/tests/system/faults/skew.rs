@@ -1,7 +1,6 @@
 //! Tests wrong clocks in real processes: nodes of the store, and other programs.
 
 use std::net::SocketAddr;
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -13,6 +12,7 @@ use store::client::resp::Reply;
 use workloads::connection::Connection;
 
 use crate::require;
+use crate::workspace::{Workspace, assert_has};
 
 /// A deadline that is only reached if the expected event never happens.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -61,7 +61,7 @@ fn loopback(last: u8) -> SocketAddr {
 }
 
 /// Starts one node whose default keyspace orders writes by the wall clock.
-async fn node(hand: &ClockController, last: u8, home: &Path) -> Server {
+async fn node(hand: &ClockController, last: u8, workspace: &Workspace) -> Server {
     let address = loopback(last);
     let config = format!(
         "cluster: skew\nnode: n1\ndata: data\nsync: 100ms\n\
@@ -69,10 +69,9 @@ async fn node(hand: &ClockController, last: u8, home: &Path) -> Server {
          default: {{ policy: lww, n: 1, r: 1, w: 1 }}\n",
         address.ip()
     );
-    std::fs::write(home.join("node.yaml"), config).expect("a configuration");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_schism"));
-    command.args(["node", "--config", "node.yaml", "--clock"]).arg(hand.path()).current_dir(home);
-    Server::start(&mut command, address).await
+    workspace.write("node.yaml", &config);
+    Server::start(workspace.command("node --config node.yaml --clock").arg(hand.path()), address)
+        .await
 }
 
 fn millis(ms: i64) -> SignedDuration {
@@ -129,17 +128,17 @@ async fn until(server: &Server, expected: impl Fn(&Reading) -> bool) {
 
 #[test]
 async fn a_node_shows_every_skew() {
-    let home = tempfile::tempdir().expect("a scratch directory");
-    let hand = ClockController::create(&home.path().join("clock")).expect("a clock");
-    let node = node(&hand, 1, home.path()).await;
+    let workspace = Workspace::empty();
+    let hand = ClockController::create(&workspace.path("clock")).expect("a clock");
+    let node = node(&hand, 1, &workspace).await;
     shows_every_skew(&node, &hand).await;
 }
 
 #[test]
 async fn a_single_node_keeps_a_write_after_a_jump_back() {
-    let home = tempfile::tempdir().expect("a scratch directory");
-    let hand = ClockController::create(&home.path().join("clock")).expect("a clock");
-    let node = node(&hand, 2, home.path()).await;
+    let workspace = Workspace::empty();
+    let hand = ClockController::create(&workspace.path("clock")).expect("a clock");
+    let node = node(&hand, 2, &workspace).await;
     for value in ["first", "second"] {
         assert_eq!(node.ask(&["SET", "k", value]).await, Reply::OK);
         assert_eq!(node.ask(&["GET", "k"]).await, Reply::bulk(value), "an honest clock");
@@ -155,15 +154,8 @@ async fn a_single_node_keeps_a_write_after_a_jump_back() {
 
 #[test]
 fn a_node_does_not_start_on_a_clock_that_is_none() {
-    let home = tempfile::tempdir().expect("a scratch directory");
-    let output = Command::new(env!("CARGO_BIN_EXE_schism"))
-        .args(["node", "--clock", "nowhere"])
-        .current_dir(home.path())
-        .output()
-        .expect("the binary can be started");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(254), "{said}");
-    assert!(said.contains("failed to open the clock control file nowhere"), "{said}");
+    let error = Workspace::empty().schism("node --clock nowhere", 254).err;
+    assert_has(&error, "failed to open the clock control file nowhere");
 }
 
 /// Returns the time that `date` prints, in microseconds since 1970.
@@ -182,8 +174,8 @@ fn date(hand: &ClockController) -> u64 {
 #[test]
 fn a_foreign_program_is_shown_what_a_node_is_shown() {
     const HOUR: u64 = 3_600_000_000;
-    let home = tempfile::tempdir().expect("a scratch directory");
-    let hand = ClockController::create(&home.path().join("clock")).expect("a clock");
+    let workspace = Workspace::empty();
+    let hand = ClockController::create(&workspace.path("clock")).expect("a clock");
     let now = true_micros();
     let stopped =
         ClockFunction { since_micros: now - HOUR, ppm: -1_000_000, ..ClockFunction::NONE };
@@ -224,13 +216,12 @@ fn a_foreign_program_is_shown_what_a_node_is_shown() {
 #[ignore = "slow tier"]
 async fn a_redis_shows_every_skew() {
     require::programs(&["redis-server"]);
-    let home = tempfile::tempdir().expect("a scratch directory");
-    let hand = ClockController::create(&home.path().join("clock")).expect("a clock");
+    let workspace = Workspace::empty();
+    let hand = ClockController::create(&workspace.path("clock")).expect("a clock");
     let address = loopback(3);
     let (ip, port) = (address.ip().to_string(), address.port().to_string());
-    let mut command = Command::new("redis-server");
+    let mut command = workspace.program("redis-server");
     command.args(["--bind", &ip, "--port", &port, "--save", "", "--appendonly", "no"]);
-    command.current_dir(home.path());
     preload(&mut command, hand.path()).expect("a shim");
     let redis = Server::start(&mut command, address).await;
     shows_every_skew(&redis, &hand).await;

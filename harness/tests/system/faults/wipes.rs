@@ -1,10 +1,9 @@
 //! Tests on a real cluster what may follow the loss of a disk, whatever the plan says: no second
 //! loss before the node has caught up, and no swap before it has claimed its new disk.
 
-use std::io::BufReader;
-use std::process::Command;
+use checker::FaultWindow;
 
-use checker::{FaultWindow, History};
+use crate::workspace::Workspace;
 
 /// Two nodes that are to lose their disks repeatedly, at the same time.
 const TWO_AT_ONCE: &str = "
@@ -47,47 +46,34 @@ faults:
 
 /// Runs the suite, which must be valid, and returns its faults and the output.
 fn faults(suite: &str, seed: &str) -> (Vec<FaultWindow>, String) {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    std::fs::write(scratch.path().join("suite.yaml"), suite).expect("a suite");
-    let output = Command::new(env!("CARGO_BIN_EXE_schism"))
-        .args(["run", "suite.yaml", "--seed", seed])
-        .current_dir(scratch.path())
-        .env("SCHISM_RUN", "wipes-test")
-        .output()
-        .expect("the binary can be started");
-    let said =
-        [output.stderr, output.stdout].map(|said| String::from_utf8_lossy(&said).into_owned());
-    let said = said.concat();
-    assert_eq!(output.status.code(), Some(0), "{said}");
+    let workspace = Workspace::empty();
+    let output = workspace.run_suite(suite, &format!("--seed {seed}"), 0);
     let name = suite.lines().find_map(|line| line.strip_prefix("suite: ")).expect("a name");
-    let history = scratch.path().join(format!("runs/{name}/latest/history.jsonl"));
-    let history = std::fs::File::open(history).expect("a history");
-    let history = History::parse(BufReader::new(history)).expect("well-formed");
-    (history.faults(), said)
+    (workspace.history(name).faults(), output)
 }
 
 #[test]
 #[ignore = "slow tier"]
 fn no_second_disk_is_lost_before_the_first_is_made_good() {
-    let (wipes, said) = faults(TWO_AT_ONCE, "3");
+    let (wipes, output) = faults(TWO_AT_ONCE, "3");
     let mut struck: Vec<&FaultWindow> = wipes.iter().filter(|wipe| wipe.begin.is_some()).collect();
     struck.sort_by_key(|wipe| wipe.begin);
-    assert!(struck.len() >= 3, "only {} disks were lost:\n{said}", struck.len());
+    assert!(struck.len() >= 3, "only {} disks were lost:\n{output}", struck.len());
     for pair in struck.windows(2) {
-        assert!(pair[0].end.is_some_and(|end| Some(end) <= pair[1].begin), "{pair:?}\n{said}");
+        assert!(pair[0].end.is_some_and(|end| Some(end) <= pair[1].begin), "{pair:?}\n{output}");
         assert!(pair[0].bit, "{pair:?}");
     }
     let planned_together =
         wipes.windows(2).any(|pair| pair[1].asked < pair[0].end && pair[0].nodes != pair[1].nodes);
     assert!(planned_together, "the plan must have overlapping wipes of different nodes: {wipes:?}");
     let held_back = wipes.iter().any(|wipe| wipe.called_off().is_some());
-    assert!(held_back, "a wipe must have been called off:\n{said}");
+    assert!(held_back, "a wipe must have been called off:\n{output}");
 }
 
 #[test]
 fn an_empty_disk_is_swapped_only_after_its_node_has_claimed_it() {
-    let (faults, said) = faults(SWAP_AFTER_WIPE, "1");
+    let (faults, output) = faults(SWAP_AFTER_WIPE, "1");
     let swap = faults.iter().find(|fault| fault.kind == "swap-disks").expect("it is planned");
     let starts = swap.evidence["with the other's disk"].to_string();
-    assert_eq!(starts.matches("refused to start").count(), 2, "{starts}\n{said}");
+    assert_eq!(starts.matches("refused to start").count(), 2, "{starts}\n{output}");
 }

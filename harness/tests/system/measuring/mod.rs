@@ -8,42 +8,28 @@ mod explore;
 mod serve;
 mod sweep;
 
-use std::path::PathBuf;
-use std::process::Command;
+use crate::workspace::Workspace;
 
-/// A directory in which `schism` is called.
-struct Scratch(tempfile::TempDir);
+/// An empty [`Workspace`] whose calls return both output streams as one text.
+struct Scratch(Workspace);
+
+impl std::ops::Deref for Scratch {
+    type Target = Workspace;
+
+    fn deref(&self) -> &Workspace {
+        &self.0
+    }
+}
 
 impl Scratch {
     fn new() -> Scratch {
-        Scratch(tempfile::tempdir().unwrap())
-    }
-
-    fn path(&self, file: &str) -> PathBuf {
-        self.0.path().join(file)
-    }
-
-    fn read(&self, file: &str) -> String {
-        std::fs::read_to_string(self.path(file)).unwrap()
-    }
-
-    fn write(&self, file: &str, text: &str) {
-        std::fs::write(self.path(file), text).unwrap();
-    }
-
-    fn command(&self, line: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_schism"));
-        command.args(line.split_whitespace()).current_dir(&self.0);
-        command
+        Scratch(Workspace::empty())
     }
 
     /// Calls `schism`, which must end with `code`. Returns all that it printed.
     #[track_caller]
     fn schism(&self, line: &str, code: i32) -> String {
-        let output = self.command(line).output().unwrap();
-        let said = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
-        assert_eq!(output.status.code(), Some(code), "schism {line}\n{said}");
-        said
+        self.0.schism(line, code).both()
     }
 
     /// Calls `schism`, and interrupts it when it reports progress that begins with `cue`.

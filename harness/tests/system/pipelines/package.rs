@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::path::PathBuf;
 
-use crate::workspace::{Workspace, expect, project};
+use crate::workspace::{SCHISM, Workspace, expect, project};
 
 /// The programs that make and download a package.
 pub(super) const NEEDED: &[&str] = &["curl", "strip"];
@@ -20,7 +20,7 @@ impl Package {
     /// Packs the binary of this build, stripped as that of a release is.
     pub(super) fn of_this_build() -> Package {
         let workspace = Workspace::new();
-        expect(workspace.program("strip").args([env!("CARGO_BIN_EXE_schism"), "-o", "schism"]), 0);
+        expect(workspace.program("strip").args([SCHISM, "-o", "schism"]), 0);
         let archive =
             ci::package::pack(&project(""), &workspace.path("schism"), &workspace.path(""));
         Package { workspace, archive: archive.unwrap().display().to_string() }

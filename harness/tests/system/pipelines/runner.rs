@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use serde_yaml::Value;
 
 use crate::require;
-use crate::workspace::{Workspace, expect, project};
+use crate::workspace::{SCHISM, Workspace, expect, project};
 
 /// The values of expressions, such as `inputs.seeds`.
 type Context = BTreeMap<String, String>;
@@ -174,8 +174,7 @@ impl Job<'_> {
         bash.args(["--noprofile", "--norc", "-eo", "pipefail", "-c", script]);
         bash.current_dir(self.path("workspace").join(directory))
             .envs(expand_all(&step["env"], context));
-        bash.env("PATH", std::env::join_paths(path).unwrap())
-            .env("BUILT", env!("CARGO_BIN_EXE_schism"));
+        bash.env("PATH", std::env::join_paths(path).unwrap()).env("BUILT", SCHISM);
         bash.env("GITHUB_ACTIONS", "true")
             .env("GITHUB_ACTION_PATH", &context["github.action_path"]);
         bash.env("GITHUB_SERVER_URL", &context["github.server_url"]).env("no_proxy", "127.0.0.1");

@@ -27,6 +27,7 @@ use serde_json::Value;
 use crate::leftovers::{Machine, await_nothing_left, processes_of};
 use crate::require;
 use crate::users::{NOBODY, install};
+use crate::workspace::SCHISM;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 /// Environment variable with the number of kills for each user.
@@ -109,7 +110,7 @@ impl Place {
     fn new(user: Option<u32>, run: String) -> Place {
         let home = tempfile::tempdir().unwrap();
         fs::set_permissions(home.path(), fs::Permissions::from_mode(0o755)).unwrap();
-        install(env!("CARGO_BIN_EXE_schism").as_ref(), &home.path().join("schism"));
+        install(SCHISM.as_ref(), &home.path().join("schism"));
         for directory in [home.path().join("work"), home.path().join("tmp")] {
             fs::create_dir(&directory).unwrap();
             std::os::unix::fs::chown(&directory, user, user).unwrap();

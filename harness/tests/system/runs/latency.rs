@@ -1,8 +1,8 @@
 //! Tests what a run reports of a server that stands still for a while: the latencies that its users would have seen.
 
-use std::process::Command;
-
 use results::Summary;
+
+use crate::workspace::Workspace;
 
 /// One client each, at a hundred operations a second for ten seconds. Three of them the only node is paused.
 const PAUSED: &str = "
@@ -26,16 +26,10 @@ faults:
 #[test]
 #[ignore = "slow tier"]
 fn a_pause_shows_in_the_percentiles_as_long_as_users_had_to_wait() {
-    let scratch = tempfile::tempdir().unwrap();
-    std::fs::write(scratch.path().join("paused.yaml"), PAUSED).unwrap();
-    let output = Command::new(env!("CARGO_BIN_EXE_schism"))
-        .args(["run", "paused.yaml", "--seed", "1"])
-        .current_dir(scratch.path())
-        .output()
-        .unwrap();
-    assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
-    let path = scratch.path().join("runs/paused/latest/summary.json");
-    let summary: Summary = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
+    let workspace = Workspace::empty();
+    workspace.run_suite(PAUSED, "--seed 1", 0);
+    let summary: Summary =
+        serde_json::from_str(&workspace.read("runs/paused/latest/summary.json")).unwrap();
 
     let fault = &summary.faults[0];
     let paused = (fault.end.unwrap() - fault.begin.unwrap()) as f64 / 1e9;

@@ -2,9 +2,9 @@
 //! the run directory is enough to judge a run again.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
 
 use crate::require;
+use crate::workspace::{Workspace, assert_has, expect};
 
 /// Five nodes with every kind of fault, within a few seconds.
 const BRISK: &str = "
@@ -29,37 +29,16 @@ faults:
   - pause: { every: 700ms, lasting: 500ms }
 ";
 
-fn schism(arguments: &[&str], directory: &Path) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_schism"))
-        .args(arguments)
-        .current_dir(directory)
-        .env("SCHISM_RUN", "runs-test")
-        .output()
-        .expect("the binary can be started")
-}
-
-/// Returns both output streams of a command, for messages of failed tests.
-fn said(output: &Output) -> String {
-    let (out, err) = (&output.stdout, &output.stderr);
-    format!("{}\n{}", String::from_utf8_lossy(err), String::from_utf8_lossy(out))
-}
-
-fn brisk(scratch: &Path, seed: &str) -> Output {
-    std::fs::write(scratch.join("brisk.yaml"), BRISK).expect("a suite");
-    schism(&["run", "brisk.yaml", "--seed", seed], scratch)
-}
-
-fn latest(scratch: &Path, suite: &str) -> PathBuf {
-    let link = scratch.join("runs").join(suite).join("latest");
+fn latest(workspace: &Workspace, suite: &str) -> PathBuf {
+    let link = workspace.path("runs").join(suite).join("latest");
     link.canonicalize().unwrap_or_else(|error| panic!("{}: {error}", link.display()))
 }
 
 #[test]
 fn a_healthy_cluster_under_every_fault_is_valid_and_leaves_a_whole_run_behind() {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    let output = brisk(scratch.path(), "11");
-    assert_eq!(output.status.code(), Some(0), "{}", said(&output));
-    let run = latest(scratch.path(), "brisk");
+    let workspace = Workspace::empty();
+    let text = workspace.run_suite(BRISK, "--seed 11", 0);
+    let run = latest(&workspace, "brisk");
     for name in [
         "plan.yaml",
         "history.jsonl",
@@ -79,35 +58,31 @@ fn a_healthy_cluster_under_every_fault_is_valid_and_leaves_a_whole_run_behind() 
     let history = std::fs::read_to_string(run.join("history.jsonl")).expect("a history");
     let bites = history.lines().filter(|line| line.contains("\"bit\":true")).count();
     assert!(bites >= 5, "only {bites} faults left evidence");
-    assert!(said(&output).contains("--seed 11"), "{}", said(&output));
+    assert_has(&text, "--seed 11");
 }
 
 #[test]
 fn a_run_is_judged_again_from_its_directory_alone_byte_for_byte() {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    let output = brisk(scratch.path(), "12");
-    assert_eq!(output.status.code(), Some(0), "{}", said(&output));
-    let run = latest(scratch.path(), "brisk");
+    let workspace = Workspace::empty();
+    workspace.run_suite(BRISK, "--seed 12", 0);
+    let run = latest(&workspace, "brisk");
     let findings = std::fs::read(run.join("findings.json")).expect("findings");
     std::fs::remove_file(run.join("findings.json")).expect("removed");
     std::fs::remove_file(run.join("report.html")).expect("removed");
-    let path = run.to_string_lossy().into_owned();
-    let again = schism(&["report", &path], scratch.path());
-    assert_eq!(again.status.code(), Some(0), "{}", said(&again));
+    expect(workspace.command("report").arg(&run), 0);
     assert_eq!(std::fs::read(run.join("findings.json")).expect("findings"), findings);
     assert!(run.join("report.html").exists());
-    assert_eq!(schism(&["check", &path], scratch.path()).status.code(), Some(0));
+    expect(workspace.command("check").arg(&run), 0);
 }
 
 #[test]
 #[ignore = "slow tier"]
 fn a_replay_follows_the_same_plan() {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    assert_eq!(brisk(scratch.path(), "13").status.code(), Some(0));
-    let first = latest(scratch.path(), "brisk");
-    let output = schism(&["replay", &first.to_string_lossy()], scratch.path());
-    assert_eq!(output.status.code(), Some(0), "{}", said(&output));
-    let second = latest(scratch.path(), "brisk");
+    let workspace = Workspace::empty();
+    workspace.run_suite(BRISK, "--seed 13", 0);
+    let first = latest(&workspace, "brisk");
+    expect(workspace.command("replay").arg(&first), 0);
+    let second = latest(&workspace, "brisk");
     assert_ne!(first, second);
     let plan = |run: &Path| std::fs::read_to_string(run.join("plan.yaml")).expect("a plan");
     assert_eq!(plan(&first), plan(&second));
@@ -115,10 +90,8 @@ fn a_replay_follows_the_same_plan() {
 
 #[test]
 fn one_replica_that_answers_alone_is_found_out() {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    let output = schism(&["demo", "--seed", "3"], scratch.path());
-    let text = said(&output);
-    assert_eq!(output.status.code(), Some(1), "{text}");
+    let workspace = Workspace::empty();
+    let text = workspace.schism("demo --seed 3", 1).both();
     assert!(text.contains("stale read") && text.contains("Invalid."), "{text}");
 }
 
@@ -126,17 +99,11 @@ fn one_replica_that_answers_alone_is_found_out() {
 #[ignore = "slow tier"]
 fn a_plan_that_is_valid_in_namespaces_is_valid_on_relays() {
     require::namespaces();
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    std::fs::write(scratch.path().join("brisk.yaml"), BRISK).expect("a suite");
-    let output =
-        schism(&["run", "brisk.yaml", "--seed", "14", "--tier", "namespaces"], scratch.path());
-    assert_eq!(output.status.code(), Some(0), "{}", said(&output));
-    assert!(said(&output).contains("seed 14 · namespaces ("), "{}", said(&output));
-    let first = latest(scratch.path(), "brisk");
-    let again = ["replay", &first.to_string_lossy(), "--tier", "relays"];
-    let output = schism(&again, scratch.path());
-    let text = said(&output);
-    assert_eq!(output.status.code(), Some(0), "{text}");
+    let workspace = Workspace::empty();
+    let text = workspace.run_suite(BRISK, "--seed 14 --tier namespaces", 0);
+    assert_has(&text, "seed 14 · namespaces (");
+    let first = latest(&workspace, "brisk");
+    let text = expect(workspace.command("replay --tier relays").arg(&first), 0).both();
     assert!(text.contains("seed 14 · relays (loopback)"), "{text}");
     assert!(text.contains(" with evidence") && !text.contains("left no evidence"), "{text}");
     assert!(
@@ -148,10 +115,8 @@ fn a_plan_that_is_valid_in_namespaces_is_valid_on_relays() {
 /// The same as `one_replica_that_answers_alone_is_found_out`, with the same seed, on relays.
 #[test]
 fn one_replica_that_answers_alone_is_found_out_on_relays_too() {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    let output = schism(&["demo", "--seed", "3", "--tier", "relays"], scratch.path());
-    let text = said(&output);
-    assert_eq!(output.status.code(), Some(1), "{text}");
+    let workspace = Workspace::empty();
+    let text = workspace.schism("demo --seed 3 --tier relays", 1).both();
     assert!(text.contains("stale read") && text.contains("Invalid."), "{text}");
 }
 
@@ -175,35 +140,21 @@ faults:
 
 #[test]
 fn relays_show_bad_links_and_refuse_what_they_cannot_show_before_a_node_starts() {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    let run = |suite: &str| {
-        std::fs::write(scratch.path().join("weak.yaml"), suite).expect("a suite");
-        schism(&["run", "weak.yaml", "--seed", "1", "--tier", "relays"], scratch.path())
-    };
-    let output = run(WEAK);
-    assert_eq!(output.status.code(), Some(0), "{}", said(&output));
-    assert!(said(&output).contains("2 faults, 2 with evidence"), "{}", said(&output));
-    let output = run(&WEAK.replace("like: flaky", "how: { duplicate: 0.1 }"));
-    let text = said(&output);
-    assert_eq!(output.status.code(), Some(255), "{text}");
+    let workspace = Workspace::empty();
+    let run = |suite: &str, code| workspace.run_suite(suite, "--seed 1 --tier relays", code);
+    let text = run(WEAK, 0);
+    assert_has(&text, "2 faults, 2 with evidence");
+    let text = run(&WEAK.replace("like: flaky", "how: { duplicate: 0.1 }"), 255);
     assert!(text.contains("fault 2") && text.contains("cannot duplicate packets"), "{text}");
-    assert!(!latest(scratch.path(), "weak").join("nodes/n1/node.log").exists());
+    assert!(!latest(&workspace, "weak").join("nodes/n1/node.log").exists());
 }
 
 #[test]
 #[ignore = "slow tier"]
 fn runs_on_relays_do_not_meet_beside_each_other() {
-    let scratch = [0, 1, 2].map(|_| tempfile::tempdir().expect("a scratch directory"));
-    std::thread::scope(|scope| {
-        let run = |place: &Path| {
-            std::fs::write(place.join("brisk.yaml"), BRISK.replace("5s", "2s")).expect("a suite");
-            schism(&["run", "brisk.yaml", "--seed", "15", "--tier", "relays"], place)
-        };
-        let runs = scratch.each_ref().map(|place| scope.spawn(move || run(place.path())));
-        for output in runs.map(|run| run.join().expect("no panic")) {
-            assert_eq!(output.status.code(), Some(0), "{}", said(&output));
-        }
-    });
+    let run =
+        || Workspace::empty().run_suite(&BRISK.replace("5s", "2s"), "--seed 15 --tier relays", 0);
+    std::thread::scope(|scope| (0..3).for_each(|_| drop(scope.spawn(run))));
 }
 
 /// A register with sloppy quorums, judged by the promises of strict ones.
@@ -226,11 +177,9 @@ faults:
 
 #[test]
 fn a_minority_that_answers_is_found_out() {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    std::fs::write(scratch.path().join("sloppy.yaml"), SLOPPY).expect("a suite");
-    let output = schism(&["run", "sloppy.yaml", "--seed", "5"], scratch.path());
-    let text = said(&output);
-    assert_eq!(output.status.code(), Some(1), "{text}");
+    let workspace = Workspace::empty();
+    workspace.write("sloppy.yaml", SLOPPY);
+    let text = workspace.schism("run sloppy.yaml --seed 5", 1).both();
     assert!(text.contains("answer without a majority"), "{text}");
 }
 
@@ -255,13 +204,11 @@ faults:
 
 #[test]
 fn what_one_disk_alone_acknowledged_is_lost_with_it_and_the_wipe_leaves_its_evidence() {
-    let scratch = tempfile::tempdir().expect("a scratch directory");
-    std::fs::write(scratch.path().join("one-disk.yaml"), ONE_DISK).expect("a suite");
-    let output = schism(&["run", "one-disk.yaml", "--seed", "5"], scratch.path());
-    let text = said(&output);
-    assert_eq!(output.status.code(), Some(1), "{text}");
+    let workspace = Workspace::empty();
+    workspace.write("one-disk.yaml", ONE_DISK);
+    let text = workspace.schism("run one-disk.yaml --seed 5", 1).both();
     assert!(text.contains("lost acknowledged"), "{text}");
-    let run = latest(scratch.path(), "one-disk");
+    let run = latest(&workspace, "one-disk");
     let history = std::fs::read_to_string(run.join("history.jsonl")).expect("a history");
     let wipes: Vec<&str> = history
         .lines()

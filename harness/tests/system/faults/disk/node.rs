@@ -3,7 +3,7 @@
 use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::sync::atomic::AtomicU8;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
@@ -17,11 +17,13 @@ use tokio::runtime::{Builder, Runtime};
 use workloads::Trouble;
 use workloads::connection::Connection;
 
+use crate::workspace::Workspace;
+
 const DEADLINE: Duration = Duration::from_mins(1);
 
 /// A node, and its disk, which outlives the process.
 struct Node {
-    scratch: tempfile::TempDir,
+    workspace: Workspace,
     address: SocketAddr,
     sync: &'static str,
     child: Option<Child>,
@@ -43,7 +45,7 @@ impl Node {
         let (pid, node) = (std::process::id(), NODES.fetch_add(1, Relaxed));
         let address = format!("127.{}.{}.{node}:6379", (pid >> 8) & 0xff, pid & 0xff);
         let mut node = Node {
-            scratch: tempfile::tempdir().unwrap(),
+            workspace: Workspace::empty(),
             address: address.parse().unwrap(),
             sync,
             child: None,
@@ -55,24 +57,24 @@ impl Node {
     }
 
     fn data(&self) -> PathBuf {
-        self.scratch.path().join("data")
+        self.workspace.path("data")
     }
 
     fn faults(&self) -> PathBuf {
-        self.scratch.path().join("faults")
+        self.workspace.path("faults")
     }
 
-    fn said(&self) -> String {
-        fs::read_to_string(self.scratch.path().join("said")).unwrap()
+    fn output(&self) -> String {
+        self.workspace.read("said")
     }
 
     fn spawn(&mut self) -> &mut Child {
-        let said = fs::File::create(self.scratch.path().join("said")).unwrap();
-        let child = Command::new(env!("CARGO_BIN_EXE_schism"))
-            .args(["node", "--disk-faults", "faults", "--data", "data", "--sync", self.sync])
-            .args(["--listen", &self.address.to_string()])
-            .current_dir(self.scratch.path())
-            .stderr(Stdio::from(said))
+        let output = fs::File::create(self.workspace.path("said")).unwrap();
+        let child = self
+            .workspace
+            .command("node --disk-faults faults --data data")
+            .args(["--sync", self.sync, "--listen", &self.address.to_string()])
+            .stderr(Stdio::from(output))
             .spawn()
             .expect("the binary can be started");
         self.child.insert(child)
@@ -80,7 +82,7 @@ impl Node {
 
     fn start_again(&mut self) {
         self.spawn();
-        assert!(self.serves(), "the node must serve clients again: {}", self.said());
+        assert!(self.serves(), "the node must serve clients again: {}", self.output());
     }
 
     /// Returns true when the node serves clients, and false if it has ended instead.
@@ -95,7 +97,7 @@ impl Node {
             if self.child.as_mut().expect("it was spawned").try_wait().unwrap().is_some() {
                 return false;
             }
-            assert!(Instant::now() < deadline, "no answer in {DEADLINE:?}: {}", self.said());
+            assert!(Instant::now() < deadline, "no answer in {DEADLINE:?}: {}", self.output());
             std::thread::sleep(Duration::from_millis(5));
         }
     }
@@ -218,7 +220,7 @@ fn a_bit_turned_at_rest_is_found_and_not_served() {
             // Only damage to the last record looks like a torn write, and is accepted by the node.
             assert!(node.count(0..100) >= 99, "{damage:?}");
         } else {
-            assert!(node.said().contains("corrupt"), "{damage:?}: {}", node.said());
+            assert!(node.output().contains("corrupt"), "{damage:?}: {}", node.output());
             refused += 1;
         }
         node.kill();
