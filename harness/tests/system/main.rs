@@ -11,6 +11,7 @@
 #[macro_use]
 extern crate test_macro;
 
+mod admission;
 mod built_in_targets;
 mod commands;
 mod compat;

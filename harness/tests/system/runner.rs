@@ -5,10 +5,13 @@
 //! its descendants and may enter namespaces.
 
 use std::process::{Command, ExitCode, Stdio};
-use std::{env, fs, panic, thread};
+use std::{env, fs, panic};
 
 use libtest_mimic::{Arguments, Completion, Failed, Trial};
 use tempfile::NamedTempFile;
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::admission::{cpus, when_admitted};
 
 /// Tells a child process which test to run.
 const TEST_NAME: &str = "SCHISM_TEST_NAME";
@@ -19,6 +22,8 @@ const STRICT: &str = "SCHISM_TEST_STRICT";
 
 /// Optimized nodes leave more of a CPU to others.
 const TESTS_PER_CPU: usize = if test_size::IS_FULL { 3 } else { 2 };
+/// The limit while CPUs are idle.
+const MAX_TESTS_PER_CPU: usize = 3;
 /// More clusters than this contend for the disk and for the kernel's network lock.
 const MAX_CONCURRENT_TESTS: usize = 16;
 /// A test that hangs is ended by SIGALRM.
@@ -55,15 +60,17 @@ pub(crate) fn main() -> ExitCode {
     }
     tests.sort_by_key(|test| test.path);
     let mut arguments = Arguments::from_args();
-    arguments.test_threads.get_or_insert_with(default_concurrency);
-    let trials = tests.into_iter().map(|test| test.trial(&arguments)).collect();
+    if !(arguments.list || arguments.ignored || arguments.include_ignored) {
+        tests.sort_by_key(|test| test.start_order());
+    }
+    let requested =
+        arguments.test_threads.or_else(|| env::var("RUST_TEST_THREADS").ok()?.parse().ok());
+    let concurrency =
+        |per_cpu: usize| requested.unwrap_or(MAX_CONCURRENT_TESTS.min(cpus() * per_cpu));
+    arguments.test_threads = Some(concurrency(MAX_TESTS_PER_CPU));
+    let guaranteed = concurrency(TESTS_PER_CPU);
+    let trials = tests.into_iter().map(|test| test.trial(&arguments, guaranteed)).collect();
     libtest_mimic::run(&arguments, trials).exit_code()
-}
-
-fn default_concurrency() -> usize {
-    let cpus = thread::available_parallelism().map_or(1, usize::from);
-    let requested = env::var("RUST_TEST_THREADS").ok().and_then(|count| count.parse().ok());
-    requested.unwrap_or(MAX_CONCURRENT_TESTS.min(cpus * TESTS_PER_CPU))
 }
 
 impl Test {
@@ -72,7 +79,14 @@ impl Test {
         self.path.split_once("::").unwrap().1
     }
 
-    fn trial(&'static self, arguments: &Arguments) -> Trial {
+    /// Mixes the modules, so that tests with busy clusters run beside tests that wait. The modules with the
+    /// longest tests start within the first three quarters, so that none of these runs alone at the end.
+    fn start_order(&self) -> u64 {
+        let is_long = ["faults::", "runs::"].iter().any(|module| self.name().starts_with(module));
+        xxh3_64(self.path.as_bytes()) / 4 * if is_long { 3 } else { 4 }
+    }
+
+    fn trial(&'static self, arguments: &Arguments, guaranteed: usize) -> Trial {
         // The flag `ignored` of a trial cannot carry a reason.
         if self.is_slow && !(arguments.ignored || arguments.include_ignored) {
             return Trial::ignorable_test(self.name(), || {
@@ -80,8 +94,8 @@ impl Test {
             });
         }
         let capture = !arguments.nocapture;
-        Trial::ignorable_test(self.name(), move || self.run_in_child(capture))
-            .with_ignored_flag(self.is_slow)
+        let run = move || when_admitted(guaranteed, || self.run_in_child(capture));
+        Trial::ignorable_test(self.name(), run).with_ignored_flag(self.is_slow)
     }
 
     fn run_in_child(&self, capture: bool) -> Result<Completion, Failed> {
