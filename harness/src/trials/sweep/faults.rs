@@ -62,6 +62,8 @@ impl Fault {
             TIMES_OF_TARGETS_MS
         };
         let [warm_up, usual, recovery] = times;
+        // A longer fault gets an equally long time without it to compare with.
+        let warm_up = lasting.unwrap_or_default().as_millis().max(warm_up.into());
         let lasting = lasting.unwrap_or(Duration::from_millis(usual));
         let (about, ms) = (value.get_help().expect("each has a comment"), lasting.as_millis());
         // Most servers do not mind losing a follower, so a few seeds could miss every weakness.

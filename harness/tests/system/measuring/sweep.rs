@@ -12,7 +12,7 @@ rows:
     cluster:
       nodes: 3
       sync: 1s
-      timeout: 200ms
+      timeout: 700ms
       keyspaces:
         weak: { policy: lww, n: 3, r: 1, w: 1 }
         strong: { policy: register, n: 3, r: 2, w: 2 }
