@@ -54,6 +54,8 @@ mod linearizability;
 mod orders;
 mod service;
 mod terms;
+#[doc(hidden)]
+pub mod test_support;
 mod verdict;
 
 pub mod certificate;

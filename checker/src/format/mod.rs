@@ -29,6 +29,7 @@ mod plume;
 mod recent;
 mod recognise;
 mod syntax;
+pub(crate) mod test_support;
 mod text;
 mod tuples;
 mod usual;

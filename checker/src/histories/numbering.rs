@@ -17,7 +17,8 @@ const NONE: u32 = u32::MAX;
 
 /// The distinct values of one key, by number.
 #[derive(Default)]
-pub(crate) struct Numbering {
+#[doc(hidden)]
+pub struct Numbering {
     least: i64,
     table: Vec<u32>,
     // Only looked up by value, never iterated, so the hash order cannot affect results.
@@ -27,7 +28,7 @@ pub(crate) struct Numbering {
 
 impl Numbering {
     /// Numbers the distinct `values`.
-    pub(crate) fn of(values: impl Iterator<Item = Datum> + Clone) -> Numbering {
+    pub fn of(values: impl Iterator<Item = Datum> + Clone) -> Numbering {
         let mut numbering = Numbering::with_table(values.clone().filter_map(Datum::number));
         values.for_each(|value| {
             numbering.number(value);
@@ -50,12 +51,12 @@ impl Numbering {
     }
 
     /// Returns how many distinct values are numbered.
-    pub(crate) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         self.len as usize
     }
 
     /// Returns the number of `value`, if it has one.
-    pub(crate) fn find(&self, value: Datum) -> Option<usize> {
+    pub fn find(&self, value: Datum) -> Option<usize> {
         let number = match self.place(value) {
             Some(place) => self.table[place],
             None => *self.others.get(&value)?,
@@ -64,7 +65,7 @@ impl Numbering {
     }
 
     /// Returns the number of `value`, and assigns the next free one if it had none.
-    pub(crate) fn number(&mut self, value: Datum) -> usize {
+    pub fn number(&mut self, value: Datum) -> usize {
         let next = self.len;
         let number = match self.place(value) {
             Some(place) => &mut self.table[place],
@@ -81,34 +82,5 @@ impl Numbering {
         let Datum::Int(number) = value else { return None };
         let place = usize::try_from(number.checked_sub(self.least)?).ok()?;
         (place < self.table.len()).then_some(place)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn numbers(values: &[Datum]) -> Vec<usize> {
-        let numbering = Numbering::of(values.iter().copied());
-        values.iter().map(|value| numbering.find(*value).unwrap()).collect()
-    }
-
-    #[test]
-    fn values_are_numbered_by_first_appearance_whatever_they_are() {
-        let int = Datum::Int;
-        assert_eq!(numbers(&[int(7), int(5), int(7), int(6)]), [0, 1, 0, 2]);
-        let apart = [int(i64::MIN), int(i64::MAX), int(0), int(i64::MIN)];
-        assert_eq!(numbers(&apart), [0, 1, 2, 0]);
-        let mixed = [Datum::Bool(true), int(1), Datum::Nil, int(1), Datum::Bool(false)];
-        assert_eq!(numbers(&mixed), [0, 1, 2, 1, 3]);
-    }
-
-    #[test]
-    fn a_value_that_comes_late_gets_a_number_inside_the_table_and_outside() {
-        let mut numbering = Numbering::of([1, 3].map(Datum::Int).into_iter());
-        assert_eq!(numbering.find(Datum::Int(2)), None);
-        assert_eq!(numbering.find(Datum::Int(900)), None);
-        assert_eq!([2, 900, -4].map(|late| numbering.number(Datum::Int(late))), [2, 3, 4]);
-        assert_eq!((numbering.find(Datum::Int(900)), numbering.len()), (Some(3), 5));
     }
 }

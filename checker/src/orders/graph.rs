@@ -13,7 +13,8 @@ use hashbrown::HashMap;
 
 /// A directed graph as an adjacency array: the successors of node `n` are
 /// `heads[starts[n]..starts[n + 1]]`.
-pub(crate) struct Graph {
+#[doc(hidden)]
+pub struct Graph {
     starts: Vec<u32>,
     heads: Vec<u32>,
 }
@@ -26,7 +27,7 @@ const TRIES: usize = 64;
 
 impl Graph {
     /// Builds the graph with `nodes` nodes and `edges`. *Requires* fewer than 2^32 edges.
-    pub(crate) fn of(nodes: usize, edges: &[(u32, u32)]) -> Graph {
+    pub fn of(nodes: usize, edges: &[(u32, u32)]) -> Graph {
         let mut starts = vec![0; nodes + 1];
         for (tail, _) in edges {
             starts[*tail as usize + 1] += 1;
@@ -56,7 +57,7 @@ impl Graph {
 
     /// Returns the component of each node. Two nodes have the same one exactly if each is reachable
     /// from the other.
-    pub(crate) fn components(&self) -> Vec<u32> {
+    pub fn components(&self) -> Vec<u32> {
         let mut walk = Walk {
             found: vec![NONE; self.len()],
             low: vec![0; self.len()],
@@ -84,7 +85,7 @@ impl Graph {
     /// Returns a short cycle for every component that contains several nodes for which `counts`
     /// holds: the shortest one through some of these nodes. Components are sorted by their smallest
     /// such node.
-    pub(crate) fn cycles(&self, counts: impl Fn(u32) -> bool) -> Vec<Vec<u32>> {
+    pub fn cycles(&self, counts: impl Fn(u32) -> bool) -> Vec<Vec<u32>> {
         let component = self.components();
         let own = |node: u32| component[node as usize] as usize;
         let counted = (0..self.len() as u32).filter(|node| counts(*node));
@@ -202,41 +203,5 @@ impl Walk {
         if let Some((parent, _)) = self.path.last().copied() {
             self.lower(parent, low);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn nodes_that_reach_each_other_are_one_component() {
-        let graph = Graph::of(6, &[(0, 1), (1, 2), (2, 0), (2, 3), (3, 4), (4, 3)]);
-        let component = graph.components();
-        assert_eq!(component[0], component[1]);
-        assert_eq!(component[1], component[2]);
-        assert_eq!(component[3], component[4]);
-        assert_ne!(component[0], component[3]);
-        assert_ne!(component[5], component[3]);
-    }
-
-    #[test]
-    fn the_shortest_cycle_of_each_component_is_shown() {
-        let edges = [(0, 1), (1, 2), (2, 3), (3, 0), (2, 1), (4, 5), (5, 4)];
-        assert_eq!(Graph::of(6, &edges).cycles(|_| true), [vec![1, 2], vec![4, 5]]);
-    }
-
-    #[test]
-    fn a_cycle_through_one_node_that_counts_is_none() {
-        let graph = Graph::of(3, &[(0, 1), (1, 0), (1, 2), (2, 1)]);
-        assert!(graph.cycles(|node| node == 0).is_empty());
-        assert_eq!(graph.cycles(|node| node != 1), [vec![0, 1, 2, 1]]);
-    }
-
-    #[test]
-    fn a_long_path_overflows_no_stack() {
-        let edges: Vec<(u32, u32)> = (0..1_000_000).map(|node| (node, node + 1)).collect();
-        let component = Graph::of(1_000_001, &edges).components();
-        assert_ne!(component[0], component[1_000_000]);
     }
 }

@@ -29,7 +29,7 @@
 
 mod causality;
 mod clocks;
-mod graph;
+pub(crate) mod graph;
 mod interleaving;
 mod past;
 pub(crate) mod patterns;
@@ -38,9 +38,9 @@ pub(crate) mod ruling;
 pub(crate) mod sequence;
 pub(crate) mod sessions;
 mod sorting;
-mod stretches;
+pub(crate) mod stretches;
 mod telling;
-mod writers;
+pub(crate) mod writers;
 
 use crate::keyspace::Keyspace;
 use crate::ledger::Ledger;

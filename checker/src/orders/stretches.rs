@@ -17,9 +17,10 @@
 use crate::orders::registers::{Registers, Source};
 
 /// The parts of an order that backward edges span.
-pub(crate) struct Stretches {
+#[doc(hidden)]
+pub struct Stretches {
     /// The stretch of each step; [`NONE`] if it is in none.
-    of_step: Vec<u32>,
+    pub of_step: Vec<u32>,
     count: u32,
 }
 
@@ -29,7 +30,7 @@ const NONE: u32 = u32::MAX;
 impl Stretches {
     /// Returns the stretches of `order` that backward edges span. In each pair of `later`, the
     /// first step must come before the second.
-    pub(crate) fn of(order: &[u32], later: impl Iterator<Item = (u32, u32)>) -> Stretches {
+    pub fn of(order: &[u32], later: impl Iterator<Item = (u32, u32)>) -> Stretches {
         let mut place = vec![0_u32; order.len()];
         for (at, step) in (0..).zip(order) {
             place[*step as usize] = at;
@@ -70,7 +71,7 @@ impl Stretches {
     }
 
     /// Whether no edge goes backwards.
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.count == 0
     }
 
@@ -94,34 +95,5 @@ impl Stretches {
             _ => None,
         });
         own.chain(sources).filter(|(first, second)| self.joins(*first, *second)).collect()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::Stretches;
-
-    fn numbers(later: &[(u32, u32)]) -> Vec<i64> {
-        let stretches = Stretches::of(&[0, 1, 2, 3, 4, 5, 6, 7], later.iter().copied());
-        let number = |number: &u32| if *number == u32::MAX { -1 } else { i64::from(*number) };
-        stretches.of_step.iter().map(number).collect()
-    }
-
-    #[test]
-    fn what_goes_along_the_order_is_no_stretch() {
-        assert!(Stretches::of(&[2, 0, 1], [(2, 0), (0, 1)].into_iter()).is_empty());
-    }
-
-    #[test]
-    fn overwrites_that_overlap_are_one_stretch_and_others_are_several() {
-        assert_eq!(numbers(&[(2, 1), (6, 4)]), [-1, 0, 0, -1, 1, 1, 1, -1]);
-        assert_eq!(numbers(&[(3, 1), (5, 2)]), [-1, 0, 0, 0, 0, 0, -1, -1]);
-        assert_eq!(numbers(&[(3, 1), (2, 1)]), [-1, 0, 0, 0, -1, -1, -1, -1]);
-    }
-
-    #[test]
-    fn stretches_that_touch_in_a_step_are_one() {
-        // Both contain the step, so a cycle can lead through it from one to the other.
-        assert_eq!(numbers(&[(2, 0), (4, 2)]), [0, 0, 0, 0, 0, -1, -1, -1]);
     }
 }

@@ -123,7 +123,8 @@ impl Writers {
 
 /// Returns the index of the last of `ranks` that is at most `limit`; starts searching at `near`.
 /// *Requires* that `ranks` ascend.
-fn last_until(ranks: &[u32], limit: u32, near: usize) -> Option<usize> {
+#[doc(hidden)]
+pub fn last_until(ranks: &[u32], limit: u32, near: usize) -> Option<usize> {
     let mut at = near;
     for _ in 0..NEAR {
         if ranks[at] > limit {
@@ -135,20 +136,4 @@ fn last_until(ranks: &[u32], limit: u32, near: usize) -> Option<usize> {
         }
     }
     ranks.partition_point(|rank| *rank <= limit).checked_sub(1)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::last_until;
-
-    #[test]
-    fn the_last_is_found_from_wherever_the_search_begins() {
-        let ranks: Vec<u32> = (0..100).map(|at| at * 3 + 2).collect();
-        for limit in 0..310 {
-            let plainly = ranks.iter().rposition(|rank| *rank <= limit);
-            for near in [0, 1, 50, 98, 99] {
-                assert_eq!(last_until(&ranks, limit, near), plainly, "{limit} from {near}");
-            }
-        }
-    }
 }

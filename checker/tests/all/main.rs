@@ -56,6 +56,8 @@ mod support;
 #[cfg(test)]
 mod transactions;
 #[cfg(test)]
+mod unit;
+#[cfg(test)]
 mod value_types;
 #[cfg(test)]
 mod witnesses;

@@ -5,9 +5,7 @@
 //!                                         -syntax (slow path)-> HistoryImporter
 //! ```
 
-#[cfg(test)]
-mod agreement;
-mod quick;
+pub(super) mod quick;
 mod subhistory;
 mod write;
 

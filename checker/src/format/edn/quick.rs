@@ -2,7 +2,7 @@
 //! allocation.
 //!
 //! Invariant: the result is the same as that of [`ParsedEvent`](super::ParsedEvent), or `None`, and then that
-//! slow path parses the event. The property tests of `agreement` compare the two.
+//! slow path parses the event. Property tests compare the two.
 
 use crate::event::Kind;
 use crate::format::syntax::lexer::ends_atom;
@@ -67,7 +67,7 @@ impl Syntax for Edn {
 /// Jepsen prints them. So the events of Jepsen need a single round without mispredicted branches.
 /// Other orders need more rounds.
 #[inline]
-pub(super) fn event<'t>(scan: &mut Scan<'t>) -> Option<FastEvent<'t>> {
+pub(in crate::format) fn event<'t>(scan: &mut Scan<'t>) -> Option<FastEvent<'t>> {
     let mut usual = FastEvent::default();
     blanks(scan);
     scan.takes(b"#jepsen.history.Op");

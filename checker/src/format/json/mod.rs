@@ -16,7 +16,7 @@ mod etcd;
 mod etcd_revisions;
 mod event;
 mod form;
-mod objects;
+pub(super) mod objects;
 mod porcupine;
 pub(super) mod quick;
 mod spans;

@@ -85,7 +85,8 @@ impl<R: Read> Objects<R> {
 
 /// Returns the length of the object that `text` begins with; `None` if it continues beyond the
 /// text.
-pub(super) fn length(text: &[u8]) -> Option<usize> {
+#[doc(hidden)]
+pub fn length(text: &[u8]) -> Option<usize> {
     let (mut at, mut open) = (0, 0_usize);
     loop {
         at += memchr::memchr3(b'{', b'}', b'"', &text[at..])? + 1;
@@ -109,20 +110,5 @@ pub(super) fn string_length(text: &[u8]) -> Option<usize> {
         // The next byte is escaped, and may be a quote.
         at += 1;
         text.get(at..)?;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::length;
-
-    #[test]
-    fn an_object_ends_with_its_own_brace() {
-        let whole = |text: &str| assert_eq!(length(text.as_bytes()), text.find('$'), "{text}");
-        whole("{}$ {}");
-        whole(r#"{"a":{"b":"}\"}"},"c":[{}]}$,{"#);
-        for cut in [r#"{"a":"}"#, r#"{"a":{}"#, r#"{"a\"#, r#"{"a\""#, ""] {
-            assert_eq!(length(cut.as_bytes()), None, "{cut}");
-        }
     }
 }

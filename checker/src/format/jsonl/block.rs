@@ -17,18 +17,18 @@ use crate::history::HistoryError;
 use crate::ledger::Words;
 
 /// A parsed line.
-pub(super) enum ParsedLine {
+pub(in crate::format) enum ParsedLine {
     Client(Line),
     Nemesis(Box<Event>),
 }
 
 /// A parsed block, with texts numbered in its own `words`.
 #[derive(Default)]
-pub(super) struct Parsed {
+pub(in crate::format) struct Parsed {
     pub(super) words: Words,
     /// The functions that `f` of the lines refers to.
     pub(super) functions: Vec<Function>,
-    pub(super) events: Vec<ParsedLine>,
+    pub(in crate::format) events: Vec<ParsedLine>,
     /// For each empty line, how many events come before it.
     empty: Vec<u32>,
     /// The error on the line after the last event, if there is one.
@@ -60,7 +60,7 @@ impl Mistake {
 impl Parsed {
     /// Parses the lines of `text`, up to the first invalid one. Reuses the memory of the block
     /// parsed before.
-    pub(super) fn read(&mut self, text: &[u8], is_strict: bool) {
+    pub(in crate::format) fn read(&mut self, text: &[u8], is_strict: bool) {
         let mut interner = EventInterner::default();
         (self.words, self.mistake) = (Words::default(), None);
         self.events.clear();
@@ -125,7 +125,8 @@ impl Parsed {
 
 /// Whether a byte is blank. Zero bytes count, because a power loss can leave them at the end of a
 /// file.
-pub(super) fn is_blank(byte: u8) -> bool {
+#[doc(hidden)]
+pub fn is_blank(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\r' | b'\n' | 0)
 }
 
@@ -217,7 +218,8 @@ struct Fields {
 }
 
 /// Parses an event. If it has no time, the line number is stored instead.
-pub(super) fn event(text: &[u8], line: usize) -> serde_json::Result<Event> {
+#[doc(hidden)]
+pub fn event(text: &[u8], line: usize) -> serde_json::Result<Event> {
     let Fields { time, process, kind, f, key, value, node, version, error, waited, .. } =
         serde_json::from_slice(text)?;
     let time = time.map_or(UNTIMED | line as u64, |time| time & !UNTIMED);

@@ -13,9 +13,7 @@
 //! `json::quick` is the fast path for common lines. All others are parsed by `serde_json`, which alone
 //! defines what an event is and reports errors.
 
-#[cfg(test)]
-mod agreement;
-mod block;
+pub(super) mod block;
 
 use std::io::Read;
 

@@ -17,22 +17,23 @@ use crate::event::{FINAL, Kind, Process};
 
 /// A parsed event. Its forms may borrow from the text.
 #[derive(Clone, Debug)]
-pub(crate) struct ParsedEvent<'t> {
+#[doc(hidden)]
+pub struct ParsedEvent<'t> {
     /// The line of the file, from one.
-    pub(crate) line: usize,
+    pub line: usize,
     /// Nanoseconds since the run began, if recorded.
-    pub(crate) time: Option<i64>,
-    pub(crate) process: Process,
-    pub(crate) kind: Kind,
+    pub time: Option<i64>,
+    pub process: Process,
+    pub kind: Kind,
     /// The name of the function.
-    pub(crate) f: Cow<'t, str>,
-    pub(crate) key: Option<Cow<'t, str>>,
+    pub f: Cow<'t, str>,
+    pub key: Option<Cow<'t, str>>,
     /// The key's [exact spelling](Form::literal), if it is no string. Only invocations need it.
-    pub(crate) key_literal: Option<String>,
-    pub(crate) value: Form<'t>,
-    pub(crate) node: Option<Cow<'t, str>>,
-    pub(crate) version: Option<Cow<'t, str>>,
-    pub(crate) error: Option<Cow<'t, str>>,
+    pub key_literal: Option<String>,
+    pub value: Form<'t>,
+    pub node: Option<Cow<'t, str>>,
+    pub version: Option<Cow<'t, str>>,
+    pub error: Option<Cow<'t, str>>,
 }
 
 /// The fields of an event while it is being parsed.

@@ -14,11 +14,12 @@ pub(crate) const DEEPEST: usize = 128;
 
 /// Why parsing failed.
 #[derive(Debug)]
-pub(crate) struct Fault {
+#[doc(hidden)]
+pub struct Fault {
     /// Offset in the text, in bytes.
-    pub(crate) at: usize,
+    pub at: usize,
     /// Message that describes the syntax error; `None` if the text ends too early.
-    pub(crate) message: Option<String>,
+    pub message: Option<String>,
 }
 
 impl Fault {
@@ -33,7 +34,8 @@ impl Fault {
 
 /// The kind of collection that a bracket opens.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Shape {
+#[doc(hidden)]
+pub enum Shape {
     /// A list or a vector; they are treated as equal.
     List,
     Set,
@@ -41,7 +43,8 @@ pub(crate) enum Shape {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Token<'t> {
+#[doc(hidden)]
+pub enum Token<'t> {
     /// An opening bracket, with the byte that closes it.
     Open(Shape, u8),
     Close(u8),
@@ -58,21 +61,22 @@ pub(crate) enum Token<'t> {
 
 /// A position in a text.
 #[derive(Clone, Copy)]
-pub(crate) struct Lexer<'t> {
+#[doc(hidden)]
+pub struct Lexer<'t> {
     text: &'t [u8],
     /// The number of bytes consumed so far.
-    pub(crate) at: usize,
+    pub at: usize,
     /// Whether the text is complete, so that nothing can follow it.
     whole: bool,
 }
 
 impl<'t> Lexer<'t> {
-    pub(crate) fn new(text: &'t [u8], at: usize, whole: bool) -> Lexer<'t> {
+    pub fn new(text: &'t [u8], at: usize, whole: bool) -> Lexer<'t> {
         Lexer { text, at, whole }
     }
 
     /// Consumes the next token.
-    pub(crate) fn next(&mut self) -> Result<Token<'t>, Fault> {
+    pub fn next(&mut self) -> Result<Token<'t>, Fault> {
         self.blanks();
         let Some(byte) = self.text.get(self.at) else { return Ok(Token::End) };
         let bracket = |shape, close| Ok(Token::Open(shape, close));
@@ -116,7 +120,7 @@ impl<'t> Lexer<'t> {
     }
 
     /// Skips the next form.
-    pub(crate) fn skip(&mut self) -> Result<(), Fault> {
+    pub fn skip(&mut self) -> Result<(), Fault> {
         let begin = self.at;
         let (mut wanted, mut closers) = (1_usize, Vec::new());
         while wanted > 0 {
@@ -235,77 +239,4 @@ const ENDS: [bool; 256] = {
 
 pub(crate) fn ends_atom(byte: u8) -> bool {
     ENDS[usize::from(byte)]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn tokens(text: &str) -> Vec<String> {
-        let mut lexer = Lexer::new(text.as_bytes(), 0, true);
-        let mut all = Vec::new();
-        loop {
-            match lexer.next().unwrap() {
-                Token::End => return all,
-                Token::Atom(atom) | Token::Text(atom) => {
-                    all.push(String::from_utf8(atom.to_vec()).unwrap());
-                }
-                Token::Tag(tag) => all.push(format!("#{}", String::from_utf8_lossy(tag))),
-                other => all.push(format!("{other:?}")),
-            }
-        }
-    }
-
-    #[test]
-    fn tokens_are_told_apart_by_their_first_byte() {
-        let text = "{:a 1N, \"x\\\"y\" #{} #_ \\( #inst\"t\" ##Inf} ; comment\n\\newline a.B{} a.B {} :a{}";
-        let expected = [
-            "Open(Map, 125)",
-            ":a",
-            "1N",
-            "x\\\"y",
-            "Open(Set, 125)",
-            "Close(125)",
-            "Discard",
-            "\\(",
-            "#inst",
-            "t",
-            "##Inf",
-            "Close(125)",
-            "\\newline",
-            "#a.B",
-            "Open(Map, 125)",
-            "Close(125)",
-            "a.B",
-            "Open(Map, 125)",
-            "Close(125)",
-            ":a",
-            "Open(Map, 125)",
-            "Close(125)",
-        ];
-        assert_eq!(tokens(text), expected);
-    }
-
-    #[test]
-    fn a_token_at_the_end_of_a_part_may_go_on() {
-        for part in [":proc", "\"a", "#", "#jepsen", "12", "\\", "\"a\\"] {
-            let next = Lexer::new(part.as_bytes(), 0, false).next();
-            assert!(next.is_err_and(|fault| fault.message.is_none()), "{part}");
-        }
-        assert_eq!(Lexer::new(b":proc", 0, true).next().unwrap(), Token::Atom(b":proc"));
-    }
-
-    #[test]
-    fn a_form_is_stepped_over_whole() {
-        let after = |text: &str| {
-            let mut lexer = Lexer::new(text.as_bytes(), 0, true);
-            lexer.skip().map(|()| text[lexer.at..].to_owned()).map_err(|fault| fault.message)
-        };
-        assert_eq!(after("[1 {2 #{3}}] x").unwrap(), " x");
-        assert_eq!(after("#_ a #_ #_ b c #t d x").unwrap(), " x");
-        assert_eq!(after("a.B{:c 1} x").unwrap(), " x");
-        assert_eq!(after("[1)").unwrap_err(), Some("an unexpected )".to_owned()));
-        assert_eq!(after("[1").unwrap_err(), None);
-        assert!(after(&"[".repeat(129)).unwrap_err().is_some());
-    }
 }

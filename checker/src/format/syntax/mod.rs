@@ -6,15 +6,17 @@ mod kafka;
 pub(super) mod lexer;
 mod string;
 
-pub(crate) use event::{Fields, ParsedEvent, is_final, kind, kind_of, process, time, written};
-pub(crate) use form::Form;
+pub use event::ParsedEvent;
+pub(crate) use event::{Fields, is_final, kind, kind_of, process, time, written};
+pub use form::Form;
 pub(crate) use kafka::ConsumerFields;
 pub(crate) use lexer::Fault;
 
 use lexer::{Lexer, Token};
 
 /// Parses every form of `text`; `None` if it is not valid EDN.
-pub(crate) fn forms(text: &str) -> Option<Vec<Form<'_>>> {
+#[doc(hidden)]
+pub fn forms(text: &str) -> Option<Vec<Form<'_>>> {
     let mut lexer = Lexer::new(text.as_bytes(), 0, true);
     let mut forms = Vec::new();
     while lexer.peek().ok()? != Token::End {

@@ -22,12 +22,13 @@ const POWERS: [i64; 9] = [1, 10, 100, 1_000, 10_000, 100_000, 1_000_000, 10_000_
 
 /// A position in a text.
 #[derive(Clone, Copy)]
-pub(crate) struct Scan<'t> {
+#[doc(hidden)]
+pub struct Scan<'t> {
     rest: &'t [u8],
 }
 
 impl<'t> Scan<'t> {
-    pub(crate) fn new(text: &'t [u8]) -> Scan<'t> {
+    pub fn new(text: &'t [u8]) -> Scan<'t> {
         Scan { rest: text }
     }
 
@@ -99,7 +100,7 @@ impl<'t> Scan<'t> {
 
     /// Consumes a string without escapes, and returns its content.
     #[inline]
-    pub(crate) fn string(&mut self) -> Option<&'t [u8]> {
+    pub fn string(&mut self) -> Option<&'t [u8]> {
         self.expect(b'"')?;
         let string = self.cut(plain_length(self.rest))?;
         self.takes(b"\"").then_some(string)
@@ -114,7 +115,7 @@ impl<'t> Scan<'t> {
     /// Consumes an integer of at most eighteen digits, which always fits. The caller must check
     /// that the next byte does not continue the number.
     #[inline]
-    pub(crate) fn integer(&mut self) -> Option<i64> {
+    pub fn integer(&mut self) -> Option<i64> {
         if self.peek()? == b'-' {
             self.rest = &self.rest[1..];
             // `-0` is a float in JSON, not an integer.
@@ -142,7 +143,8 @@ impl<'t> Scan<'t> {
 
 /// Returns how many bytes come before the first quote, backslash or control character.
 #[inline]
-fn plain_length(bytes: &[u8]) -> usize {
+#[doc(hidden)]
+pub fn plain_length(bytes: &[u8]) -> usize {
     let mut length = 0;
     loop {
         let special = special(eight(&bytes[length..]));
@@ -189,45 +191,4 @@ fn number_of(word: u64) -> Option<(i64, usize)> {
     let fours = (pairs * 100 + (pairs >> 16)) & 0x0000_ffff_0000_ffff;
     let number = (fours * 10_000 + (fours >> 32)) & 0xffff_ffff;
     Some((number.cast_signed(), length as usize))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_end_of_a_plain_string_is_found_wherever_it_is() {
-        for length in 0..40 {
-            for end in [b'"', b'\\', b'\n', 0, 0x1f] {
-                for filler in [b' ', b'!', b'#', b'[', b']', 0x7f, 0x80, 0xa2, 0xdc, 0xff] {
-                    let text = [vec![filler; length], vec![end], vec![b'"'; 9]].concat();
-                    assert_eq!(plain_length(&text), length, "{text:?}");
-                }
-            }
-            assert_eq!(plain_length(&vec![b'x'; length]), length);
-        }
-    }
-
-    #[test]
-    fn whole_numbers_are_read_and_all_others_are_left() {
-        let read = |text: &str| Scan::new(text.as_bytes()).integer();
-        assert_eq!([read("0"), read(" 42,"), read("-7}")], [Some(0), Some(42), Some(-7)]);
-        assert_eq!(read("999999999999999999"), Some(999_999_999_999_999_999));
-        for length in 1..19 {
-            let digits = &"123456789012345678"[..length];
-            assert_eq!(read(digits), digits.parse().ok());
-            assert_eq!(read(&format!("{digits}:;/ {digits}")), digits.parse().ok());
-        }
-        for left in ["", "-", "-0", "01", "-01", "1000000000000000000", "x"] {
-            assert_eq!(read(left), None, "{left}");
-        }
-    }
-
-    #[test]
-    fn a_string_that_is_not_plain_is_left() {
-        for left in ["\"a", "\"a\\n\"", "\"a\n\"", "a\"", ""] {
-            assert_eq!(Scan::new(left.as_bytes()).string(), None, "{left}");
-        }
-        assert_eq!(Scan::new(b" \"n1\" ").string(), Some(&b"n1"[..]));
-    }
 }

@@ -72,7 +72,7 @@
 mod acts;
 mod lag;
 mod linearization;
-mod numbering;
+pub(crate) mod numbering;
 mod sweep;
 mod unfit;
 mod violation;

@@ -15,7 +15,8 @@ pub(super) const NIL: u32 = 0;
 
 /// The smallest and the largest value written, if all are of one [`Sort`].
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Span {
+#[doc(hidden)]
+pub struct Span {
     count: usize,
     least: Option<(Sort, i64)>,
     greatest: Option<(Sort, i64)>,
@@ -23,7 +24,8 @@ pub(super) struct Span {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Sort {
+#[doc(hidden)]
+pub enum Sort {
     Number,
     Text,
     Literal,
@@ -40,7 +42,7 @@ fn place(datum: Datum) -> Option<(Sort, i64)> {
 
 impl Span {
     /// Includes a value that is written.
-    pub(super) fn widen(&mut self, datum: Datum) {
+    pub fn widen(&mut self, datum: Datum) {
         if datum.is_nil() {
             return;
         }
@@ -68,7 +70,8 @@ impl Span {
 }
 
 /// Assigns a number to each value.
-pub(super) enum Numbering {
+#[doc(hidden)]
+pub enum Numbering {
     /// A table indexed by value: each slot has the number plus one, or zero.
     Dense { sort: Sort, least: i64, slots: Vec<u32>, given: u32 },
     /// A hash table. It is only looked up, never iterated, so the hash order cannot affect results.
@@ -77,7 +80,7 @@ pub(super) enum Numbering {
 
 impl Numbering {
     /// Chooses the table for a key whose written values span `span`.
-    pub(super) fn of(span: &Span) -> Numbering {
+    pub fn of(span: &Span) -> Numbering {
         if let (Some(places), Some((sort, least))) = (span.places(), span.least) {
             return Numbering::Dense { sort, least, slots: vec![0; places], given: 1 };
         }
@@ -86,7 +89,7 @@ impl Numbering {
     }
 
     /// Returns the number of `datum`; `None` if certainly no operation writes it.
-    pub(super) fn number(&mut self, datum: Datum) -> Option<u32> {
+    pub fn number(&mut self, datum: Datum) -> Option<u32> {
         if datum.is_nil() {
             return Some(NIL);
         }
@@ -113,47 +116,5 @@ impl Numbering {
                 Some(number)
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn numbers(written: &[Datum], asked: &[Datum]) -> (bool, Vec<Option<u32>>) {
-        let mut span = Span::default();
-        for datum in written {
-            span.widen(*datum);
-        }
-        let mut numbering = Numbering::of(&span);
-        let is_dense = matches!(numbering, Numbering::Dense { .. });
-        (is_dense, asked.iter().map(|datum| numbering.number(*datum)).collect())
-    }
-
-    #[test]
-    fn values_are_numbered_as_they_appear_and_nil_is_nought() {
-        let [one, far, no] = [Datum::Int(-7), Datum::Int(1 << 60), Datum::Bool(false)];
-        let asked = [far, Datum::Nil, one, far, one];
-        let expected = [Some(1), Some(0), Some(2), Some(1), Some(2)];
-        assert_eq!(numbers(&[one, far], &asked), (false, expected.to_vec()));
-        let near = Datum::Int(-9);
-        let asked = [near, Datum::Nil, one, near];
-        assert_eq!(numbers(&[one, near], &asked), (true, vec![Some(1), Some(0), Some(2), Some(1)]));
-        assert_eq!(numbers(&[no, one], &[no, one, no]).1, [Some(1), Some(2), Some(1)]);
-    }
-
-    #[test]
-    fn what_lies_outside_of_all_that_is_written_has_no_number() {
-        let written: Vec<Datum> = (0..100).map(Datum::Int).collect();
-        let asked = [i64::MIN, -1, 99, 100, i64::MAX].map(Datum::Int);
-        assert_eq!(numbers(&written, &asked), (true, vec![None, None, Some(1), None, None]));
-        assert_eq!(numbers(&written, &[Datum::Bool(true)]), (true, vec![None]));
-    }
-
-    #[test]
-    fn extremes_and_nothing_at_all_are_numbered_too() {
-        let ends = [Datum::Int(i64::MIN), Datum::Int(i64::MAX)];
-        assert_eq!(numbers(&ends, &ends), (false, vec![Some(1), Some(2)]));
-        assert_eq!(numbers(&[], &[Datum::Nil, Datum::Int(1)]), (false, vec![Some(0), Some(1)]));
     }
 }

@@ -1,13 +1,9 @@
 //! Tests that the fast path and the slow path of the EDN parser agree, on unusual events.
 
+use checker::test_support::takes_edn_fast_path;
+use checker::{Format, History, HistoryError, Independent, Options};
 use proptest::prelude::*;
 use test_size::quick_or_full;
-
-use crate::format::history_importer::HistoryImporter;
-use crate::format::options::{Format, Options};
-use crate::format::text::scan::Scan;
-use crate::format::tuples::Independent;
-use crate::history::{History, HistoryError};
 
 fn read(text: &[u8], independent: Independent) -> Result<History, HistoryError> {
     let options = Options { format: Some(Format::Edn), independent, ..Options::default() };
@@ -173,17 +169,9 @@ fn usual_events_are_read_quickly() {
         "{:process 4, :type :info, :f :read, :value [\"a\" nil], :error :no-quorum, :debug [1 [:a 2]]}",
     ];
     for independent in [Independent::Yes, Independent::No] {
-        let mut importer = HistoryImporter::new(independent);
-        assert!(importer.is_ready());
-        for text in usual {
-            let text = if independent == Independent::Yes {
-                text.replace("42", "[-4 1]")
-            } else {
-                text.to_owned()
-            };
-            let event = super::quick::event(&mut Scan::new(text.as_bytes())).expect(&text);
-            assert_eq!(importer.take_fast::<super::quick::Edn>(event, || 1), Ok(true), "{text}");
-        }
+        let value = if independent == Independent::Yes { "[-4 1]" } else { "42" };
+        let events = usual.map(|text| text.replace("42", value));
+        assert!(takes_edn_fast_path(&events, independent), "{events:#?}");
     }
 }
 

@@ -1,15 +1,11 @@
 //! Tests that the fast path and the slow path of the JSON lines parser agree, on unusual lines.
 
+use checker::test_support::{
+    event as event_of, is_blank, parse_as_one_block, takes_json_fast_path,
+};
+use checker::{Event, History, HistoryError};
 use proptest::prelude::*;
 use test_size::quick_or_full;
-
-use super::block::{Parsed, event as event_of, is_blank};
-use crate::event::Event;
-use crate::format::event_interner::EventInterner;
-use crate::format::json::quick::{Json, line as line_of};
-use crate::format::text::scan::Scan;
-use crate::history::{History, HistoryError};
-use crate::ledger::Words;
 
 /// Parses `text` line by line with `serde_json` only.
 fn slowly(text: &[u8]) -> Result<Vec<Event>, usize> {
@@ -149,7 +145,6 @@ proptest! {
 
 #[test]
 fn a_usual_line_is_read_quickly() {
-    let (mut interner, mut words) = (EventInterner::default(), Words::default());
     let usual = [
         r#"{"time":120000,"process":3,"type":"invoke","f":"write","key":"register:7","value":42,"node":"n2"}"#,
         r#"{"time":120000,"process":3,"type":"invoke","f":"read","key":"register:7","node":"n2","waited":5300}"#,
@@ -157,8 +152,7 @@ fn a_usual_line_is_read_quickly() {
         r#"{"time":1,"process":3,"type":"fail","f":"cas","value":[-4,5],"error":"no quorum","key":null}"#,
     ];
     for line in usual {
-        let usual = line_of(&mut Scan::new(line.as_bytes())).expect(line);
-        assert!(interner.line::<Json>(&usual, &mut words).is_some(), "{line}");
+        assert!(takes_json_fast_path(line), "{line}");
     }
 }
 
@@ -200,13 +194,11 @@ fn blocks_are_numbered_as_if_one_thread_had_read_them() {
         )
     };
     let text = (0..40_000).map(line).collect::<Vec<_>>().join("\n");
-    let mut whole = Parsed::default();
-    whole.read(text.as_bytes(), true);
+    let whole = parse_as_one_block(&text);
     let history = History::parse(text.as_bytes()).unwrap();
-    let (ledger, lines) = (history.ledger(), whole.events.len());
-    assert_eq!(lines, ledger.entries().len());
-    for (parsed, entry) in whole.events.iter().zip(ledger.entries()) {
-        let super::block::ParsedLine::Client(line) = parsed else { panic!("expected a client") };
-        assert_eq!((line.key, line.value), (entry.key, entry.argument));
+    let entries = history.ledger().entries();
+    assert_eq!(whole.len(), entries.len());
+    for (parsed, entry) in whole.into_iter().zip(entries) {
+        assert_eq!(parsed, (entry.key, entry.argument));
     }
 }

@@ -1,0 +1,11 @@
+//! Tests the checkers of faults, availability and other events of a run.
+
+mod availability;
+mod commands;
+mod crashes;
+mod faults;
+mod quiescence;
+mod reaping;
+mod recovery;
+mod scaling;
+mod starvation;

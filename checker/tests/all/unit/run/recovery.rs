@@ -1,0 +1,22 @@
+//! Tests `src/judge/run/recovery.rs`.
+
+use checker::{Checker, Finding, History, Recovery, Verdict};
+
+fn judged(notes: &[(&str, &str)]) -> Finding {
+    let lines = notes.iter().map(|(f, note)| {
+        format!(r#"{{"time":1,"process":"nemesis","type":"info","f":"{f}","value":{note}}}"#) + "\n"
+    });
+    Recovery.check(&History::parse(lines.collect::<String>().as_bytes()).unwrap())
+}
+
+#[test]
+fn unrest_and_a_refusal_at_rest_are_violations() {
+    let rest = ("quiesce", r#"{"at rest":true}"#);
+    assert_eq!(judged(&[]).verdict, Verdict::Unknown);
+    assert_eq!(judged(&[rest]).verdict, Verdict::Valid);
+    let unrest = judged(&[("quiesce", r#"{"at rest":false,"because":"n2 is down"}"#)]);
+    assert_eq!(unrest.verdict, Verdict::Invalid);
+    assert!(unrest.anomalies[0].because.ends_with("but n2 is down."));
+    let refusal = judged(&[rest, ("unserved", r#"{"node":"n2","key":"a:1","error":"no"}"#)]);
+    assert_eq!(refusal.anomalies[0].name, "lasting refusal");
+}
