@@ -45,6 +45,7 @@
 //! [`search`], which decides everything else.
 
 mod compat;
+mod components;
 #[doc(hidden)]
 pub mod display_name;
 mod durability;

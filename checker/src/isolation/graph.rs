@@ -268,3 +268,18 @@ impl<'g> View<'g> {
         (node != vertex).then_some((node, None)).into_iter().chain(edges)
     }
 }
+
+/// Returns the components with several vertices among the nodes that `includes` accepts, each sorted.
+/// `roots` must contain a transaction of each.
+///
+/// The search follows edges backwards, from the earliest transaction on. In a valid history nearly all
+/// predecessors are then finished already, so the stack stays short.
+pub(super) fn cyclic_components(
+    view: View<'_>,
+    roots: impl Iterator<Item = Node>,
+    includes: impl Fn(Node) -> bool,
+) -> Vec<Vec<Vertex>> {
+    crate::components::cyclic_components(view.len() as usize, roots, |vertex| {
+        view.predecessors(vertex).filter_map(|(next, _)| includes(view.node(next)).then_some(next))
+    })
+}

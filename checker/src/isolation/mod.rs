@@ -18,7 +18,6 @@
 
 pub(crate) mod amount;
 pub(crate) mod bank_setup;
-mod components;
 mod cycle;
 mod effort;
 mod evidence;

@@ -8,9 +8,8 @@ use std::collections::VecDeque;
 
 use hashbrown::{HashMap, HashSet};
 
-use super::components::cyclic_components;
 use super::cycle::Cycle;
-use super::graph::{Edge, Graph, Link, Node, Vertex, View};
+use super::graph::{Edge, Graph, Link, Node, Vertex, View, cyclic_components};
 use super::table::Table;
 use crate::level::{Isolation, Level};
 

@@ -4,12 +4,12 @@
 //! components show in linear time whether there is one, and the shortest cycle is what reports
 //! show. Both algorithms are iterative, because the graph can be as deep as the history is long,
 //! which would overflow the call stack.
-//!
-//! Source: Tarjan, "Depth-First Search and Linear Graph Algorithms", 1972.
 
 use std::collections::VecDeque;
 
 use hashbrown::HashMap;
+
+use crate::components::cyclic_components;
 
 /// A directed graph as an adjacency array: the successors of node `n` are
 /// `heads[starts[n]..starts[n + 1]]`.
@@ -18,9 +18,6 @@ pub struct Graph {
     starts: Vec<u32>,
     heads: Vec<u32>,
 }
-
-/// Marks a missing node.
-const NONE: u32 = u32::MAX;
 
 /// The search for a short cycle starts from at most this many nodes of a component.
 const TRIES: usize = 64;
@@ -58,20 +55,15 @@ impl Graph {
     /// Returns the component of each node. Two nodes have the same one exactly if each is reachable
     /// from the other.
     pub fn components(&self) -> Vec<u32> {
-        let mut walk = Walk {
-            found: vec![NONE; self.len()],
-            low: vec![0; self.len()],
-            component: vec![NONE; self.len()],
-            open: Vec::new(),
-            path: Vec::new(),
-            count: 0,
-        };
-        for root in 0..self.len() as u32 {
-            if walk.found[root as usize] == NONE {
-                walk.from(self, root);
+        let nodes = 0..self.len() as u32;
+        let mut component: Vec<u32> = nodes.clone().collect();
+        let successors = |node| self.successors(node).iter().copied();
+        for members in cyclic_components(self.len(), nodes, successors) {
+            for member in &members {
+                component[*member as usize] = members[0];
             }
         }
-        walk.component
+        component
     }
 
     /// Whether a component contains two nodes for which `counts` holds.
@@ -140,68 +132,5 @@ impl Graph {
             }
         }
         None
-    }
-}
-
-/// The state of Tarjan's depth-first search.
-struct Walk {
-    /// The order in which nodes were discovered, from zero.
-    found: Vec<u32>,
-    /// For each node, the earliest open node known to be reachable from it.
-    low: Vec<u32>,
-    component: Vec<u32>,
-    /// Discovered nodes whose component is not known yet.
-    open: Vec<u32>,
-    /// The current path: each node, and the index of its next successor to visit.
-    path: Vec<(u32, u32)>,
-    count: u32,
-}
-
-impl Walk {
-    fn from(&mut self, graph: &Graph, root: u32) {
-        self.enter(graph, root);
-        while let Some((node, next)) = self.path.last_mut() {
-            let node = *node;
-            if *next == graph.starts[node as usize + 1] {
-                self.path.pop();
-                self.leave(node);
-                continue;
-            }
-            let head = graph.heads[*next as usize];
-            *next += 1;
-            if self.found[head as usize] == NONE {
-                self.enter(graph, head);
-            } else if self.component[head as usize] == NONE {
-                self.lower(node, self.found[head as usize]);
-            }
-        }
-    }
-
-    fn enter(&mut self, graph: &Graph, node: u32) {
-        self.found[node as usize] = self.count;
-        self.low[node as usize] = self.count;
-        self.count += 1;
-        self.open.push(node);
-        self.path.push((node, graph.starts[node as usize]));
-    }
-
-    fn lower(&mut self, node: u32, to: u32) {
-        let low = &mut self.low[node as usize];
-        *low = to.min(*low);
-    }
-
-    fn leave(&mut self, node: u32) {
-        let low = self.low[node as usize];
-        if low == self.found[node as usize] {
-            while let Some(member) = self.open.pop() {
-                self.component[member as usize] = node;
-                if member == node {
-                    break;
-                }
-            }
-        }
-        if let Some((parent, _)) = self.path.last().copied() {
-            self.lower(parent, low);
-        }
     }
 }

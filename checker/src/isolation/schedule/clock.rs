@@ -1,8 +1,7 @@
 //! Estimates when transactions ran, for histories without real time. The search starts from that order.
 
 use super::order::Order;
-use crate::isolation::components::cyclic_components;
-use crate::isolation::graph::Graph;
+use crate::isolation::graph::{Graph, cyclic_components};
 use crate::isolation::table::Table;
 use crate::level::{ClientOrder, Isolation, Level};
 

@@ -1,11 +1,6 @@
-//! Finds the strongly connected components of a view that have cycles.
-//!
-//! The search follows edges backwards, from the earliest transaction on. In a valid history nearly all
-//! predecessors are then finished already, so the stack stays short.
+//! Finds the strongly connected components of a directed graph that have cycles.
 //!
 //! Source: Tarjan, "Depth-First Search and Linear Graph Algorithms", 1972, §4; here without recursion.
-
-use super::graph::{Node, Vertex, View};
 
 /// The mark of a vertex that was not reached yet.
 const NEW: u32 = 0;
@@ -13,15 +8,15 @@ const NEW: u32 = 0;
 /// The mark of a vertex whose component is complete.
 const FINISHED: u32 = u32::MAX;
 
-/// Returns the components with several vertices among the nodes that `includes` accepts, each sorted.
-/// `roots` must contain a transaction of each.
-pub(super) fn cyclic_components(
-    view: View<'_>,
-    roots: impl Iterator<Item = Node>,
-    includes: impl Fn(Node) -> bool,
-) -> Vec<Vec<Vertex>> {
+/// Returns the components with several vertices that are reachable from `roots`, each sorted.
+/// Vertices are numbered from zero.
+pub(crate) fn cyclic_components<I: Iterator<Item = u32>>(
+    vertices: usize,
+    roots: impl Iterator<Item = u32>,
+    neighbours: impl Fn(u32) -> I,
+) -> Vec<Vec<u32>> {
     // For a vertex on the stack, the lowest position on the stack that it reaches, from one.
-    let mut lowest = vec![NEW; view.len() as usize];
+    let mut lowest = vec![NEW; vertices];
     let (mut stack, mut path, mut components) = (Vec::new(), Vec::new(), Vec::new());
     for root in roots {
         let mut entering = (lowest[root as usize] == NEW).then_some(root);
@@ -29,11 +24,11 @@ pub(super) fn cyclic_components(
             if let Some(vertex) = entering.take() {
                 stack.push(vertex);
                 lowest[vertex as usize] = stack.len() as u32;
-                path.push((vertex, stack.len(), view.predecessors(vertex)));
+                path.push((vertex, stack.len(), neighbours(vertex)));
             }
-            let Some((vertex, position, predecessors)) = path.last_mut() else { break };
+            let Some((vertex, position, unvisited)) = path.last_mut() else { break };
             let (vertex, position) = (*vertex as usize, *position);
-            for (next, _) in predecessors.filter(|(next, _)| includes(view.node(*next))) {
+            for next in unvisited {
                 if lowest[next as usize] == NEW {
                     entering = Some(next);
                     break;
