@@ -3,6 +3,7 @@
 //! JSON, CSV, URLs and the names and types of JUnit cases keep the identifier.
 
 pub use crate::histories::prose::objects::object_operation;
+pub use crate::histories::prose::{group_digits, pluralize};
 
 /// Returns the display name of an anomaly.
 pub fn anomaly(identifier: &str) -> &str {

@@ -1,19 +1,13 @@
 //! Formats numbers for reports: counts with digits in groups of three, times in a fitting unit.
 
+use checker::display_name::{group_digits, pluralize};
+
 /// A narrow no-break space (U+202F), which keeps the groups of a number on one line.
 const NARROW: char = '\u{202f}';
 
 /// Formats a count with its digits in groups of three: `30 512`.
 pub(crate) fn count(number: u64) -> String {
-    let digits = number.to_string();
-    let mut words = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            words.push(NARROW);
-        }
-        words.push(digit);
-    }
-    words
+    group_digits(number, NARROW)
 }
 
 /// Replaces the spaces in `text` with no-break spaces.
@@ -41,8 +35,7 @@ pub(crate) fn with_unbreakable_numbers(text: &str) -> String {
 
 /// Formats a count with its noun: `1 operation`, `3 operations`.
 pub(crate) fn counted(number: u64, noun: &str) -> String {
-    let plural = if number == 1 { "" } else { "s" };
-    format!("{} {noun}{plural}", count(number))
+    format!("{} {}", count(number), pluralize(noun, number))
 }
 
 /// Formats microseconds with a fitting unit: `412 µs`, `1.24 ms`, `2.50 s`.

@@ -228,16 +228,26 @@ pub(crate) fn of_key(key: &str, what: &str) -> String {
 
 /// Formats a number with its noun: `1 key`, `10 512 keys`.
 pub(crate) fn count(number: usize, noun: &str) -> String {
-    format!("{} {noun}{}", grouped(number), if number == 1 { "" } else { "s" })
+    format!("{} {}", grouped(number), pluralize(noun, number as u64))
+}
+
+/// Returns a regular noun in the form that follows `number`: `key` or `keys`.
+pub fn pluralize(noun: &str, number: u64) -> String {
+    format!("{noun}{}", if number == 1 { "" } else { "s" })
 }
 
 /// Formats a number with its digits in groups of three: `10 512`.
 pub(crate) fn grouped(number: usize) -> String {
+    group_digits(number as u64, ' ')
+}
+
+/// Formats a number with `separator` between groups of three digits.
+pub fn group_digits(number: u64, separator: char) -> String {
     let digits = number.to_string();
     let mut grouped = String::new();
     for (at, digit) in digits.chars().enumerate() {
         if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            grouped.push(' ');
+            grouped.push(separator);
         }
         grouped.push(digit);
     }

@@ -1,6 +1,6 @@
 //! Describes how keys were decided.
 
-use crate::histories::prose::{count, grouped};
+use crate::histories::prose::count;
 use crate::search::Effort;
 
 /// The method that decided a key.
@@ -34,9 +34,8 @@ pub(super) fn how(decided: impl Iterator<Item = By>) -> String {
     }
     if searches > 0 {
         let way = if deep { "search, in part depth first," } else { "search" };
-        let plural = if configurations == 1 { "" } else { "s" };
-        let (keys, number) = (count(searches, "key"), grouped(configurations));
-        parts.push(format!("{keys} by {way} of {number} configuration{plural}"));
+        let (keys, tried) = (count(searches, "key"), count(configurations, "configuration"));
+        parts.push(format!("{keys} by {way} of {tried}"));
     }
     if parts.is_empty() { String::new() } else { format!("; {}", parts.join(", ")) }
 }
