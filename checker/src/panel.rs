@@ -6,7 +6,7 @@ use crate::event::{Event, Function, Process};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
 use crate::judge::objects::counter::InferredCounter;
-use crate::judge::objects::{lock, log, queue, watch};
+use crate::judge::objects::{infer_properties, queue};
 use crate::judge::{
     Activity, Convergence, Crashes, Eventual, FalseSiblings, Faults, LostWrites, Overdrafts,
     Pipelines, Quiescence, Reaping, Resurrection, Scaling, Service, SetFull, Starvation,
@@ -55,10 +55,9 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
     for keyspace in keyspaces(history) {
         checkers.extend(for_keyspace(&keyspace, history, terms));
     }
-    if let Some(ledger) = history.revisions().map(History::ledger)
-        && ledger.entries().iter().any(|entry| watch::is_watch(ledger, entry))
-    {
-        checkers.push(Promise::Watch.checker(terms));
+    if let Some(revisions) = history.revisions() {
+        let properties = infer_properties(revisions.ledger(), &Keyspace::all());
+        checkers.extend(properties.iter().map(|property| property.checker(terms)));
     }
     if !history.faults().is_empty() {
         checkers.push(Box::new(Faults::new()));
@@ -115,39 +114,8 @@ pub fn inactivity(history: &History, promises: &[Promise]) -> Vec<Finding> {
 pub fn usual_promise(history: &History) -> Promise {
     let ledger = history.ledger();
     let signs = ModelHints::of(ledger, 0..ledger.entries().len() as u32);
-    let of_objects = of_objects(&Keyspace::all(), history).first().copied();
+    let of_objects = infer_properties(ledger, &Keyspace::all()).first().copied();
     of_objects.or_else(|| of_several_keys(signs.taken(), &signs)).unwrap_or_default()
-}
-
-/// Returns the properties of logs, watches or leased locks, if `keyspace` has those. No model describes them.
-fn of_objects(keyspace: &Keyspace, history: &History) -> &'static [Promise] {
-    let ledger = history.ledger();
-    let is_candidate =
-        |f: &Function| matches!(f.name(), "send" | "poll" | "txn" | "acquire" | "watch");
-    if !ledger.functions().iter().any(is_candidate) {
-        return &[];
-    }
-    let entries = ledger.entries().iter().filter(|it| keyspace.covers(ledger.key(it)));
-    // These properties would reject such operations, which a model can check.
-    if entries.clone().any(|it| {
-        matches!(ledger.function(it), Function::Read | Function::Cas)
-            || lock::is_plain_release(ledger, it)
-    }) {
-        return &[];
-    }
-    if entries.clone().any(|it| log::is_log_operation(ledger, it)) {
-        return &[Promise::Log];
-    }
-    if entries.clone().any(|it| watch::is_watch(ledger, it)) {
-        return &[Promise::Watch];
-    }
-    let acquires = entries.filter(|it| lock::is_leased(ledger, it));
-    // A token that is no integer makes `fencing` unknown, which is better than unchecked.
-    match acquires.map(lock::has_token).max() {
-        Some(true) => &[Promise::Leases, Promise::Fencing],
-        Some(false) => &[Promise::Leases],
-        None => &[],
-    }
 }
 
 /// Returns the promise for operations that use several keys at once, or `None` for any others.
@@ -171,7 +139,7 @@ fn for_keyspace(keyspace: &Keyspace, history: &History, terms: &Terms) -> Vec<Bo
         && signs.asks_only(&[pipeline::function(), pipeline::observe(), Function::ReadReplica]);
     let mut checkers: Vec<Box<dyn Checker>> = if is_pipelined {
         vec![Box::new(Activity::new(keyspace.clone())), Box::new(Pipelines::new(keyspace.clone()))]
-    } else if let (None, properties @ [_, ..]) = (terms.model, of_objects(keyspace, history)) {
+    } else if let (None, properties @ [_, ..]) = (terms.model, infer_properties(ledger, keyspace)) {
         let activity: Box<dyn Checker> = Box::new(Activity::new(keyspace.clone()));
         let checkers = properties.iter().map(|it| it.checker_of(keyspace.clone(), 0, terms));
         std::iter::once(activity).chain(checkers).collect()

@@ -1,25 +1,19 @@
-//! How a promise is judged: the terms a caller sets, and the checker that follows from both.
+//! The options for checking a property, and the checkers and certificates that use them.
 
 use crate::certificate::Certificate;
 use crate::finding::Checker;
 use crate::history::History;
 use crate::isolation::bank_setup::BankSetup;
-use crate::judge::objects::{PerKey, counter, lock, log, queue, watch};
 use crate::judge::{
-    Availability, Bank, Causal, Convergence, Eventual, FalseSiblings, Guess, Linearizability,
-    Liveness, LostWrites, Overdrafts, Resurrection, Sequential, Service, Sessions, SetFull,
-    StaleReads, Staleness, Transactions, Uninterrupted, UnknownInitial,
+    Bank, Guess, Linearizability, Resurrection, Sequential, Transactions, UnknownInitial,
 };
 use crate::keyspace::Keyspace;
 use crate::level::Level;
 use crate::model::{FailedCas, ModelName};
 use crate::orders::causes_first;
 use crate::pbs::PartialQuorum;
-use crate::promise::{PROGRESS_WITHIN, Promise};
+use crate::promise::Promise;
 use crate::search::Budget;
-
-/// The longest outage that `uninterrupted` allows. Nodes of a busy machine can be late by a second.
-const OUTAGE_MAX: std::time::Duration = std::time::Duration::from_secs(2);
 
 /// Options for checking a promise.
 #[derive(Clone, Debug, Default)]
@@ -72,46 +66,19 @@ impl Promise {
             Promise::Isolation(level) => {
                 Some(terms.transactions(all(), level).certificate(history))
             }
-            Promise::Causal
-            | Promise::Sessions
-            | Promise::Set
-            | Promise::Liveness
-            | Promise::Bank
-            | Promise::ConstantSum => {
+            _ if self.is_certified() => {
                 let finding = self.strict_checker(terms).check(history);
                 let certificate = Certificate::unverified(self, history, finding, order);
                 Some(Certificate { bank: terms.bank.clone(), ..certificate }.verified(history))
             }
-            Promise::Eventual
-            | Promise::LostWrites
-            | Promise::Resurrection
-            | Promise::Convergence
-            | Promise::Staleness
-            | Promise::Service
-            | Promise::StaleReads
-            | Promise::FalseSiblings
-            | Promise::Log
-            | Promise::Watch
-            | Promise::Counter
-            | Promise::AtLeastOnce
-            | Promise::AtMostOnce
-            | Promise::Fifo
-            | Promise::Leases
-            | Promise::Fencing
-            | Promise::MutualExclusion
-            | Promise::MajorityAvailability
-            | Promise::TotalAvailability
-            | Promise::Uninterrupted => None,
+            _ => None,
         }
     }
 
     /// Returns the checker of this promise, for all keys.
     pub fn checker(self, terms: &Terms) -> Box<dyn Checker> {
-        match self {
-            // An initial value would have no revision.
-            Promise::Watch => self.strict_checker(terms),
-            _ => terms.excusing(self.strict_checker(terms)),
-        }
+        let checker = self.strict_checker(terms);
+        if self.definition().has_initial_values { terms.excusing(checker) } else { checker }
     }
 
     fn strict_checker(self, terms: &Terms) -> Box<dyn Checker> {
@@ -119,59 +86,6 @@ impl Promise {
             // Only a run must have replica reads.
             Promise::Resurrection => Box::new(Resurrection::new(Keyspace::all())),
             _ => self.checker_of(Keyspace::all(), 0, terms),
-        }
-    }
-
-    /// Returns the checker of this property for one keyspace of a run, whose keys start without a
-    /// value and have `replicas` copies each (0: not known).
-    pub fn checker_of(
-        self,
-        keyspace: Keyspace,
-        replicas: usize,
-        terms: &Terms,
-    ) -> Box<dyn Checker> {
-        let (all, budget) = (keyspace, terms.budget.clone());
-        let per_key =
-            |keyspace, check_key| Box::new(PerKey { property: self, keyspace, check_key });
-        match self {
-            Promise::Linearizability => Box::new(terms.linearizability(all)),
-            Promise::Sequential => Box::new(Sequential::new(all).of_each_key().within(budget)),
-            Promise::Causal => Box::new(Causal::new(all).within(budget)),
-            Promise::Sessions => Box::new(Sessions::new(all).within(budget)),
-            Promise::Set => Box::new(SetFull::new(all)),
-            Promise::Eventual => Box::new(Eventual::new(all)),
-            Promise::LostWrites => Box::new(LostWrites::new(all).with_replicas(replicas)),
-            Promise::Resurrection => Box::new(Resurrection::new(all).with_replicas(replicas)),
-            Promise::Convergence => Box::new(Convergence::new(all).with_replicas(replicas)),
-            Promise::Staleness => match terms.quorum {
-                Some(quorum) => Box::new(Staleness::new(all).expecting(quorum)),
-                None => Box::new(Staleness::new(all)),
-            },
-            Promise::Service => Box::new(Service::new(all)),
-            Promise::Liveness => Box::new(Liveness::new(all, PROGRESS_WITHIN)),
-            Promise::StaleReads => Box::new(StaleReads::new(all)),
-            Promise::FalseSiblings => Box::new(FalseSiblings::new(all)),
-            Promise::MajorityAvailability => {
-                Box::new(Availability::majority(all).with_replicas(replicas))
-            }
-            Promise::TotalAvailability => Box::new(Availability::total(all)),
-            Promise::Uninterrupted => Box::new(Uninterrupted::new(all, OUTAGE_MAX)),
-            Promise::Log => {
-                Box::new(log::Log { keyspace: all, allows_unpolled: terms.allows_unpolled })
-            }
-            Promise::Watch => Box::new(watch::Watches(all)),
-            Promise::Counter => per_key(all, counter::check),
-            Promise::AtLeastOnce => per_key(all, queue::check_at_least_once),
-            Promise::AtMostOnce => per_key(all, queue::check_at_most_once),
-            Promise::Fifo => per_key(all, queue::check_fifo),
-            Promise::Leases => per_key(all, lock::check_leases),
-            Promise::Fencing => per_key(all, lock::check_fencing),
-            Promise::MutualExclusion => per_key(all, lock::check_mutual_exclusion),
-            Promise::Bank => Box::new(terms.bank(all)),
-            Promise::ConstantSum => {
-                Box::new(terms.bank(all).where_overdrafts_are(Overdrafts::Allowed))
-            }
-            Promise::Isolation(level) => Box::new(terms.transactions(all, level)),
         }
     }
 }

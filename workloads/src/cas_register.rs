@@ -8,7 +8,6 @@
 //! did not hold the expected value. `fail` is left for definite errors, which prove no such thing.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use checker::model::FailedCas;
 use checker::{
@@ -17,12 +16,10 @@ use checker::{
 };
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 
 use crate::activity::FullActivity;
+use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
-use crate::options::{self, OptionsError};
 use crate::{
     Datatype, Generator, Invocation, Promise, Variation, Workload, WorkloadOptions, promise,
 };
@@ -30,73 +27,26 @@ use crate::{
 /// The share of compare-and-sets that expect one of the last three values written, seen or not.
 const GUESS_RATIO: f64 = 0.25;
 
-/// Options of the `cas-register` workload.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
-#[non_exhaustive]
-pub struct CasRegisterOptions {
-    /// The keyspace of its keys.
-    pub keyspace: String,
+key_options! {
+    #[non_exhaustive]
+    CasRegisterOptions, "cas-register", "Registers with read, write and compare-and-set.",
+    checkers: [Linearizability, Convergence],
     /// How many keys are in use at a time.
-    #[schemars(range(min = 1, max = 1_000_000))]
-    pub keys: u64,
+    keys as "keys": u64 = 4 in 1..=1_000_000,
     /// Operations on a key before a new one replaces it.
-    #[schemars(range(min = 1, max = 1_000_000))]
-    pub ops_per_key: u64,
+    ops_per_key as "ops-per-key": u64 = 100 in 1..=1_000_000,
     /// Updates with an unknown outcome before a key is replaced.
-    #[schemars(range(min = 1, max = 1_000_000))]
-    pub infos_per_key: u64,
+    infos_per_key as "infos-per-key": u64 = 5 in 1..=1_000_000,
     /// The share of reads among all operations.
-    #[schemars(range(min = 0, max = 1))]
-    pub read_ratio: f64,
+    read_ratio as "read-ratio": f64 = 0.4 in 0.0..=1.0,
     /// The share of compare-and-sets among the updates of a key that has a value.
-    #[schemars(range(min = 0, max = 1))]
-    pub cas_ratio: f64,
-    /// The properties to check. Replaces the default list.
-    pub checkers: Vec<Promise>,
+    cas_ratio as "cas-ratio": f64 = 0.6 in 0.0..=1.0,
 }
 
-impl Default for CasRegisterOptions {
-    fn default() -> CasRegisterOptions {
-        CasRegisterOptions {
-            keyspace: Self::NAME.into(),
-            keys: 4,
-            ops_per_key: 100,
-            infos_per_key: 5,
-            read_ratio: 0.4,
-            cas_ratio: 0.6,
-            checkers: vec![Promise::Linearizability, Promise::Convergence],
-        }
-    }
-}
-
-impl WorkloadOptions for CasRegisterOptions {
-    const NAME: &str = "cas-register";
-    const SUMMARY: &str = "Registers with read, write and compare-and-set.";
-
-    fn build(&self) -> Arc<dyn Workload> {
-        Arc::new(self.clone())
-    }
-
-    fn validate(&self) -> Result<(), OptionsError> {
-        use Promise::{
-            Convergence, Linearizability, Liveness, Service, TotalAvailability, Uninterrupted,
-        };
-        options::keyspace(&self.keyspace)?;
-        options::count("keys", self.keys, 1_000_000)?;
-        options::count("ops-per-key", self.ops_per_key, 1_000_000)?;
-        options::count("infos-per-key", self.infos_per_key, 1_000_000)?;
-        options::ratio("read-ratio", self.read_ratio)?;
-        options::ratio("cas-ratio", self.cas_ratio)?;
-        let known =
-            [Linearizability, Convergence, TotalAvailability, Liveness, Uninterrupted, Service];
-        options::properties(&self.checkers, &known)
-    }
-
-    fn vary(&mut self, variation: &mut Variation<'_>) {
+impl CasRegisterOptions {
+    fn vary_options(&mut self, variation: &mut Variation<'_>) {
         (self.keys, self.ops_per_key) = variation.keys();
         self.read_ratio = variation.read_ratio();
-        self.checkers.retain(|it| !it.is_deadline());
         variation.is_searched = true;
     }
 }

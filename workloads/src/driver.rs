@@ -107,19 +107,7 @@ impl std::fmt::Display for Unsupported {
             return write!(f, "`{workload}` names no operations");
         }
         let names = missing.iter().map(Function::name).collect::<Vec<_>>().join("`, `");
-        let data = match datatype {
-            Datatype::Register => "on registers",
-            Datatype::Siblings => "on multi-value registers",
-            Datatype::Set => "on sets",
-            Datatype::Transactional => "as transactions over several keys",
-            Datatype::Custom => "as custom operations",
-            Datatype::Counter => "on counters",
-            Datatype::UniqueIds => "for unique ids",
-            Datatype::Queue => "on queues",
-            Datatype::Lock => "on locks",
-            Datatype::Log => "on logs",
-            Datatype::Watch => "with revisions",
-        };
+        let data = datatype.phrase();
         write!(f, "`{workload}` needs `{names}` {data}, which the client does not support")
     }
 }

@@ -44,6 +44,7 @@ mod filler;
 pub mod foreign;
 pub mod generator;
 mod json;
+mod key_options;
 mod keys;
 pub mod mv_register;
 mod name_parser;

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use checker::display_name::{Effect, object_effect};
 use checker::{Function, Value};
 
 use crate::transactions;
@@ -34,11 +35,11 @@ impl OperationKind {
             Function::ReadReplica | Function::Delete | Function::Remove | Function::Release => None,
             Function::Read | Function::Dequeue | Function::Drain => Some(Self::Read),
             Function::Txn if transactions::is_read_only(argument) => Some(Self::Read),
-            Function::Other(name) => match name.as_str() {
-                "poll" | "watch" | "read-at" => Some(Self::Read),
-                "send" => Some(Self::Update),
-                "renew" | "compact" => None,
-                _ => Some(Self::Named(name)),
+            Function::Other(name) => match object_effect(&name) {
+                Some(Effect::Read) => Some(Self::Read),
+                Some(Effect::Update) => Some(Self::Update),
+                Some(_) => None,
+                None => Some(Self::Named(name)),
             },
             _ => Some(Self::Update),
         }

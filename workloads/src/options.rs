@@ -2,8 +2,6 @@
 
 use checker::Promise as Property;
 
-use crate::promise::Promise;
-
 /// An invalid option: `read-ratio: expected a number from 0 to 1, found 2`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{option}: expected {expected}, found {found}")]
@@ -29,11 +27,11 @@ pub(crate) fn count(option: &'static str, found: u64, most: u64) -> Result<(), O
 }
 
 /// Checks a number from `least` to `most`.
-pub(crate) fn between(
+pub(crate) fn between<T: Copy + PartialOrd + std::fmt::Display>(
     option: &'static str,
-    found: u64,
-    least: u64,
-    most: u64,
+    found: T,
+    least: T,
+    most: T,
 ) -> Result<(), OptionsError> {
     let fits = (least..=most).contains(&found);
     refuse_unless(fits, option, &format!("a number from {least} to {most}"), &found.to_string())
@@ -41,25 +39,18 @@ pub(crate) fn between(
 
 /// Checks a ratio from 0 to 1.
 pub(crate) fn ratio(option: &'static str, found: f64) -> Result<(), OptionsError> {
-    let fits = (0.0..=1.0).contains(&found);
-    refuse_unless(fits, option, "a number from 0 to 1", &found.to_string())
+    between(option, found, 0.0, 1.0)
 }
 
-/// Checks the list of promises. A workload without any would pass whatever the store does, and so
-/// would one with a promise that it cannot break. One with a promise that its data does not make
-/// would never pass.
-pub(crate) fn checkers(found: &[Promise], known: &[Promise]) -> Result<(), OptionsError> {
-    properties(found, &[known, &Promise::OF_ANY, &[Promise::Service]].concat())
-}
-
-/// Checks that `found` are among `known`, and that one of them can be violated.
+/// Checks that `found` are among `known`, and that one of them can be violated. Otherwise the
+/// workload would pass whatever the database does.
 pub(crate) fn properties<T: Copy + PartialEq + Into<Property>>(
     found: &[T],
     known: &[T],
 ) -> Result<(), OptionsError> {
     refuse_unless(!found.is_empty(), "checkers", "at least one property", "none")?;
     known_properties(found, known)?;
-    let can_fail = |it: &T| !matches!((*it).into(), Property::Service | Property::Staleness);
+    let can_fail = |it: &T| !(*it).into().is_measurement();
     refuse_unless(
         found.iter().any(can_fail),
         "checkers",

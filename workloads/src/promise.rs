@@ -1,6 +1,6 @@
 //! The properties that a workload can be checked against.
 //!
-//! Their names and checkers are those of [`checker::Promise`], which `schism check -p` takes.
+//! They are a view of the table behind [`checker::Promise`], which `schism check -p` takes.
 
 use std::time::Duration;
 
@@ -16,8 +16,9 @@ use crate::name_parser::{NameParser, unknown_name};
 /// messages again well within a second of healing.
 const PROGRESS_WITHIN: Duration = Duration::from_secs(1);
 
+/// Defines [`Promise`] from the first group of the table.
 macro_rules! key_properties {
-    ($($name:ident)*) => {
+    ([$($(#[$_attribute:meta])* $name:ident: $_definition:expr, $_checker:expr;)*] $_others:tt) => {
         /// A property that applies to workloads on single keys.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
         #[serde(into = "Property")]
@@ -37,12 +38,7 @@ macro_rules! key_properties {
     };
 }
 
-key_properties! {
-    Linearizability StaleReads LostWrites Resurrection FalseSiblings Convergence
-    MajorityAvailability TotalAvailability Liveness Uninterrupted
-    Sequential Causal Sessions Set Staleness Service
-    Log Counter AtLeastOnce AtMostOnce Fifo Leases Fencing MutualExclusion Watch
-}
+checker::property_table!(key_properties);
 
 impl<'de> Deserialize<'de> for Promise {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Promise, D::Error> {
@@ -58,6 +54,11 @@ impl JsonSchema for Promise {
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         schema(ALL)
     }
+}
+
+/// Returns the properties that apply to `datatype`.
+pub(crate) fn of_datatype(datatype: &str) -> Vec<Promise> {
+    ALL.iter().copied().filter(|&property| Property::from(property).applies_to(datatype)).collect()
 }
 
 /// Returns the names and aliases of `properties`.
@@ -118,6 +119,39 @@ pub enum Datatype {
     Log,
     /// A value whose changes have revisions, and can be watched.
     Watch,
+}
+
+impl Datatype {
+    /// Returns the words that follow the names of its operations in messages.
+    pub(crate) fn phrase(self) -> &'static str {
+        match self {
+            Datatype::Register => "on registers",
+            Datatype::Siblings => "on multi-value registers",
+            Datatype::Set => "on sets",
+            Datatype::Transactional => "as transactions over several keys",
+            Datatype::Custom => "as custom operations",
+            Datatype::Counter => "on counters",
+            Datatype::UniqueIds => "for unique ids",
+            Datatype::Queue => "on queues",
+            Datatype::Lock => "on locks",
+            Datatype::Log => "on logs",
+            Datatype::Watch => "with revisions",
+        }
+    }
+
+    /// Returns the `datatype` field of requests to a subprocess client, if they have one.
+    pub(crate) fn request_name(self) -> Option<&'static str> {
+        match self {
+            Datatype::Counter => Some("counter"),
+            Datatype::UniqueIds => Some("unique-ids"),
+            Datatype::Queue => Some("queue"),
+            Datatype::Lock => Some("lock"),
+            Datatype::Log => Some("log"),
+            Datatype::Watch => Some("watch"),
+            Datatype::Siblings => Some("mv-register"),
+            Datatype::Register | Datatype::Set | Datatype::Transactional | Datatype::Custom => None,
+        }
+    }
 }
 
 /// Returns the checkers of `promises` for `keyspace`, whose keys have `replicas` copies each.

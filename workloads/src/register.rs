@@ -15,124 +15,47 @@
 //! read. So a key with many of them is retired early: it would be slow to check, and hide
 //! violations.
 
-use std::sync::Arc;
-
 use checker::{Budget, Checker, Function};
 use rand::rngs::ChaCha8Rng;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 
 use crate::driver::ClientOptions;
 use crate::generator::Generator;
+use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
-use crate::options::{self, OptionsError};
 use crate::overwriting::Overwriting;
 use crate::promise::{Datatype, Promise, panel};
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
 use crate::workload::Workload;
 
-/// Options of the `register` workload.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
-pub struct RegisterOptions {
-    /// The keyspace of its keys.
-    pub keyspace: String,
+key_options! {
+    RegisterOptions, "register", "Registers that are read, overwritten and deleted.",
+    checkers: [Linearizability, StaleReads, LostWrites, Convergence] only_if Self::can_violate,
     /// How many keys are in use at a time.
-    #[schemars(range(min = 1, max = 1_000_000))]
-    pub keys: u64,
+    keys as "keys": u64 = 8 in 1..=1_000_000,
     /// Operations on a key before it is retired, or deleted and left idle.
-    #[schemars(range(min = 1, max = 1_000_000))]
-    pub ops_per_key: u64,
+    ops_per_key as "ops-per-key": u64 = 200 in 1..=1_000_000,
     /// Writes with unknown outcome on a key before it is retired.
-    #[schemars(range(min = 1, max = 1_000_000))]
-    pub infos_per_key: u64,
+    infos_per_key as "infos-per-key": u64 = 10 in 1..=1_000_000,
     /// The share of reads among all operations, from 0 to 1.
-    #[schemars(range(min = 0, max = 1))]
-    pub read_ratio: f64,
+    read_ratio as "read-ratio": f64 = 0.5 in 0.0..=1.0,
     /// The share of deletes among all updates, from 0 to 1.
-    #[schemars(range(min = 0, max = 1))]
-    pub delete_ratio: f64,
+    delete_ratio as "delete-ratio": f64 = 0.0 in 0.0..=1.0,
     /// Write-delete cycles per key. With more than one, each ends with a delete, and the key is
     /// idle between them.
-    #[schemars(range(min = 1, max = 1_000_000))]
-    pub lives: u64,
+    lives as "lives": u64 = 1 in 1..=1_000_000,
+    ;
     /// Whether values are long: some kilobytes of letters follow each number, and each read
     /// verifies them. Most of the data on disk then comes from clients, so disk corruption is
     /// detected.
-    pub long_values: bool,
+    long_values: bool,
     /// For the bundled store: whether values have a distant expiry time, and deletes make them expire.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub expiry: bool,
-    /// The properties to check. Replaces the default list.
-    pub checkers: Vec<Promise>,
+    expiry: bool,
 }
-
-impl Default for RegisterOptions {
-    fn default() -> RegisterOptions {
-        use Promise::{Convergence, Linearizability, LostWrites, StaleReads};
-        RegisterOptions {
-            keyspace: "register".into(),
-            keys: 8,
-            ops_per_key: 200,
-            infos_per_key: 10,
-            read_ratio: 0.5,
-            delete_ratio: 0.0,
-            lives: 1,
-            long_values: false,
-            expiry: false,
-            checkers: vec![Linearizability, StaleReads, LostWrites, Convergence],
-        }
-    }
-}
-
-/// The promises that apply to registers; the last one only if they are deleted.
-const PROMISES: [Promise; 9] = [
-    Promise::Linearizability,
-    Promise::StaleReads,
-    Promise::LostWrites,
-    Promise::Convergence,
-    Promise::Sequential,
-    Promise::Causal,
-    Promise::Sessions,
-    Promise::Staleness,
-    Promise::Resurrection,
-];
 
 impl RegisterOptions {
-    /// Rejects invalid options.
-    pub fn validate(&self) -> Result<(), OptionsError> {
-        options::keyspace(&self.keyspace)?;
-        options::count("keys", self.keys, 1_000_000)?;
-        options::count("ops-per-key", self.ops_per_key, 1_000_000)?;
-        options::count("infos-per-key", self.infos_per_key, 1_000_000)?;
-        options::ratio("read-ratio", self.read_ratio)?;
-        options::ratio("delete-ratio", self.delete_ratio)?;
-        options::count("lives", self.lives, 1_000_000)?;
-        options::checkers(
-            &self.checkers,
-            if self.has_deletes() { &PROMISES } else { &PROMISES[..8] },
-        )
-    }
-
-    fn has_deletes(&self) -> bool {
-        self.delete_ratio > 0.0 || self.lives > 1
-    }
-}
-
-impl WorkloadOptions for RegisterOptions {
-    const NAME: &str = "register";
-    const SUMMARY: &str = "Registers that are read, overwritten and deleted.";
-
-    fn build(&self) -> Arc<dyn Workload> {
-        Arc::new(Register(self.clone()))
-    }
-
-    fn validate(&self) -> Result<(), OptionsError> {
-        RegisterOptions::validate(self)
-    }
-
-    fn vary(&mut self, variation: &mut Variation<'_>) {
+    fn vary_options(&mut self, variation: &mut Variation<'_>) {
         (self.keys, self.ops_per_key) = variation.keys();
         self.read_ratio = variation.read_ratio();
         // A suite without deletes may have a client that knows none.
@@ -142,26 +65,30 @@ impl WorkloadOptions for RegisterOptions {
         self.long_values = variation.is_bundled
             && variation.one_of("long values", ["no", "no", "no", "yes"]) == "yes";
         variation.is_searched = self.keys < 10;
-        self.checkers.retain(|it| !it.is_deadline());
+    }
+
+    fn has_deletes(&self) -> bool {
+        self.delete_ratio > 0.0 || self.lives > 1
+    }
+
+    fn can_violate(&self, property: Promise) -> bool {
+        property != Promise::Resurrection || self.has_deletes()
     }
 }
 
-/// The `register` workload.
-struct Register(RegisterOptions);
-
-impl Workload for Register {
+impl Workload for RegisterOptions {
     fn name(&self) -> &'static str {
         RegisterOptions::NAME
     }
 
     fn keyspace(&self) -> &str {
-        &self.0.keyspace
+        &self.keyspace
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
-        let RegisterOptions { keyspace, keys, ops_per_key, lives, .. } = &self.0;
+        let RegisterOptions { keyspace, keys, ops_per_key, lives, .. } = self;
         let keys = ActiveKeys::new(keyspace, *keys as usize, *ops_per_key).with_lives(*lives);
-        let RegisterOptions { infos_per_key, read_ratio, delete_ratio, .. } = self.0;
+        let RegisterOptions { infos_per_key, read_ratio, delete_ratio, .. } = *self;
         let infos_per_key = Some(infos_per_key);
         Box::new(Overwriting { rng, keys, infos_per_key, read_ratio, delete_ratio })
     }
@@ -172,18 +99,18 @@ impl Workload for Register {
 
     fn operations(&self) -> Vec<Function> {
         let always = [Function::Read, Function::Write, Function::ReadReplica];
-        always.into_iter().chain(self.0.has_deletes().then_some(Function::Delete)).collect()
+        always.into_iter().chain(self.has_deletes().then_some(Function::Delete)).collect()
     }
 
     fn client_options(&self) -> ClientOptions {
         ClientOptions {
-            long_values: self.0.long_values,
-            expiry: self.0.expiry,
+            long_values: self.long_values,
+            expiry: self.expiry,
             ..ClientOptions::default()
         }
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
-        panel(&self.0.checkers, Datatype::Register, &self.0.keyspace, replicas, budget)
+        panel(&self.checkers, Datatype::Register, &self.keyspace, replicas, budget)
     }
 }

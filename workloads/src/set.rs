@@ -9,8 +9,6 @@
 //!
 //! Source: DeCandia et al., "Dynamo", SOSP 2007, §4.4 and §6.1 (the shopping cart).
 
-use std::sync::Arc;
-
 use checker::{Budget, Checker, Event, Function, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
@@ -19,9 +17,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::driver::ClientOptions;
 use crate::generator::{Generator, Invocation};
+use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
-use crate::options::{self, OptionsError};
-use crate::promise::{Datatype, Promise, panel};
+use crate::options;
+use crate::promise::{Datatype, panel};
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
 use crate::workload::Workload;
@@ -43,75 +42,23 @@ pub enum Adds {
     Blind,
 }
 
-/// Options of the `set` workload.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
-pub struct SetOptions {
-    /// The keyspace of its keys.
-    pub keyspace: String,
+key_options! {
+    SetOptions, "set", "Sets that grow by read, merge and write-back.",
+    checkers: [LostWrites, StaleReads, Convergence],
     /// How many sets are in use at a time.
-    #[schemars(range(min = 1, max = 1_000_000))]
-    pub keys: u64,
+    keys as "keys": u64 = 4 in 1..=1_000_000,
     /// Operations on a set before it is retired.
-    #[schemars(range(min = 1, max = ELEMENTS_MAX))]
-    pub ops_per_key: u64,
+    ops_per_key as "ops-per-key": u64 = 200 in 1..=ELEMENTS_MAX,
     /// The share of reads among all operations, from 0 to 1.
-    #[schemars(range(min = 0, max = 1))]
-    pub read_ratio: f64,
+    read_ratio as "read-ratio": f64 = 0.25 in 0.0..=1.0,
+    ;
     /// Where an add takes its context from. Only the bundled store has contexts.
     #[serde(skip_serializing_if = "options::is_default")]
-    pub adds: Adds,
-    /// The properties to check. Replaces the default list.
-    pub checkers: Vec<Promise>,
+    adds: Adds,
 }
-
-impl Default for SetOptions {
-    fn default() -> SetOptions {
-        use Promise::{Convergence, LostWrites, StaleReads};
-        SetOptions {
-            keyspace: "set".into(),
-            keys: 4,
-            ops_per_key: 200,
-            read_ratio: 0.25,
-            adds: Adds::default(),
-            checkers: vec![LostWrites, StaleReads, Convergence],
-        }
-    }
-}
-
-/// The promises that apply to sets, from which nothing is deleted.
-const PROMISES: [Promise; 5] = [
-    Promise::Linearizability,
-    Promise::StaleReads,
-    Promise::LostWrites,
-    Promise::Convergence,
-    Promise::Set,
-];
 
 impl SetOptions {
-    /// Rejects invalid options.
-    pub fn validate(&self) -> Result<(), OptionsError> {
-        options::keyspace(&self.keyspace)?;
-        options::count("keys", self.keys, 1_000_000)?;
-        options::count("ops-per-key", self.ops_per_key, ELEMENTS_MAX)?;
-        options::ratio("read-ratio", self.read_ratio)?;
-        options::checkers(&self.checkers, &PROMISES)
-    }
-}
-
-impl WorkloadOptions for SetOptions {
-    const NAME: &str = "set";
-    const SUMMARY: &str = "Sets that grow by read, merge and write-back.";
-
-    fn build(&self) -> Arc<dyn Workload> {
-        Arc::new(Set(self.clone()))
-    }
-
-    fn validate(&self) -> Result<(), OptionsError> {
-        SetOptions::validate(self)
-    }
-
-    fn vary(&mut self, variation: &mut Variation<'_>) {
+    fn vary_options(&mut self, variation: &mut Variation<'_>) {
         (self.keys, self.ops_per_key) = variation.keys();
         self.read_ratio = variation.read_ratio();
         if variation.is_bundled {
@@ -122,24 +69,20 @@ impl WorkloadOptions for SetOptions {
             ];
             self.adds = variation.labelled("adds", adds);
         }
-        self.checkers.retain(|it| !it.is_deadline());
     }
 }
 
-/// The `set` workload.
-struct Set(SetOptions);
-
-impl Workload for Set {
+impl Workload for SetOptions {
     fn name(&self) -> &'static str {
         SetOptions::NAME
     }
 
     fn keyspace(&self) -> &str {
-        &self.0.keyspace
+        &self.keyspace
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
-        let SetOptions { keyspace, keys, ops_per_key, read_ratio, .. } = &self.0;
+        let SetOptions { keyspace, keys, ops_per_key, read_ratio, .. } = self;
         let keys = ActiveKeys::new(keyspace, *keys as usize, *ops_per_key);
         Box::new(SetGenerator { rng, keys, read_ratio: *read_ratio })
     }
@@ -153,11 +96,11 @@ impl Workload for Set {
     }
 
     fn client_options(&self) -> ClientOptions {
-        ClientOptions { adds: self.0.adds, ..ClientOptions::default() }
+        ClientOptions { adds: self.adds, ..ClientOptions::default() }
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
-        panel(&self.0.checkers, Datatype::Set, &self.0.keyspace, replicas, budget)
+        panel(&self.checkers, Datatype::Set, &self.keyspace, replicas, budget)
     }
 }
 

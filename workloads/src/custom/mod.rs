@@ -29,21 +29,6 @@ use crate::{
 /// Names that the client protocol or the history format uses.
 const RESERVED: [&str; 4] = ["init", "close", "error", "read-replica"];
 
-/// The properties that need no replica reads.
-const PROPERTIES: [Promise; 11] = [
-    Promise::Linearizability,
-    Promise::Sequential,
-    Promise::Causal,
-    Promise::Sessions,
-    Promise::Set,
-    Promise::StaleReads,
-    Promise::Staleness,
-    Promise::Service,
-    Promise::TotalAvailability,
-    Promise::Liveness,
-    Promise::Uninterrupted,
-];
-
 /// Options of the `custom` workload.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
@@ -183,9 +168,9 @@ impl WorkloadOptions for CustomOptions {
             );
         }
         if self.check_command.is_empty() {
-            options::properties(&self.checkers, &PROPERTIES)
+            options::properties(&self.checkers, &promise::of_datatype(Self::NAME))
         } else {
-            options::known_properties(&self.checkers, &PROPERTIES)
+            options::known_properties(&self.checkers, &promise::of_datatype(Self::NAME))
         }
     }
 

@@ -6,12 +6,14 @@ use checker::model::ModelName;
 use checker::{Budget, Checker, Event, Function, History, Terms, Value};
 use rand::RngExt;
 
+use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
 
-object_options! {
+key_options! {
+    #[non_exhaustive]
     CounterOptions, "counter", "Counters whose reads must match the sum of their adds.",
-    checkers: [Counter] or [Linearizability],
+    checkers: [Counter],
     /// How many keys are in use at a time.
     keys as "keys": u64 = 4 in 1..=1_000_000,
     /// Operations on a key before a new one replaces it.

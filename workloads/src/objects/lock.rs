@@ -9,11 +9,13 @@ use checker::{Budget, Checker, Event, Function, Kind, Process, Terms, Value};
 use rand::RngExt;
 
 use super::fields;
+use crate::key_options::key_options;
 use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
 
-object_options! {
+key_options! {
+    #[non_exhaustive]
     LockOptions, "lock", "Locks with leases and fencing tokens.",
-    checkers: [Leases, Fencing] or [MutualExclusion],
+    checkers: [Leases, Fencing],
     /// The number of locks.
     keys as "keys": u64 = 2 in 1..=1_000_000,
     /// The length of a lease, in milliseconds.

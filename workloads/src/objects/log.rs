@@ -8,15 +8,17 @@ use std::collections::BTreeMap;
 use checker::{Budget, Checker, Event, Function, History, Terms, Value};
 use rand::RngExt;
 
+use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
 
 /// The share of polls that start before the tail.
 const REREAD_RATIO: f64 = 0.25;
 
-object_options! {
+key_options! {
+    #[non_exhaustive]
     LogOptions, "log", "Append-only logs with offsets, as in Kafka.",
-    checkers: [Log] or [],
+    checkers: [Log],
     /// How many logs are in use at a time.
     keys as "keys": u64 = 4 in 1..=1_000_000,
     /// Operations on a log before a new one replaces it.

@@ -5,12 +5,14 @@
 use checker::{Budget, Checker, Function, History, Outcome, Terms, Value};
 use rand::RngExt;
 
+use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
 
-object_options! {
+key_options! {
+    #[non_exhaustive]
     QueueOptions, "queue", "Queues that must deliver every acknowledged value.",
-    checkers: [AtLeastOnce] or [AtMostOnce, Fifo],
+    checkers: [AtLeastOnce],
     /// The number of queues.
     keys as "keys": u64 = 1 in 1..=1_000_000,
     /// The share of dequeues among all operations. Below 0.5, a backlog is exposed to the faults.

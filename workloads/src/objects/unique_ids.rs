@@ -4,12 +4,14 @@
 use checker::model::ModelName;
 use checker::{Budget, Checker, Function, Terms, Value};
 
+use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
 
-object_options! {
+key_options! {
+    #[non_exhaustive]
     UniqueIdsOptions, "unique-ids", "Generated ids that must all differ.",
-    checkers: [Linearizability] or [],
+    checkers: [Linearizability],
     /// The number of independent generators.
     keys as "keys": u64 = 1 in 1..=1_000_000,
 }

@@ -7,15 +7,17 @@ use checker::{Budget, Checker, Event, Function, History, Kind, Terms, Value};
 use rand::RngExt;
 
 use super::fields;
+use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
 
 /// How many revisions before the latest one an operation may ask for.
 const PAST_REVISIONS: i64 = 20;
 
-object_options! {
+key_options! {
+    #[non_exhaustive]
     WatchOptions, "watch", "Watches and reads at past, compacted and future revisions, as in etcd.",
-    checkers: [Watch] or [],
+    checkers: [Watch],
     /// The number of keys.
     keys as "keys": u64 = 2 in 1..=1_000_000,
     /// How long each watch lasts, in milliseconds. It must be shorter than the clients' timeout.

@@ -281,12 +281,9 @@ impl TransactionWorkload {
         options::keyspace(&self.keyspace)?;
         self.pattern.validate()?;
         let Some(promises) = &self.promises else { return Ok(()) };
-        let is_bank = self.pattern.accounts().is_some();
-        let applies = |it: &TransactionPromise| match it {
-            TransactionPromise::Bank | TransactionPromise::ConstantSum => is_bank,
-            TransactionPromise::Level(_) | TransactionPromise::LostWrites => !is_bank,
-            _ => true,
-        };
+        let datatype = if self.pattern.accounts().is_some() { "bank" } else { "transactions" };
+        let applies =
+            |property: &TransactionPromise| checker::Promise::from(*property).applies_to(datatype);
         options::properties(
             promises,
             &TransactionPromise::all().filter(applies).collect::<Vec<_>>(),

@@ -7,37 +7,37 @@ use super::SqlIsolation;
 use super::lost_writes::LostWrites;
 use crate::promise;
 
-/// A property of transactions. In YAML it has the name of its checker.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(into = "&str", try_from = "String")]
-pub enum TransactionPromise {
-    /// Transactions satisfy this isolation level.
-    Level(Level),
-    /// Every read of a bank sums to its total, and no balance is negative.
-    Bank,
-    /// See [`Property::Liveness`].
-    Liveness,
-    /// See [`Property::Uninterrupted`].
-    Uninterrupted,
-    /// The final reads show every committed write.
-    LostWrites,
-    /// Every read of a bank sums to its total.
-    ConstantSum,
-    /// See [`Property::Service`].
-    Service,
+/// Defines [`TransactionPromise`] as the isolation levels and these rows of the table of properties.
+macro_rules! transaction_properties {
+    ($($name:ident)*) => {
+        /// A property of transactions. In YAML it has the name of its checker.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+        #[serde(into = "&str", try_from = "String")]
+        pub enum TransactionPromise {
+            /// Transactions satisfy this isolation level.
+            Level(Level),
+            $(#[doc = concat!("See [`checker::Promise::", stringify!($name), "`].")] $name,)*
+        }
+
+        const NAMED: &[TransactionPromise] = &[$(TransactionPromise::$name),*];
+
+        impl From<TransactionPromise> for Property {
+            fn from(property: TransactionPromise) -> Property {
+                match property {
+                    TransactionPromise::Level(level) => Property::Isolation(level),
+                    $(TransactionPromise::$name => Property::$name,)*
+                }
+            }
+        }
+    };
 }
+
+transaction_properties! { Bank Liveness Uninterrupted LostWrites ConstantSum Service }
 
 impl TransactionPromise {
     /// Returns every promise.
     pub(super) fn all() -> impl Iterator<Item = TransactionPromise> {
-        Level::all().map(Self::Level).chain([
-            Self::Bank,
-            Self::LostWrites,
-            Self::Liveness,
-            Self::Uninterrupted,
-            Self::ConstantSum,
-            Self::Service,
-        ])
+        Level::all().map(Self::Level).chain(NAMED.iter().copied())
     }
 
     /// Returns what clients may expect who ask for `isolation`.
@@ -70,20 +70,6 @@ impl TransactionPromise {
             Self::ConstantSum => Box::new(bank.where_overdrafts_are(Overdrafts::Allowed)),
             Self::LostWrites => Box::new(LostWrites { keyspace: keyspace.to_owned() }),
             _ => promise::checker(self, keyspace, 0, &terms),
-        }
-    }
-}
-
-impl From<TransactionPromise> for Property {
-    fn from(promise: TransactionPromise) -> Property {
-        match promise {
-            TransactionPromise::Level(level) => Property::Isolation(level),
-            TransactionPromise::Bank => Property::Bank,
-            TransactionPromise::ConstantSum => Property::ConstantSum,
-            TransactionPromise::LostWrites => Property::LostWrites,
-            TransactionPromise::Liveness => Property::Liveness,
-            TransactionPromise::Uninterrupted => Property::Uninterrupted,
-            TransactionPromise::Service => Property::Service,
         }
     }
 }
@@ -145,6 +131,18 @@ impl TryFrom<String> for NamedProperty {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_enum_has_exactly_the_rows_for_transactions_and_banks() {
+        for row in Property::all() {
+            let is_listed = TransactionPromise::all().any(|listed| row == listed.into());
+            assert_eq!(
+                is_listed,
+                row.applies_to("transactions") || row.applies_to("bank"),
+                "{row}"
+            );
+        }
+    }
 
     #[test]
     fn a_promise_is_known_by_the_name_of_its_checker() {

@@ -12,6 +12,7 @@ pub(crate) mod steps;
 use std::collections::BTreeMap;
 
 use crate::event::{Function, Value};
+use crate::judge::objects::object_operation;
 use crate::operation::{Operation, Outcome};
 
 /// Longer sets are abbreviated to their first and last elements.
@@ -114,8 +115,7 @@ pub(crate) fn phrase(operation: &Operation) -> String {
     let at = node.map(|node| format!(" at {}", abbreviate(node))).unwrap_or_default();
     let argument = shorten(&operation.argument);
     let results = operation.reply().and_then(|reply| steps::steps(reply, true));
-    let results =
-        results.or_else(|| objects::object_operation(operation).map(|it| abbreviate(&it)));
+    let results = results.or_else(|| object_operation(operation).map(|it| abbreviate(&it)));
     if let Some(steps) = results.or_else(|| steps::steps(&operation.argument, false)) {
         return format!("process {} runs {steps}{at} ({})", operation.process, span(operation));
     }

@@ -12,6 +12,7 @@ use crate::event::Function;
 use crate::finding::{Checker, Finding, Verdict};
 use crate::histories::prose::{count, grouped};
 use crate::history::History;
+use crate::judge::objects::{Effect, object_effect};
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger};
 use crate::model::Taken;
@@ -123,7 +124,7 @@ impl Seen {
                     seen.reads.add(ledger, entry);
                     seen.nil_reads += usize::from(entry.is_ok() && entry.reply == Datum::Nil);
                 }
-                Function::Other(name) if matches!(&**name, "poll" | "watch" | "read-at") => {
+                Function::Other(name) if object_effect(name) == Some(Effect::Read) => {
                     seen.reads.add(ledger, entry);
                 }
                 Function::Other(_) => others.add(ledger, entry),

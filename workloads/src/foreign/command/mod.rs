@@ -230,7 +230,7 @@ impl CommandClient {
     }
 
     async fn carry_out(&mut self, invocation: &Invocation) -> Result<Completion, BrokenClient> {
-        if objects::datatype_name(self.datatype).is_some() {
+        if self.datatype.request_name().is_some() {
             return self.invoke_on_object(invocation).await;
         }
         let Invocation { f, key, value } = invocation;

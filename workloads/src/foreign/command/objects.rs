@@ -10,27 +10,13 @@ use crate::json::exact;
 use crate::objects::fields;
 use crate::{Completion, Datatype, Invocation};
 
-/// Returns the `datatype` field of requests, for the datatypes of this module.
-pub(super) fn datatype_name(datatype: Datatype) -> Option<&'static str> {
-    match datatype {
-        Datatype::Counter => Some("counter"),
-        Datatype::UniqueIds => Some("unique-ids"),
-        Datatype::Queue => Some("queue"),
-        Datatype::Lock => Some("lock"),
-        Datatype::Log => Some("log"),
-        Datatype::Watch => Some("watch"),
-        Datatype::Siblings => Some("mv-register"),
-        Datatype::Register | Datatype::Set | Datatype::Transactional | Datatype::Custom => None,
-    }
-}
-
 impl CommandClient {
     pub(super) async fn invoke_on_object(
         &mut self,
         invocation: &Invocation,
     ) -> Result<Completion, BrokenClient> {
         let Invocation { f, key, value } = invocation;
-        let mut message = json!({"key": key, "datatype": datatype_name(self.datatype)});
+        let mut message = json!({"key": key, "datatype": self.datatype.request_name()});
         let mut plain_result = value.clone();
         if self.datatype == Datatype::Siblings && matches!(f, Function::Write | Function::Delete) {
             let mut reply = self.request("read", message.clone()).await?;

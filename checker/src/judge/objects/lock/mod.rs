@@ -6,6 +6,7 @@
 //! release {owner}           -> whether the owner still held the lock
 //! ```
 
+pub(super) mod operations;
 mod parse;
 mod tenure;
 

@@ -5,6 +5,7 @@
 //! that were not acknowledged.
 
 mod inference;
+pub(super) mod operations;
 mod parse;
 mod previous;
 mod stream;

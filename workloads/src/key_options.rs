@@ -1,0 +1,70 @@
+//! Defines the options of workloads on single keys.
+
+/// Defines a struct with `keyspace`, `checkers` and the listed options, with its defaults, schema and
+/// validation. Options with a range come first, and any others follow a semicolon.
+///
+/// The table of properties decides which `checkers` are accepted, and `only_if` can narrow them. The
+/// module adds `impl Workload` and the method `vary_options`.
+macro_rules! key_options {
+    (
+        $(#[$outer:meta])* $options:ident, $name:literal, $summary:literal,
+        checkers: [$($default:ident),*] $(only_if $accepts:path)?,
+        $($(#[doc = $doc:literal])+ $field:ident as $key:literal: $type:ty = $value:literal in $min:literal..=$max:tt,)*
+        $(; $($(#[$($attribute:tt)*])+ $plain:ident: $plain_type:ty,)*)?
+    ) => {
+        #[doc = concat!("Options of the `", $name, "` workload.")]
+        #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
+        #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+        $(#[$outer])*
+        pub struct $options {
+            /// The keyspace of its keys.
+            pub keyspace: String,
+            $($(#[doc = $doc])+ #[schemars(range(min = $min, max = $max))] pub $field: $type,)*
+            $($($(#[$($attribute)*])+ pub $plain: $plain_type,)*)?
+            /// The properties to check. Replaces the default list.
+            pub checkers: Vec<crate::Promise>,
+        }
+
+        impl Default for $options {
+            fn default() -> $options {
+                $options {
+                    keyspace: $name.into(),
+                    $($field: $value,)*
+                    $($($plain: <$plain_type>::default(),)*)?
+                    checkers: vec![$(crate::Promise::$default),*],
+                }
+            }
+        }
+
+        impl $options {
+            /// Rejects invalid options.
+            pub fn validate(&self) -> Result<(), crate::OptionsError> {
+                crate::options::keyspace(&self.keyspace)?;
+                $(crate::options::between($key, self.$field, $min, $max)?;)*
+                let known = crate::promise::of_datatype($name);
+                $(let known: Vec<_> = known.into_iter().filter(|it| $accepts(self, *it)).collect();)?
+                crate::options::properties(&self.checkers, &known)
+            }
+        }
+
+        impl crate::WorkloadOptions for $options {
+            const NAME: &str = $name;
+            const SUMMARY: &str = $summary;
+
+            fn build(&self) -> std::sync::Arc<dyn crate::Workload> {
+                std::sync::Arc::new(self.clone())
+            }
+
+            fn validate(&self) -> Result<(), crate::OptionsError> {
+                $options::validate(self)
+            }
+
+            fn vary(&mut self, variation: &mut crate::Variation<'_>) {
+                self.vary_options(variation);
+                self.checkers.retain(|property| !property.is_deadline());
+            }
+        }
+    };
+}
+
+pub(crate) use key_options;
