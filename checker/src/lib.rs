@@ -69,7 +69,9 @@ use histories::pipeline;
 
 pub use event::{Event, Function, Kind, Note, Process, Value};
 pub use fault::FaultWindow;
-pub use finding::{Anomaly, Checker, Dependency, DependencyKind, Finding, LevelVerdict, Verdict};
+pub use finding::{
+    Anomaly, AwaitedData, Checker, Dependency, DependencyKind, Finding, LevelVerdict, Verdict,
+};
 pub use format::{Format, Independent, Keys, Options, Order, write_edn, write_subhistory};
 pub use histories::mixed_types::mixed_types;
 pub use histories::{canonical, event, fault, history, keyspace, ledger, operation};

@@ -14,6 +14,10 @@ impl Checker for FullActivity {
         "activity"
     }
 
+    fn checks_activity(&self) -> bool {
+        true
+    }
+
     fn check(&self, history: &History) -> Finding {
         let keyspace = Keyspace::from(self.0.as_str());
         let mut finding = Activity::new(keyspace.clone()).needing_updates().check(history);

@@ -119,8 +119,7 @@ impl WorkloadSpec {
     pub fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
         let workload = self.build();
         let mut checkers = workload.checkers(replicas, budget);
-        if matches!(self, Self::Registered(_)) && checkers.iter().all(|it| it.name() != "activity")
-        {
+        if matches!(self, Self::Registered(_)) && !checkers.iter().any(|it| it.checks_activity()) {
             checkers.insert(0, Box::new(FullActivity(self.keyspace().to_owned())));
         }
         checkers.extend(workload.checker_command().map(|it| Box::new(it) as Box<dyn Checker>));

@@ -38,3 +38,6 @@ pub(crate) use removals::{Removals, Return, takes_away};
 pub(crate) use set::{Classes, Held};
 pub(crate) use siblings::{Fates, RequiredWrites};
 pub(crate) use usage::Usage;
+
+/// The anomaly of an acknowledged write that a replica lacks at the end.
+pub(crate) const LOST_WRITE: &str = "lost acknowledged write";

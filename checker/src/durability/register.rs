@@ -64,7 +64,7 @@ fn explain(able: &[Act<'_>], lost: &Act<'_>, copy: &Act<'_>) -> Anomaly {
         format!("{write} comes after {}, because {why}; and ", cast.label(&older))
     });
     Anomaly {
-        name: "lost acknowledged write".to_owned(),
+        name: super::LOST_WRITE.to_owned(),
         key: copy.key.clone(),
         witness: cast.witness(),
         because: format!(

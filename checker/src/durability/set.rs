@@ -59,7 +59,7 @@ impl<'c, 'h> Held<'c, 'h> {
             more => format!(" {more} more elements of this key are missing there."),
         };
         Anomaly {
-            name: "lost acknowledged write".to_owned(),
+            name: super::LOST_WRITE.to_owned(),
             key: add.key.clone(),
             witness: cast.witness(),
             because: format!(

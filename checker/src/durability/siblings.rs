@@ -87,7 +87,7 @@ impl<'h> RequiredWrites<'h> {
         let cast = LabelledOperations::new([&missed, &copy]);
         let (write, found) = (cast.label(&missed), cast.label(&copy));
         Some(Anomaly {
-            name: "lost acknowledged write".to_owned(),
+            name: super::LOST_WRITE.to_owned(),
             key: copy.key.clone(),
             witness: cast.witness(),
             because: format!(

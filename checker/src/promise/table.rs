@@ -82,7 +82,7 @@ macro_rules! property_table {
                 |cx| Box::new(cx.per_key(objects::counter::check));
             /// A queue delivers every acknowledged value, and only values that were enqueued.
             AtLeastOnce: named("at-least-once").on(&["queue"]),
-                |cx| Box::new(cx.per_key(objects::queue::check_at_least_once));
+                |cx| Box::new(objects::queue::Drained(cx.per_key(objects::queue::check_at_least_once)));
             /// A queue delivers no value twice.
             AtMostOnce: named("at-most-once").on(&["queue"]),
                 |cx| Box::new(cx.per_key(objects::queue::check_at_most_once));

@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::compat::by_name;
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::level::Level;
@@ -42,12 +43,54 @@ impl std::fmt::Display for Verdict {
     }
 }
 
-/// Checks a history against one promise. Deterministic: the same history gives the same finding.
+/// Checks a history against one property. Deterministic: the same history gives the same finding.
+///
+/// The provided methods tell the harness how to end a run, and a wrapper should forward them. For
+/// wrappers that predate them, their defaults match the built-in checker of the same name, if any.
 pub trait Checker: Send + Sync {
     /// The name of this checker in suites, findings and reports.
     fn name(&self) -> &'static str;
     /// Checks `history` and returns the finding.
     fn check(&self, history: &History) -> Finding;
+    /// Returns the data that it expects at the end of a run, and that a correct database may return
+    /// late. The harness repeats its reads while that data is missing. By default there is none.
+    fn awaited_data(&self) -> Option<AwaitedData> {
+        by_name::awaited_data(self.name())
+    }
+    /// Whether `finding`, which is not valid, shows nothing worse than missing data. If so, a drain
+    /// is repeated, and an interruption of the repeated reads makes the finding unknown. By default
+    /// this is true if the checker has [`awaited_data`](Checker::awaited_data).
+    fn is_missing_data(&self, finding: &Finding) -> bool {
+        by_name::is_missing_data(self.name(), finding).unwrap_or(self.awaited_data().is_some())
+    }
+    /// Whether its verdict is unknown unless every replica answers the final replica reads. The
+    /// harness then also waits for followers. False by default.
+    fn needs_all_replicas(&self) -> bool {
+        by_name::needs_all_replicas(self.name())
+    }
+    /// Whether it checks that enough operations succeeded, so that its workload needs no other such
+    /// check. False by default.
+    fn checks_activity(&self) -> bool {
+        by_name::checks_activity(self.name())
+    }
+    /// Whether it checks linearizability, whose counterexamples can be checked again in isolation.
+    #[doc(hidden)]
+    fn checks_linearizability(&self) -> bool {
+        false
+    }
+}
+
+/// The data that a [`Checker`] expects at the end of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum AwaitedData {
+    /// Messages that the drain consumes, as from a queue. The nodes of the workload's placement are
+    /// drained first, and the others only if messages are missing.
+    Messages,
+    /// Records that the drain leaves in place, as in a log. Every node is drained.
+    Records,
+    /// Writes that the final transactions must show.
+    Writes,
 }
 
 /// The result of one checker.
@@ -75,6 +118,11 @@ impl Finding {
     /// it, because the verifier knows only the built-in models.
     pub fn uses_custom_model(&self) -> bool {
         self.checker == CUSTOM_MODEL
+    }
+
+    /// Whether all its anomalies, if it has any, are of the kind `name`.
+    pub(crate) fn has_only(&self, name: &str) -> bool {
+        self.anomalies.iter().all(|anomaly| anomaly.name == name)
     }
 
     /// Creates a finding about all keys, without anomalies.

@@ -9,7 +9,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::Result;
-use checker::{Budget, Finding, History, Value, Verdict};
+use checker::{AwaitedData, Budget, History, Value, Verdict};
 use serde_json::json;
 use tokio::time::sleep_until;
 use workloads::{Invocation, Workload};
@@ -56,7 +56,8 @@ impl Conductor<'_> {
         let (placed, _) = self.members_by_placement(drain.load);
         // Polls consume nothing, so every replica of a log is checked. So is any workload whose
         // checker cannot tell when the drain is complete.
-        let is_queue = drain.checkers().iter().any(|it| it.name() == "at-least-once");
+        let is_queue =
+            drain.checkers().iter().any(|it| it.awaited_data() == Some(AwaitedData::Messages));
         let (nodes, mut retries) = (if is_queue { placed } else { self.members() }, self.retries());
         loop {
             let history = self.drain_once(drain, nodes.clone()).await?;
@@ -100,15 +101,16 @@ impl Conductor<'_> {
 impl Drain<'_> {
     fn checkers(&self) -> Vec<Box<dyn checker::Checker>> {
         let mut checkers = self.workload.checkers(1, &Budget::default());
-        checkers.retain(|it| matches!(it.name(), "at-least-once" | "log"));
+        checkers.retain(|it| {
+            matches!(it.awaited_data(), Some(AwaitedData::Messages | AwaitedData::Records))
+        });
         checkers
     }
 
     fn lacks_data(&self, history: &History) -> bool {
-        let lacks_data = |it: &Finding| {
-            it.verdict != Verdict::Valid
-                && it.anomalies.iter().all(|it| it.name.starts_with("lost "))
-        };
-        checker::check_all(history, &self.checkers()).iter().any(lacks_data)
+        self.checkers().iter().any(|checker| {
+            let finding = checker.check(history);
+            finding.verdict != Verdict::Valid && checker.is_missing_data(&finding)
+        })
     }
 }

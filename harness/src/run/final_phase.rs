@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::{Budget, Function, History, Operation, Verdict};
+use checker::{AwaitedData, Budget, Function, History, Operation, Verdict};
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep_until};
 use workloads::{Invocation, OperationKind, Workload};
@@ -94,15 +94,16 @@ impl Conductor<'_> {
             return Ok(());
         }
         let mut checkers = workload.checkers(1, &Budget::default());
-        checkers.retain(|it| it.name() == "lost-writes" && !self.clients.driver.is_direct());
-        let Some(checker) = checkers.first() else {
+        checkers.retain(|it| it.awaited_data() == Some(AwaitedData::Writes));
+        if checkers.is_empty() || self.clients.driver.is_direct() {
             return self.read_all_nodes(workload, load, reads, history).await;
-        };
+        }
         self.nemesis.awaits_data(Some(workload.keyspace()))?;
         for time in self.attempt_times() {
             sleep_until(time).await;
             self.read_all_nodes(workload, load, reads.clone(), history).await?;
-            if checker.check(&self.history()?).verdict == Verdict::Valid {
+            let latest = self.history()?;
+            if checkers.iter().all(|checker| checker.check(&latest).verdict == Verdict::Valid) {
                 break;
             }
         }
@@ -188,7 +189,7 @@ impl Conductor<'_> {
 pub(super) fn needs_all_replicas(workload: &dyn Workload) -> bool {
     let checkers = workload.checkers(1, &Budget::default());
     workload.operations().contains(&Function::ReadReplica)
-        && checkers.iter().any(|it| matches!(it.name(), "convergence" | "lost-writes"))
+        && checkers.iter().any(|it| it.needs_all_replicas())
 }
 
 /// Returns the final reads that no node has answered, each with its last attempt.

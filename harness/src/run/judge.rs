@@ -5,7 +5,7 @@ use std::io::BufReader;
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use checker::{Budget, Checker as _, Finding, History};
+use checker::{Budget, Checker, Finding, History};
 use workloads::CheckerCommand;
 
 use super::evidence;
@@ -25,26 +25,29 @@ pub fn read_history(path: &Path) -> Result<History> {
 /// This starts no program, because the plan may be another person's: checker commands are unknown.
 pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding> {
     let last = configuration::at_end(plan, history);
-    let mut checkers = promises(&last.applied_to(&plan.suite), budget);
-    checkers.retain(|it| it.name() != "assertions");
-    if history.notes("assertions").next().is_some() {
-        checkers.push(Box::<checker::Assertions>::default());
-    }
+    let checkers = promises(&last.applied_to(&plan.suite), budget);
     let mut findings = checker::check_all(history, &checkers);
-    withdraw_unconfirmed_losses(history, &mut findings);
+    withdraw_unconfirmed_losses(history, &checkers, &mut findings);
+    // Assertions are reported exactly if a node recorded some, which the plan cannot tell.
+    let assertions = checker::Assertions::default().check(history);
+    findings.retain(|finding| *finding != assertions);
+    findings.extend(history.notes("assertions").next().map(|_| assertions));
     findings.extend(evidence::assess(plan, history));
     findings
 }
 
 /// Makes missing data unknown if the run ended before the last attempt to read it.
-fn withdraw_unconfirmed_losses(history: &History, findings: &mut [Finding]) {
+fn withdraw_unconfirmed_losses(
+    history: &History,
+    checkers: &[Box<dyn Checker>],
+    findings: &mut [Finding],
+) {
     let awaited = history.notes("limits").filter_map(|it| it.get("awaits data")).last();
     let Some(keyspace) = awaited.and_then(|it| it.as_str()) else { return };
-    for finding in findings.iter_mut().filter(|it| it.keyspace.as_deref() == Some(keyspace)) {
-        let is_retried = matches!(&*finding.checker, "at-least-once" | "log" | "lost-writes");
-        if is_retried
+    for (checker, finding) in checkers.iter().zip(findings) {
+        if finding.keyspace.as_deref().is_none_or(|checked| checked == keyspace)
             && finding.verdict == checker::Verdict::Invalid
-            && finding.anomalies.iter().all(|it| it.name.starts_with("lost "))
+            && checker.is_missing_data(finding)
         {
             finding.verdict = checker::Verdict::Unknown;
             finding.anomalies.clear();

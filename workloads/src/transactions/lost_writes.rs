@@ -10,7 +10,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::{Anomaly, Checker, Finding, History, Operation, Value, Verdict};
+use checker::{Anomaly, AwaitedData, Checker, Finding, History, Operation, Value, Verdict};
 
 use super::micro_op::{self, Action, MicroOp};
 
@@ -31,6 +31,14 @@ struct Key<'h> {
 impl Checker for LostWrites {
     fn name(&self) -> &'static str {
         checker::Promise::LostWrites.name()
+    }
+
+    fn awaited_data(&self) -> Option<AwaitedData> {
+        Some(AwaitedData::Writes)
+    }
+
+    fn is_missing_data(&self, _: &Finding) -> bool {
+        true
     }
 
     fn check(&self, history: &History) -> Finding {

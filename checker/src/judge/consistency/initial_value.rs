@@ -16,7 +16,7 @@ use hashbrown::{HashMap, HashSet};
 
 use crate::canonical;
 use crate::event::Function;
-use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::finding::{Anomaly, AwaitedData, Checker, Finding, Verdict};
 use crate::histories::prose::{count, of_key, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
@@ -208,8 +208,7 @@ fn explaining_values(
     of: &OfKey,
     anomaly: &Anomaly,
 ) -> Option<HashSet<Datum>> {
-    let is_about_order = matches!(checker.name(), "linearizability" | "sequential");
-    if !is_about_order || anomaly.witness.len() > GUESSES_MOST {
+    if !checker.checks_linearizability() || anomaly.witness.len() > GUESSES_MOST {
         return None;
     }
     let lines: Vec<u32> = anomaly.witness.iter().map(|it| it.invoked as u32).collect();
@@ -312,6 +311,22 @@ impl UnknownInitial {
 impl Checker for UnknownInitial {
     fn name(&self) -> &'static str {
         self.0.name()
+    }
+
+    fn awaited_data(&self) -> Option<AwaitedData> {
+        self.0.awaited_data()
+    }
+
+    fn is_missing_data(&self, finding: &Finding) -> bool {
+        self.0.is_missing_data(finding)
+    }
+
+    fn needs_all_replicas(&self) -> bool {
+        self.0.needs_all_replicas()
+    }
+
+    fn checks_activity(&self) -> bool {
+        self.0.checks_activity()
     }
 
     fn check(&self, history: &History) -> Finding {

@@ -63,6 +63,10 @@ impl Checker for Convergence {
         "convergence"
     }
 
+    fn needs_all_replicas(&self) -> bool {
+        true
+    }
+
     fn check(&self, history: &History) -> Finding {
         let healed = history.faults().iter().filter_map(|fault| fault.end).max();
         let mut latest: Option<(u64, &str)> = None;

@@ -19,10 +19,11 @@
 
 use std::collections::BTreeMap;
 
+use crate::durability::LOST_WRITE;
 use crate::durability::{
     Act, Classes, Copies, Elements, Fates, Held, Key, Origins, RequiredWrites, Usage, lost_write,
 };
-use crate::finding::{Anomaly, Checker, Finding};
+use crate::finding::{Anomaly, AwaitedData, Checker, Finding};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::verdict::tally::{Judgement, Tally};
@@ -51,6 +52,18 @@ impl LostWrites {
 impl Checker for LostWrites {
     fn name(&self) -> &'static str {
         "lost-writes"
+    }
+
+    fn awaited_data(&self) -> Option<AwaitedData> {
+        Some(AwaitedData::Writes)
+    }
+
+    fn is_missing_data(&self, finding: &Finding) -> bool {
+        finding.has_only(LOST_WRITE)
+    }
+
+    fn needs_all_replicas(&self) -> bool {
+        true
     }
 
     fn check(&self, history: &History) -> Finding {

@@ -64,6 +64,10 @@ impl Checker for Activity {
         "activity"
     }
 
+    fn checks_activity(&self) -> bool {
+        true
+    }
+
     fn check(&self, history: &History) -> Finding {
         let seen = Seen::of(history.ledger(), &self.keyspace);
         let asked = count(seen.all.asked, "operation");

@@ -9,7 +9,7 @@ use crate::require;
 use crate::workspace::{Workspace, assert_has, project};
 
 /// Returns a suite that kills n1 once. Its clients stop before n1 is back.
-fn suite(workload: &str, habits: &[&str]) -> Value {
+pub(super) fn suite(workload: &str, habits: &[&str]) -> Value {
     let start = [&["python3", "-S", "outages.py", "{{ip}}", "{{data}}"], habits].concat();
     json!({
         "suite": "outages",
@@ -20,7 +20,7 @@ fn suite(workload: &str, habits: &[&str]) -> Value {
     })
 }
 
-fn workspace(suite: &Value) -> Workspace {
+pub(super) fn workspace(suite: &Value) -> Workspace {
     require::target(&["python3"]);
     let here = Workspace::new();
     fs::copy(project("ci/calibration/client.py"), here.path("client.py")).unwrap();

@@ -3,6 +3,7 @@
 mod agreement;
 mod calibration;
 mod evidence;
+pub(crate) mod own_checkers;
 mod servers;
 mod templates;
 

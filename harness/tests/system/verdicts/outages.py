@@ -6,7 +6,7 @@
 start, and `later:...` after a restart. With `forgets`, a restart loses all data. With
 `needs-config`, it needs a file that the first start wrote without an fsync. Its errors are
 indeterminate with `vague`, and ask for a new connection with `redirects`. With `writes-once`, it
-refuses to overwrite a register.
+refuses to overwrite a register. With `hides`, the first dequeue finds the queue empty.
 """
 
 import json
@@ -49,6 +49,9 @@ def serve(request):
             values[key] = request["value"]
         case "add" | "enqueue":
             values[key] = [*(old or []), request["value"]]
+        case "dequeue" if "hides" in habits:
+            habits.remove("hides")
+            result = None
         case "dequeue":
             result, *values[key] = old or [None]
         case "generate":

@@ -236,6 +236,10 @@ impl Checker for Linearizability {
         "linearizability"
     }
 
+    fn checks_linearizability(&self) -> bool {
+        true
+    }
+
     fn check(&self, history: &History) -> Finding {
         let ledger = history.ledger();
         let keys = self.keys(ledger);

@@ -30,6 +30,10 @@ impl Checker for InferredCounter {
         Promise::Linearizability.name()
     }
 
+    fn checks_linearizability(&self) -> bool {
+        true
+    }
+
     fn check(&self, history: &History) -> Finding {
         let searched = self.search(history);
         if searched.verdict != Verdict::Unknown {

@@ -22,7 +22,7 @@ use self::partition::{Partition, Poll, Rebalance, Record, Start};
 use super::frontier::Mark;
 use super::values::show;
 use super::{Decided, Report};
-use crate::finding::{Checker, Finding, Verdict};
+use crate::finding::{AwaitedData, Checker, Finding, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::keyspace::Keyspace;
@@ -37,6 +37,14 @@ pub(crate) struct Log {
 impl Checker for Log {
     fn name(&self) -> &'static str {
         "log"
+    }
+
+    fn awaited_data(&self) -> Option<AwaitedData> {
+        Some(AwaitedData::Records)
+    }
+
+    fn is_missing_data(&self, finding: &Finding) -> bool {
+        finding.has_only(LOST)
     }
 
     fn check(&self, history: &History) -> Finding {

@@ -10,12 +10,36 @@ use hashbrown::{HashMap, HashSet};
 use self::parse::{Delivery, Queue};
 use super::frontier::{Frontier, Mark};
 use super::values::show;
-use super::{Decided, Report};
+use super::{Decided, PerKey, Report};
 use crate::event::Function;
+use crate::finding::{AwaitedData, Checker, Finding};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::Entry;
+
+const LOST: &str = "lost element";
+
+/// Adds to a checker of queues that it awaits late redeliveries.
+pub(crate) struct Drained(pub(crate) PerKey);
+
+impl Checker for Drained {
+    fn name(&self) -> &'static str {
+        self.0.name()
+    }
+
+    fn awaited_data(&self) -> Option<AwaitedData> {
+        Some(AwaitedData::Messages)
+    }
+
+    fn is_missing_data(&self, finding: &Finding) -> bool {
+        finding.has_only(LOST)
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        self.0.check(history)
+    }
+}
 
 pub(crate) fn check_at_least_once(report: &mut Report<'_>, entries: &[&Entry]) -> Decided {
     let queue = Queue::parse(report, entries)?;
@@ -80,7 +104,7 @@ fn acked_values_are_delivered(report: &mut Report<'_>, queue: &Queue<'_>) -> Dec
             0 => String::new(),
             most => format!(", and indeterminate dequeues can have taken only {most}"),
         };
-        report.add("lost element", [due[0], drain.last_end], |[enqueue, end]| {
+        report.add(LOST, [due[0], drain.last_end], |[enqueue, end]| {
             format!(
                 "Then {end} ended the final drain with an empty queue. However no dequeue returned \
                  {values}, beginning with {first} of {enqueue}{excuse}"
