@@ -64,6 +64,7 @@ pub mod test_template;
 pub mod transactions;
 pub mod trouble;
 mod variation;
+mod with_command;
 pub mod workload;
 
 pub use checker_command::CheckerCommand;

@@ -5,9 +5,9 @@ use std::fmt;
 use serde::de::{self, DeserializeSeed, Deserializer, Visitor};
 
 /// Looks a name up while the deserializer is at it, so that an error has the name's position.
-pub(crate) struct NameParser<T>(pub(crate) fn(&str) -> Result<T, String>);
+pub(crate) struct NameParser<'f, T>(pub(crate) &'f mut dyn FnMut(&str) -> Result<T, String>);
 
-impl<'de, T> DeserializeSeed<'de> for NameParser<T> {
+impl<'de, T> DeserializeSeed<'de> for NameParser<'_, T> {
     type Value = T;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<T, D::Error> {
@@ -15,7 +15,7 @@ impl<'de, T> DeserializeSeed<'de> for NameParser<T> {
     }
 }
 
-impl<T> Visitor<'_> for NameParser<T> {
+impl<T> Visitor<'_> for NameParser<'_, T> {
     type Value = T;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -42,7 +42,7 @@ checker::property_table!(key_properties);
 
 impl<'de> Deserialize<'de> for Promise {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Promise, D::Error> {
-        NameParser(|name| parse(name, ALL)).deserialize(deserializer)
+        NameParser(&mut |name| parse(name, ALL)).deserialize(deserializer)
     }
 }
 

@@ -14,13 +14,16 @@ use std::sync::Arc;
 
 use checker::{Budget, Checker};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::de::{EnumAccess, VariantAccess, Visitor};
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{DeserializeSeed, EnumAccess, MapAccess, VariantAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::activity::FullActivity;
 use crate::name_parser::{NameParser, unknown_name};
 use crate::registry::{self, Entry, Registered, WorkloadOptions};
-use crate::{OptionsError, Variation, Workload};
+use crate::with_command::OptionsFilter;
+pub use crate::with_command::WithCommand;
+use crate::{CheckerCommand, OptionsError, Variation, Workload};
 
 /// Defines [`WorkloadSpec`] and the registry's built-in entries from one list. Their options are
 /// parsed straight from the suite, so that an error has the line of its option.
@@ -32,6 +35,8 @@ macro_rules! built_in {
             $(#[doc = concat!("See [`", stringify!($options), "`].")] $variant($options),)*
             /// A workload of another crate; see [`registry::register`].
             Registered(Registered),
+            /// Any other variant with a `check-command`; see [`WorkloadSpec::without_command`].
+            WithCommand(WithCommand),
         }
 
         pub(crate) const BUILT_IN: &[Entry] = &[$(Entry::of::<$options>()),*];
@@ -42,6 +47,7 @@ macro_rules! built_in {
                 match self {
                     $(Self::$variant(it) => WorkloadOptions::validate(it),)*
                     Self::Registered(it) => it.validate(),
+                    Self::WithCommand(it) => it.validate(),
                 }
             }
 
@@ -50,6 +56,7 @@ macro_rules! built_in {
                 match self {
                     $(Self::$variant(it) => it.build(),)*
                     Self::Registered(it) => it.build(),
+                    Self::WithCommand(it) => it.workload.build(),
                 }
             }
 
@@ -58,6 +65,7 @@ macro_rules! built_in {
                 match self {
                     $(Self::$variant(_it) => built_in!(@keyspace _it $($keyspace)?),)*
                     Self::Registered(it) => &it.keyspace,
+                    Self::WithCommand(it) => it.workload.keyspace(),
                 }
             }
 
@@ -66,13 +74,16 @@ macro_rules! built_in {
                 match self {
                     $(Self::$variant(it) => it.vary(variation),)*
                     Self::Registered(it) => it.vary(variation),
+                    Self::WithCommand(it) => it.workload.vary(variation),
                 }
             }
 
-            fn parse<'de, A: VariantAccess<'de>>(entry: Entry, options: A) -> Result<Self, A::Error> {
+            fn parse<'de, A: MapAccess<'de>>(entry: Entry, options: A) -> Result<Self, A::Error> {
                 match (entry.name(), entry.parser) {
-                    $((<$options>::NAME, None) => options.newtype_variant().map(Self::$variant),)*
-                    (_, Some(parser)) => options.newtype_variant_seed(parser).map(Self::Registered),
+                    $((<$options>::NAME, None) => {
+                        <$options>::deserialize(MapAccessDeserializer::new(options)).map(Self::$variant)
+                    })*
+                    (_, Some(parser)) => parser.parse(options).map(Self::Registered),
                     (name, None) => unreachable!("`{name}` was registered without a parser"),
                 }
             }
@@ -83,6 +94,10 @@ macro_rules! built_in {
                 match self {
                     $(Self::$variant(it) => to.serialize_newtype_variant(TYPE, 0, <$options>::NAME, it),)*
                     Self::Registered(it) => to.serialize_newtype_variant(TYPE, 0, it.name, &it.json),
+                    Self::WithCommand(it) => {
+                        let options = it.to_json().map_err(serde::ser::Error::custom)?;
+                        to.serialize_newtype_variant(TYPE, 0, it.name, &options)
+                    }
                 }
             }
         }
@@ -119,11 +134,25 @@ impl WorkloadSpec {
     pub fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
         let workload = self.build();
         let mut checkers = workload.checkers(replicas, budget);
-        if matches!(self, Self::Registered(_)) && !checkers.iter().any(|it| it.checks_activity()) {
+        if matches!(self.without_command(), Self::Registered(_))
+            && !checkers.iter().any(|it| it.checks_activity())
+        {
             checkers.insert(0, Box::new(FullActivity(self.keyspace().to_owned())));
         }
-        checkers.extend(workload.checker_command().map(|it| Box::new(it) as Box<dyn Checker>));
         checkers
+            .extend(self.checker_commands().into_iter().map(|it| Box::new(it) as Box<dyn Checker>));
+        checkers
+    }
+
+    /// Returns the programs that check the history: the workload's own, and the suite's `check-command`.
+    pub fn checker_commands(&self) -> Vec<CheckerCommand> {
+        let added = if let Self::WithCommand(spec) = self { Some(spec.command()) } else { None };
+        self.build().checker_command().into_iter().chain(added).collect()
+    }
+
+    /// Returns the variant with the workload's own options. Match on this to tell workloads apart.
+    pub fn without_command(&self) -> &WorkloadSpec {
+        if let Self::WithCommand(spec) = self { &spec.workload } else { self }
     }
 }
 
@@ -145,14 +174,39 @@ impl<'de> Visitor<'de> for SpecParser {
     }
 
     fn visit_enum<A: EnumAccess<'de>>(self, data: A) -> Result<WorkloadSpec, A::Error> {
-        let (entry, options) = data.variant_seed(NameParser(|name| {
+        let (entry, options) = data.variant_seed(NameParser(&mut |name| {
             let all = registry::all();
             all.iter()
                 .find(|it| it.name() == name)
                 .copied()
                 .ok_or_else(|| unknown_name(name, all.iter().map(Entry::name)))
         }))?;
-        WorkloadSpec::parse(entry, options)
+        options.newtype_variant_seed(OptionsOf(entry))
+    }
+}
+
+/// Parses the options of one workload.
+struct OptionsOf(Entry);
+
+impl<'de> DeserializeSeed<'de> for OptionsOf {
+    type Value = WorkloadSpec;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<WorkloadSpec, D::Error> {
+        deserializer.deserialize_map(self)
+    }
+}
+
+impl<'de> Visitor<'de> for OptionsOf {
+    type Value = WorkloadSpec;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a map of options")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<WorkloadSpec, A::Error> {
+        let mut options = OptionsFilter::new(self.0, map);
+        let workload = WorkloadSpec::parse(self.0, &mut options)?;
+        Ok(options.finish(workload))
     }
 }
 

@@ -59,7 +59,7 @@ fn withdraw_unconfirmed_losses(
 
 /// Returns the checker commands that `plan` names.
 pub(crate) fn commands(plan: &Plan) -> Vec<CheckerCommand> {
-    plan.suite.workloads.iter().filter_map(|it| it.workload.build().checker_command()).collect()
+    plan.suite.workloads.iter().flat_map(|load| load.workload.checker_commands()).collect()
 }
 
 /// Checks a run whose plan the user trusts, with its checker commands. `file` holds `history`.

@@ -21,6 +21,7 @@ use crate::activity::FullActivity;
 use crate::cas_register::CasChecker;
 use crate::keys::ActiveKeys;
 use crate::options::{self, OptionsError, refuse_unless};
+use crate::with_command::{SECONDS_DEFAULT, SECONDS_MAX};
 use crate::{
     CheckerCommand, Generator, Invocation, OperationKind, Promise, Variation, Workload,
     WorkloadOptions, json, promise,
@@ -57,7 +58,7 @@ pub struct CustomOptions {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     check_command: Vec<String>,
     /// How long that program may take, in seconds.
-    #[schemars(range(min = 1, max = 86_400))]
+    #[schemars(range(min = 1, max = SECONDS_MAX))]
     check_seconds: u64,
 }
 
@@ -122,7 +123,7 @@ impl Default for CustomOptions {
             checkers: Vec::new(),
             model: None,
             check_command: Vec::new(),
-            check_seconds: 60,
+            check_seconds: SECONDS_DEFAULT,
         }
     }
 }
@@ -142,7 +143,7 @@ impl WorkloadOptions for CustomOptions {
         options::count("keys", self.keys, 1_000_000)?;
         options::count("ops-per-key", self.ops_per_key, 1_000_000_000)?;
         options::count("infos-per-key", self.infos_per_key, 1_000_000_000)?;
-        options::count("check-seconds", self.check_seconds, 86_400)?;
+        options::count("check-seconds", self.check_seconds, SECONDS_MAX)?;
         let has_weight = self.operations.iter().any(|it| it.weight > 0);
         refuse_unless(has_weight, "operations", "at least one with a weight above 0", "none")?;
         let mut functions = BTreeSet::new();

@@ -40,6 +40,7 @@ use std::any::TypeId;
 use std::panic::RefUnwindSafe;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -47,6 +48,7 @@ use serde::de::DeserializeOwned;
 use self::registered::OptionsParser;
 pub use self::registered::Registered;
 use crate::spec::BUILT_IN;
+use crate::with_command::{CommandOptions, OPTION_NAMES};
 use crate::{OptionsError, Variation, Workload, WorkloadSpec};
 
 static REGISTERED: Mutex<Vec<Entry>> = Mutex::new(Vec::new());
@@ -122,7 +124,22 @@ impl Entry {
             // In YAML, `register:` stands for `register: {}`.
             schema.insert("type".to_owned(), ["object", "null"].into());
         }
+        if !self.declares_command() {
+            let command = CommandOptions::json_schema(generator).to_value();
+            let properties =
+                schema.ensure_object().entry("properties").or_insert(serde_json::Value::Null);
+            for name in OPTION_NAMES {
+                properties[name] = command["properties"][name].clone();
+            }
+        }
         schema
+    }
+
+    /// Whether the workload's own options include `check-command` or `check-seconds`.
+    pub(crate) fn declares_command(&self) -> bool {
+        let settings = SchemaSettings::default().with(|settings| settings.inline_subschemas = true);
+        let schema = (self.schema)(&mut settings.into_generator()).to_value();
+        OPTION_NAMES.iter().any(|name| schema["properties"].get(name).is_some())
     }
 }
 

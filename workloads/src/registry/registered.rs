@@ -4,8 +4,7 @@ use std::fmt;
 use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
-use serde::Deserializer;
-use serde::de::{DeserializeSeed, Error as _, MapAccess, Visitor};
+use serde::de::{Error as _, MapAccess};
 use serde_json::{Map, Value};
 
 use crate::{OptionsError, Variation, Workload, WorkloadOptions, options};
@@ -91,24 +90,8 @@ impl OptionsParser {
     pub(super) fn of<T: WorkloadOptions>() -> OptionsParser {
         OptionsParser(|json| Registered::new(T::deserialize(json)?))
     }
-}
 
-impl<'de> DeserializeSeed<'de> for OptionsParser {
-    type Value = Registered;
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Registered, D::Error> {
-        deserializer.deserialize_map(self)
-    }
-}
-
-impl<'de> Visitor<'de> for OptionsParser {
-    type Value = Registered;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a map of options")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Registered, A::Error> {
+    pub(crate) fn parse<'de, A: MapAccess<'de>>(self, mut map: A) -> Result<Registered, A::Error> {
         let mut options = Map::new();
         while let Some((key, value)) = map.next_entry::<String, Value>()? {
             if options.insert(key.clone(), value).is_some() {

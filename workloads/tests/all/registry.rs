@@ -114,3 +114,44 @@ fn suites_take_the_properties_of_the_command_line() {
         assert_eq!(spec.build().checkers(1, &Budget::default())[1].name(), expected);
     }
 }
+
+#[test]
+fn every_workload_takes_a_checker_command_and_keeps_it_in_plans() {
+    registry::register::<Locks>();
+    let schema = json!(schemars::schema_for!(WorkloadSpec));
+    let read = |yaml: &str| -> WorkloadSpec {
+        singleton_map_recursive::deserialize(serde_yaml::Deserializer::from_str(yaml)).unwrap()
+    };
+    let checkers = |spec: &WorkloadSpec| {
+        Vec::from_iter(spec.checkers(1, &Budget::default()).iter().map(|checker| checker.name()))
+    };
+    for entry in registry::all() {
+        let (name, plain) = (entry.name(), entry.default_spec().unwrap());
+        let mut written = json!(plain);
+        written[name]["check-command"] = json!(["./check", "1"]);
+        written[name]["check-seconds"] = json!(5);
+        let mut spec = read(&written.to_string());
+        assert_eq!(json!(spec), written);
+        assert_eq!(spec.validate(), plain.validate());
+        assert_eq!(checkers(&spec), [checkers(&plain), vec!["command"]].concat());
+        spec.vary(&mut Variation::new(false, &mut |_, _| 0));
+        assert_eq!(spec.checker_commands()[0].to_string(), "`./check 1`");
+        assert_eq!(schema["properties"][name]["properties"]["check-command"]["type"], "array");
+    }
+}
+
+#[test]
+fn mistakes_in_and_beside_a_checker_command_are_refused() {
+    for (options, expected) in [
+        ("check-command: []", "check-command: expected a program"),
+        ("check-seconds: 5", "check-command: expected a program"),
+        ("check-command: [a], check-seconds: 0", "check-seconds: expected a number"),
+        ("check-command: [a], check-command: [b]", "duplicate field `check-command`"),
+        ("check-command: [a], keys: 0", "keys: expected a number"),
+        ("keys: 1,\n check-command: a", "expected a sequence at line 2"),
+        ("keys: 1,\n check-comand: [a]", "`check-command`, `check-seconds` at line 2"),
+    ] {
+        let error = parse(&format!("append: {{ {options} }}")).unwrap_err();
+        assert!(error.contains(expected), "{options}: {error}");
+    }
+}

@@ -130,7 +130,7 @@ fn was_served_afterwards(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<
 /// Reports a key that no checker has seen, because another crate's generator has left its keyspace.
 fn stray_key(plan: &Plan, history: &History) -> Option<String> {
     let specs = || plan.suite.workloads.iter().map(|it| &it.workload);
-    specs().find(|it| matches!(it, WorkloadSpec::Registered(_)))?;
+    specs().find(|it| matches!(it.without_command(), WorkloadSpec::Registered(_)))?;
     let mut keys = history.operations().iter().filter_map(|it| it.key.as_deref());
     let key = keys.find(|key| specs().all(|it| key.split(':').next() != Some(it.keyspace())))?;
     Some(format!(

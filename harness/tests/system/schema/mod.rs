@@ -122,6 +122,7 @@ fn typical_mistakes_are_refused_by_both() {
         ("r: 2", "r: MOST"),
         ("policy: register", "policy: linearizable"),
         ("stale-reads", "stale-read"),
+        ("checkers:", "check-command: [], checkers:"),
         ("stale-reads", "serializable"),
         ("clients: 4, ", ""),
         ("rate: 50", "rate: 50/s"),
@@ -147,6 +148,7 @@ fn other_spellings_are_accepted_by_both() {
         ["1m 30s", "1m30s", "1.5s", "2 minutes", "1 hr 5 min", "250us", "0:01:30", "PT1M"];
     let others = [
         ("stale-reads", "linearizable"),
+        ("checkers:", "check-command: [./check, 1], check-seconds: 5, checkers:"),
         ("r: 2", "r: QUORUM"),
         ("r: 2", "r: quorum"),
         ("rate: 50", "rate: { 0s: 10, 5s: 50.5 }"),

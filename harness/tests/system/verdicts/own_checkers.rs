@@ -123,3 +123,15 @@ fn a_loss_in_an_interrupted_drain_is_unknown_for_a_checker_that_awaits_messages(
     assert_eq!(verdict(true, DRAIN), Verdict::Invalid);
     assert_eq!(verdict(false, interrupted), Verdict::Invalid);
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn a_checker_command_decides_the_run_of_a_built_in_workload() {
+    let mut suite = suite("set", &[]);
+    let script = r#"grep -q "$SCHISM_KEYSPACE:0" && echo '{"verdict":"invalid"}'"#;
+    suite["workloads"][0]["workload"]["set"]["check-command"] = json!(["sh", "-c", script]);
+    let workspace = workspace(&suite);
+    workspace.schism("run suite.yaml --seed 1", 1);
+    assert_has(&workspace.schism("check runs/outages/latest", 2).out, "--run-checkers");
+    workspace.schism("check runs/outages/latest --run-checkers", 1);
+}
