@@ -24,7 +24,6 @@ use crate::judge::{
 };
 use crate::keyspace::Keyspace;
 use crate::level::Level;
-use crate::terms::Terms;
 
 /// The default time within which a system must answer again after the last fault has healed.
 pub(crate) const PROGRESS_WITHIN: Duration = Duration::from_secs(5);
@@ -99,7 +98,7 @@ impl Promise {
         self,
         keyspace: Keyspace,
         replicas: usize,
-        terms: &Terms,
+        terms: &crate::Terms,
     ) -> Box<dyn Checker> {
         let budget = terms.budget.clone();
         build_checker(Context { property: self, keyspace, replicas, budget, terms })
