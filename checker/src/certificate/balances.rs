@@ -111,7 +111,7 @@ pub(super) fn agree(
 ) -> Result<(), String> {
     let reads = all.iter().filter(|it| it.f == Function::Read).filter_map(|it| rows(it.reply()?));
     if reads.flatten().all(|(_, balance)| balance == Some(Amount::ZERO)) {
-        Err("no read shows any money".to_owned())
+        Err("no read shows a nonzero balance".to_owned())
     } else if disagree(all, all, setup, may_overdraw)? {
         Err("some read violates the property".to_owned())
     } else {

@@ -18,7 +18,7 @@ use crate::operation::Operation;
 pub(super) fn keep(all: &[Operation]) -> Result<(), String> {
     let sets = sets(all);
     if sets.is_empty() {
-        return Err("there is no set".to_owned());
+        return Err("the history has no set operations".to_owned());
     }
     for set in sets {
         set.is_known()?;

@@ -34,7 +34,10 @@ pub(super) fn no_order(
 ) -> Result<(), String> {
     let few: Vec<&Operation> = few.iter().filter(|one| kind.duty(one) != Duty::None).collect();
     if few.len() > FEW_MOST {
-        return Err(format!("the counterexample of {} operations is too large to try", few.len()));
+        return Err(format!(
+            "the counterexample of {} operations is too large to verify",
+            few.len()
+        ));
     }
     let mut tried = BTreeSet::new();
     let mut open = vec![(vec![false; few.len()], kind.start(initial))];
@@ -61,7 +64,7 @@ pub(super) fn no_order(
         }
         if tried.len() > TRIED_MOST {
             return Err(format!(
-                "the counterexample of {} operations is too large to try",
+                "the counterexample of {} operations is too large to verify",
                 few.len()
             ));
         }

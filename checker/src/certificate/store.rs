@@ -91,7 +91,7 @@ impl<'h> Store<'h> {
     pub(super) fn breaks(&self, promise: Promise, few: &[&'h Operation]) -> Result<(), String> {
         if few.len() > FEW_MOST {
             return Err(format!(
-                "the counterexample of {} operations is too large to try",
+                "the counterexample of {} operations is too large to verify",
                 few.len()
             ));
         }
@@ -183,14 +183,14 @@ impl<'h> Store<'h> {
                     return Err(format!("line {line} read a value that was never written"));
                 }
                 Some(Source::Beginning) if !pasts.last_writes(key, &past).is_empty() => {
-                    return Err(format!("line {line} found nothing, after a write of its key"));
+                    return Err(format!("line {line} read nil after a write of its key"));
                 }
                 Some(Source::Write(write)) if pasts.of_write.contains_key(&write.invoked) => {
                     past.join(&pasts.of_write[&write.invoked].1);
                     for other in pasts.last_writes(key, &past) {
                         if other != write.invoked && pasts.holds(other, write.invoked) {
                             return Err(format!(
-                                "line {line} found what line {} had replaced",
+                                "line {line} read a value that line {} had overwritten",
                                 other + 1
                             ));
                         }
@@ -210,7 +210,7 @@ impl<'h> Store<'h> {
             pasts.take(step, past);
         }
         if !has_order(&newer) {
-            return Err("the writes of a key have no order".to_owned());
+            return Err("the dependencies between the writes of a key form a cycle".to_owned());
         }
         Ok(())
     }

@@ -192,7 +192,7 @@ fn in_order(
     for operation in ordered {
         let line = operation.line();
         if kind.duty(operation) == Duty::None {
-            return Err(format!("line {line} did not happen"));
+            return Err(format!("line {line} is in the order, but had no effect"));
         }
         let (session, ended) = match time {
             Time::Real if kind.duty(operation) == Duty::Must => (None, operation.completed),
@@ -207,7 +207,9 @@ fn in_order(
         }
         *latest_begin = operation.invoked.max(*latest_begin);
         let next = kind.step(&state, operation);
-        state = next.ok_or_else(|| format!("line {line} cannot follow there"))?;
+        state = next.ok_or_else(|| {
+            format!("line {line} has a result that the model forbids at its place in the order")
+        })?;
     }
     Ok(())
 }
@@ -218,10 +220,9 @@ fn named<'h>(operations: &[&'h Operation], lines: &[usize]) -> Result<Vec<&'h Op
     let find = |line: &usize| {
         let at = operations.binary_search_by_key(&line.wrapping_sub(1), |o| o.invoked);
         let fresh = seen.insert(*line);
-        at.ok()
-            .filter(|_| fresh)
-            .map(|at| operations[at])
-            .ok_or_else(|| format!("line {line} invokes nothing on this key, or is named twice"))
+        at.ok().filter(|_| fresh).map(|at| operations[at]).ok_or_else(|| {
+            format!("line {line} is listed twice, or is not an invocation on this key")
+        })
     };
     lines.iter().map(find).collect()
 }

@@ -52,8 +52,10 @@ impl Usage {
         let line = strange.entry.invoked + 1;
         Some(match (strange.role, self) {
             (Role::Other, _) => format!("unknown operation {f}"),
-            (_, Usage::Siblings) => format!("line {line}: siblings have no {f} of this shape"),
-            _ => format!("line {line}: this model has no {f} of this shape"),
+            (_, Usage::Siblings) => {
+                format!("line {line}: multi-value registers do not support this {f} operation")
+            }
+            _ => format!("line {line}: the model does not support this {f} operation"),
         })
     }
 

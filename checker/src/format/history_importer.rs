@@ -163,7 +163,7 @@ impl HistoryImporter {
 
     fn line(&mut self, process: u32, event: &ParsedEvent<'_>, time: u64) -> Result<Line, String> {
         let line = self.interner.any_line(process, event, time, self.pairing.words());
-        let line = line.ok_or("a history has at most 65 536 functions")?;
+        let line = line.ok_or("a history may have at most 65 536 operation names")?;
         Ok(Line { f: self.function(line.f)?, ..line })
     }
 

@@ -76,7 +76,7 @@ impl Reader {
         let (is_write, [key, value, session, id]) = parse(text)
             .ok_or("expected r(key,value,session,transaction) or w(…), with 64-bit integers")?;
         if self.steps.len() == STEPS_MOST {
-            return Err("a history has fewer than 2^29 steps");
+            return Err("a history must have fewer than 2^29 steps");
         }
         let mut txn = self.transactions.len() as u32;
         if id != ABORTED {

@@ -243,7 +243,7 @@ impl Pairing {
             Some(name) => self.ledger.number_of(&Function::named(name), true),
             None => self.ledger.number_of(f, false),
         };
-        number.ok_or_else(|| "a history has at most 65 536 functions".to_owned())
+        number.ok_or_else(|| "a history may have at most 65 536 operation names".to_owned())
     }
 
     /// Returns how many lines were added.
@@ -287,7 +287,8 @@ impl Pairing {
     }
 
     fn next_line(&mut self) -> Result<(), String> {
-        self.lines = self.lines.checked_add(1).ok_or("a history has fewer than 2^32 lines")?;
+        self.lines =
+            self.lines.checked_add(1).ok_or("a history must have fewer than 2^32 lines")?;
         Ok(())
     }
 }

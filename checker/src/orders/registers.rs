@@ -176,7 +176,7 @@ impl<'l> Registers<'l> {
         }
         if unclear > 0 {
             let why =
-                format!("{unclear} of its reads return what several operations may have written");
+                format!("{unclear} of its reads return a value with several possible writers");
             self.unjudged.push((of.key, why));
         }
         Ok(())

@@ -33,7 +33,7 @@ pub(crate) fn sequence(registers: &Registers<'_>, budget: &Budget) -> Sequence {
         Err(halted) => return Sequence::Open(format!("the graph traversal gave up {halted}")),
     }
     if registers.steps.iter().any(|step| step.reads == Source::Unclear) {
-        return Sequence::Open("what it may have read from is not known".to_owned());
+        return Sequence::Open("the writer of some value that was read is unknown".to_owned());
     }
     let mut meter = Meter::default();
     match search(registers, budget, &mut meter) {

@@ -258,7 +258,7 @@ fn a_value_written_twice_leaves_the_verdict_open_but_hides_no_violation() {
     let twice = [deed(0, 0, Write(1)), deed(1, 0, Write(1)), deed(2, 0, Read(1))];
     let (finding, _) = judged(&twice);
     assert_eq!(finding.verdict, Verdict::Unknown, "{}", finding.summary);
-    assert!(finding.summary.contains("several operations may have written"), "{}", finding.summary);
+    assert!(finding.summary.contains("several possible writers"), "{}", finding.summary);
     let and_worse = [&twice[..], &[deed(3, 1, Write(5)), deed(3, 1, Read(0))]].concat();
     assert_eq!(names(&and_worse).0, ["WriteCOInitRead"]);
 }

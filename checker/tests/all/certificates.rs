@@ -71,11 +71,11 @@ fn an_order_that_lies_is_found_out() {
     let why: Vec<String> =
         refused.iter().map(|order| why(ordered(&history, Kind::Register, order))).collect();
     insta::assert_snapshot!(why.join("\n"), @"
-    line 4 cannot follow there
+    line 4 has a result that the model forbids at its place in the order
     the order leaves out line 4
-    line 4 cannot follow there
-    line 4 invokes nothing on this key, or is named twice
-    line 8 invokes nothing on this key, or is named twice
+    line 4 has a result that the model forbids at its place in the order
+    line 4 is listed twice, or is not an invocation on this key
+    line 8 is listed twice, or is not an invocation on this key
     line 4 completed before an operation that is ordered before it began
     ");
 }
@@ -83,7 +83,10 @@ fn an_order_that_lies_is_found_out() {
 #[test]
 fn what_failed_stands_in_no_order() {
     let history = history("0 write 1\n 0 fail\n 0 read\n 0 ok null");
-    assert_eq!(why(ordered(&history, Kind::Register, &[1, 3])), "line 1 did not happen");
+    assert_eq!(
+        why(ordered(&history, Kind::Register, &[1, 3])),
+        "line 1 is in the order, but had no effect"
+    );
 }
 
 const STALE: &str = "0 write 1
@@ -245,7 +248,7 @@ fn a_certificate_of_another_history_is_refused() {
     let (one, other) = (history(OVERLAP), history(STALE));
     let claim = Claim::Valid { order: vec![1, 4, 3] };
     let refuted = verify(&other, &certificate(&one, Kind::Register, claim));
-    assert_eq!(why(refuted), "line 4 invokes nothing on this key, or is named twice");
+    assert_eq!(why(refuted), "line 4 is listed twice, or is not an invocation on this key");
     let short = Certificate { operations: 3, ..Certificate::default() };
     assert_eq!(why(verify(&other, &short)), "it was made for a different history");
     let silent = Certificate { operations: 4, ..Certificate::default() };

@@ -316,7 +316,7 @@ fn a_request_to_etcd_becomes_what_it_did_to_each_key() {
     );
     let foreign = of_etcd(r#"{"Op":0,"Key":"x"}"#, "{}", 10);
     let refused = History::read(foreign.as_bytes(), &Options::default()).unwrap_err().to_string();
-    assert!(refused.contains("missing field `Type`: of Porcupine's operations"), "{refused}");
+    assert!(refused.contains("missing field `Type`: only the Porcupine operations"), "{refused}");
 }
 
 #[test]

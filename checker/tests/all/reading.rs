@@ -125,7 +125,7 @@ fn what_is_no_event_is_refused_with_its_place() {
     insta::assert_snapshot!(refusal("```json\n"), @r#"line 1, column 1: "```json", where an event was expected: {"time":…,"process":…,"type":…,"f":…}"#);
     insta::assert_snapshot!(refusal("{]\n"), @"line 1, column 2: key must be a string");
     let latin = [&WRITE.as_bytes()[..60], b"\xe9\"}\n"].concat();
-    insta::assert_snapshot!(History::parse(&latin[..]).unwrap_err(), @"line 1, column 61: bytes that are not UTF-8: the file is in a code page, which it does not name; save it as UTF-8 (such as: iconv -f WINDOWS-1252 -t UTF-8)");
+    insta::assert_snapshot!(History::parse(&latin[..]).unwrap_err(), @"line 1, column 61: bytes that are not UTF-8: the file has an unknown encoding; save it as UTF-8 (such as: iconv -f WINDOWS-1252 -t UTF-8)");
     let nobody = WRITE.replace("\"process\":0", "\"process\":\"nobody\"");
     insta::assert_snapshot!(refusal(&nobody), @r#"line 1, column 28: invalid value: string "nobody", expected a process number or "nemesis""#);
 }

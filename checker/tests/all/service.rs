@@ -270,5 +270,5 @@ fn a_history_without_times_gives_no_rates_and_no_delays() {
         assert!(finding.summary.ends_with("the events of the history have no times"));
     }
     let staleness = Staleness::new("k").check(&history).summary;
-    assert!(staleness.contains("1 stale, by how much is unknown"), "{staleness}");
+    assert!(staleness.contains("1 stale, the lag is unknown"), "{staleness}");
 }

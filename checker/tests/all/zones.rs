@@ -505,7 +505,7 @@ fn one_delete_is_told_from_the_beginning() {
 fn what_zones_cannot_tell_is_said() {
     assert_eq!(says("w1 0-1 w1 2-3"), "line 3: 1 is written a second time");
     assert_eq!(says("x 0-1 x 2-3"), "line 3: nil is written a second time");
-    assert_eq!(says("x 0-1 c0.1 2-3"), "line 3: nil is compared with, and written");
+    assert_eq!(says("x 0-1 c0.1 2-3"), "line 3: nil is both written and expected by a cas");
     assert_eq!(says("w1 0-1 a 2-3"), "line 3: add is not a register operation");
     let history = shorthand("w1 0-1 c2.3 2!3");
     let observed = judge(history.ledger(), &[0, 1], FailedCas::ObservedDifference);

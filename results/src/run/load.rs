@@ -148,8 +148,8 @@ fn missing(workload: &WorkloadSummary) -> String {
     }
     let [missing, all] = [missing, all].map(quantity::count);
     format!(
-        " {missing} of {all} operations ({percent:.1} %) got no answer or an error. They are in no percentile; with \
-         them, the high ones would be higher."
+        " {missing} of {all} operations ({percent:.1} %) got no answer or an error. The percentiles exclude them, and so \
+         understate the tail latency."
     )
 }
 
@@ -176,7 +176,7 @@ fn overload(summary: &Summary) -> Option<String> {
         let [late, due] = [late, due].map(quantity::count);
         format!(
             "{late} of {due} operations were sent more than 5 ms late although a client was free. This machine is too \
-             busy for the load, and the store is faster than these latencies."
+             busy for the load, and these latencies overstate those of the store."
         )
     })
 }

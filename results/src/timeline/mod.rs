@@ -152,13 +152,13 @@ impl<'a> Excerpt<'a> {
             _ if drawn == all => return format!("{counted}; none is left out."),
             (_, Some(_)) => "one window".to_owned(),
             (_, None) => format!(
-                "{} around the beginning, the end, and anomalies and faults as far as they fit",
+                "{} covering the start, the end, and as many anomalies and faults as fit",
                 quantity::counted(self.windows.len() as u64, "window")
             ),
         };
         let (drawn, rest) = (quantity::count(drawn), quantity::count(all - drawn));
         format!(
-            "{drawn} of {counted}, in {place}. The other {rest} are counted where they are left out."
+            "{drawn} of {counted}, in {place}. The other {rest} appear only as counts in the gaps."
         )
     }
 

@@ -130,7 +130,7 @@ impl EtcdClient {
                 reply.map_or_else(out_of_range, |Answered {}| Ok(Value::Nil))
             }
             ("watch", argument) => self.watch(key, argument).await,
-            (f, _) => Err(CallError::Unsent(format!("these clients have no {f}"))),
+            (f, _) => Err(CallError::Unsent(format!("this client does not support {f}"))),
         }
     }
 

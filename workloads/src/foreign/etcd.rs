@@ -125,7 +125,7 @@ impl KeyClient {
                 self.etcd.delete(&name).await?;
                 Ok((Value::Nil, None))
             }
-            _ => Err(CallError::Unsent(format!("these clients have no {f}"))),
+            _ => Err(CallError::Unsent(format!("this client does not support {f}"))),
         }
     }
 

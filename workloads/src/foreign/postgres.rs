@@ -181,7 +181,7 @@ impl PostgresClient {
                  ON CONFLICT DO NOTHING"
                 .to_owned(),
             (Function::Delete, _) => "DELETE FROM register WHERE key = $1".to_owned(),
-            _ => return Err(Lack::Unsent(format!("these clients have no {f}"))),
+            _ => return Err(Lack::Unsent(format!("this client does not support {f}"))),
         };
         let all: [(&(dyn ToSql + Sync), Type); 2] = [(key, Type::TEXT), (&number, Type::INT8)];
         let needed = if text.contains("$2") { &all[..] } else { &all[..1] };

@@ -43,7 +43,7 @@ async fn a_timeout_closes_only_its_connection_and_the_late_reply_is_ignored() {
 #[tokio::test]
 async fn a_protocol_violation_breaks_every_connection() {
     for (action, error) in [
-        ("reply 1 init_ok", "which is not open"),
+        ("reply 1 init_ok", "which is not a pending request"),
         ("echo hello", "wrote \"hello\""),
         ("exit", "has exited"),
     ] {

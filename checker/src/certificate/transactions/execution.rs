@@ -75,7 +75,7 @@ impl Execution {
     ) -> Result<(), &'static str> {
         let operation = transaction.operation;
         if !operation.may_have_happened() || self.committed.contains(&operation.line()) {
-            return Err("has failed, or has run before");
+            return Err("failed, or appears twice in the order");
         }
         let is_written = |key| transaction.writes().any(|write| write.0 == key);
         let mut held = self.open.iter().flat_map(|line| all.all[line].writes());
@@ -83,7 +83,7 @@ impl Execution {
             return Err("writes a key that an open transaction writes");
         }
         if !transaction.reads().all(|(key, result, own)| self.can_return(all, key, result, &own)) {
-            return Err("cannot read there what it read");
+            return Err("returned a value that it cannot read at its place in the order");
         }
         let is_overwritten = |(key, result, own): (Id, &[Id], Vec<Id>)| {
             own.is_empty() && is_written(key) && result != self.state(key)
@@ -126,7 +126,7 @@ impl Execution {
         transaction: &Transaction<'_>,
     ) -> Result<(), &'static str> {
         if self.is_overtaken(transaction) {
-            return Err("commits after the start of a transaction that clients saw behind it");
+            return Err("commits after the start of a transaction that must follow it");
         }
         for (key, value) in transaction.writes() {
             let state = self.state.entry(key).or_default();

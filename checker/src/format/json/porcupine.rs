@@ -53,7 +53,7 @@ impl Operations {
         }
         let operation: Operation = serde_json::from_slice(text).map_err(|error| {
             let (at, what) = mistake(text, &error);
-            (at, format!("{what}: of Porcupine's operations, only those of etcd's tests are known"))
+            (at, format!("{what}: only the Porcupine operations of etcd's tests are supported"))
         })?;
         let Operation { client_id: client, input, call, output, r#return } = operation;
         // A rejected request had no effect.

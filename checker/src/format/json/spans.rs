@@ -104,7 +104,7 @@ impl Spans {
             "fail" | "failed" => return Ok(()),
             "info" | "unknown" | "pending" | "timeout" => true,
             other => {
-                let known = "ok, fail and info are known";
+                let known = "expected ok, fail or info";
                 return Err(wrong(format!("an operation with the outcome {other:?}: {known}")));
             }
         };

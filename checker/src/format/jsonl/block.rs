@@ -158,7 +158,7 @@ fn slow(
     };
     let order =
         |message: String| Mistake { error: HistoryError::Order { line, message }, is_cut: false };
-    let many = || order("a block of lines has at most 65 536 functions".to_owned());
+    let many = || order("a history may have at most 65 536 operation names".to_owned());
     let f = interner.function(event.f.name().as_bytes()).ok_or_else(many)?;
     Line::of(process, &event, f, words).map(|line| Some(ParsedLine::Client(line))).map_err(order)
 }
@@ -258,8 +258,8 @@ fn not_an_event(text: &str) -> String {
 fn without_place(error: &serde_json::Error) -> String {
     let text = error.to_string();
     if text.contains("untagged enum Value") {
-        let known = "null, true, false, a whole number of 64 bits, a text, or a list of these";
-        return format!("a value that cannot be compared; known are {known}");
+        let known = "null, true, false, a 64-bit integer, a string, or a list of these";
+        return format!("a value that cannot be compared; expected {known}");
     }
     let what = text.split(" at line ").next().unwrap_or_default();
     if what == "expected value" {

@@ -1,7 +1,7 @@
 //! The limits on text that all formats share: its encoding, and the size of an event.
 
 /// The error for text in an unknown encoding, with a remedy.
-pub(crate) const NOT_UTF8: &str = "bytes that are not UTF-8: the file is in a code page, which it does not name; save it as UTF-8 \
+pub(crate) const NOT_UTF8: &str = "bytes that are not UTF-8: the file has an unknown encoding; save it as UTF-8 \
                         (such as: iconv -f WINDOWS-1252 -t UTF-8)";
 
 /// The longest line or event that is accepted. Checking one takes up to a hundred times its size in memory.

@@ -204,7 +204,7 @@ impl<'t> OnKey<'t> {
             }
             (_, Basis::Initial) if self.earlier.value != witness.table.ledger.initial(None) => {
                 format!(
-                    "{read}, which no transaction wrote, so that it is at best the initial value, and {to} wrote {new}"
+                    "{read}, which no transaction wrote, so it can only be the initial value, and {to} wrote {new}"
                 )
             }
             (_, Basis::Initial) => format!("{read}, the initial value, and {to} wrote {new}"),

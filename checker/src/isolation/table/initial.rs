@@ -55,7 +55,7 @@ fn candidates(table: &Table<'_>, key: &mut Key) -> Vec<(Datum, u8)> {
         let text = shown(&table.ledger.value(value));
         key.initial = value;
         key.doubt.get_or_insert(format!(
-            "it held {text}, which no transaction wrote; pass --initial {text} if all keys began so"
+            "it held {text}, which no transaction wrote; pass --initial {text} if all keys started with that value"
         ));
         return Vec::new();
     }

@@ -123,7 +123,7 @@ impl Versions {
         self.doubt.get_or_insert_with(|| {
             let text = shown(&table.ledger.value(value));
             if key.maybe_initial.binary_search(&value).is_ok() {
-                format!("it may have held {text} before that was written; pass --initial {text} if all keys began so, or --initial nil")
+                format!("it may have held {text} before that was written; pass --initial {text} if all keys started with that value, or --initial nil")
             } else if value == key.initial {
                 format!("it is written with its initial value {text}, so a read does not show which it saw")
             } else {

@@ -95,7 +95,7 @@ impl Distribution {
         let latest = if has_times {
             format!("the worst by {}", ms(self.latest))
         } else {
-            "by how much is unknown, as the history has no times".to_owned()
+            "the lag is unknown, because the history has no times".to_owned()
         };
         format!(
             "{}, within the last versions {}; at most {} behind; {late} stale, {latest}",

@@ -107,7 +107,7 @@ fn explain(found: &Return<'_>) -> Anomaly {
     let why = if found.by_sight {
         format!("it had read {value}, which only {} wrote", cast.label(&write))
     } else {
-        let held = "of the replicas it read one held that value, or had seen it replaced";
+        let held = "one of the replicas that it read held that value or a successor";
         let held = removal.replaced().map(|_| format!("; and {held}")).unwrap_or_default();
         format!("{}{held}", cast.before(&write, &removal))
     };

@@ -225,6 +225,9 @@ pub fn no_such<T>(ledger: &Ledger, entry: &Entry) -> Result<T, String> {
     let f = ledger.function(entry);
     match f {
         crate::Function::Other(_) => Err(format!("unknown operation {f}")),
-        _ => Err(format!("line {}: this model has no {f} of this shape", entry.invoked + 1)),
+        _ => Err(format!(
+            "line {}: the model does not support this {f} operation",
+            entry.invoked + 1
+        )),
     }
 }

@@ -74,13 +74,13 @@ impl Foreign {
                  -m mutex or -m lock if it should have been refused"
             }
             Foreign::Inserts => {
-                "what is written one by one is read as a list: pass -m set if every write adds an element"
+                "writes have single values, but reads return lists: pass -m set if every write adds an element"
             }
             Foreign::Lists => {
-                "lists were read, and nothing tells what they hold: pass -m set if they are sets"
+                "reads returned lists, and their model cannot be inferred: pass -m set if they are sets"
             }
             Foreign::Functions => {
-                "no model here has all of its operations; pass -m if you know one that fits the others"
+                "no built-in model supports all of its operations; pass -m if you know one that fits the others"
             }
             Foreign::Batches => {
                 "several elements were added or taken by one operation, and no built-in model has such operations"

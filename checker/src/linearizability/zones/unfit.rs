@@ -15,7 +15,7 @@ pub enum Unfit {
     },
     /// Nil is the initial value and was also written, so a compare-and-set from nil may follow
     /// either.
-    #[error("line {line}: nil is compared with, and written")]
+    #[error("line {line}: nil is both written and expected by a cas")]
     Nothing {
         /// Line of whichever came later.
         line: usize,

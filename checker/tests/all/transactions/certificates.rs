@@ -23,9 +23,12 @@ fn a_write_skew_runs_under_snapshots_only_if_the_transactions_overlap() {
         verified(&skew, level("snapshot-isolation"), Claim::Valid { order: order.to_vec() })
     };
     assert_eq!(run(&[1, 2, 1, 2]), Ok(Verdict::Valid));
-    assert_eq!(run(&[1, 1, 2, 2]).unwrap_err(), "line 2 cannot read there what it read");
+    assert_eq!(
+        run(&[1, 1, 2, 2]).unwrap_err(),
+        "line 2 returned a value that it cannot read at its place in the order"
+    );
     assert!(run(&[1, 2, 1]).unwrap_err().contains("leaves out line 2"));
-    assert_eq!(run(&[1, 2, 1, 2, 2]).unwrap_err(), "line 2 has failed, or has run before");
+    assert_eq!(run(&[1, 2, 1, 2, 2]).unwrap_err(), "line 2 failed, or appears twice in the order");
 }
 
 #[test]

@@ -103,7 +103,8 @@ fn deliver_replies(output: impl BufRead, pending: &Pending) -> Result<(), String
         let reply = Reply::parse(&line.map_err(|error| format!("cannot be read: {error}"))?)?;
         let id = reply.in_reply_to;
         let sender = lock(pending).as_mut().ok().and_then(|it| it.remove(&id));
-        let sender = sender.ok_or_else(|| format!("replied to message {id}, which is not open"))?;
+        let sender = sender
+            .ok_or_else(|| format!("replied to message {id}, which is not a pending request"))?;
         // This fails for a late reply.
         drop(sender.send(reply));
     }

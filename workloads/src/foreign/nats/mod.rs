@@ -107,7 +107,7 @@ impl NatsClient {
             (_, Value::Int(offset)) if f.name() == "poll" => {
                 Ok((self.poll(key, *offset).await?, None))
             }
-            _ => Err(Error::Unsent(format!("these clients have no {f}"))),
+            _ => Err(Error::Unsent(format!("this client does not support {f}"))),
         }
     }
 

@@ -207,7 +207,8 @@ impl<S: Session> TransactionClient<S> {
             return Err(Failure::NotPrimary("it is a replica".to_owned()));
         }
         let Invocation { f, value, .. } = invocation;
-        let unsupported = || Failure::Aborted(format!("these clients have no {f} of {value}"));
+        let unsupported =
+            || Failure::Aborted(format!("this client does not support {f} of {value}"));
         match (f, self.options.accounts) {
             (Function::Txn, None) => {
                 let ops = micro_op::decode(value).filter(|ops| ops.iter().all(|op| self.fits(op)));

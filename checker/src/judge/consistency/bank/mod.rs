@@ -114,7 +114,7 @@ impl Bank {
         if reads.iter().any(is_inexact) {
             Some("a total or a balance is off by less than 0.001, which may be a rounding error")
         } else if total == Amount::ZERO && reads.iter().all(|read| read.lowest == Amount::ZERO) {
-            Some("no read shows any money: pass --total if the bank had some")
+            Some("no read shows a nonzero balance: pass --total if the accounts were funded")
         } else {
             None
         }

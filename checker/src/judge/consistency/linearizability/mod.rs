@@ -111,7 +111,7 @@ impl Linearizability {
                 said(Claim::Valid { order: order.into_iter().map(line).collect() })
             }
             (Judgement::Kept, None) => {
-                let why = "no order was found again within the budget".to_owned();
+                let why = "the search for the certificate's order exceeded its budget".to_owned();
                 said(Claim::Unknown { why })
             }
             (Judgement::Open(why), _) => said(Claim::Unknown { why }),
@@ -218,7 +218,11 @@ impl Linearizability {
                 let initial = match ledger.initial(first) {
                     Datum::Nil => 0,
                     Datum::Int(number) => number,
-                    _ => return Ruling::open("a counter begins with a number".to_owned()),
+                    _ => {
+                        return Ruling::open(
+                            "the initial value of a counter must be a number".to_owned(),
+                        );
+                    }
                 };
                 key.judge(&Counter { only_grows, initial })
             }

@@ -269,11 +269,11 @@ fn report_unrequested(
         Some(late) => report.add(name, [change.source, deadline, late, context], |[source, deadline, late, _]| {
             format!(
                 "Then {source} {what}, which {deadline} shows to have happened. However {late}, the \
-                 first request that is left for it, began only afterwards"
+                 first remaining request that can have caused it, began only afterwards"
             )
         }),
         None => report.add(name, [change.source, context], |[source, _]| {
-            format!("Then {source} {what}. However no request is left that can have caused it")
+            format!("Then {source} {what}. However no remaining request can have caused it")
         }),
     }
 }

@@ -218,7 +218,7 @@ impl<'h> Key<'h> {
                     read_revision(ledger, entry).and_then(|_| field(ledger, argument, "value"));
                 let value = value.unwrap_or(argument);
                 if value.is_nil() || matches!(name(ledger, value), Some("compacted" | "future")) {
-                    return Err(unsupported(ledger, entry) + "; results use that value otherwise");
+                    return Err(unsupported(ledger, entry) + "; that value is reserved for results");
                 }
                 self.writers.add(value, entry);
                 self.add_update(ledger, Update { entry, value })?;
