@@ -3,10 +3,14 @@
 //! For the levels that are defined by visibility, it also tries every set of earlier commits that a
 //! transaction may see, and tests the axioms on it.
 
+use std::sync::LazyLock;
+
 use checker::{ClientOrder, History, Isolation, Level, Operation, Outcome, Value};
 
 /// The value that a delete writes.
 const NIL: i64 = 0;
+
+static LEVELS: LazyLock<Vec<Level>> = LazyLock::new(|| Level::all().collect());
 
 /// A step. The result of a read of a register is a list of at most one value.
 struct Step {
@@ -47,7 +51,7 @@ struct Oracle<'h> {
 /// Returns whether `history` allows each of [`Level::all`].
 pub(super) fn allowed(history: &History, has_lists: bool) -> Vec<bool> {
     let oracle = Oracle { all: history.operations().iter().map(parse).collect(), has_lists };
-    let mut allowed = vec![false; Level::all().count()];
+    let mut allowed = vec![false; LEVELS.len()];
     oracle.extend(&mut Vec::new(), &mut allowed);
     allowed
 }
@@ -76,9 +80,13 @@ impl<'h> Oracle<'h> {
         let is_absent = |it: &&Transaction<'_>| order.iter().all(|own| !std::ptr::eq(*own, *it));
         let absent: Vec<_> = self.all.iter().filter(is_absent).collect();
         if !absent.iter().any(|it| it.operation.is_ok()) && self.versions_ascend(order) {
-            for (level, is_allowed) in Level::all().zip(allowed.iter_mut()) {
+            let fits = |level| (0..order.len()).all(|at| self.fits(order, at, level));
+            // `fits` requires this at all levels but read uncommitted, and most orders fail it.
+            let reads_committed = fits(Isolation::ReadCommitted.into());
+            for (&level, is_allowed) in LEVELS.iter().zip(allowed.iter_mut()) {
                 *is_allowed = *is_allowed
-                    || (0..order.len()).all(|at| self.fits(order, at, level))
+                    || (reads_committed || level.isolation == Isolation::ReadUncommitted)
+                        && fits(level)
                         && self.has_views(order, &mut Vec::new(), level);
             }
         }
