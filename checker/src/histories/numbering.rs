@@ -51,6 +51,7 @@ impl Numbering {
     }
 
     /// Returns how many distinct values are numbered.
+    #[expect(clippy::len_without_is_empty, reason = "public only for tests")]
     pub fn len(&self) -> usize {
         self.len as usize
     }

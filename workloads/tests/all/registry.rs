@@ -123,7 +123,10 @@ fn every_workload_takes_a_checker_command_and_keeps_it_in_plans() {
         singleton_map_recursive::deserialize(serde_yaml::Deserializer::from_str(yaml)).unwrap()
     };
     let checkers = |spec: &WorkloadSpec| {
-        Vec::from_iter(spec.checkers(1, &Budget::default()).iter().map(|checker| checker.name()))
+        spec.checkers(1, &Budget::default())
+            .iter()
+            .map(|checker| checker.name())
+            .collect::<Vec<_>>()
     };
     for entry in registry::all() {
         let (name, plain) = (entry.name(), entry.default_spec().unwrap());

@@ -76,6 +76,7 @@ impl<'t> Lexer<'t> {
     }
 
     /// Consumes the next token.
+    #[expect(clippy::should_implement_trait, reason = "public only for tests")]
     pub fn next(&mut self) -> Result<Token<'t>, Fault> {
         self.blanks();
         let Some(byte) = self.text.get(self.at) else { return Ok(Token::End) };
