@@ -43,7 +43,7 @@ pub(super) fn recover(arguments: &RecoverArguments) -> Result<u8, Failure> {
 }
 
 fn describe(recovery: &Recovery) -> String {
-    let Recovery { dropped, converted, set_aside, keyspace_difference, .. } = recovery;
+    let Recovery { dropped, converted, set_aside, copied, keyspace_difference, .. } = recovery;
     let mut effects = vec![if dropped.is_empty() {
         "keeps all members; if its records are from an old copy, deleted keys come back".to_owned()
     } else {
@@ -62,13 +62,12 @@ fn describe(recovery: &Recovery) -> String {
             count_keys(*set_aside)
         ));
     }
-    if recovery.needs_equal_replicas {
-        effects.push(
-            "cannot compare siblings with other versions, so where replicas differ, old or deleted values can \
-             return and concurrent ones can be lost. To avoid that, first run KV.REPAIR on each node with the \
-             old keyspaces"
-                .to_owned(),
-        );
+    if *copied > 0 {
+        effects.push(format!(
+            "copies the values of {} to a set-aside file, because the new policy keeps only one of the \
+             concurrent writes that different replicas may hold",
+            count_keys(*copied)
+        ));
     }
     if !keyspace_difference.is_empty() {
         effects.push(format!("keeps the keyspaces of the cluster: {keyspace_difference}"));

@@ -4,22 +4,27 @@
 //! A record gets the keyspace and the policy that its key has in the cluster. Its writer could not read the
 //! cluster's versions, so the new version is derived from the time of the write. A conversion can be
 //! repeated after a crash.
+//!
+//! Replicas may differ, and each converts only its own copy. So conversion keeps the order of versions,
+//! tombstones included. A single-value policy also orders siblings that were concurrent, and a node cannot see
+//! whether another replica has one: it first copies such values to a file.
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
-use super::claim;
+use super::{claim, leftovers};
 use crate::backup::version::{restored, writer};
 use crate::cluster::identity::Identity;
 use crate::cluster::map::ClusterMap;
 use crate::cluster::placement::Placement;
 use crate::cluster::topology::name;
 use crate::config::Config;
+use crate::operation::Item;
 use crate::replication::handoff::hint_parts;
 use crate::replication::layout;
 use crate::replication::replica::ReplicaError;
-use crate::replication::version::{Acceptor, Kind, Nonce, Record, Stamp, Tag};
+use crate::replication::version::{Acceptor, Kind, Lifetime, Nonce, Record, Stamp, Tag};
 use crate::storage::engine::{Batch, Engine};
 use crate::storage::lsm::Lsm;
 
@@ -37,7 +42,8 @@ const REVISION_BITS: u32 = 24;
 pub(super) async fn convert_from(
     mut from: Bytes,
     engine: &Lsm,
-    conversion: &Conversion<'_>,
+    conversion: &mut Conversion<'_>,
+    boot: u64,
 ) -> Result<(), ReplicaError> {
     let (mut changes, mut bytes, mut is_changed) = (Changes::new(), 0, false);
     loop {
@@ -51,7 +57,11 @@ pub(super) async fn convert_from(
         from = layout::after(last);
         for (place, value) in page {
             bytes += place.len() + value.len();
-            conversion.convert_entry(engine, place, value, &mut changes)?;
+            let Some(entry) = Entry::decode(place, value)? else { continue };
+            if !conversion.has_copied && conversion.needs_copy(&entry) {
+                conversion.copy_originals(engine, boot)?;
+            }
+            conversion.convert_entry(engine, entry, &mut changes)?;
         }
     }
     if is_changed {
@@ -63,6 +73,25 @@ pub(super) async fn convert_from(
 
 type Changes = BTreeMap<Bytes, Option<Bytes>>;
 
+/// A stored record or hint.
+struct Entry {
+    place: Bytes,
+    key: Bytes,
+    record: Record,
+    is_hint: bool,
+}
+
+impl Entry {
+    /// Returns `None` for the node's metadata.
+    fn decode(place: Bytes, value: Bytes) -> Result<Option<Entry>, ReplicaError> {
+        let is_hint = layout::hint_place(&place).is_some();
+        let data_key = || Some(layout::data_key(layout::keyspace_of(&place)?, &place)?.1);
+        let parts = if is_hint { hint_parts(value) } else { data_key().zip(Some(value)) };
+        let Some((key, encoded)) = parts else { return Ok(None) };
+        Ok(Some(Entry { place, key, record: Record::decode_shared(&encoded)?, is_hint }))
+    }
+}
+
 pub(super) struct Conversion<'a> {
     placement: &'a Placement,
     /// The time since which the directory has known all members of its file.
@@ -70,6 +99,9 @@ pub(super) struct Conversion<'a> {
     /// Whether an operator has asked for it. Only then may records enter a `consensus` keyspace, where a stray
     /// write could otherwise replace a chosen value.
     is_requested: bool,
+    has_other_members: bool,
+    /// Whether this start has written the file of original values.
+    has_copied: bool,
 }
 
 impl Conversion<'_> {
@@ -82,32 +114,85 @@ impl Conversion<'_> {
         let others = file.members.iter().map(name).filter_map(first_boot);
         let is_requested =
             identity.accept_loss || identity.map.as_ref().is_some_and(ClusterMap::converts_records);
-        Conversion { placement, start_micros: others.fold(identity.born, u64::max), is_requested }
+        Conversion {
+            placement,
+            start_micros: others.fold(identity.born, u64::max),
+            is_requested,
+            has_other_members: file.members.len() > 1,
+            has_copied: false,
+        }
+    }
+
+    fn target_kind(&self, key: &[u8]) -> Kind {
+        Kind::of(&self.placement.home(key).settings)
     }
 
     /// Whether `record` keeps its values and its expiry time in the keyspace of `key`.
     pub(super) fn is_lossless(&self, key: &[u8], record: &Record) -> bool {
-        let converted = self.convert(record, Kind::of(&self.placement.home(key).settings));
-        let content = |it: &Record| (it.values(), it.lifetime().expires_ms);
-        converted.as_ref().map(content).unwrap_or_default() == content(record)
+        has_same_content(record, self.convert(record, self.target_kind(key)).as_ref())
+    }
+
+    /// Whether a concurrent sibling on another replica could replace the converted value of `record`.
+    pub(super) fn may_lose_to_sibling(&self, key: &[u8], record: &Record) -> bool {
+        self.has_other_members
+            && record.kind().has_siblings()
+            && !self.target_kind(key).has_siblings()
+            && record.values().len() == 1
+    }
+
+    /// Whether `record` changes between dots and server vectors, so that replicas cannot order their versions.
+    pub(super) fn loses_causality(&self, key: &[u8], record: &Record) -> bool {
+        let (from, to) = (record.kind(), self.target_kind(key));
+        self.has_other_members && from != to && from.has_siblings() && to.has_siblings()
+    }
+
+    /// Returns the tombstone that replaces a set-aside `record`, so that older values on other replicas stay
+    /// hidden. A stray write gets none, because it must not delete the cluster's value.
+    pub(super) fn tombstone(&self, key: &[u8], record: &Record) -> Option<Record> {
+        let kind = self.target_kind(key);
+        (self.is_requested && record.kind() != kind).then(|| self.with_value(record, kind, None))
+    }
+
+    /// Hints that cannot be converted are discarded, and may be the only copies of sloppy writes.
+    fn needs_copy(&self, Entry { key, record, is_hint, .. }: &Entry) -> bool {
+        self.may_lose_to_sibling(key, record) || (*is_hint && !self.is_lossless(key, record))
+    }
+
+    /// Writes the values of all entries that need a copy to a file.
+    fn copy_originals(&mut self, engine: &Lsm, boot: u64) -> Result<(), ReplicaError> {
+        let what = "copies of values that the conversion may lose";
+        leftovers::write_commands(engine, &format!("{boot}-originals"), what, |visit| {
+            let mut from = layout::data_start();
+            loop {
+                let page = engine.scan(&from, PAGE)?;
+                let Some((last, _)) = page.last() else { return Ok(()) };
+                from = layout::after(last);
+                for (place, value) in page {
+                    if let Some(entry) = Entry::decode(place, value)?
+                        && self.needs_copy(&entry)
+                    {
+                        visit(&entry.key, entry.record)?;
+                    }
+                }
+            }
+        })?;
+        self.has_copied = true;
+        Ok(())
     }
 
     fn convert_entry(
         &self,
         engine: &Lsm,
-        place: Bytes,
-        value: Bytes,
+        Entry { place, key, record, is_hint }: Entry,
         changes: &mut Changes,
     ) -> Result<(), ReplicaError> {
-        let is_hint = layout::hint_place(&place).is_some();
-        let data_key = || Some(layout::data_key(layout::keyspace_of(&place)?, &place)?.1);
-        let parts = if is_hint { hint_parts(value) } else { data_key().zip(Some(value)) };
-        let Some((key, encoded)) = parts else { return Ok(()) };
-        let (record, home) = (Record::decode_shared(&encoded)?, self.placement.home(&key));
+        let home = self.placement.home(&key);
         let (kind, target) = (Kind::of(&home.settings), layout::data(&home.keyspace, &key));
+        if record.kind() == kind && (is_hint || place == target) {
+            return Ok(());
+        }
         let converted = self.convert(&record, kind);
-        let is_unchanged = converted.as_ref() == Some(&record) && (is_hint || place == target);
-        if is_unchanged || !self.is_lossless(&key, &record) {
+        if !has_same_content(&record, converted.as_ref()) {
             return Ok(());
         }
         let held = changes.get(&target).cloned().map_or_else(|| engine.get(&target), Ok)?;
@@ -126,10 +211,21 @@ impl Conversion<'_> {
 
     /// Returns `None` for a tombstone that would supersede nothing, or if no conversion is safe.
     fn convert(&self, record: &Record, kind: Kind) -> Option<Record> {
-        if record.kind() == kind {
-            return Some(record.clone());
+        match record {
+            _ if record.kind() == kind => Some(record.clone()),
+            _ if kind == Kind::Consensus && !self.is_requested => None,
+            Record::Consensus(state) if state.accepted.is_none() => None,
+            // Replicas with the same record create the same siblings.
+            Record::Siblings(_) | Record::Branches(_) if kind.has_siblings() => {
+                restored(record.digest(), kind, &record.values(), None)
+            }
+            _ => Some(self.with_value(record, kind, record.greatest())),
         }
-        let (stamp, value) = (self.stamp(record), record.greatest());
+    }
+
+    /// Returns a record of `kind` with `value` and the version of `record`.
+    fn with_value(&self, record: &Record, kind: Kind, value: Option<Bytes>) -> Record {
+        let (stamp, lifetime) = (self.stamp(record), record.lifetime());
         let tag = Tag {
             // Restored values have the time 0, which is no valid counter.
             counter: Tag::counter_at(stamp.wall_micros).max(1),
@@ -137,14 +233,11 @@ impl Conversion<'_> {
             nonce: stamp.nonce,
         };
         match kind {
-            Kind::Lww => Some(Record::Lww { stamp, value }.with_lifetime(record.lifetime())),
-            Kind::Register => {
-                Some(Record::Register { tag, value }.with_lifetime(record.lifetime()))
-            }
-            Kind::Consensus => self.is_requested.then(|| accepted(record, tag).into()),
-            // Replicas with the same record create the same siblings.
+            Kind::Lww => Record::Lww { stamp, value }.with_lifetime(lifetime),
+            Kind::Register => Record::Register { tag, value }.with_lifetime(lifetime),
+            Kind::Consensus => accepted(tag, value, lifetime).into(),
             Kind::Siblings | Kind::Branches => {
-                restored(record.digest(), kind, &record.values(), None)
+                Record::converted_sibling(kind, &stamp, lifetime, value)
             }
         }
     }
@@ -180,16 +273,21 @@ impl Conversion<'_> {
     }
 }
 
-/// The state of an acceptor that has voted for `record` in `ballot`.
-fn accepted(record: &Record, mut ballot: Tag) -> Acceptor {
+fn has_same_content(original: &Record, converted: Option<&Record>) -> bool {
+    let content = |record: &Record| (record.values(), record.lifetime().expires_ms);
+    converted.map(content).unwrap_or_default() == content(original)
+}
+
+/// The state of an acceptor that has voted for `value` in `ballot`.
+fn accepted(mut ballot: Tag, value: Option<Bytes>, lifetime: Lifetime) -> Acceptor {
     // `EXPIRE` keeps the version of a write, and must still win over it.
-    let revision = record.lifetime().revision.min((1 << REVISION_BITS) - 1);
+    let revision = lifetime.revision.min((1 << REVISION_BITS) - 1);
     ballot.nonce.sequence = (ballot.nonce.sequence << REVISION_BITS) | revision;
     let ballot = Some(ballot);
     Acceptor {
         promised: ballot.clone(),
         accepted: ballot,
-        item: record.item(),
+        item: value.map(|value| Item::new(value, lifetime.expires_ms)),
         writers: Vec::new(),
     }
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 
+use super::conversion::Conversion;
 use super::{claim, leftovers};
 use crate::cluster::placement::Placement;
 use crate::replication::layout;
@@ -45,6 +46,7 @@ pub(super) async fn set_aside(
     engine: &Lsm,
     placement: &Placement,
     certainty: Certainty,
+    conversion: Option<&Conversion<'_>>,
     boot: u64,
 ) -> Result<bool, ReplicaError> {
     match certainty {
@@ -59,8 +61,17 @@ pub(super) async fn set_aside(
         })
     })?;
     for page in pages(engine, placement) {
-        let entries: Vec<_> =
-            page?.into_iter().filter(|it| !it.matches).map(|it| (it.place, None)).collect();
+        let mut entries = Vec::new();
+        for Stored { place, key, record, .. } in page?.into_iter().filter(|it| !it.matches) {
+            let target = layout::data(&placement.home(&key).keyspace, &key);
+            let is_vacant = target == place || engine.get(&target)?.is_none();
+            entries.push((place, None));
+            if is_vacant
+                && let Some(tombstone) = conversion.and_then(|it| it.tombstone(&key, &record))
+            {
+                entries.push((target, Some(tombstone.encode())));
+            }
+        }
         if !entries.is_empty() {
             claim::write(engine, Batch { entries }).await?;
         }

@@ -152,19 +152,25 @@ async fn open_replica(
     };
     let now = placement.now();
     let confirmed = settings.found.as_ref().filter(|_| settings.certainty == Certainty::Confirmed);
-    let conversion = confirmed.map(|identity| Conversion::new(&now, identity, config));
-    if let Some(conversion) = &conversion
-        && let Err(error) = convert_from(layout::hints_start(), engine, conversion).await
+    let mut conversion = confirmed.map(|identity| Conversion::new(&now, identity, config));
+    if let Some(conversion) = &mut conversion
+        && let Err(error) = convert_from(layout::hints_start(), engine, conversion, boot).await
     {
         tracing::warn!("failed to convert hints to the keyspaces of the cluster: {error}");
     }
     let mut opened = open();
-    if let Some(conversion) = conversion.filter(|_| is_mismatch(&opened)) {
-        convert_from(layout::data_start(), engine, &conversion).await?;
+    if let Some(conversion) = conversion.as_mut().filter(|_| is_mismatch(&opened)) {
+        convert_from(layout::data_start(), engine, conversion, boot).await?;
         opened = open();
     }
-    if is_mismatch(&opened) && mismatched::set_aside(engine, &now, settings.certainty, boot).await?
+    if is_mismatch(&opened)
+        && mismatched::set_aside(engine, &now, settings.certainty, conversion.as_ref(), boot)
+            .await?
     {
+        // Hints could not be joined with the records that are now set aside.
+        if let Some(conversion) = &mut conversion {
+            convert_from(layout::hints_start(), engine, conversion, boot).await?;
+        }
         opened = open();
     }
     let replica = opened?;

@@ -13,8 +13,11 @@ use crate::cluster::ring::NodeId;
 use crate::config::Config;
 use crate::peer::Transport;
 use crate::replication::replica::ReplicaError;
-use crate::replication::version::Kind;
 use crate::storage::engine::Engine;
+
+const CAUSALITY_CHANGE: &str = "replicated siblings cannot change their `causality`, because deleted \
+    values could return. Undo the edit, run `schism store backup`, and load the archive into a new \
+    cluster with `schism store restore --convert`";
 
 /// The effects of a recovery on the next start.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -26,8 +29,9 @@ pub struct Recovery {
     pub converted: u64,
     /// The number of keys that are moved to a file, because they would lose siblings or an expiry time.
     pub set_aside: u64,
-    /// Whether replicated records become siblings or stop being siblings, which loses the order of some versions.
-    pub needs_equal_replicas: bool,
+    /// The number of converted keys that are also copied to a file, because a concurrent sibling on another
+    /// replica could replace their value.
+    pub copied: u64,
     /// How the keyspaces that the node will use differ from those of its file; empty if they do not.
     pub keyspace_difference: String,
 }
@@ -42,7 +46,8 @@ pub async fn recover(config: &Config, accepts_loss: bool) -> Result<BTreeSet<Nod
 ///
 /// # Errors
 ///
-/// If the node is running or has no data, or if a member that `config` leaves out still answers.
+/// If the node is running or has no data, if a member that `config` leaves out still answers, or if
+/// replicated siblings would get another causality.
 pub async fn recover_directory(
     config: &Config,
     accepts_loss: bool,
@@ -66,12 +71,10 @@ pub async fn recover_directory(
     recovery.keyspace_difference =
         Keyspaces::of(&active).describe_difference(&Keyspaces::of(config));
     let conversion = Conversion::new(&placement, &identity, config);
+    let mut loses_causality = false;
     let counted = mismatched::for_each(&engine, &placement, |key, record| {
-        let home = placement.home(key);
-        let kinds = [record.kind(), Kind::of(&home.settings)];
-        recovery.needs_equal_replicas |= config.members.len() > 1
-            && kinds[0] != kinds[1]
-            && kinds.iter().any(|kind| matches!(kind, Kind::Siblings | Kind::Branches));
+        loses_causality |= conversion.loses_causality(key, record);
+        recovery.copied += u64::from(conversion.may_lose_to_sibling(key, record));
         if conversion.is_lossless(key, record) {
             recovery.converted += u64::from(record.has_value());
         } else {
@@ -79,6 +82,9 @@ pub async fn recover_directory(
         }
     });
     counted.map_err(unusable)?;
+    if loses_causality {
+        return Err(ConfigError(vec![CAUSALITY_CHANGE.to_owned()]).into());
+    }
     if accepts_loss {
         IdentityFile::create(engine.clone(), identity).map_err(|error| unusable(error.into()))?;
     }

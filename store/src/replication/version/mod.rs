@@ -10,6 +10,7 @@
 mod acceptor;
 mod branches;
 mod context;
+mod converted;
 mod dot;
 mod encoded;
 mod format;

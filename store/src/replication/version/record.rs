@@ -81,6 +81,11 @@ impl Kind {
             (Policy::Siblings, Causality::Dotted) => Kind::Siblings,
         }
     }
+
+    /// Whether records of this kind can hold concurrent values.
+    pub(crate) fn has_siblings(self) -> bool {
+        matches!(self, Kind::Siblings | Kind::Branches)
+    }
 }
 
 /// Prints the settings of a keyspace that select this kind.

@@ -109,6 +109,13 @@ impl Siblings {
             entry.keep_newest(entry.counter.saturating_sub(seen));
             entry.counter = entry.counter.max(seen);
         }
+        self.discard_older_conversions();
+    }
+
+    /// Removes the values of all [converted](super::converted) versions but the latest.
+    fn discard_older_conversions(&mut self) {
+        let converted = self.entries.iter_mut().filter(|(actor, _)| actor.is_converted());
+        converted.rev().skip(1).for_each(|(_, entry)| entry.live.clear());
     }
 
     /// The lattice join: keeps the siblings that neither set knows to be superseded.
@@ -118,6 +125,7 @@ impl Siblings {
             let mine = self.entries.entry(actor).or_default();
             *mine = std::mem::take(mine).join(entry);
         }
+        self.discard_older_conversions();
         Mark::SiblingsJoined.hit_if(|| self.len() > 1);
         if Bug::MergePicksOne.is_planted() {
             self.keep_one();

@@ -48,7 +48,12 @@ impl VersionVector {
 
     /// Whether this vector knows every write that `other` knows.
     pub fn covers(&self, other: &VersionVector) -> bool {
-        other.iter().all(|(actor, counter)| counter <= self.counter(actor))
+        let is_older_conversion = |actor: &Actor| {
+            actor.is_converted() && self.0.keys().any(|own| own > actor && own.is_converted())
+        };
+        other
+            .iter()
+            .all(|(actor, counter)| counter <= self.counter(actor) || is_older_conversion(actor))
     }
 
     /// Actors and their last counters, ascending by actor; no counter is 0.

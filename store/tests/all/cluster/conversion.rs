@@ -1,14 +1,15 @@
-//! Keyspaces that become `consensus` and keep their values: online, or by a recovery.
+//! Keyspaces that get another policy and keep their values: online, or by a recovery.
 
-use store::Policy;
+use futures_util::future::join_all;
 use store::client::resp::Reply;
 use store::node::recover_directory;
+use store::{Causality, Policy};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::applications::play;
 use super::changes::cluster_with;
-use super::fleet::{Fleet, bulk, eventually};
+use super::fleet::{Fleet, bulk, eventually, version_and_values};
 
 const BEFORE: &str = "SET k 5000 -> OK
 SET session v -> OK
@@ -125,9 +126,92 @@ async fn converted_siblings_of_a_stale_replica_lose_even_if_its_directory_is_the
         let recovery =
             eventually("the lock", async || recover_directory(fleet.config(node), true).await)
                 .await;
-        assert!(recovery.needs_equal_replicas);
+        assert_eq!(recovery.copied, recovery.converted);
     }
     fleet.restart(&[1, 2, 3], |_| {}).await;
     fleet.until_settled(&[1, 2, 3]).await;
     play(&fleet, 3, "k", "GET k -> new\nGET gone -> nil").await;
+}
+
+/// Starts three nodes without hints. All get the writes of `shared`, and n3 is down during those of `missed`.
+async fn with_stale_replica(policy: &str, shared: &str, missed: &str) -> Fleet {
+    let lines =
+        format!("default: {{ policy: {policy}, n: 3, r: 2, w: 2 }}\nlimits: {{ hint-bytes: 1 }}");
+    let mut fleet = Fleet::start(3, &lines).await;
+    play(&fleet, 1, "k", shared).await;
+    fleet.until_equal(&[1, 2, 3]).await;
+    fleet.stop(3).await;
+    play(&fleet, 2, "k", missed).await;
+    fleet
+}
+
+/// Stops all nodes, recovers them with these settings, and lets them exchange their records.
+async fn recover_all(fleet: &mut Fleet, policy: Policy, causality: Causality) {
+    fleet
+        .restart(&[], |config| {
+            (config.default.policy, config.default.causality) = (policy, causality)
+        })
+        .await;
+    for node in 1..=3 {
+        eventually("the lock", async || recover_directory(fleet.config(node), true).await).await;
+    }
+    fleet.restart(&[3, 2, 1], |_| {}).await;
+    fleet.until_settled(&[1, 2, 3]).await;
+    for node in 1..=3 {
+        fleet.until(node, &["KV.REPAIR"], |reply| !matches!(reply, Reply::Error(_))).await;
+    }
+    fleet.until_equal(&[1, 2, 3]).await;
+}
+
+async fn check_conversion_to_siblings(policy: &str, causality: Causality) {
+    let shared =
+        "SET k old -> OK\nSET gone old -> OK\nSET lease old -> OK\nSET kept v EX 900 -> OK";
+    let missed = "SET k new -> OK\nDEL gone -> 1\nEXPIRE lease 900 -> 1\nPERSIST kept -> 1";
+    let mut fleet = with_stale_replica(policy, shared, missed).await;
+    recover_all(&mut fleet, Policy::Siblings, causality).await;
+    play(&fleet, 3, "k", "GET gone -> nil\nGET lease -> nil\nGET kept -> v").await;
+    let (context, values) = version_and_values(fleet.ask(3, &["KV.GET", "k"]).await);
+    assert_eq!(values, ["new"], "{policy}");
+    fleet.ask(3, &["KV.PUT", "k", "a", "CONTEXT", &context]).await;
+    play(&fleet, 3, "k", "GET k -> a\nDEL k -> 1\nGET k -> nil").await;
+}
+
+#[tokio::test]
+async fn a_conversion_to_siblings_revives_no_value_of_a_stale_replica() {
+    let cases = [
+        ("lww", Causality::Dotted),
+        ("register", Causality::Dotted),
+        ("consensus", Causality::Dotted),
+        ("lww", Causality::ServerVector),
+    ];
+    join_all(cases.map(|(policy, causality)| check_conversion_to_siblings(policy, causality)))
+        .await;
+}
+
+#[tokio::test]
+async fn a_conversion_from_siblings_keeps_concurrent_values_in_files_and_revives_none() {
+    let missed = "DEL k -> 1\nSET k milk -> OK\nSET k tea -> OK\nSET split left -> OK";
+    let mut fleet = with_stale_replica("siblings", "SET k old -> OK", missed).await;
+    fleet.restart(&[3], |_| {}).await;
+    fleet
+        .until(3, &["KV.PUT", "split", "right", "W", "1"], |reply| matches!(reply, Reply::Bulk(_)))
+        .await;
+    recover_all(&mut fleet, Policy::Lww, Causality::Dotted).await;
+    play(&fleet, 3, "k", "GET k -> nil\nEXISTS split -> 1\nKV.RESTORE k tea -> 1\nGET k -> tea")
+        .await;
+    for (node, value) in [(1, "milk"), (1, "tea"), (1, "left"), (3, "right")] {
+        let files = String::from_utf8(fleet.files(node, "resp").concat()).unwrap();
+        assert!(files.contains(value), "n{node} lacks {value}: {files}");
+    }
+}
+
+#[tokio::test]
+async fn a_recovery_refuses_to_change_the_causality_of_replicated_siblings() {
+    let mut fleet = with_stale_replica("siblings", "SET k old -> OK", "DEL k -> 1").await;
+    fleet.restart(&[], |config| config.default.causality = Causality::ServerVector).await;
+    eventually("the refusal", async || match recover_directory(fleet.config(1), true).await {
+        Err(error) if error.to_string().contains("schism store backup") => Ok(()),
+        other => Err(other),
+    })
+    .await;
 }
