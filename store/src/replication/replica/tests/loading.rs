@@ -129,6 +129,8 @@ fn records_are_joined_with_those_written_before_and_during_the_load() {
     assert_eq!(replica.live_keys(), 110);
     assert_eq!(engine.engine.statistics().tables.last(), Some(&1), "most were loaded");
     let counted = root(&replica);
+    // A callback on a thread of the engine may still hold it, and with it the lock.
+    engine.close().unwrap();
     drop((replica, engine));
     assert_eq!(root(&open_at(directory.path()).1), counted, "the tree has each record once");
 }
