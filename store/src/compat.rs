@@ -16,7 +16,6 @@ use crate::replication::merkle::HashCountMismatch;
 use crate::replication::quorum::Tally;
 use crate::replication::request::{Failure, Outcome};
 use crate::replication::version::Nonce;
-use crate::storage::lsm::{CompletionHandler, Lsm};
 
 /// Declares each module under its former name, with its current items and those in braces.
 macro_rules! moved {
@@ -133,14 +132,6 @@ impl Limits {
     #[deprecated = "use `fitting_file_limit`"]
     pub fn with_room() -> Limits {
         Limits::fitting_file_limit()
-    }
-}
-
-impl Lsm {
-    #[doc(hidden)]
-    #[deprecated = "use `set_completion_handler`"]
-    pub fn tell_through(&self, handler: CompletionHandler) {
-        self.set_completion_handler(handler);
     }
 }
 

@@ -35,6 +35,7 @@ mod schema;
 mod security;
 
 pub use causality::Causality;
+pub use engine::Sync;
 pub use keyspace::{Keyspace, Policy, Quorum};
 pub use level::{Level, may_hold_all_copies, overlap};
 pub use member::Member;
@@ -172,69 +173,6 @@ pub struct Listen {
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
-}
-
-/// When a write counts as durable: `always`, an interval such as `100ms`, or `never` in YAML.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Sync {
-    /// After `fdatasync`; concurrent writers share one (group commit).
-    #[default]
-    Always,
-    /// After the write to the page cache, which survives the death of the process. An `fdatasync`
-    /// begins at this interval, in milliseconds: a power loss may lose that much, and what was
-    /// written during a running one.
-    Every(u64),
-    /// After the write to the page cache, which the operating system writes out at some time. A
-    /// power loss may lose everything since the last memtable flush or clean shutdown.
-    Never,
-}
-
-impl std::fmt::Display for Sync {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Sync::Always => f.write_str("always"),
-            Sync::Every(millis) => write!(f, "{millis}ms"),
-            Sync::Never => f.write_str("never"),
-        }
-    }
-}
-
-impl Serialize for Sync {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-/// Parses `100ms`, `1s` or `1m` into milliseconds.
-fn millis(text: &str) -> Option<u64> {
-    let unit = text.find(|c: char| !c.is_ascii_digit())?;
-    let count: u64 = text[..unit].parse().ok()?;
-    match text[unit..].trim() {
-        "ms" => Some(count),
-        "s" => count.checked_mul(1_000),
-        "m" => count.checked_mul(60_000),
-        _ => None,
-    }
-}
-
-impl std::str::FromStr for Sync {
-    type Err = String;
-    fn from_str(text: &str) -> Result<Sync, String> {
-        match text {
-            "always" => return Ok(Sync::Always),
-            "never" => return Ok(Sync::Never),
-            _ => {}
-        }
-        millis(text).filter(|&millis| millis > 0).map(Sync::Every).ok_or_else(|| {
-            format!("sync is `always`, `never` or an interval such as `100ms`, `1s` or `1m`, not `{text}`")
-        })
-    }
-}
-
-impl<'de> Deserialize<'de> for Sync {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
-    }
 }
 
 #[cfg(test)]

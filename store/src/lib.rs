@@ -77,7 +77,6 @@
 
 pub mod background;
 pub mod backup;
-pub mod bug;
 pub mod client;
 pub mod clock;
 pub mod cluster;
@@ -85,7 +84,6 @@ mod compat;
 pub mod config;
 mod glob;
 mod incoming;
-pub mod mark;
 pub mod metrics;
 pub mod net;
 pub mod node;
@@ -96,14 +94,16 @@ mod random;
 pub mod replication;
 #[cfg(test)]
 mod script;
-mod shield;
 pub mod storage;
 mod turn;
-pub mod yaml;
 
 pub use bug::Bug;
 pub use client::command::Command;
 pub use compat::*;
 pub use config::{Causality, Config, Keyspace, Level, Limits, Member, Policy, Sync};
+#[doc(inline)]
+pub use instrumentation::{bug, mark};
 pub use node::machine::Machine;
 pub use node::{EndError, Node, StartError};
+#[doc(inline)]
+pub use yaml;

@@ -66,7 +66,8 @@ pub(super) const STAGES: &[Stage] = &[
     },
 ];
 
-const SOAK_TESTS: &str = "--profile soak --package store --package checker";
+const SOAK_TESTS: &str =
+    "--profile soak --package store --package schism-engine --package schism-vfs --package checker";
 
 /// Directories whose files are the first inputs of a fuzzer.
 const FUZZ_SEEDS: &[(&str, &str)] = &[

@@ -7,7 +7,7 @@
 //! next group. (Group commit: DeWitt et al., SIGMOD 1984, §5.2; leaders and followers as in LevelDB's
 //! writers.)
 //!
-//! Batches queued with [`Engine::leave`](crate::storage::engine::Engine::leave) are committed by a thread of the
+//! Batches queued with [`Engine::leave`](crate::interface::Engine::leave) are committed by a thread of the
 //! engine or by a *guest*: a thread that queued some of them but must not block, because it serves other
 //! clients too. A guest leads only if no other thread does, backpressure does not hold writers back, and no
 //! fsync is needed. It never starts a new segment; the engine's thread does that and then leads until the
@@ -52,9 +52,9 @@ use super::pressure::Flow;
 use super::queue::Waiting;
 use super::state::{Frozen, State};
 use super::tree::Tree;
-use crate::config::Sync;
+use crate::Sync;
+use crate::interface::{Batch, EngineError};
 use crate::shield::catch_panic;
-use crate::storage::engine::{Batch, EngineError};
 
 /// Which kind of thread leads a commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -338,8 +338,8 @@ mod tests {
 
     use super::super::options::Options;
     use super::super::pressure::{Bound, Bounds};
-    use super::super::vfs::ModelDisk;
     use super::*;
+    use vfs::ModelDisk;
 
     /// Longer than any write takes; a test reaches it only if a write never starts.
     const DEADLINE: Duration = Duration::from_secs(20);

@@ -16,6 +16,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, PoisonError};
 use std::time::{Duration, Instant};
 
+use instrumentation::mark::Mark;
+
 use super::cursor::Cursor;
 use super::levels::{LEVELS, Levels};
 use super::merge::Merge;
@@ -24,8 +26,7 @@ use super::picker::{Kind, Task, pick, rewrite};
 use super::run::RunCursor;
 use super::table::{Access, Pieces, Table, TableWriter};
 use super::tree::Tree;
-use crate::mark::Mark;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// A merge was stopped because the engine is closing.
 struct Abandoned;

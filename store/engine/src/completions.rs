@@ -5,8 +5,8 @@
 //! all callbacks of a group and call them on the thread where the writers wait
 //! ([`Lsm::set_completion_handler`](super::Lsm::set_completion_handler)).
 
+use crate::interface::{Done, EngineError};
 use crate::shield::catch_panic;
-use crate::storage::engine::{Done, EngineError};
 
 /// Callbacks of one group of writes, in commit order, with their common result.
 pub struct Completions {
@@ -34,11 +34,11 @@ mod tests {
     use std::sync::{Arc, mpsc};
     use std::time::Duration;
 
-    use super::super::vfs::ModelDisk;
     use super::super::{Lsm, Options};
     use super::*;
-    use crate::config::Sync;
-    use crate::storage::engine::{Batch, Engine};
+    use crate::Sync;
+    use crate::interface::{Batch, Engine};
+    use vfs::ModelDisk;
 
     #[test]
     fn queued_writes_complete_through_the_handler_and_blocking_ones_directly() {

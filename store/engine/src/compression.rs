@@ -170,9 +170,8 @@ mod tests {
 
     #[test]
     fn what_saves_less_than_an_eighth_is_stored_as_it_is() {
-        let block: Vec<u8> = (0..512u64)
-            .flat_map(|n| crate::storage::lsm::filter::hash(&n.to_be_bytes()).to_be_bytes())
-            .collect();
+        let block: Vec<u8> =
+            (0..512u64).flat_map(|n| crate::filter::hash(&n.to_be_bytes()).to_be_bytes()).collect();
         for compression in ALL {
             assert_eq!(pack(compression, &block), (Compression::None, block.clone()));
         }

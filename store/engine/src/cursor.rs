@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// A key with its value, or `None` for a tombstone; borrowed from the cursor.
 pub(super) type EntryRef<'a> = (&'a [u8], Option<&'a [u8]>);

@@ -14,13 +14,14 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::vfs::{Lock, Vfs, VfsFile};
-use crate::bug::Bug;
-use crate::storage::engine::EngineError;
+use instrumentation::bug::Bug;
+use vfs::{Lock, Vfs, VfsFile};
+
+use crate::interface::EngineError;
 
 /// The directory of one engine and the file system that contains it.
 #[derive(Debug)]
-pub(crate) struct Directory {
+pub struct Directory {
     vfs: Arc<dyn Vfs>,
     path: PathBuf,
     /// The result of the last sync. Locked during a sync, so that none succeeds before a failure is recorded.
@@ -39,7 +40,7 @@ pub(super) struct Listing {
 }
 
 /// A file that is being written, before it gets its name.
-pub(crate) struct TemporaryFile<'f> {
+pub struct TemporaryFile<'f> {
     file: &'f dyn VfsFile,
     path: &'f Path,
     length: u64,
@@ -51,7 +52,7 @@ impl TemporaryFile<'_> {
     }
 
     /// Writes `bytes` at the end, without buffering.
-    pub(crate) fn append(&mut self, bytes: &[u8]) -> Result<(), EngineError> {
+    pub fn append(&mut self, bytes: &[u8]) -> Result<(), EngineError> {
         self.file.write_at(bytes, self.length).map_err(EngineError::io("write", self.path))?;
         self.length += bytes.len() as u64;
         Ok(())
@@ -70,7 +71,7 @@ impl Directory {
     }
 
     /// Opens the directory for inspection, without creating or locking it.
-    pub(crate) fn open_unlocked(vfs: Arc<dyn Vfs>, path: &Path) -> Directory {
+    pub fn open_unlocked(vfs: Arc<dyn Vfs>, path: &Path) -> Directory {
         Directory { vfs, path: path.to_owned(), synced: Mutex::new(Ok(())), _lock: None }
     }
 
@@ -79,7 +80,8 @@ impl Directory {
         &self.vfs
     }
 
-    pub(crate) fn path(&self) -> &Path {
+    /// The path of the directory.
+    pub fn path(&self) -> &Path {
         &self.path
     }
 
@@ -117,7 +119,7 @@ impl Directory {
 
     /// Reads a small file; `None` if it does not exist. A file longer than `bytes_max` is reported as
     /// damaged.
-    pub(crate) fn read(&self, path: &Path, bytes_max: u64) -> Result<Option<Vec<u8>>, EngineError> {
+    pub fn read(&self, path: &Path, bytes_max: u64) -> Result<Option<Vec<u8>>, EngineError> {
         let file = match self.vfs.open(path) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
             opened => opened.map_err(EngineError::io("open", path))?,
@@ -132,13 +134,13 @@ impl Directory {
     }
 
     /// Atomically replaces the file at `path` by one with `bytes`, durable when this returns.
-    pub(crate) fn publish(&self, path: &Path, bytes: &[u8]) -> Result<(), EngineError> {
+    pub fn publish(&self, path: &Path, bytes: &[u8]) -> Result<(), EngineError> {
         self.publish_in_parts(path, |file| file.append(bytes))
     }
 
     /// Atomically replaces the file at `path` by what `write` appends, durable when this returns.
     /// A file that could not be finished is removed, because it may have filled the disk.
-    pub(crate) fn publish_in_parts<E: From<EngineError>>(
+    pub fn publish_in_parts<E: From<EngineError>>(
         &self,
         path: &Path,
         write: impl FnOnce(&mut TemporaryFile<'_>) -> Result<(), E>,
@@ -204,8 +206,8 @@ fn number(kind: &str, name: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::vfs::{Data, ModelDisk, Names, Remains, SystemDisk};
     use super::*;
+    use vfs::{Data, ModelDisk, Names, Remains, SystemDisk};
 
     fn at() -> &'static Path {
         Path::new("engine")

@@ -10,13 +10,14 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
+use instrumentation::mark::Mark;
+
 use super::levels::{Edit, Place};
 use super::picker::Census;
 use super::state::Frozen;
 use super::table::Pieces;
 use super::tree::Tree;
-use crate::mark::Mark;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 impl Tree {
     /// Writes the oldest frozen memtable as a table. Returns whether there was one. *Requires* that only one

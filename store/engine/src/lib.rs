@@ -1,5 +1,7 @@
 //! The storage engine of a node: a log-structured merge tree.
 //!
+//! This crate is internal. Its stable items are those that `store::storage` re-exports.
+//!
 //! ```text
 //! write -> Log (durable) -> Memtable -> frozen -> flush -> level 0 -> compaction -> level 1 … 6
 //! read  <- Memtable <- frozen <- level 0, newest first <- level 1 <- … <- level 6
@@ -26,23 +28,26 @@ mod cache;
 mod commit;
 mod compaction;
 mod compaction_filter;
+mod compat;
 mod completions;
 mod compression;
 mod cursor;
 mod directory;
-mod engine;
 mod filter;
 mod flush;
 mod format;
 mod inspect;
+pub mod interface;
 mod led;
 mod levels;
 mod load;
 mod log;
 mod log_writer;
+mod lsm;
 mod manifest;
 mod memtable;
 mod merge;
+mod metrics;
 mod options;
 mod pace;
 mod picker;
@@ -51,30 +56,33 @@ mod quarantine;
 mod queue;
 mod restore;
 mod run;
-pub(crate) mod salvage;
+pub mod salvage;
+pub mod shield;
 mod snapshot;
 mod state;
 mod statistics;
+mod sync_mode;
 mod table;
+pub mod time_slice;
 mod tree;
-pub mod vfs;
 mod view;
 
 pub use compaction_filter::CompactionFilter;
 pub use completions::{CompletionHandler, Completions};
 pub use compression::Compression;
-pub(crate) use directory::Directory;
-pub use engine::Lsm;
+pub use directory::{Directory, TemporaryFile};
 pub use inspect::{
     Facts, Inspection, Keys, Leftover, ManifestSummary, Owner, Problem, Progress, SegmentFacts,
     SegmentSummary, Start, TableSummary, Tally, Verification, inspect, verify,
 };
+pub use lsm::Lsm;
 pub use options::Options;
 pub use picker::Shape;
 pub use pressure::{Bound, Bounds};
 pub use quarantine::DamagedRange;
 pub use snapshot::{Range, Snapshot};
 pub use statistics::Statistics;
+pub use sync_mode::Sync;
 pub use table::TableShape;
 pub use tree::Tree;
 

@@ -6,7 +6,7 @@
 //!
 //! The table gets a place below all writes that were made since the load began, and it must not matter where
 //! exactly. Two rules ensure that:
-//! - The keys are [new](crate::storage::engine::Load::is_new): the tree has no entry for them when they are
+//! - The keys are [new](crate::interface::Load::is_new): the tree has no entry for them when they are
 //!   added, not even a tombstone.
 //! - Tables that are written after the load began are not merged before it has ended. So every later write of
 //!   these keys is in a memtable or on level 0, which are read first.
@@ -25,7 +25,7 @@ use std::sync::{Arc, MutexGuard, PoisonError, TryLockError};
 use super::levels::{LAST, Levels, Place};
 use super::table::{Pieces, Table, TableFacts, TableWriter};
 use super::tree::Tree;
-use crate::storage::engine::{EngineError, Load};
+use crate::interface::{EngineError, Load};
 
 /// A table of new keys that is being written.
 pub(super) struct Loading<'a> {
@@ -128,9 +128,9 @@ mod tests {
 
     use super::super::options::Options;
     use super::super::picker::Shape;
-    use super::super::vfs::ModelDisk;
     use super::*;
-    use crate::storage::engine::Batch;
+    use crate::interface::Batch;
+    use vfs::ModelDisk;
 
     fn open(disk: &ModelDisk) -> Tree {
         // Merges begin with the second table, and make several.

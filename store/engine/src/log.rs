@@ -34,7 +34,7 @@
 use super::cursor::EntryRef;
 use super::directory::Directory;
 use super::format::{SEGMENT_HEADER_BYTES, SegmentHeader};
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 mod end;
 mod reach;

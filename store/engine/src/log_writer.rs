@@ -5,8 +5,8 @@ use std::time::Instant;
 use super::format::put_record;
 use super::log::{Recovered, Segment, SyncTracker};
 use super::queue::Waiting;
-use crate::config::Sync;
-use crate::storage::engine::{Batch, EngineError};
+use crate::Sync;
+use crate::interface::{Batch, EngineError};
 
 /// Size up to which the buffer for encoded records is kept between groups.
 const RECORDS_BYTES_KEPT: usize = 4 << 20;

@@ -17,6 +17,7 @@ use std::thread::{JoinHandle, ThreadId};
 use std::time::Duration;
 
 use bytes::Bytes;
+use vfs::{SystemDisk, Vfs};
 
 use super::completions::CompletionHandler;
 use super::options::Options;
@@ -24,10 +25,9 @@ use super::queue::Woken;
 use super::snapshot::Snapshot;
 use super::statistics::Statistics;
 use super::tree::Tree;
-use super::vfs::{SystemDisk, Vfs};
-use crate::background::take_turns;
-use crate::config::Sync;
-use crate::storage::engine::{Batch, Done, Engine, EngineError, Load, RangePage, Refused};
+use crate::Sync;
+use crate::interface::{Batch, Done, Engine, EngineError, Load, RangePage, Refused};
+use crate::time_slice::take_turns;
 
 /// A log-structured merge tree with its own directory and threads.
 pub struct Lsm {
@@ -107,6 +107,7 @@ impl Lsm {
     }
 
     /// The tree, for operations that only it has.
+    #[inline]
     pub fn tree(&self) -> &Tree {
         &self.tree
     }

@@ -39,7 +39,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::Found;
 use super::cursor::{Cursor, EntryRef};
 use super::picker::Census;
-use crate::storage::engine::{Batch, EngineError};
+use crate::interface::{Batch, EngineError};
 use index::HashIndex;
 use slots::Slots;
 

@@ -7,7 +7,7 @@
 use bytes::Bytes;
 
 use super::cursor::{Cursor, EntryRef};
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// Cursor over the merged entries of several sources.
 pub(super) struct Merge<'a> {

@@ -3,8 +3,9 @@
 //! The destructuring below names every field of [`Statistics`], so that a new one does not compile
 //! until it is shown or left out by name.
 
-use super::{Labels, Metric, Section, Unit};
-use crate::storage::lsm::Statistics;
+use instrumentation::metric::{Labels, Metric, Section, Unit};
+
+use crate::Statistics;
 
 impl Statistics {
     /// The engine's activity, size and amplification.

@@ -7,7 +7,7 @@ use super::compression::Compression;
 use super::picker::Shape;
 use super::pressure::Bounds;
 use super::table::TableShape;
-use crate::config::Sync;
+use crate::Sync;
 
 /// The smallest size to which tables shrink, because each is an open file.
 const SCALED_BYTES_MIN: usize = 2048;

@@ -29,11 +29,12 @@
 
 use std::collections::BTreeSet;
 
+use instrumentation::bug::Bug;
+
 use self::span::Span;
 use self::targets::Targets;
 use super::levels::{Edit, LAST, Levels, Place, Placed};
 use super::table::TableFacts;
-use crate::bug::Bug;
 
 mod census;
 mod deeper;

@@ -3,8 +3,8 @@
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::Thread;
 
+use crate::interface::{Batch, Done, EngineError};
 use crate::shield::catch_panic;
-use crate::storage::engine::{Batch, Done, EngineError};
 
 /// Batches that wait to be committed, with a limit on their memory.
 pub(super) struct Queue {

@@ -9,6 +9,8 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use instrumentation::mark::Mark;
+
 use super::directory::{Directory, Listing};
 use super::levels::Levels;
 use super::log::{self, Recovered, Recovery, Segment};
@@ -16,8 +18,7 @@ use super::manifest::Manifest;
 use super::memtable::Memtable;
 use super::state::State;
 use super::table::{Shared, Table, TableFacts};
-use crate::mark::Mark;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// Upper limit for the size of a manifest: that of about a million tables.
 const MANIFEST_BYTES_MAX: u64 = 256 << 20;

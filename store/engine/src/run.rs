@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use super::cursor::{Cursor, EntryRef};
 use super::table::{Access, Table, TableCursor};
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// Cursor over a sorted run of tables that do not overlap.
 pub(super) struct RunCursor {

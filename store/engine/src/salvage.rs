@@ -13,25 +13,27 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use vfs::Vfs;
 
 use super::directory::{Directory, Listing};
 use super::log::SalvagedLog;
 use super::manifest::Manifest;
 use super::restore::{load_manifest, missing_manifest, segments};
 use super::table::{TableFacts, TableSalvage};
-use super::vfs::Vfs;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// A key that was not removed.
-pub(crate) struct Recovered {
-    pub(crate) key: Bytes,
+pub struct Recovered {
+    /// The storage key.
+    pub key: Bytes,
     /// Its newest readable value, or all of them if their order is unknown.
-    pub(crate) values: Vec<Bytes>,
-    pub(crate) may_be_outdated: bool,
+    pub values: Vec<Bytes>,
+    /// Whether a newer value may have been in a corrupt part.
+    pub may_be_outdated: bool,
 }
 
 /// A directory that is opened for salvage.
-pub(crate) struct Salvage {
+pub struct Salvage {
     directory: Directory,
     /// Newest first, if `is_ordered`.
     tables: Vec<(u64, Option<TableFacts>)>,
@@ -43,7 +45,7 @@ pub(crate) struct Salvage {
 
 impl Salvage {
     /// Reads manifest and log. Fails only if the directory cannot be listed.
-    pub(crate) fn open(vfs: Arc<dyn Vfs>, path: &Path) -> Result<Salvage, EngineError> {
+    pub fn open(vfs: Arc<dyn Vfs>, path: &Path) -> Result<Salvage, EngineError> {
         let directory = Directory::open_unlocked(vfs, path);
         let listing = directory.list()?;
         let (mut logs, mut damage) = (listing.logs.clone(), Vec::new());
@@ -72,7 +74,7 @@ impl Salvage {
 
     /// Calls `each` with the keys at or after `from` in ascending order, and the fraction of the
     /// work that is done. Returns descriptions of the damage, which are exact if `from` is empty.
-    pub(crate) fn scan<E>(
+    pub fn scan<E>(
         &self,
         from: &[u8],
         mut each: impl FnMut(Recovered, f64) -> Result<(), E>,

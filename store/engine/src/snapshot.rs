@@ -12,8 +12,8 @@ use super::cursor::Cursor;
 use super::merge::Merge;
 use super::state::State;
 use super::view::View;
-use crate::background::give_way;
-use crate::storage::engine::{EngineError, RangePage};
+use crate::interface::{EngineError, RangePage};
+use crate::time_slice::give_way;
 
 /// A consistent view of the data as of one moment.
 pub struct Snapshot {
@@ -44,7 +44,7 @@ impl Snapshot {
         Ok(range)
     }
 
-    /// See [`Engine::scan`](crate::storage::engine::Engine::scan).
+    /// See [`Engine::scan`](crate::interface::Engine::scan).
     pub(super) fn scan(
         &self,
         from: &[u8],
@@ -64,7 +64,7 @@ impl Snapshot {
         Ok(page)
     }
 
-    /// See [`Engine::scan_range`](crate::storage::engine::Engine::scan_range).
+    /// See [`Engine::scan_range`](crate::interface::Engine::scan_range).
     pub(super) fn scan_range(
         &self,
         from: &[u8],

@@ -10,6 +10,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use instrumentation::bug::Bug;
 
 use super::Found;
 use super::cursor::Cursor;
@@ -19,8 +20,7 @@ use super::memtable::Memtable;
 use super::merge::Merge;
 use super::run::RunCursor;
 use super::table::{Access, Table};
-use crate::bug::Bug;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// The memtables and tables that make up the data at one moment.
 #[derive(Clone)]

@@ -4,9 +4,9 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use bytes::Bytes;
+use instrumentation::mark::Mark;
 
 use super::queue::Waiting;
-use crate::mark::Mark;
 
 /// Counters since the engine was opened, and current sizes.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -11,7 +11,10 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, TryLockError};
 use std::time::Instant;
 
 use bytes::Bytes;
+use instrumentation::bug::Bug;
+use instrumentation::mark::Mark;
 use tokio::sync::SetOnce;
+use vfs::Vfs;
 
 use super::completions::CompletionHandler;
 use super::compression::Compression;
@@ -31,12 +34,9 @@ use super::snapshot::Snapshot;
 use super::state::{Frozen, State};
 use super::statistics::{Counters, Statistics};
 use super::table::{Pieces, Shared, Table, TableShape, TableWriter};
-use super::vfs::Vfs;
 use super::view::View;
-use crate::bug::Bug;
-use crate::config::Sync;
-use crate::mark::Mark;
-use crate::storage::engine::{Batch, Done, EngineError, Refused};
+use crate::Sync;
+use crate::interface::{Batch, Done, EngineError, Refused};
 
 type ChangeHook = Box<dyn Fn(&Tree) + Send + std::marker::Sync>;
 
@@ -112,7 +112,7 @@ impl Tree {
     }
 
     /// Prefetches the entries of keys that will be read next; see
-    /// [`Engine::expect`](crate::storage::engine::Engine::expect).
+    /// [`Engine::expect`](crate::interface::Engine::expect).
     pub fn expect(&self, keys: &[&[u8]]) {
         self.view.current().active.expect(keys);
     }
@@ -176,7 +176,8 @@ impl Tree {
 
     /// Lets `change` store a file of the node in the engine's directory. If a sync of the directory fails, the
     /// engine stops, because names of its own files may be lost too. Later calls then fail at once.
-    pub(crate) fn with_directory<E: From<EngineError>>(
+    #[doc(hidden)]
+    pub fn with_directory<E: From<EngineError>>(
         &self,
         change: impl FnOnce(&Directory) -> Result<(), E>,
     ) -> Result<(), E> {
@@ -190,7 +191,8 @@ impl Tree {
     }
 
     /// Calls `hook` before each commit, and before each change of a file of the node.
-    pub(crate) fn set_change_hook(&self, hook: ChangeHook) {
+    #[doc(hidden)]
+    pub fn set_change_hook(&self, hook: ChangeHook) {
         assert!(self.change_hook.set(hook).is_ok(), "the hook is set only once");
     }
 
@@ -199,7 +201,8 @@ impl Tree {
     }
 
     /// The sequence number of the last batch that is known to be durable; 0 after a failed fsync.
-    pub(crate) fn durable_sequence(&self) -> u64 {
+    #[doc(hidden)]
+    pub fn durable_sequence(&self) -> u64 {
         self.sync_tracker.synced().unwrap_or(0)
     }
 
@@ -218,7 +221,9 @@ impl Tree {
     }
 
     /// Set to the reason when an error or a panic stops the engine.
-    pub(crate) fn failure(&self) -> &SetOnce<String> {
+    #[doc(hidden)]
+    #[inline]
+    pub fn failure(&self) -> &SetOnce<String> {
         &self.failure
     }
 

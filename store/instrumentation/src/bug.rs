@@ -12,14 +12,16 @@
 //! Without a bug this costs the load of a byte that never changes, and a branch that is never
 //! taken. The simulated cluster and all tests run without bugs, and so test the correct lines.
 //!
-//! Most requests take a fast path around [`Request`](crate::replication::request::Request). If a bug
+//! Most requests take a fast path around `Request`. If a bug
 //! breaks a rule that a fast path implements too, the condition stands there as well
-//! ([`shortcut`](crate::replication::shortcut)), or in code that both paths share.
+//! (`replication::shortcut`), or in code that both paths share.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
 
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
 /// One more than the number of the planted bug; 0 if there is none.
@@ -315,10 +317,12 @@ impl Bug {
 
     /// Whether this bug is planted.
     #[inline]
-    pub(crate) fn is_planted(self) -> bool {
+    #[doc(hidden)]
+    pub fn is_planted(self) -> bool {
         Bug::AVAILABLE && PLANTED.load(Relaxed) == self.number()
     }
 
+    #[inline]
     fn number(self) -> u8 {
         self as u8 + 1
     }
@@ -350,6 +354,17 @@ impl TryFrom<String> for Bug {
 
     fn try_from(text: String) -> Result<Bug, String> {
         text.parse()
+    }
+}
+
+impl JsonSchema for Bug {
+    fn schema_name() -> Cow<'static, str> {
+        "Bug".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        let schema = |bug: &Bug| json_schema!({ "const": bug.name(), "description": bug.story() });
+        json_schema!({ "anyOf": Bug::ALL.iter().map(schema).collect::<Vec<_>>() })
     }
 }
 

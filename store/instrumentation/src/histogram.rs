@@ -38,6 +38,7 @@ pub struct Spread {
 
 impl Histogram {
     /// Records a request that took this long.
+    #[inline]
     pub fn record(&self, took: Duration) {
         let nanos = took.as_nanos() as u64;
         let bucket = BOUNDS_MICROS.partition_point(|bound| bound * 1_000 < nanos);

@@ -122,13 +122,15 @@ marks! {
 impl Mark {
     /// Counts that this point was reached.
     #[inline]
-    pub(crate) fn hit(self) {
+    #[doc(hidden)]
+    pub fn hit(self) {
         self.hit_if(|| true);
     }
 
     /// Counts a hit if `condition` holds, which is evaluated only while marks are recorded.
     #[inline]
-    pub(crate) fn hit_if(self, condition: impl FnOnce() -> bool) {
+    #[doc(hidden)]
+    pub fn hit_if(self, condition: impl FnOnce() -> bool) {
         if let Some(tally) = TALLY.get()
             && condition()
         {

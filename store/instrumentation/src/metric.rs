@@ -6,7 +6,7 @@
 
 use std::fmt;
 
-use super::Spread;
+use crate::histogram::Spread;
 
 /// A metric with its current readings.
 #[derive(Clone, Debug, PartialEq)]

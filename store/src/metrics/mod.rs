@@ -17,9 +17,6 @@
 //! naming" (base units, `_total`).
 
 mod endpoint;
-mod engine;
-mod histogram;
-mod metric;
 mod openmetrics;
 mod process;
 mod requests;
@@ -27,8 +24,8 @@ pub mod stats;
 
 pub use endpoint::{Bounds, serve};
 pub(crate) use endpoint::{Readiness, serve_with};
-pub use histogram::{Histogram, Spread};
-pub use metric::{Field, Labels, Metric, Number, Readings, Section, Unit};
+pub use instrumentation::histogram::{Histogram, Spread};
+pub use instrumentation::metric::{Field, Labels, Metric, Number, Readings, Section, Unit};
 pub use openmetrics::{CONTENT_TYPE, text};
 pub use process::Process;
 pub use requests::{Request, Requests};

@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
+use engine::shield::catch_panic;
 use prost::Message;
 use tokio::io::{AsyncReadExt, ReadHalf};
 use tokio::net::TcpStream;
@@ -33,7 +34,6 @@ use crate::bug::Bug;
 use crate::incoming::make_room;
 use crate::mark::Mark;
 use crate::net::{Address, Stream};
-use crate::shield::catch_panic;
 
 /// The limit of bytes that wait to be sent on one connection; beyond it, requests are refused.
 const WAITING_BYTES: usize = 32 << 20;

@@ -10,3 +10,4 @@ mod resp;
 mod salvage;
 mod server;
 mod start;
+mod yaml;

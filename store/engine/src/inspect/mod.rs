@@ -20,12 +20,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use vfs::Vfs;
 
 use super::directory::{Directory, Listing};
 use super::manifest::Manifest;
 use super::restore::{self, load_manifest};
-use super::vfs::Vfs;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 mod columns;
 mod segments;

@@ -4,7 +4,7 @@ use super::super::directory::{Directory, Listing};
 use super::super::log::{self, End};
 use super::super::manifest::Manifest;
 use super::super::restore;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// Summary of a log segment.
 #[derive(Clone, Debug)]

@@ -9,7 +9,7 @@ use super::super::manifest::Manifest;
 use super::super::restore::open_table;
 use super::super::table::{Shared, Table, TableFacts};
 use super::owned;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// Summary of a table.
 #[derive(Clone, Debug)]

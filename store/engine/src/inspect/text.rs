@@ -9,7 +9,7 @@ use super::columns::{Row, Side, align};
 use super::{
     Facts, Inspection, Keys, Owner, Problem, SegmentSummary, Start, TableSummary, Verification,
 };
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// Maximum number of characters that are shown of a key.
 const KEY_CHARS_MAX: usize = 32;

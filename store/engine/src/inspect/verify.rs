@@ -5,15 +5,15 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use vfs::Vfs;
 
 use super::super::directory::Directory;
 use super::super::quarantine::DamagedRange;
 use super::super::restore::load_manifest;
 use super::super::table::Table;
-use super::super::vfs::Vfs;
 use super::tables::{alone, open};
 use super::{Facts, Inspection, Owner, TableSummary, inspect};
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// Result of verifying a directory.
 #[derive(Clone, Debug)]

@@ -19,11 +19,11 @@
 use super::super::directory::Directory;
 use super::is_without_header;
 use super::replay::{Replay, does_not_follow};
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// How a segment ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in super::super) enum End {
+pub(crate) enum End {
     /// After its last record; the log continues in the next segment.
     Goes,
     /// The log ends here. Nothing after the last complete record, here or in later segments, was promised to
@@ -89,7 +89,7 @@ fn readable(directory: &Directory, number: u64) -> Result<Option<Replay>, Engine
 
 /// Fails unless a power loss can have left segment `number` after a log that ends before `sequence`: every
 /// segment but the last must have a header, and its sequence numbers must not go back.
-pub(in super::super) fn require_droppable(
+pub(crate) fn require_droppable(
     directory: &Directory,
     number: u64,
     is_last: bool,

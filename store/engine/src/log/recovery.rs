@@ -3,17 +3,18 @@
 //! All damage is found in the first step. Before the second, the caller can therefore remove leftovers,
 //! and so free the space that the second needs.
 
+use instrumentation::mark::Mark;
+
 use super::super::cursor::EntryRef;
 use super::super::directory::Directory;
 use super::end::{End, drop_segments, require_droppable};
 use super::replay::Replay;
 use super::rewrite::rewrite;
 use super::{Segment, is_without_header};
-use crate::mark::Mark;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// A log that was read to its end and is not damaged.
-pub(in super::super) struct Recovery<'n> {
+pub(crate) struct Recovery<'n> {
     /// The segments before `last`, oldest first.
     earlier: Vec<Replay>,
     last: Replay,
@@ -30,13 +31,13 @@ enum Tail<'n> {
 
 /// The log after recovery.
 #[derive(Debug)]
-pub(in super::super) struct Recovered {
+pub(crate) struct Recovered {
     /// The segment that takes new records.
-    pub(in super::super) segment: Segment,
+    pub(crate) segment: Segment,
     /// Sequence number of the next batch; all batches before it are synced.
-    pub(in super::super) next_sequence: u64,
+    pub(crate) next_sequence: u64,
     /// Whether the log itself states that, so that later damage cannot pass for a torn tail.
-    pub(in super::super) is_marked: bool,
+    pub(crate) is_marked: bool,
 }
 
 impl<'n> Recovery<'n> {
@@ -44,7 +45,7 @@ impl<'n> Recovery<'n> {
     /// sequence number of its batch.
     ///
     /// *Requires* at least one number. Holds a file handle and a read buffer for each segment.
-    pub(in super::super) fn read(
+    pub(crate) fn read(
         directory: &Directory,
         mut numbers: &'n [u64],
         mut apply: impl FnMut(u64, EntryRef<'_>),
@@ -65,7 +66,7 @@ impl<'n> Recovery<'n> {
     }
 
     /// Cuts off a torn tail and makes the rest durable, because some records may only be in the page cache.
-    pub(in super::super) fn finish(self, directory: &Directory) -> Result<Recovered, EngineError> {
+    pub(crate) fn finish(self, directory: &Directory) -> Result<Recovered, EngineError> {
         let Recovery { earlier, last, tail } = self;
         let next_sequence = last.sequence();
         if let Tail::Torn { bytes, segments } = tail

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use instrumentation::bug::Bug;
+
 use super::super::cursor::EntryRef;
 use super::super::directory::Directory;
 use super::super::format::{
@@ -9,8 +11,7 @@ use super::super::format::{
 };
 use super::segment::Segment;
 use super::window::Window;
-use crate::bug::Bug;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// Reads the records of one segment. Order of calls: `begin [run] (torn_bytes | calls_synced)*`.
 pub(super) struct Replay {
@@ -166,7 +167,7 @@ impl Replay {
 }
 
 /// The error for a segment that does not begin where the one before it ends.
-pub(in super::super) fn does_not_follow(directory: &Directory, number: u64) -> EngineError {
+pub(crate) fn does_not_follow(directory: &Directory, number: u64) -> EngineError {
     let message = "the segment does not follow the one before";
     EngineError::damaged(&directory.log(number), 0, message)
 }

@@ -12,7 +12,7 @@ use std::io::{self, ErrorKind};
 use super::super::directory::Directory;
 use super::replay::Replay;
 use super::window::Window;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// Replaces the segment of `replayed` with a durable copy that ends after its last complete record.
 ///

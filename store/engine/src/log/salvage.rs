@@ -13,22 +13,22 @@ use super::super::format::{
     take_entry,
 };
 use super::window::Window;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 const OUTDATED: &str = "their keys may be missing or have an older value";
 
 /// The readable contents of a log, which are as large as the memtables that it restores.
 #[derive(Default)]
-pub(in super::super) struct SalvagedLog {
+pub(crate) struct SalvagedLog {
     /// The last entry of each key; `None` if it was removed.
-    pub(in super::super) entries: BTreeMap<Bytes, Option<Bytes>>,
-    pub(in super::super) damage: Vec<String>,
+    pub(crate) entries: BTreeMap<Bytes, Option<Bytes>>,
+    pub(crate) damage: Vec<String>,
     next_sequence: Option<u64>,
 }
 
 impl SalvagedLog {
     /// Reads the segments `numbers`, oldest first.
-    pub(in super::super) fn read(directory: &Directory, numbers: &[u64]) -> SalvagedLog {
+    pub(crate) fn read(directory: &Directory, numbers: &[u64]) -> SalvagedLog {
         let mut log = SalvagedLog::default();
         for &number in numbers {
             let window = Window::open(directory, directory.log(number));
@@ -40,7 +40,7 @@ impl SalvagedLog {
     }
 
     /// Describes damage that has cost an unknown number of records.
-    pub(in super::super) fn describe_loss(error: &EngineError) -> String {
+    pub(crate) fn describe_loss(error: &EngineError) -> String {
         format!("{error}\n  lost: any log records there; {OUTDATED}")
     }
 

@@ -16,14 +16,14 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use instrumentation::bug::Bug;
 use rand::TryRng;
 use rand::rngs::SysRng;
+use vfs::VfsFile;
 
 use super::super::directory::Directory;
 use super::super::format::SegmentHeader;
-use super::super::vfs::VfsFile;
-use crate::bug::Bug;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// Minimum number of bytes to allocate ahead.
 const AHEAD_BYTES_MIN: u64 = 64 << 10;
@@ -37,7 +37,7 @@ const FILLED_FOR_BYTES_MAX: usize = 64 << 10;
 
 /// The file of a segment, shared by the thread that writes it and the one that syncs it.
 #[derive(Debug)]
-pub(in super::super) struct SegmentFile {
+pub(crate) struct SegmentFile {
     number: u64,
     file: Arc<dyn VfsFile>,
     path: PathBuf,
@@ -58,7 +58,7 @@ impl SegmentFile {
 
 /// The log segment that is being written.
 #[derive(Debug)]
-pub(in super::super) struct Segment {
+pub(crate) struct Segment {
     file: Arc<SegmentFile>,
     header: SegmentHeader,
     /// Offset of the next record. Everything before it was written without an error.
@@ -74,7 +74,7 @@ impl Segment {
     /// `synced` is durable.
     ///
     /// *Requires* that this is true, and that `first_sequence` is greater than 0 and than `synced`.
-    pub(in super::super) fn create(
+    pub(crate) fn create(
         directory: &Directory,
         number: u64,
         first_sequence: u64,
@@ -117,28 +117,28 @@ impl Segment {
     }
 
     /// The file, for the thread that syncs it.
-    pub(in super::super) fn file(&self) -> &Arc<SegmentFile> {
+    pub(crate) fn file(&self) -> &Arc<SegmentFile> {
         &self.file
     }
 
-    pub(in super::super) fn number(&self) -> u64 {
+    pub(crate) fn number(&self) -> u64 {
         self.header.number
     }
 
     /// The initial value of the checksums of this segment's records.
-    pub(in super::super) fn salt(&self) -> u32 {
+    pub(crate) fn salt(&self) -> u32 {
         self.header.salt
     }
 
     /// Number of bytes written, including the header.
-    pub(in super::super) fn bytes(&self) -> u64 {
+    pub(crate) fn bytes(&self) -> u64 {
         self.written
     }
 
     /// Fills the space for the next `bytes` of records, and some beyond, with zeros. Does nothing if there is
     /// enough space, or for large groups, which use allocated space as it is. After an error the segment
     /// accepts no more records.
-    pub(in super::super) fn fill_ahead(&mut self, bytes: usize) -> Result<(), EngineError> {
+    pub(crate) fn fill_ahead(&mut self, bytes: usize) -> Result<(), EngineError> {
         let end = self.written + bytes as u64;
         if end <= self.allocated || bytes > FILLED_FOR_BYTES_MAX {
             return Ok(());
@@ -156,7 +156,7 @@ impl Segment {
 
     /// Writes the records of a group with one system call. After an error the segment accepts no more
     /// records.
-    pub(in super::super) fn append(&mut self, records: &[u8]) -> Result<(), EngineError> {
+    pub(crate) fn append(&mut self, records: &[u8]) -> Result<(), EngineError> {
         self.unless_broken(|segment| {
             let end = segment.written + records.len() as u64;
             segment.allocate(end)?;
@@ -170,17 +170,17 @@ impl Segment {
 
     /// Frees the unused space and syncs the file. *Requires* that no other sync runs; this holds once
     /// everything appended is synced.
-    pub(in super::super) fn finish(&mut self) -> Result<(), EngineError> {
+    pub(crate) fn finish(&mut self) -> Result<(), EngineError> {
         self.unless_broken(Segment::cut)
     }
 
     /// Frees the unused space without an fsync. After a power loss it may be back, filled with zeros.
-    pub(in super::super) fn trim(&mut self) -> Result<(), EngineError> {
+    pub(crate) fn trim(&mut self) -> Result<(), EngineError> {
         self.unless_broken(Segment::shorten)
     }
 
     /// Accepts no more records: the next segment may exist already, and would no longer continue this one.
-    pub(in super::super) fn give_up(&mut self) {
+    pub(crate) fn give_up(&mut self) {
         self.is_broken = true;
     }
 

@@ -26,11 +26,11 @@ use std::time::Instant;
 
 use super::reach::{Claim, SyncAction, SyncProgress};
 use super::segment::SegmentFile;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// Tracks how far the log is durable.
 #[derive(Debug)]
-pub(in super::super) struct SyncTracker {
+pub(crate) struct SyncTracker {
     /// A separate lock that is never held during disk I/O. Leaders, syncs and flushes all take it, and a
     /// stopped leader may hold the writer while it waits for a flush.
     state: Mutex<State>,
@@ -49,23 +49,19 @@ struct State {
 
 impl SyncTracker {
     /// Starts with a log that is durable up to sequence `synced` and continues in `file`.
-    pub(in super::super) fn new(synced: u64, file: Arc<SegmentFile>) -> SyncTracker {
+    pub(crate) fn new(synced: u64, file: Arc<SegmentFile>) -> SyncTracker {
         let state = State { reach: SyncProgress::of(synced), files: vec![file], failure: None };
         SyncTracker { state: Mutex::new(state), changed: Condvar::new() }
     }
 
     /// Returns the last durable sequence, to be stored in records and headers. Fails after a failed sync.
-    pub(in super::super) fn synced(&self) -> Result<u64, EngineError> {
+    pub(crate) fn synced(&self) -> Result<u64, EngineError> {
         self.lock().sound().map(|state| state.reach.synced())
     }
 
     /// Records that everything up to `last` was handed to the system, and by when a sync of it must begin.
     /// Fails if a sync has failed meanwhile; the records must then not be acknowledged.
-    pub(in super::super) fn append(
-        &self,
-        last: u64,
-        due: Option<Instant>,
-    ) -> Result<(), EngineError> {
+    pub(crate) fn append(&self, last: u64, due: Option<Instant>) -> Result<(), EngineError> {
         let mut state = self.lock();
         if state.sound()?.reach.append(last, due) {
             self.changed.notify_all();
@@ -74,7 +70,7 @@ impl SyncTracker {
     }
 
     /// Switches to `file` as the current segment.
-    pub(in super::super) fn switch_to(&self, file: Arc<SegmentFile>) {
+    pub(crate) fn switch_to(&self, file: Arc<SegmentFile>) {
         let mut state = self.lock();
         let is_synced = state.reach.is_synced();
         let ended = if is_synced { mem::take(&mut state.files) } else { Vec::new() };
@@ -84,7 +80,7 @@ impl SyncTracker {
     }
 
     /// Stops tracking segments below `number`, because tables hold their data or they are synced.
-    pub(in super::super) fn forget_below(&self, number: u64) {
+    pub(crate) fn forget_below(&self, number: u64) {
         let mut state = self.lock();
         let kept = state.files.partition_point(|file| file.number() < number);
         let gone: Vec<_> = state.files.drain(..kept).collect();
@@ -95,7 +91,7 @@ impl SyncTracker {
 
     /// Syncs everything that was appended before this call. Returns whether there was anything to sync. Waits
     /// for a sync in progress first, because that may have begun too early.
-    pub(in super::super) fn sync(&self) -> Result<bool, EngineError> {
+    pub(crate) fn sync(&self) -> Result<bool, EngineError> {
         let begun = self.begin()?;
         let was_needed = begun.is_some();
         begun.map_or(Ok(()), UnderWay::run)?;
@@ -128,7 +124,7 @@ impl SyncTracker {
 
     /// Waits until a sync is due and returns `true`, or `false` once `is_over` holds. Call
     /// [`SyncTracker::nudge`] when `is_over` changes.
-    pub(in super::super) fn wait_until_due(&self, is_over: impl Fn() -> bool) -> bool {
+    pub(crate) fn wait_until_due(&self, is_over: impl Fn() -> bool) -> bool {
         let mut state = self.lock();
         while !is_over() {
             let now = Instant::now();
@@ -146,7 +142,7 @@ impl SyncTracker {
     }
 
     /// Wakes waiting threads so that they check their condition again.
-    pub(in super::super) fn nudge(&self) {
+    pub(crate) fn nudge(&self) {
         // Taking the lock ensures that a thread is not between checking its condition and waiting.
         drop(self.lock());
         self.changed.notify_all();
@@ -204,9 +200,9 @@ mod tests {
 
     use super::super::super::directory::Directory;
     use super::super::super::format::put_record;
-    use super::super::super::vfs::{ModelDisk, Vfs};
     use super::super::Segment;
     use super::*;
+    use vfs::{ModelDisk, Vfs};
 
     /// Longer than any wake-up takes; a test reaches it only if the wake-up is missing.
     const DEADLINE: Duration = Duration::from_secs(20);

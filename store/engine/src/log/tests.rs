@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use bytes::BufMut;
 use proptest::prelude::*;
+use vfs::{Data, ModelDisk, Names, Remains, SystemDisk};
 
 use super::super::format::{RECORD_HEADER_BYTES, put_record, seal};
-use super::super::vfs::{Data, ModelDisk, Names, Remains, SystemDisk};
 use super::*;
 
 fn open(disk: &ModelDisk) -> Result<Directory, EngineError> {

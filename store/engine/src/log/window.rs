@@ -5,9 +5,10 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use vfs::VfsFile;
+
 use super::super::directory::{Directory, TemporaryFile};
-use super::super::vfs::VfsFile;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// Minimum number of bytes read at once.
 const WINDOW_BYTES: usize = 256 << 10;

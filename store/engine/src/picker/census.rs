@@ -1,23 +1,20 @@
 //! Decides when tombstones are worth a compaction of their own, because every scan must skip them.
 
-use crate::storage::lsm::levels::{Levels, Placed};
+use crate::levels::{Levels, Placed};
 
 /// Fewer tombstones cost a scan too little to matter.
 const TOMBSTONES_MIN: u64 = 1024;
 
 /// The numbers of entries and of tombstones among them.
 #[derive(Clone, Copy, Debug, Default)]
-pub(in crate::storage::lsm) struct Census {
-    pub(in crate::storage::lsm) entries: u64,
-    pub(in crate::storage::lsm) tombstones: u64,
+pub(crate) struct Census {
+    pub(crate) entries: u64,
+    pub(crate) tombstones: u64,
 }
 
 impl Census {
     /// Adds the entries of all tables.
-    pub(in crate::storage::lsm) fn with_tables<T: Placed + Clone>(
-        self,
-        levels: &Levels<T>,
-    ) -> Census {
+    pub(crate) fn with_tables<T: Placed + Clone>(self, levels: &Levels<T>) -> Census {
         levels.iter().fold(self, |sum, (_, table)| Census {
             entries: sum.entries + table.facts().entries,
             tombstones: sum.tombstones + table.facts().tombstones,
@@ -25,7 +22,7 @@ impl Census {
     }
 
     /// Whether a quarter of the entries are tombstones. Most hide another entry, so about half is garbage.
-    pub(in crate::storage::lsm) fn needs_cleanup(self) -> bool {
+    pub(crate) fn needs_cleanup(self) -> bool {
         self.tombstones >= TOMBSTONES_MIN.max(self.entries / 4)
     }
 }

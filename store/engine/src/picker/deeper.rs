@@ -9,8 +9,8 @@ use std::cmp::Ordering;
 
 use super::span::Span;
 use super::{Candidate, PickerInput, Task};
-use crate::storage::lsm::levels::{LAST, Placed};
-use crate::storage::lsm::table::TableFacts;
+use crate::levels::{LAST, Placed};
+use crate::table::TableFacts;
 
 /// Picks the table of `level` that is cheapest to merge downwards.
 pub(super) fn pick<T: Placed + Clone>(picture: &PickerInput<'_, T>, level: usize) -> Option<Task> {

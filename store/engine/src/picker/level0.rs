@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 use super::span::Span;
 use super::{Candidate, Kind, PickerInput, Task};
-use crate::storage::lsm::levels::{LAST, Placed};
+use crate::levels::{LAST, Placed};
 
 pub(super) fn pick<T: Placed + Clone>(picture: &PickerInput<'_, T>) -> Option<Task> {
     let candidates: Vec<Candidate> =

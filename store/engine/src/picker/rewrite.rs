@@ -5,13 +5,10 @@
 
 use super::span::Span;
 use super::{Kind, Task};
-use crate::storage::lsm::levels::{Levels, Placed};
+use crate::levels::{Levels, Placed};
 
 /// Returns the task that rewrites one of `tables`, or `None` if none of them is live.
-pub(in crate::storage::lsm) fn rewrite<T: Placed + Clone>(
-    levels: &Levels<T>,
-    tables: &[u64],
-) -> Option<Task> {
+pub(crate) fn rewrite<T: Placed + Clone>(levels: &Levels<T>, tables: &[u64]) -> Option<Task> {
     let (level, table) = levels.iter().find(|(_, table)| tables.contains(&table.facts().number))?;
     let span = Span::of(table.facts());
     let meets = |below| levels.overlapping(below, span.from, span.to).next().is_some();

@@ -1,6 +1,6 @@
 //! An inclusive range of keys.
 
-use crate::storage::lsm::table::TableFacts;
+use crate::table::TableFacts;
 
 /// The keys from `from` to `to`, both included.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -20,7 +20,7 @@
 use std::cmp::Reverse;
 
 use super::Shape;
-use crate::storage::lsm::levels::{LAST, LEVELS, Levels, Placed};
+use crate::levels::{LAST, LEVELS, Levels, Placed};
 
 /// Target sizes of all levels.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,8 +73,8 @@ impl Targets {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::lsm::levels::{Edit, Place};
-    use crate::storage::lsm::table::TableFacts;
+    use crate::levels::{Edit, Place};
+    use crate::table::TableFacts;
 
     const SHAPE: Shape =
         Shape { level0_trigger: 4, level1_bytes: 256, fanout: 10, table_bytes: 64 };

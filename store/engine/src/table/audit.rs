@@ -12,7 +12,7 @@ use super::super::filter;
 use super::block::{self, BlockCursor};
 use super::guide::Guide;
 use super::{KeyRange, Table, Wrong};
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// Result of verifying a whole table.
 #[derive(Debug, Default)]

@@ -12,8 +12,8 @@ use std::ops::Range;
 use bytes::{BufMut, Bytes};
 
 use super::format::{RESTART_INTERVAL, length_u32, put_varint, take_varint, u32_at};
-use crate::storage::lsm::Found;
-use crate::storage::lsm::cursor::EntryRef;
+use crate::Found;
+use crate::cursor::EntryRef;
 
 /// The bytes are not a valid data block, although their checksum matches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,10 +5,10 @@
 
 use std::ops::Range;
 
+use vfs::VfsFile;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::super::compression::Compression;
-use super::super::vfs::VfsFile;
 use super::format::{Place, TRAILER_BYTES, placed};
 
 /// After damage both ends of the next block are unknown. These limits keep that search short: how

@@ -6,7 +6,7 @@
 //! A *merge* reads each block exactly once, so it reads whole partitions and caches nothing.
 //!
 //! A merge may skip a damaged block, or a table without a readable index, if the range was repaired (see
-//! [`quarantine`](crate::storage::lsm::quarantine)). A scan never does.
+//! [`quarantine`](crate::quarantine)). A scan never does.
 
 use std::sync::Arc;
 
@@ -15,8 +15,8 @@ use bytes::Bytes;
 use super::block::{BlockCursor, Malformed};
 use super::guide::Guide;
 use super::{Table, open_block, read};
-use crate::storage::engine::EngineError;
-use crate::storage::lsm::cursor::{Cursor, EntryRef};
+use crate::cursor::{Cursor, EntryRef};
+use crate::interface::EngineError;
 
 /// Number of consecutive uncached blocks in a partition after which a scan counts as long.
 const MISSES_MAX: usize = 2;

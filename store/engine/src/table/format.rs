@@ -36,10 +36,10 @@
 //! (misdirected writes).
 
 use bytes::{Buf, BufMut};
+use instrumentation::bug::Bug;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::super::compression::Compression;
-use crate::bug::Bug;
 
 /// Magic number at the start and at the end of a table.
 pub(super) const MAGIC: [u8; 8] = *b"schsst\0\x01";

@@ -18,13 +18,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use vfs::VfsFile;
 
 use super::Found;
 use super::cache::BlockCache;
 use super::compression::{Compression, unpack};
 use super::quarantine::{DamagedRange, Quarantine};
-use super::vfs::VfsFile;
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 mod audit;
 mod block;

@@ -15,12 +15,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use vfs::{Vfs, VfsFile};
 
 use super::format::{FOOTER_BYTES, Footer, MAGIC, Place, Properties};
 use super::index::Index;
 use super::{KeyRange, Shared, Table, TableFacts, Wrong, open_block, read};
-use crate::storage::engine::EngineError;
-use crate::storage::lsm::vfs::{Vfs, VfsFile};
+use crate::interface::EngineError;
 
 impl Table {
     /// Opens table `number` at `path`. Verifies footer, top index and properties; partitions are verified

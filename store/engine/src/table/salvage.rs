@@ -8,16 +8,16 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use vfs::VfsFile;
 
 use super::super::directory::Directory;
-use super::super::vfs::VfsFile;
 use super::block::BlockCursor;
 use super::carve::carve;
 use super::format::{MAGIC, Place};
 use super::guide::Guide;
 use super::index::Index;
 use super::{Shared, Table, TableFacts, Wrong, open_block, read};
-use crate::storage::engine::EngineError;
+use crate::interface::EngineError;
 
 /// A key and its value, or `None` for a tombstone.
 type OwnedEntry = (Bytes, Option<Bytes>);

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
+use vfs::{Vfs, VfsFile};
 
 use super::super::compression::{Compression, Packer};
 use super::super::filter;
@@ -19,9 +20,8 @@ use super::format::{FOOTER_BYTES, Footer, MAGIC, Place, Properties, length_u32, 
 use super::guide;
 use super::index::{IndexBuilder, separator};
 use super::pieces::Pieces;
-use crate::background::give_way;
-use crate::storage::engine::EngineError;
-use crate::storage::lsm::vfs::{Vfs, VfsFile};
+use crate::interface::EngineError;
+use crate::time_slice::give_way;
 
 /// Amount of data that is buffered before it is written.
 const BUFFER_BYTES: usize = 512 << 10;

@@ -74,7 +74,7 @@ impl<'a> Walk<'a> {
     /// The next keys and their records, as stored; `None` when there are no more.
     pub(super) fn next(&mut self) -> Result<Option<Vec<(Bytes, Bytes)>>, ReplicaError> {
         let Some(from) = self.from.take() else { return Ok(None) };
-        let RangePage { pairs, skipped, resume_after } =
+        let RangePage { pairs, skipped, resume_after, .. } =
             self.engine.scan_range(&from, &self.end, self.page)?;
         self.from = resume_after.map(|last| layout::after(&last));
         self.skipped += skipped;

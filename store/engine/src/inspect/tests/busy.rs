@@ -3,9 +3,10 @@
 use std::io;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use super::super::super::vfs::{Lock, Vfs, VfsFile};
+use vfs::{Lock, Vfs, VfsFile};
+
 use super::*;
-use crate::storage::lsm::inspect::Owner;
+use crate::inspect::Owner;
 
 struct Busy {
     disk: ModelDisk,

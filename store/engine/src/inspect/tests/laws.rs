@@ -1,10 +1,10 @@
 //! Properties of an inspection: it finds every damaged byte, predicts a start exactly and changes nothing.
 
 use test_size::{sample, scaled};
+use vfs::Remains;
 
 use super::*;
-use crate::storage::lsm::inspect::{Progress, Start};
-use crate::storage::lsm::vfs::Remains;
+use crate::inspect::{Progress, Start};
 
 /// Checks that the inspection predicts exactly the error that a start reports.
 fn foretold(disk: &ModelDisk, what: &str) {

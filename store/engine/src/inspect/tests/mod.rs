@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use vfs::ModelDisk;
 
 use super::super::compression::Compression;
 use super::super::options::Options;
@@ -11,10 +12,9 @@ use super::super::picker::Shape;
 use super::super::pressure::{Bound, Bounds};
 use super::super::table::TableShape;
 use super::super::tree::Tree;
-use super::super::vfs::ModelDisk;
 use super::{Inspection, Verification, inspect, verify};
-use crate::config::Sync;
-use crate::storage::engine::{Batch, EngineError};
+use crate::Sync;
+use crate::interface::{Batch, EngineError};
 
 mod busy;
 mod laws;

@@ -1,7 +1,7 @@
 //! Snapshots of the text output. Salts are random, but no length depends on them.
 
 use super::*;
-use crate::storage::lsm::inspect::{Owner, Start};
+use crate::inspect::{Owner, Start};
 
 #[test]
 fn a_sound_directory() {

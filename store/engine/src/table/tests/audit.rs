@@ -3,7 +3,7 @@
 use super::super::format::{FOOTER_BYTES, MAGIC, Place, TRAILER_BYTES, seal, u32_at};
 use super::disk::Disk;
 use super::{NUMBER, numbered, open, path, small, write};
-use crate::storage::lsm::compression::Compression;
+use crate::compression::Compression;
 
 /// Writes a table, forges one of its blocks with a valid checksum, and returns the errors that an audit
 /// reports.

@@ -7,7 +7,7 @@ use test_size::sample;
 
 use super::super::format::{FOOTER_BYTES, MAGIC, Place, TRAILER_BYTES, seal};
 use super::*;
-use crate::storage::lsm::quarantine::DamagedRange;
+use crate::quarantine::DamagedRange;
 
 /// A short version of [`numbered`], because every byte of its table is damaged in turn.
 fn few() -> Model {

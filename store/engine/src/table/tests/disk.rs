@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 
-use crate::storage::lsm::vfs::{Lock, Vfs, VfsFile};
+use vfs::{Lock, Vfs, VfsFile};
 
 /// Files by path.
 #[derive(Debug, Default)]

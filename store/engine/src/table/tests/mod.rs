@@ -7,10 +7,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::{Access, Shared, Table, TableFacts, TableShape, TableWriter};
-use crate::storage::engine::EngineError;
-use crate::storage::lsm::compression::Compression;
-use crate::storage::lsm::cursor::Cursor;
-use crate::storage::lsm::{Found, filter};
+use crate::compression::Compression;
+use crate::cursor::Cursor;
+use crate::interface::EngineError;
+use crate::{Found, filter};
 
 mod audit;
 mod damage;
