@@ -7,6 +7,9 @@
 //!
 //! This module builds the rustdoc JSON that the tool compares. The tool's own build ignores
 //! `Cargo.lock`, compiles the dependencies again for each crate, and cannot follow a renamed package.
+//! Hidden items and those of internal crates are compared too.
+
+mod rustdoc;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -71,12 +74,11 @@ pub fn run(root: &Path, names: &[String]) -> Result<()> {
         .with_context(|| format!("failed to read {EXCEPTIONS}"))?;
     let exceptions = parse_exceptions(&text)?;
     let scratch = root.join("target/semver");
-    let current = document(root, &scratch.join("current"), &scope.crates)?;
+    let current = scratch.join("api/current");
+    document(root, &scratch.join("current"), &scope.crates, &current)?;
     let mut breaks = Vec::new();
     for &commit in &scope.baselines {
-        let source = scratch.join(commit);
-        export(root, commit, &source)?;
-        let baseline = document(&source, &source.join("target"), &scope.crates)?;
+        let baseline = document_baseline(root, &scratch, commit, &scope.crates)?;
         for krate in &scope.crates {
             let report = compare(root, krate, &baseline, &current)?;
             breaks.extend(parse_report(&report).iter().filter_map(|(lint, item)| {
@@ -93,30 +95,71 @@ pub fn run(root: &Path, names: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// Writes the files of `commit` into `folder`. They get the commit's time, so builds stay cached.
+/// Returns a folder with the rustdoc JSON of `commit`, which is built once for each toolchain.
+fn document_baseline(
+    root: &Path,
+    scratch: &Path,
+    commit: &str,
+    crates: &[&str],
+) -> Result<PathBuf> {
+    let toolchain = command::output(&mut cargo(root, "--version"))?;
+    let output = scratch
+        .join("api")
+        .join(toolchain.replace(|c: char| !c.is_alphanumeric(), "-"))
+        .join(commit);
+    if !crates.iter().all(|krate| output.join(krate).with_extension("json").exists()) {
+        let source = scratch.join(commit);
+        export(root, commit, &source)?;
+        document(&source, &scratch.join("baselines"), crates, &output)?;
+    }
+    Ok(output)
+}
+
+/// Writes the files of `commit` into `folder`. They get the current time: the baselines share a target
+/// directory, and cargo would otherwise reuse the crates of another commit.
 fn export(root: &Path, commit: &str, folder: &Path) -> Result<()> {
     fs::create_dir_all(folder).with_context(|| format!("failed to create {}", folder.display()))?;
     let archive = folder.with_extension("tar");
     let mut git = Command::new("git");
     command::run(git.current_dir(root).args(["archive", commit, "--output"]).arg(&archive))
         .with_context(|| format!("failed to export {commit}; try `git fetch --unshallow`"))?;
-    command::run(Command::new("tar").arg("-xf").arg(&archive).arg("-C").arg(folder))
+    command::run(Command::new("tar").arg("-xmf").arg(&archive).arg("-C").arg(folder))
 }
 
-/// Builds the rustdoc JSON of the workspace at `source`, and returns the folder that holds it.
-fn document(source: &Path, target: &Path, crates: &[&str]) -> Result<PathBuf> {
+/// Builds the rustdoc JSON of the workspace at `source`, and writes that of `crates` to `output`.
+fn document(source: &Path, target: &Path, crates: &[&str], output: &Path) -> Result<()> {
     let mut doc = cargo(source, "doc --locked --lib --no-deps");
     // The package of `harness` has been renamed, and depends on all others anyway.
     if crates.contains(&"harness") {
         doc.args(["--workspace", "--exclude", "ci"]);
     } else {
-        doc.args(crates.iter().flat_map(|krate| ["--package", krate]));
+        doc.args(
+            with_path_dependencies(source, crates)?.iter().flat_map(|name| ["--package", name]),
+        );
     }
     // JSON output is unstable. The tool enables it in the same way.
     doc.env("RUSTC_BOOTSTRAP", "1").env("RUSTDOCFLAGS", RUSTDOC_FLAGS);
     doc.env("CARGO_PROFILE_DEV_OPT_LEVEL", "0").env("CARGO_PROFILE_DEV_DEBUG", "false");
     command::run(doc.arg("--target-dir").arg(target))?;
-    Ok(target.join("doc"))
+    fs::create_dir_all(output).with_context(|| format!("failed to create {}", output.display()))?;
+    for krate in crates {
+        let (merged, path) = (
+            rustdoc::load(&target.join("doc"), krate, &CRATES)?,
+            output.join(krate).with_extension("json"),
+        );
+        fs::write(&path, merged.to_string())
+            .with_context(|| format!("failed to write {}", path.display()))?;
+    }
+    Ok(())
+}
+
+/// Returns `packages` and those that they depend on in the workspace at `source`.
+fn with_path_dependencies(source: &Path, packages: &[&str]) -> Result<BTreeSet<String>> {
+    let mut tree = cargo(source, "tree --locked --edges normal --prefix none");
+    let tree = command::output(tree.args(packages.iter().flat_map(|name| ["--package", name])))?;
+    // As in `store v0.2.0 (/path/to/store)`.
+    let local = tree.lines().filter(|line| line.contains(" (/"));
+    Ok(local.filter_map(|line| line.split(' ').next()).map(str::to_owned).collect())
 }
 
 /// Returns the tool's report on one crate, given two folders of rustdoc JSON.
@@ -162,7 +205,8 @@ fn describe(lint: &str, item: &str) -> Option<String> {
     match lint {
         // A new variant renumbers those after it.
         "enum_variant_added" | "enum_no_repr_variant_discriminant_changed" => None,
-        _ if lint.ends_with("_now_doc_hidden") || lint.ends_with("_marked_deprecated") => None,
+        // `…_now_doc_hidden` is not allowed: it means that `rustdoc` has missed an attribute.
+        _ if lint.ends_with("_marked_deprecated") => None,
         "constructible_struct_adds_field" => {
             let field = item.trim_start_matches("field ");
             Some(format!("gains_fields {}", field.split('.').next().unwrap_or(field)))
@@ -259,7 +303,7 @@ Failed in:
     #[test]
     fn new_variants_are_allowed_and_new_fields_are_named_by_their_struct() {
         assert_eq!(describe("enum_variant_added", "variant Bug:A"), None);
-        assert_eq!(describe("struct_now_doc_hidden", "struct Ring"), None);
+        assert_eq!(describe("type_marked_deprecated", "struct Ring"), None);
         let entry = describe("constructible_struct_adds_field", "field Config.seeds");
         assert_eq!(entry.unwrap(), "gains_fields Config");
     }
