@@ -51,12 +51,14 @@ mod tests {
     fn every_key_lies_in_the_extent_of_its_tree() {
         let placement = placement();
         let all = Bucket(0)..=Bucket(u16::MAX);
+        let mut extents = std::collections::BTreeMap::new();
         for number in 0..5000 {
             let key = format!("a:{number}");
             let (tree, bucket) = (placement.home(key.as_bytes()).tree, Bucket::of(key.as_bytes()));
-            let holds =
-                |within| extent(&placement, tree, &within).iter().any(|it| it.contains(&bucket));
-            assert!(holds(all.clone()) && holds(bucket..=bucket), "{key}");
+            let whole = extents.entry(tree).or_insert_with(|| extent(&placement, tree, &all));
+            for ranges in [&*whole, &extent(&placement, tree, &(bucket..=bucket))] {
+                assert!(ranges.iter().any(|it| it.contains(&bucket)), "{key}");
+            }
         }
     }
 

@@ -41,9 +41,8 @@ impl Content {
         }
         let begin = usize::try_from(offset).expect("a modelled file fits into memory");
         let end = begin + bytes.len();
-        if end > self.bytes.len() {
-            self.bytes.resize(end, 0);
-        }
+        // `resize` writes one byte at a time in unoptimized builds, which dominates tests of power losses.
+        self.bytes.append(&mut vec![0; end.saturating_sub(self.bytes.len())]);
         self.bytes[begin..end].copy_from_slice(bytes);
         self.length = self.length.max(end as u64);
     }
