@@ -1,6 +1,5 @@
 //! Keyspaces that get another policy and keep their values: online, or by a recovery.
 
-use futures_util::future::join_all;
 use store::client::resp::Reply;
 use store::node::recover_directory;
 use store::{Causality, Policy};
@@ -178,14 +177,15 @@ async fn check_conversion_to_siblings(policy: &str, causality: Causality) {
 
 #[tokio::test]
 async fn a_conversion_to_siblings_revives_no_value_of_a_stale_replica() {
-    let cases = [
-        ("lww", Causality::Dotted),
-        ("register", Causality::Dotted),
-        ("consensus", Causality::Dotted),
-        ("lww", Causality::ServerVector),
-    ];
-    join_all(cases.map(|(policy, causality)| check_conversion_to_siblings(policy, causality)))
-        .await;
+    check_conversion_to_siblings("lww", Causality::Dotted).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn no_other_policy_or_causality_revives_a_value_of_a_stale_replica() {
+    check_conversion_to_siblings("register", Causality::Dotted).await;
+    check_conversion_to_siblings("consensus", Causality::Dotted).await;
+    check_conversion_to_siblings("lww", Causality::ServerVector).await;
 }
 
 #[tokio::test]
