@@ -2,8 +2,8 @@
 //!
 //! - Crates import only the crates that the diagram in ARCHITECTURE.md allows, according to their
 //!   manifests.
-//! - In crates with layers, modules import only earlier layers, and the registries of later ones.
-//! - The planner and the runner do not import the bundled store.
+//! - In crates with layers, modules import only earlier layers. Only `compat.rs` is exempt.
+//! - Below the commands, only the bundled target knows the store, and only the YAML target its definitions.
 //! - Each file begins with a `//!` comment, has at most 400 lines without tests, and a name that
 //!   says what it holds.
 //! - The checker uses no clock, no async and no randomness.
@@ -17,13 +17,18 @@ use anyhow::{Context, Result};
 
 use crate::manifest::names;
 
-/// The crates that each crate may import.
+/// The folder of each crate, and the crates that it may import.
 const EDGES: &[(&str, &[&str])] = &[
-    ("store", &[]),
+    ("store/instrumentation", &[]),
+    ("store/vfs", &[]),
+    ("store/yaml", &[]),
+    ("store/engine", &["instrumentation", "vfs"]),
+    ("store", &["engine", "instrumentation", "vfs", "yaml"]),
     ("checker", &[]),
     ("workloads", &["checker", "store"]),
     ("results", &["checker"]),
-    ("harness", &["checker", "store", "workloads", "results"]),
+    ("harness/sandbox", &["vfs"]),
+    ("harness", &["checker", "store", "workloads", "results", "sandbox", "yaml"]),
     ("ci", &[]),
 ];
 
@@ -82,7 +87,7 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
             let name = path.strip_prefix(root).unwrap_or(path).display().to_string();
             complaints.extend(file_complaints(&name, &source));
             complaints.extend(layer_complaint(&name, &source));
-            complaints.extend(store_import(&name, &source));
+            complaints.extend(special_case(&name, &source));
             text.push_str(&source);
         }
         complaints.extend(edge_complaints(krate, &manifest));
@@ -104,7 +109,8 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
 fn edge_complaints(krate: &str, manifest: &str) -> Vec<String> {
     let allowed = EDGES.iter().find(|(name, _)| *name == krate).map_or(&[][..], |(_, to)| to);
     let forbidden = |name: &String| {
-        EDGES.iter().any(|(krate, _)| krate == name) && !allowed.contains(&name.as_str())
+        EDGES.iter().any(|(folder, _)| Path::new(folder).ends_with(name))
+            && !allowed.contains(&name.as_str())
     };
     let in_tests = names(manifest, "dev-dependencies").into_iter();
     let in_tests = in_tests.filter(|name| !TEST_EDGES.contains(&(krate, name.as_str())));
@@ -118,32 +124,60 @@ fn edge_complaints(krate: &str, manifest: &str) -> Vec<String> {
 
 /// Returns the first import of a later layer.
 fn layer_complaint(name: &str, source: &str) -> Option<String> {
-    let (krate, path) = name.split_once("/src/")?;
+    let (krate, path) = name.split_once("/src/").filter(|_| !is_exempt(name))?;
     let (_, layers) = LAYERS.iter().find(|(layered, _)| *layered == krate)?;
     let own = path.split(['/', '.']).next()?;
     let at = layers.iter().position(|layer| *layer == own)?;
-    let imports = |layer: &str| {
-        let (path, registry) = (format!("crate::{layer}"), format!("crate::{layer}::registry"));
-        code_lines(source).any(|line| names_crate(&line.replace(&registry, ""), &path))
-    };
+    let imports =
+        |layer: &str| code_lines(source).any(|line| names_path(line, &format!("crate::{layer}")));
     let later = layers[at + 1..].iter().find(|layer| imports(layer))?;
     Some(format!("{name}: the layer `{own}` must not import `{later}`, which comes after it"))
 }
 
-/// Returns a violation if the planner or the runner imports `store`. One file may: it has the store's
-/// options, whose types are in public fields of suites.
-fn store_import(name: &str, source: &str) -> Option<String> {
-    let is_generic = name.starts_with("harness/src/plan/") || name.starts_with("harness/src/run/");
-    let is_exempt =
-        name == "harness/src/plan/suite/store_options.rs" || name.ends_with("/tests.rs");
-    (is_generic && !is_exempt && code_lines(source).any(|line| names_crate(line, "store")))
-        .then(|| format!("{name}: must not import `store`; use the trait `Target`"))
+/// Returns a violation if generic code of the harness names one target or one fault.
+fn special_case(name: &str, source: &str) -> Option<String> {
+    let path = name.strip_prefix("harness/src/").filter(|_| !is_exempt(name))?;
+    let is_in = |folders: &[&str]| folders.iter().any(|it| path.starts_with(it));
+    let is_below_faults = is_in(&["plan/", "cluster/", "run/"]);
+    if !is_below_faults && !is_in(&["faults/", "targets/yaml/", "targets/templates.rs"]) {
+        return None;
+    }
+    let names_target = |line: &str| {
+        names_crate(line, "store")
+            || [
+                "targets::bundled",
+                "targets::yaml",
+                "cluster::control",
+                "(Capability::Instrumented",
+            ]
+            .iter()
+            .any(|it| line.contains(it))
+    };
+    let names_fault = |line: &str| {
+        ["Act::", "FaultSpec::"]
+            .iter()
+            .any(|it| line.split(it).skip(1).any(|rest| rest.starts_with(char::is_uppercase)))
+    };
+    let line = code_lines(source)
+        .find(|line| names_target(line) || is_below_faults && names_fault(line))?;
+    Some(format!("{name}: must use the traits of targets and faults, not `{}`", line.trim()))
+}
+
+fn is_exempt(name: &str) -> bool {
+    name.ends_with("/compat.rs") || name.ends_with("/tests.rs")
+}
+
+/// Whether `line` has `path`, and not only a longer name that begins with it.
+fn names_path(line: &str, path: &str) -> bool {
+    line.split(path)
+        .skip(1)
+        .any(|rest| !rest.starts_with(|it: char| it.is_alphanumeric() || it == '_'))
 }
 
 /// Returns the lines that are neither comments nor tests.
 fn code_lines(source: &str) -> impl Iterator<Item = &str> {
-    let lines = source.lines().take_while(|line| *line != "#[cfg(test)]");
-    lines.filter(|line| !line.trim_start().starts_with("//"))
+    let code = source.split("mod tests {").next().unwrap_or(source);
+    code.lines().filter(|line| !line.trim_start().starts_with("//"))
 }
 
 /// Returns dependencies that a crate declares but never uses.
@@ -219,7 +253,10 @@ fn collect(folder: &Path, sources: &mut Vec<PathBuf>) -> Result<()> {
     let mut paths: Vec<PathBuf> = entries.iter().map(std::fs::DirEntry::path).collect();
     paths.sort();
     for path in paths {
-        if path.is_dir() && path.file_name().is_some_and(|name| name != "target") {
+        let is_other_crate = EDGES.iter().any(|(krate, _)| path.ends_with(krate))
+            && path.join("Cargo.toml").exists();
+        if path.is_dir() && !is_other_crate && path.file_name().is_some_and(|name| name != "target")
+        {
             collect(&path, sources)?;
         } else if path.extension().is_some_and(|extension| extension == "rs") {
             sources.push(path);
@@ -246,12 +283,21 @@ mod tests {
     }
 
     #[test]
-    fn the_runner_knows_targets_only_through_their_registry() {
+    fn the_runner_knows_targets_and_faults_only_through_traits() {
         let runner = "harness/src/run/worker.rs";
-        assert!(store_import(runner, "use store::Config;").is_some());
-        assert!(store_import("harness/src/targets/bundled/mod.rs", "use store::Config;").is_none());
+        assert!(special_case(runner, "use store::Config;").is_some());
+        assert!(special_case("harness/src/targets/bundled/mod.rs", "use store::Config;").is_none());
         assert!(layer_complaint(runner, "use crate::targets::bundled::Bundled;").is_some());
-        assert!(layer_complaint(runner, "use crate::targets::registry::resolve;").is_none());
+        assert!(layer_complaint(runner, "use crate::targets::registry::resolve;").is_some());
+        assert!(layer_complaint(runner, "#[cfg(test)]\nmod fakes;\nuse crate::faults;").is_some());
+        assert!(special_case(runner, "if let Act::Kill(nodes) = act {").is_some());
+        assert!(
+            special_case("harness/src/faults/kill.rs", "use crate::targets::yaml::Definition;")
+                .is_some()
+        );
+        assert!(
+            layer_complaint("harness/src/plan/compat.rs", "use crate::faults::registry;").is_none()
+        );
     }
 
     #[test]

@@ -14,8 +14,9 @@
 
 #[doc(inline)]
 pub use checker::{
-    Anomaly, Budget, CheckResult, Checker, Counterexample, Event, Finding, Function, History,
-    ModelChecker, Operation, SequentialModel, TypedHistory, Value, Verdict, check, check_within,
+    Anomaly, AwaitedData, Budget, CheckResult, Checker, Counterexample, Event, Finding, Function,
+    History, ModelChecker, Operation, SequentialModel, TypedHistory, Value, Verdict, check,
+    check_within,
 };
 #[doc(inline)]
 pub use sandbox::network::{grudge::Grudge, impairment::Impairment};

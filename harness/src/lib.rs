@@ -25,9 +25,6 @@ pub mod run;
 pub mod targets;
 mod trials;
 
-// Parses YAML within limits. It is in `store` only because that imports no other crate.
-use store::yaml;
-
 #[doc(hidden)]
 pub use compat::*;
 #[doc(hidden)]

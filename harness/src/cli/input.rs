@@ -61,7 +61,7 @@ pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
         }
     };
     // No context is added, because a `SuiteError` names the file and shows the line itself.
-    if text.len() > store::yaml::BYTES_MAX / 8 {
+    if text.len() > yaml::BYTES_MAX / 8 {
         // Trying a large file as a plan and as a benchmark too would delay its refusal.
         return Suite::parse(name, &text).inspect(warn).map_err(Failure::usage);
     }

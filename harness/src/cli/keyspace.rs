@@ -128,7 +128,7 @@ async fn fetch(server: &Endpoint) -> Result<Keyspaces> {
     let Reply::Bulk(text) = ask(server, &["KV.KEYSPACES"]).await? else {
         bail!("KV.KEYSPACES did not return a string")
     };
-    store::yaml::parse(&text).context("KV.KEYSPACES did not return keyspaces")
+    yaml::parse(&text).context("KV.KEYSPACES did not return keyspaces")
 }
 
 fn as_configuration(keyspaces: &Keyspaces) -> Result<String> {

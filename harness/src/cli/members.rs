@@ -232,7 +232,7 @@ async fn map(server: &Endpoint) -> Result<ClusterMap> {
     let Reply::Bulk(text) = ask(server, &["KV.MAP"]).await? else {
         bail!("KV.MAP did not return a string")
     };
-    store::yaml::parse(&text).context("KV.MAP did not return a map")
+    yaml::parse(&text).context("KV.MAP did not return a map")
 }
 
 /// Describes the step of a change of members that is under way, in one line.

@@ -137,7 +137,7 @@ pub(super) fn read_config(path: &Path) -> Result<store::Config, Failure> {
     let text = text_file::read(path)
         .with_context(|| format!("failed to read {}", path.display()))
         .map_err(Failure::usage)?;
-    store::yaml::parse(&text)
+    yaml::parse(&text)
         .with_context(|| format!("{} is not the configuration of a node", path.display()))
         .map_err(Failure::usage)
 }

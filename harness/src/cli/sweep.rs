@@ -39,7 +39,7 @@ pub(crate) struct SweepArguments {
     /// Faults, separated by commas [default: the table's, else partition,delay,kill,pause]
     #[arg(long, value_enum, value_delimiter = ',')]
     fault: Vec<Fault>,
-    /// How long each of these faults lasts [default: 2.5s; for external targets 6s]
+    /// How long each of these faults lasts, and the least time measured before it [default: 2.5s; for external targets 6s]
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     lasting: Option<Duration>,
     #[command(flatten)]

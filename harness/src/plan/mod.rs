@@ -119,7 +119,7 @@ impl Plan {
     /// Parses and validates `text`. `name` is the file name shown in errors.
     pub fn parse(name: &str, text: &str) -> Result<Plan, SuiteError> {
         let text = without_mark(text);
-        let plan: Plan = crate::yaml::parse_within(text.as_bytes(), Plan::BYTES_MAX)
+        let plan: Plan = yaml::parse_within(text.as_bytes(), Plan::BYTES_MAX)
             .map_err(|error| SuiteError::syntax(name, text, &error))?;
         validate::validate(&plan).map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
         Ok(plan)

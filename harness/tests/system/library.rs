@@ -13,6 +13,7 @@ use workloads::{BoxFuture, Driver, RegisterOptions, Speaks, Workload, WorkloadOp
 
 use crate::faults::custom::schism;
 use crate::require;
+use crate::workspace::SCHISM;
 use crate::workspace::{Workspace, assert_has};
 
 /// Servers that share no data. Their list of members is in the harness's process.
@@ -34,7 +35,7 @@ impl Target for Standalone {
         let member = format!("{{ node: n, client: '{address}', peer: '127.0.0.1:0' }}");
         let config = format!("{{ cluster: c, node: n, data: '{data}', members: [{member}] }}");
         let path = node.home.join("server.yaml").display().to_string();
-        let mut launch = Launch::new([env!("CARGO_BIN_EXE_schism"), "node", "--config", &path]);
+        let mut launch = Launch::new([SCHISM, "node", "--config", &path]);
         launch.files.insert("server.yaml".to_owned(), config);
         launch.program = Some(launch.command[0].clone());
         Ok(launch)
@@ -117,7 +118,7 @@ faults: [{{ {fault}, at: 0s, lasting: 2s }} }}]"
 fn a_runner_returns_verdicts_and_an_error_without_one() {
     let workspace = Workspace::new();
     std::env::set_current_dir(workspace.path("")).unwrap();
-    let runner = Runner::new(env!("CARGO_BIN_EXE_schism"), workspace.path("runs"));
+    let runner = Runner::new(SCHISM, workspace.path("runs"));
     runner.run("good.yaml", 1).unwrap().assert_valid();
     let invalid = runner.run("stale-reads", 1).unwrap();
     assert_eq!(invalid.verdict, Verdict::Invalid);

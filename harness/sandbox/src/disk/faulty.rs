@@ -16,7 +16,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-use store::storage::lsm::vfs::{Lock, SystemDisk, Vfs, VfsFile};
+use vfs::{Lock, SystemDisk, Vfs, VfsFile};
 
 use super::book::{Directory, Entry, Fate, FileId, NameChange, UnsyncedChanges};
 use super::faulty_file::{FaultyFile, Shared};

@@ -12,7 +12,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use store::storage::lsm::vfs::VfsFile;
+use vfs::VfsFile;
 
 use super::book::{Fate, FileId, Undo, What};
 use super::orders::{Faults, Operation};

@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde::Serialize;
-use store::storage::lsm::vfs::in_turn;
+use vfs::in_turn;
 
 use super::book::{Entry, Fate, FileId, Undo, UnsyncedChanges};
 use super::faulty_file::Changes;

@@ -49,7 +49,7 @@ impl PolicyFile {
 
     fn parse(name: &str, text: &str) -> Result<PolicyFile, SuiteError> {
         let file: PolicyFile =
-            store::yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
+            yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
         let checked = file.validate();
         checked.map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
         Ok(file)
@@ -93,7 +93,7 @@ fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), 
         }
         return Ok(());
     };
-    let config: store::Config = store::yaml::parse(text)
+    let config: store::Config = yaml::parse(text)
         .map_err(|error| mistake(format!("is not a valid node configuration: {error}")))?;
     if config.node != node {
         return Err(

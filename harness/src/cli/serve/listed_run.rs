@@ -100,7 +100,7 @@ fn planned(directory: &Path, name: &str, files: &Files) -> ListedRun {
 
 /// Reads a plan as plain values, so that one of any release can be read.
 pub(super) fn plan(path: &Path) -> Option<Value> {
-    store::yaml::parse_within(
+    yaml::parse_within(
         crate::cli::text_file::read(path).ok()?.as_bytes(),
         crate::plan::Plan::BYTES_MAX,
     )

@@ -87,10 +87,8 @@ fn create(arguments: &UpArguments) -> Result<Vec<NodeFile>> {
     let (mut files, mut texts) = (Vec::new(), Vec::new());
     for number in 1..=arguments.nodes.unwrap_or(NODES) {
         let text = render(arguments, number)?;
-        let file = NodeFile::new(
-            arguments.dir.join(format!("n{number}.yaml")),
-            store::yaml::parse(&text)?,
-        );
+        let file =
+            NodeFile::new(arguments.dir.join(format!("n{number}.yaml")), yaml::parse(&text)?);
         let file = file.context("--nodes, --policy, -n, -r and -w do not fit together")?;
         file.check_ports("Choose other ports with --port")?;
         files.push(file);

@@ -80,7 +80,7 @@ impl Benchmark {
             let Suite { suite, about, cluster, .. } = Suite::parse(name, text)?;
             Document { suite, about, cluster, bench: Options::default() }
         } else {
-            crate::yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?
+            yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?
         };
         document.resolve(asked).map_err(|mistake| {
             let is_in_file =
@@ -209,7 +209,7 @@ impl Document {
 }
 
 fn has_key(text: &str, key: &str) -> bool {
-    let keys = crate::yaml::parse::<serde_yaml::Mapping>(text);
+    let keys = yaml::parse::<serde_yaml::Mapping>(text);
     keys.is_ok_and(|keys| keys.contains_key(key))
 }
 

@@ -136,7 +136,7 @@ fn offset(text: &str, line: usize, column: usize) -> usize {
 impl fmt::Display for SuiteError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let SuiteError { file, text, line, column, message, .. } = self;
-        if text.len() > crate::yaml::BYTES_MAX
+        if text.len() > yaml::BYTES_MAX
             || text
                 .lines()
                 .nth(line.saturating_sub(1))

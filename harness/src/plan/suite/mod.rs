@@ -313,7 +313,7 @@ impl Suite {
     pub fn parse(name: &str, text: &str) -> Result<Suite, SuiteError> {
         let text = without_mark(text);
         let suite: Suite =
-            crate::yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
+            yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
         validate(&suite).map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
         Ok(suite)
     }

@@ -182,7 +182,7 @@ fn workloads(suite: &Suite) -> Result<(), Mistake> {
         let keyspace = spec.keyspace();
         let name = spec.build().name();
         let at = steps!["workloads", index, "workload", name];
-        let has_keyspace = !matches!(spec, WorkloadSpec::TestTemplate(_));
+        let has_keyspace = !matches!(spec.without_command(), WorkloadSpec::TestTemplate(_));
         if has_keyspace && suite.cluster.supports(Capability::Keyspaces) {
             known_keyspace(suite, keyspace, at)?;
         }

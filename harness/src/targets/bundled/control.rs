@@ -83,7 +83,7 @@ pub async fn tombstones_reaped(node: SocketAddr, timeout: Duration) -> Result<u6
 /// Returns the map that a node uses.
 pub(crate) async fn map(node: impl Into<Endpoint>, timeout: Duration) -> Result<ClusterMap> {
     match ask(node, &["KV.MAP"], timeout).await? {
-        Reply::Bulk(text) => store::yaml::parse(&text).context("KV.MAP did not return a map"),
+        Reply::Bulk(text) => yaml::parse(&text).context("KV.MAP did not return a map"),
         other => bail!("KV.MAP returned {other:?}"),
     }
 }

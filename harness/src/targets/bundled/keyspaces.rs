@@ -113,7 +113,7 @@ fn read_config(node: &NodeContext) -> Result<store::Config> {
     let path = node.local_home.join(CONFIG_FILE);
     let text = std::fs::read_to_string(&path)
         .with_context(|| format!("failed to read {}", path.display()))?;
-    store::yaml::parse(&text).with_context(|| format!("failed to parse {}", path.display()))
+    yaml::parse(&text).with_context(|| format!("failed to parse {}", path.display()))
 }
 
 fn ring(Configuration { weights, sites, seeds, .. }: &Configuration) -> Ring {

@@ -59,7 +59,7 @@ pub(super) fn options(suite: &Suite) -> Result<(), Mistake> {
 /// Refuses `expiry` where its commands would all be rejected, so that the run would not test it.
 fn expiring_workloads(suite: &Suite) -> Result<(), Mistake> {
     for load in &suite.workloads {
-        if let WorkloadSpec::Register(options) = &load.workload
+        if let WorkloadSpec::Register(options) = load.workload.without_command()
             && options.expiry
             && let Some(keyspace) = suite.cluster.keyspaces.get(&options.keyspace)
             && (keyspace.quorum == Quorum::Sloppy || keyspace.policy == Policy::Siblings)

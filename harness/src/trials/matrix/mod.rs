@@ -98,7 +98,7 @@ impl Matrix {
     pub(crate) fn parse(name: &str, text: &str) -> Result<Matrix, SuiteError> {
         let text = without_mark(text);
         let document: Document =
-            store::yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
+            yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
         document.compose().map_err(|mistake| SuiteError::meaning(name, text, mistake))
     }
 

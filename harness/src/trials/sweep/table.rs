@@ -63,8 +63,8 @@ impl Table {
     pub(crate) fn parse(name: &str, text: &str) -> Result<Table, SuiteError> {
         let syntax = |error| SuiteError::syntax(name, text, &error);
         // This refuses a row that was copied and not renamed, which would silently replace the first.
-        store::yaml::parse::<serde_yaml::Value>(text).map_err(syntax)?;
-        let table: Table = store::yaml::parse(text).map_err(syntax)?;
+        yaml::parse::<serde_yaml::Value>(text).map_err(syntax)?;
+        let table: Table = yaml::parse(text).map_err(syntax)?;
         Ok(Table { source: Some((name.to_owned(), text.to_owned())), ..table })
     }
 

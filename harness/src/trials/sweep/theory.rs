@@ -49,7 +49,7 @@ pub(super) fn expected(
 ) -> Option<Expected> {
     let (quorum, settings) = (quorum(suite, keyspace)?, suite.cluster.keyspaces.get(keyspace)?);
     let load = suite.workloads.iter().find(|load| load.workload.keyspace() == keyspace)?;
-    let is_register = matches!(load.workload, WorkloadSpec::Register(_));
+    let is_register = matches!(load.workload.without_command(), WorkloadSpec::Register(_));
     if is_register == (settings.policy == Policy::Siblings) || !settings.causality.is_default() {
         return None;
     }

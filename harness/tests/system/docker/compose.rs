@@ -6,6 +6,7 @@ use std::{fs, thread};
 
 use super::engine::{base_image, docker};
 use crate::require;
+use crate::workspace::SCHISM;
 use crate::workspace::{Workspace, assert_has, expect, project};
 
 /// A copy of the example, whose containers, volumes and images are removed when this is dropped.
@@ -36,7 +37,7 @@ impl Deployment {
         here.script("cargo", "install -D schism /installed/bin/schism");
         here.write("builder", &format!("FROM {base}\nCOPY cargo /usr/local/bin/"));
         deployment.run(&format!("docker build -t {name}-builder -f builder ."));
-        fs::copy(env!("CARGO_BIN_EXE_schism"), here.path("schism")).unwrap();
+        fs::copy(SCHISM, here.path("schism")).unwrap();
         let images =
             format!("--build-arg BUILD_IMAGE={name}-builder --build-arg RUNTIME_IMAGE={base}");
         // The first stage gets a tag so that it can be removed.

@@ -3,12 +3,13 @@
 use std::fs::File;
 
 use super::engine::{BUNDLED_STORE, Containers, ETCD, docker, suite};
+use crate::workspace::SCHISM;
 use crate::workspace::{Workspace, assert_has, expect};
 
 /// Asserts that `suite` is valid, and runs in the network `mode`, with the options for `purpose`.
 fn assert_valid(purpose: &str, suite: &str, mode: &str) {
     let (containers, here) = (Containers::start(1, purpose), Workspace::new());
-    containers.install(env!("CARGO_BIN_EXE_schism"));
+    containers.install(SCHISM);
     if suite.contains(ETCD) {
         containers.install("etcd");
     }

@@ -24,7 +24,7 @@ use tempfile::TempDir;
 use crate::require;
 use crate::runner::skip;
 
-pub(crate) const SCHISM: &str = env!("CARGO_BIN_EXE_schism");
+pub(crate) use crate::workspace::SCHISM;
 const SSHD: &str = "/usr/sbin/sshd";
 const DEADLINE: Duration = Duration::from_mins(3);
 

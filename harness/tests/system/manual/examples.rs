@@ -8,6 +8,7 @@ use harness::plan::suite::Suite;
 use serde_yaml::{Mapping, Value};
 
 use super::{Page, check_pages};
+use crate::workspace::SCHISM;
 use crate::workspace::{Workspace, assert_has, project};
 
 /// Supplies the keys that an example leaves out.
@@ -69,7 +70,7 @@ fn every_yaml_example_parses() {
 #[ignore = "slow tier"]
 fn a_live_run_matches_the_snapshot_in_the_guide() {
     let here = Workspace::new();
-    let runner = harness::Runner::new(env!("CARGO_BIN_EXE_schism"), here.path("runs"));
+    let runner = harness::Runner::new(SCHISM, here.path("runs"));
     let suite = here.schism("suites stale-reads", 0).out;
     let mut suite: Value = serde_yaml::from_str(&suite).unwrap();
     suite["workloads"][0]["workload"]["register"]["checkers"] = vec!["stale-reads"].into();

@@ -7,6 +7,7 @@ use itertools::Itertools as _;
 
 use super::Page;
 use crate::require;
+use crate::workspace::SCHISM;
 use crate::workspace::{Workspace, assert_has, expect, project};
 
 /// Builds the Rust client from cached crates, and lints it.
@@ -80,7 +81,7 @@ fn the_commands_of_the_tutorial_end_as_it_says() {
         })
     });
     let here = Workspace::new();
-    let directory = Path::new(env!("CARGO_BIN_EXE_schism")).parent().unwrap();
+    let directory = Path::new(SCHISM).parent().unwrap();
     let path = format!("{}:{}", directory.display(), env::var("PATH").unwrap());
     let printed = expect(here.program("sh").args(["-exc", &lines.join("\n")]).env("PATH", path), 0);
     assert_has(&printed.out, "stale read (linearizability): ");

@@ -8,6 +8,8 @@ use std::process::Command;
 use regex_lite::Regex;
 use serde_json::Value;
 
+use crate::workspace::SCHISM;
+
 /// The keywords that refuse no value.
 const ANNOTATIONS: [&str; 7] = [
     "$schema",
@@ -27,7 +29,7 @@ pub(crate) struct Schema {
 
 impl Schema {
     pub(crate) fn printed() -> Schema {
-        let output = Command::new(env!("CARGO_BIN_EXE_schism")).arg("schema").output().unwrap();
+        let output = Command::new(SCHISM).arg("schema").output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         let root = serde_json::from_slice(&output.stdout).unwrap();
         Schema { root, patterns: RefCell::default() }

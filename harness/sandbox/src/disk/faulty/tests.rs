@@ -6,9 +6,8 @@ use std::fs;
 use proptest::prelude::*;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
-use store::storage::lsm::vfs;
-use store::storage::lsm::vfs::{Data, ModelDisk, Names};
 use tempfile::TempDir;
+use vfs::{Data, ModelDisk, Names};
 
 use super::super::{Hits, Lost, Orders, Remains, lose_power};
 use super::*;

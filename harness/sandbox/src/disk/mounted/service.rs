@@ -15,7 +15,7 @@ use fuser::{
 use nix::fcntl::{FallocateFlags, OFlag};
 use nix::sys::stat::SFlag;
 use nix::sys::statvfs::statvfs;
-use store::storage::lsm::vfs::VfsFile;
+use vfs::VfsFile;
 
 use super::call::Call;
 use super::handles::Handles;

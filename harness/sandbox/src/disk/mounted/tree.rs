@@ -16,7 +16,7 @@ use std::time::SystemTime;
 
 use fuser::{FileAttr, FileType, RenameFlags};
 use nix::errno::Errno;
-use store::storage::lsm::vfs::{SystemDisk, Vfs};
+use vfs::{SystemDisk, Vfs};
 
 use super::super::book::{Entry, Fate, FileId, Undo, UnsyncedChanges};
 use super::super::faulty_file::{Changes, FaultyFile, Shared};

@@ -11,7 +11,7 @@ use fuser::FileType;
 use nix::errno::Errno;
 use nix::fcntl::FallocateFlags;
 use rand::{Rng, RngExt};
-use store::storage::lsm::vfs::VfsFile;
+use vfs::VfsFile;
 
 use super::{Id, Open, ROOT, State, Tree, locked};
 use crate::disk::book::{Fate, What};

@@ -4,8 +4,8 @@ mod crash_states;
 
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
-use store::storage::lsm::vfs::VfsFile;
 use tempfile::TempDir;
+use vfs::VfsFile;
 
 use super::super::super::{Hits, Lost, Orders, Remains};
 use super::*;
