@@ -98,7 +98,7 @@ impl Queue {
     /// Moves all queued batches into `group`, in order. Returns the reason if no more are accepted.
     /// *Requires* an empty group, whose allocation the queue reuses.
     pub(super) fn take(&self, group: &mut Vec<Waiting>) -> Option<String> {
-        debug_assert!(group.is_empty(), "the batches taken before must have been answered");
+        assert!(group.is_empty(), "the batches taken before must have been answered");
         let mut state = self.lock();
         state.bytes = 0;
         std::mem::swap(&mut state.waiting, group);

@@ -64,7 +64,7 @@ impl Tally {
     /// A tally over shared lists of `replicas`. *Requires* that no node appears twice.
     pub(super) fn of(replicas: Owners, level: Level) -> Tally {
         let all = replicas.all();
-        debug_assert!(
+        assert!(
             (1..all.len()).all(|at| !all[..at].contains(&all[at])),
             "a node appears twice in {all:?}"
         );

@@ -89,7 +89,7 @@ impl Replica {
                 Some(at) => stripes[stripe].1[at].held.clone(),
                 None => self.shared.durable_copy(write.place).ok()?,
             };
-            debug_assert!(write.home.is_only_replica, "a key with other replicas needs a quorum");
+            assert!(write.home.is_only_replica, "a key with other replicas needs a quorum");
             let Overwrite { value, nonce, .. } = *write;
             let next = LocalWrite { me, value, nonce, wall_micros };
             next.put_over(Kind::of(&write.home.settings), own.as_ref(), floor, &mut encodings)?;

@@ -7,7 +7,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::Result;
-use checker::{Event, Kind, Process};
+use checker::display_name::{Effect, object_effect};
+use checker::{Event, Function, Kind, Process};
 use regex_lite::Regex;
 
 use super::RoundContext;
@@ -17,9 +18,6 @@ use crate::plan::fault::FilePattern;
 use crate::plan::fault::selector::Bindings;
 use crate::plan::scenario::{Selection, Trigger};
 use crate::run::recorder::Observer;
-
-/// The operations of built-in workloads that the name `update` excludes.
-const READS: [&str; 5] = ["read", "read-replica", "read-at", "watch", "poll"];
 
 /// Listens for one event on some nodes.
 pub(super) enum Listener {
@@ -122,7 +120,9 @@ pub(super) struct Countdown {
 impl Observer for Countdown {
     fn observe(&mut self, event: &Event) {
         let (Process::Client(process), name) = (event.process, event.f.name()) else { return };
-        let is_wanted = |it: &String| it == name || it == "update" && !READS.contains(&name);
+        let is_read = matches!(event.f, Function::Read | Function::ReadReplica)
+            || object_effect(name) == Some(Effect::Read);
+        let is_wanted = |it: &String| it == name || it == "update" && !is_read;
         if event.kind != Kind::Invoke {
             let has_succeeded = self.pending.remove(&process) && event.kind == Kind::Ok;
             self.remaining = self.remaining.saturating_sub(has_succeeded.into());
