@@ -132,7 +132,7 @@ pub(crate) fn resolve(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Mist
         });
     };
     let Description { program, build, actions, fail_on_log, .. } = own.clone();
-    if own != (Description { program, build, actions, fail_on_log, ..Description::like(name) }) {
+    if own != (Description { program, build, fail_on_log, actions, ..Description::like(name) }) {
         let message = format!(
             "{name} is not defined in YAML, so only its `program`, `build`, `actions` and `fail-on-log` can be set"
         );

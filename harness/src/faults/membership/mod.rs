@@ -125,7 +125,7 @@ impl MembershipChange {
         match self.change.clone() {
             Change::Join { replaces: Some(lost), .. } => return self.lose(lost, cx).await,
             Change::Join { node, replaces: None } => {
-                cx.cluster.members().admit(&node, None).await?
+                cx.cluster.members().admit(&node, None).await?;
             }
             Change::Leave { node } => cx.cluster.members().let_leave(&node)?,
             Change::Remove { node, .. } => {

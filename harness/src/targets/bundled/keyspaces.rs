@@ -83,7 +83,7 @@ impl KeyspaceApi for Bundled {
                 }
             }
             ConfigEdit::Join { replaces } => {
-                (file.join, file.replaces) = (true, replaces.map(str::to_owned))
+                (file.join, file.replaces) = (true, replaces.map(str::to_owned));
             }
             ConfigEdit::Members(view, suite) => {
                 let members = node.nodes.iter().filter_map(|peer| {

@@ -96,7 +96,7 @@ mod tests {
         match &mut own {
             Record::Siblings(siblings) => drop(siblings.update(&read.context(), actor, value)),
             Record::Branches(branches) => {
-                drop(branches.update(&read.context(), &actor, 1, None, value))
+                drop(branches.update(&read.context(), &actor, 1, None, value));
             }
             other => panic!("{other:?} has no siblings"),
         }

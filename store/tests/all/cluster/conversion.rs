@@ -148,7 +148,7 @@ async fn with_stale_replica(policy: &str, shared: &str, missed: &str) -> Fleet {
 async fn recover_all(fleet: &mut Fleet, policy: Policy, causality: Causality) {
     fleet
         .restart(&[], |config| {
-            (config.default.policy, config.default.causality) = (policy, causality)
+            (config.default.policy, config.default.causality) = (policy, causality);
         })
         .await;
     for node in 1..=3 {
