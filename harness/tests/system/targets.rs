@@ -112,7 +112,7 @@ fn a_target_that_cannot_be_is_refused_with_its_line() {
         ("{{port}}", "{{prot}}", "suite.yaml:11"),
         ("    start:", "    begin:", "unknown field `begin`"),
         ("register: { keyspace: register }", "pipeline: {}", "`pipeline` on registers"),
-        ("phases:", "bug: ack-one-short\nphases:", "needs a target with built-in fault injection"),
+        ("phases:", "bug: ack-one-short\nphases:", "needs a target with planted bugs"),
     ] {
         let (code, said) = own_server(|suite| replaced(&suite, from, to));
         assert_eq!(code, Some(254), "{to}: {said}");

@@ -185,7 +185,7 @@ fn an_option_that_nothing_would_look_at_is_refused() {
         ("-p durable --failed-cas-observes", "-p linearizability"),
         ("--quorum 3/1/1", "-p staleness"),
         ("--certificate h.cert -p causal,set", "one property"),
-        ("--certificate h.cert -p durable", "linearizability, sequential, causal"),
+        ("--certificate h.cert -p durable", "only for linearizability, "),
         ("--verify h.cert -m lock", "--model"),
         ("--verify h.cert --export h.edn", "--export"),
     ] {

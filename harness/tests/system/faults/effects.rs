@@ -49,6 +49,8 @@ faults:
   - client-partition: { nodes: [n2], at: 3s, lasting: 700ms }
   - hold: { nodes: [n1], at: 2300ms, lasting: 600ms }
   - scenario: { steps: [start: { pause: { lasting: 100ms } }], at: 0s, lasting: 2s }
+  - reset: { nodes: [n1], at: 49s, lasting: 2s }
+  - port-partition: { port: 7001, nodes: [n3], at: 57s, lasting: 1s }
   - restart: { at: 59s, lasting: 10s }
   - rollback: { nodes: [n3], at: 72s, lasting: 2s }
 ";
@@ -390,7 +392,8 @@ fn a_fault_of_any_kind_that_finds_nothing_to_break_makes_the_run_unknown() {
     assert_eq!(unnamed, None, "{told}");
     let faults = history.faults();
     // Clients send packets to dead nodes too, and the bundled store has no `crash-point`.
-    let exempt = ["client-partition", "crash-point"];
+    // `a_network_fault_without_matching_traffic_is_unknown` covers the last two, which need namespaces.
+    let exempt = ["client-partition", "crash-point", "reset", "port-partition"];
     for entry in harness::plan::fault::catalogue().iter().filter(|it| !exempt.contains(&it.kind)) {
         let idle = faults.iter().rfind(|fault| fault.kind == entry.kind);
         assert!(idle.is_some_and(|fault| !fault.bit), "{}: {idle:#?}", entry.kind);

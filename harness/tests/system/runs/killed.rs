@@ -247,6 +247,8 @@ fn runs_are_killed_under_every_fault_there_is() {
     let covered = ["file-corruption", "client-partition", "crash-point"];
     // These use the resources of `impair`, and those of their steps.
     let covered = [&covered[..], &["hold", "scenario"]].concat();
+    // These use those of `pause`, and a filter that ends with a node's namespace. Relays have neither fault.
+    let covered = [&covered[..], &["reset", "port-partition"]].concat();
     for entry in catalogue().iter().filter(|it| !covered.contains(&it.kind)) {
         assert!(RESTLESS.contains(&format!("- {}:", entry.kind)), "{} is missing", entry.kind);
     }

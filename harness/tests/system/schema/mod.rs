@@ -131,7 +131,7 @@ fn typical_mistakes_are_refused_by_both() {
         ("30s", "1d"),
         ("30s", "-30s"),
         ("kill", "crash"),
-        ("kill: { nodes", "storm: { at-once: all, nodes"),
+        ("kill: { nodes", "wipe: { at-once: all, nodes"),
         ("[n1]", "[node1]"),
         ("every: 4s, ", ""),
         ("every: 4s", "every: 4s, at: 1s"),

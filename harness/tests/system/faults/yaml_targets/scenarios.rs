@@ -38,7 +38,7 @@ fn an_event_that_never_comes_makes_the_run_unknown_and_names_its_step() {
 fn mistakes_in_steps_are_refused_before_the_run() {
     for (step, message) in [
         ("stop: pause", "`pause` is not among the active faults: [kill]"),
-        ("start: { pause: { nodes: laeder } }", "`laeder` is not a node"),
+        ("start: { pause: { nodes: laeder } }", "there is no node `laeder`"),
         ("start: { pause: { nodes: others } }", "needs more than 2 nodes"),
         ("start: { pause: { nodes: leader } }", "needs a target with"),
         ("start: { pause: {} }", "healed at once"),
