@@ -115,7 +115,9 @@ fn told(bar: &Bar<'_>) -> String {
 /// Returns the CSS class for the colour of a kind of fault: network, kills, pauses, disks or other.
 pub(crate) fn kind_class(kind: &str) -> &'static str {
     match kind {
-        "partition" | "client-partition" | "impair" | "hold" => "partition",
+        "partition" | "client-partition" | "port-partition" | "impair" | "hold" | "reset" => {
+            "partition"
+        }
         "kill" | "restart" | "storm" | "slow-start" | "power-loss" => "kill",
         "pause" => "pause",
         "wipe" | "rollback" | "damage" | "disk" | "replace" | "lose-datacentre" => "wipe",
