@@ -47,7 +47,9 @@ impl State {
             "{} has format {format}; this release reads {FORMAT}",
             file.display()
         );
-        let state: State = read(&file)?;
+        // Suites are converted from JSON values anyway. A parser for JSON text would be compiled only for this.
+        let state: State = serde_json::from_value(read(&file)?)
+            .with_context(|| format!("{} is corrupted", file.display()))?;
         state.space.validate()?;
         Ok(state)
     }
@@ -63,7 +65,10 @@ impl State {
 
     /// Writes the state, and the reports that follow from it.
     pub(super) fn save(&self, home: &Path) -> Result<()> {
-        results::write_atomically(&home.join(State::FILE), &serde_json::to_vec_pretty(self)?)?;
+        results::write_atomically(
+            &home.join(State::FILE),
+            format!("{:#}", serde_json::to_value(self)?).as_bytes(),
+        )?;
         Ok(self.results.write(home)?)
     }
 
