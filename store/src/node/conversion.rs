@@ -146,6 +146,12 @@ impl Conversion<'_> {
         self.has_other_members && from != to && from.has_siblings() && to.has_siblings()
     }
 
+    /// Whether `record` becomes siblings or stops being siblings, while other members may have copies of it.
+    pub(super) fn changes_ordering(&self, key: &[u8], record: &Record) -> bool {
+        self.has_other_members
+            && record.kind().has_siblings() != self.target_kind(key).has_siblings()
+    }
+
     /// Returns the tombstone that replaces a set-aside `record`, so that older values on other replicas stay
     /// hidden. A stray write gets none, because it must not delete the cluster's value.
     pub(super) fn tombstone(&self, key: &[u8], record: &Record) -> Option<Record> {
@@ -255,12 +261,13 @@ impl Conversion<'_> {
                     .vector()
                     .iter()
                     .fold(0, |sum, (_, count)| count.saturating_add(sum));
-                let counter = record.counter().filter(|_| !self.is_requested).unwrap_or(0);
-                Tag {
-                    counter,
-                    node: writer(),
-                    nonce: Nonce { epoch: writes, sequence: record.digest() },
+                let nonce = Nonce { epoch: writes, sequence: record.digest() };
+                if let Some(micros) = record.converted_micros() {
+                    // A microsecond later, it also supersedes a copy that was never converted.
+                    return Stamp { wall_micros: micros.saturating_add(1), node: writer(), nonce };
                 }
+                let counter = record.counter().filter(|_| !self.is_requested).unwrap_or(0);
+                Tag { counter, node: writer(), nonce }
             }
         };
         // If all replicas convert, each must derive the same version.

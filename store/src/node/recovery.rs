@@ -6,7 +6,7 @@ use super::conversion::Conversion;
 use super::machine::Machine;
 use super::settings::Settings;
 use super::{ConfigError, StartError, check, mismatched, open};
-use crate::cluster::identity::IdentityFile;
+use crate::cluster::identity::{IdentityFile, State};
 use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::placement::Placement;
 use crate::cluster::ring::NodeId;
@@ -18,6 +18,10 @@ use crate::storage::engine::Engine;
 const CAUSALITY_CHANGE: &str = "replicated siblings cannot change their `causality`, because deleted \
     values could return. Undo the edit, run `schism store backup`, and load the archive into a new \
     cluster with `schism store restore --convert`";
+
+const NOT_CAUGHT_UP: &str = "the node has not caught up since its last recovery or restore, so another \
+    change of policy could bring old values back. Undo the edit on all nodes, start them all, and wait until each \
+    answers reads. If a member is lost, first recover without it and with the same policy";
 
 /// The effects of a recovery on the next start.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -47,7 +51,8 @@ pub async fn recover(config: &Config, accepts_loss: bool) -> Result<BTreeSet<Nod
 /// # Errors
 ///
 /// If the node is running or has no data, if a member that `config` leaves out still answers, or if
-/// replicated siblings would get another causality.
+/// replicated siblings would get another causality. A change to or from siblings also needs a node that has
+/// caught up.
 pub async fn recover_directory(
     config: &Config,
     accepts_loss: bool,
@@ -71,9 +76,10 @@ pub async fn recover_directory(
     recovery.keyspace_difference =
         Keyspaces::of(&active).describe_difference(&Keyspaces::of(config));
     let conversion = Conversion::new(&placement, &identity, config);
-    let mut loses_causality = false;
+    let (mut loses_causality, mut changes_ordering) = (false, false);
     let counted = mismatched::for_each(&engine, &placement, |key, record| {
         loses_causality |= conversion.loses_causality(key, record);
+        changes_ordering |= conversion.changes_ordering(key, record);
         recovery.copied += u64::from(conversion.may_lose_to_sibling(key, record));
         if conversion.is_lossless(key, record) {
             recovery.converted += u64::from(record.has_value());
@@ -84,6 +90,12 @@ pub async fn recover_directory(
     counted.map_err(unusable)?;
     if loses_causality {
         return Err(ConfigError(vec![CAUSALITY_CHANGE.to_owned()]).into());
+    }
+    // Versions that were converted twice cannot be compared with those of a replica that missed both conversions.
+    let is_edited =
+        identity.keyspaces.as_ref().is_some_and(|it| it.current != Keyspaces::of(&active));
+    if changes_ordering && is_edited && identity.state == State::New && !identity.provisional {
+        return Err(ConfigError(vec![NOT_CAUGHT_UP.to_owned()]).into());
     }
     if accepts_loss {
         IdentityFile::create(engine.clone(), identity).map_err(|error| unusable(error.into()))?;

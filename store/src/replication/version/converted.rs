@@ -35,6 +35,17 @@ impl Actor {
 }
 
 impl Record {
+    /// Returns the time of the latest converted version that these siblings include, if any.
+    pub(crate) fn converted_micros(&self) -> Option<u64> {
+        let time = |actor: &Actor| u64::from_str_radix(actor.node.as_str().get(2..18)?, 16).ok();
+        self.context()
+            .vector()
+            .iter()
+            .filter(|(actor, _)| actor.is_converted())
+            .filter_map(|(actor, _)| time(actor))
+            .max()
+    }
+
     /// Returns a record with one sibling, which supersedes those of earlier stamps and lifetimes.
     ///
     /// *Requires* that `kind` has siblings.
@@ -107,6 +118,10 @@ mod tests {
     fn a_converted_version_and_its_descendants_supersede_only_earlier_ones() {
         for versions in [Kind::Siblings, Kind::Branches].map(versions) {
             for (index, new) in versions.iter().enumerate() {
+                assert_eq!(
+                    overwrite(new.clone(), new).converted_micros(),
+                    Some([0, 15, 16, 16, 16, 16, u64::MAX][index / 2])
+                );
                 assert!(new.context().is_plausible(Some(0)));
                 for old in &versions[..index] {
                     let joined = old.clone().join(new.clone());

@@ -137,6 +137,7 @@ async fn with_stale_replica(policy: &str, shared: &str, missed: &str) -> Fleet {
     let lines =
         format!("default: {{ policy: {policy}, n: 3, r: 2, w: 2 }}\nlimits: {{ hint-bytes: 1 }}");
     let mut fleet = Fleet::start(3, &lines).await;
+    fleet.until_settled(&[1, 2, 3]).await;
     play(&fleet, 1, "k", shared).await;
     fleet.until_equal(&[1, 2, 3]).await;
     fleet.stop(3).await;
@@ -214,4 +215,20 @@ async fn a_recovery_refuses_to_change_the_causality_of_replicated_siblings() {
         other => Err(other),
     })
     .await;
+}
+
+#[tokio::test]
+async fn a_conversion_is_not_undone_before_the_node_has_caught_up() {
+    let mut fleet = with_stale_replica("siblings", "SET k old -> OK", "DEL k -> 1").await;
+    fleet.restart(&[], |config| config.default.policy = Policy::Lww).await;
+    eventually("the lock", async || recover_directory(fleet.config(1), true).await).await;
+    fleet.restart(&[1], |_| {}).await;
+    fleet.restart(&[], |config| config.default.policy = Policy::Siblings).await;
+    eventually("the refusal", async || match recover_directory(fleet.config(1), true).await {
+        Err(error) if error.to_string().contains("has not caught up") => Ok(()),
+        other => Err(other),
+    })
+    .await;
+    recover_all(&mut fleet, Policy::Lww, Causality::Dotted).await;
+    play(&fleet, 3, "k", "GET k -> nil").await;
 }
