@@ -155,10 +155,13 @@ rows:
     suite: { cluster: { weights: { n2: 0 } } }
   - fault: lose-datacentre
     defect: moved-served-early
+    seconds: 5
     found-by: linearizability
     launches: [store]
     suite:
       cluster: { nodes: 3, datacentres: { east: [n1, n2], west: [n3] }, keyspaces: { register: { r: ONE, w: ALL } } }
+      # Only clients of n3 see the defect, for a fraction of a second after it has joined.
+      workloads: [{ workload: { register: { keys: 300, read-ratio: 0.8 } }, clients: 24, rate: 600 }]
 
   # Defects that need no fault
   - { defect: applies-refused-write, found-by: linearizability, launches: [python], suite: *register }
