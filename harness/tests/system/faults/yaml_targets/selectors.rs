@@ -57,11 +57,12 @@ fn check_etcd(suite: &str) {
 #[test]
 #[ignore = "slow tier"]
 fn a_network_fault_without_matching_traffic_is_unknown() {
-    let entries =
-        "reset: { at: 0s, lasting: 1s }, port-partition: { port: 7000, at: 0s, lasting: 1s }";
-    let history = history(&run(&suite(2, "", entries), 2));
-    assert_has(&history, "no matching TCP connection");
-    assert_has(&history, "nothing on port 7000");
+    for (entry, reason) in [
+        ("reset: { at: 0s, lasting: 1s }", "no matching TCP connection"),
+        ("port-partition: { port: 7000, at: 0s, lasting: 1s }", "nothing on port 7000"),
+    ] {
+        assert_has(&history(&run(&suite(2, "", entry), 2)), reason);
+    }
 }
 
 #[test]
