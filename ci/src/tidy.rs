@@ -28,7 +28,8 @@ const EDGES: &[(&str, &[&str])] = &[
     ("workloads", &["checker", "store"]),
     ("results", &["checker"]),
     ("harness/sandbox", &["vfs"]),
-    ("harness", &["checker", "store", "workloads", "results", "sandbox", "yaml"]),
+    ("harness/crash", &["checker", "results", "sandbox", "yaml"]),
+    ("harness", &["checker", "crash", "store", "workloads", "results", "sandbox", "yaml"]),
     ("ci", &[]),
 ];
 

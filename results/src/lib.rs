@@ -37,7 +37,7 @@ pub use compat::*;
 pub use latency::percentiles::{Latencies, Percentile, Percentiles};
 pub use latency::quantiles::{Quantiles, median, quantile};
 pub use report::annotation::{Annotation, Severity};
-pub use report::junit::{JunitError, junit};
+pub use report::junit::{JunitError, junit, junit_of_findings};
 pub use report::latency_log::{LatencyLog, LatencyLogError};
 pub use report::markdown::markdown;
 pub use report::normalized::NormalizedFindings;

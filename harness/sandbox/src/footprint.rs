@@ -30,6 +30,7 @@ const ENTRIES_MAX: usize = 1000;
 /// The files of the harness in a node's directory.
 const HARNESS_FILES: &[&str] = &[
     DataDirectory::NAME,
+    "data.backup",
     "data.contents",
     "data.copy",
     "disk-faults",

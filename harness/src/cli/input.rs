@@ -67,6 +67,9 @@ pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
     }
     Suite::parse(name, &text).inspect(warn).map_err(|error| match Plan::parse(name, &text) {
         Ok(_) => is_plan("plan"),
+        Err(_) if crash::Commands::is_in(&text) && !Benchmark::is_in(&text) => {
+            Failure::usage(anyhow::anyhow!("{name} is a crash test: `schism crash-points {name}`"))
+        }
         Err(_) if Benchmark::is_in(&text) => {
             Failure::usage(anyhow::anyhow!("{name} is a benchmark: `schism bench {name}`"))
         }

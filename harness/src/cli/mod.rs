@@ -91,7 +91,7 @@ enum Command {
     /// Run `explore`, for one minute by default
     #[command(mut_arg("time_limit", |argument| argument.default_value("1m")))]
     Swarm(explore::ExploreArguments),
-    /// Crash a server before each of its file operations in turn
+    /// Check the states that a crash can leave on a disk
     CrashPoints(crash_points::CrashPointsArguments),
     /// Count coverage marks and list those never reached
     Marks(marks::MarksArguments),
@@ -150,6 +150,9 @@ enum Command {
     /// Start a server in its own sandbox (internal)
     #[command(name = container::COMMAND, hide = true)]
     Contain(contain::ContainArguments),
+    /// Check crash states in a sandbox (internal)
+    #[command(name = crash::WORKER_COMMAND, hide = true)]
+    CrashWorker,
 }
 
 /// Arguments of `schism suites`
@@ -208,6 +211,7 @@ fn run_command_line() -> u8 {
             explore::explore(&arguments)
         }
         Some(Command::CrashPoints(arguments)) => crash_points::crash_points(&arguments),
+        Some(Command::CrashWorker) => crash_points::worker(),
         Some(Command::Marks(arguments)) => marks::marks(&arguments),
         Some(Command::Replay(arguments)) => {
             replay::replay(&arguments).inspect_err(github::publish_failure)

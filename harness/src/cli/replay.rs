@@ -25,7 +25,7 @@ use crate::trials::{self, Kind, Outcome, Seeds};
 )]
 #[command(mut_arg("jobs", |it| it.default_value("2")))]
 pub(crate) struct ReplayArguments {
-    /// Run directory, or a plan such as its plan.yaml
+    /// Run directory, saved crash state, or a plan such as plan.yaml
     plan: PathBuf,
     /// Directory for the new runs
     #[arg(long, value_name = "DIR", default_value = "runs")]
@@ -54,6 +54,9 @@ pub(crate) struct ReplayArguments {
 /// Runs the plan of an earlier run again.
 pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
     let ReplayArguments { plan: source, runs, tier, times, execution, judge, repeat } = arguments;
+    if crash::SavedState::is_in(source) {
+        return super::crash_points::replay(source, *times);
+    }
     let path = RunDirectory::open(source).map_or_else(|_| source.clone(), |run| run.plan());
     let plan = read_plan(&path)?;
     ground::check(&plan.suite, *tier)?;

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use rand::RngExt;
-use sandbox::disk::{Erased, Hits, Lost, Orders, Trace};
+use sandbox::disk::recording::Model;
+use sandbox::disk::{Erased, Hits, Lost, Orders, RestoredState, Trace};
 use sandbox::process::ExitEvidence;
 
 use crate::cluster::instance::{DataLocation, Request};
@@ -69,6 +70,25 @@ impl Disk<'_> {
         let request =
             Request::LosePower { seed, stream, append_holes: self.plan.suite.cluster.append_holes };
         self.node.runner.ask(request)
+    }
+
+    /// Leaves one of the systematic crash states on the disk of a killed node. *Requires* a recording.
+    pub(crate) fn restore_crash_state(
+        &mut self,
+        model: Model,
+        number: usize,
+    ) -> Result<RestoredState> {
+        self.node.runner.ask(Request::RestoreCrashState(model, number))
+    }
+
+    /// Copies the data of a killed node before it is corrupted.
+    pub(crate) fn save_backup(&mut self) -> Result<()> {
+        self.node.runner.ask(Request::SaveBackup)
+    }
+
+    /// Restores that copy, unless it was restored before. Returns whether it did.
+    pub(crate) fn restore_backup(&mut self) -> Result<bool> {
+        self.node.runner.ask(Request::RestoreBackup)
     }
 
     pub(crate) fn locate_data(&mut self) -> Result<DataLocation> {

@@ -130,6 +130,13 @@ impl Cluster {
         self.nodes.get_mut(name).with_context(|| format!("there is no node {name}"))
     }
 
+    pub(crate) fn local_instance(&mut self, name: &str) -> Result<&mut instance::Instance> {
+        match &mut self.node(name)?.runner {
+            node::Runner::Local(instance) => Ok(instance),
+            node::Runner::Remote(_) => anyhow::bail!("node {name} runs on another host"),
+        }
+    }
+
     /// Kills nodes (SIGKILL), all before waiting for any of them. Returns how each ended, and
     /// `None` for nodes that had ended by themselves.
     pub async fn kill(

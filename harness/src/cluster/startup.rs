@@ -30,6 +30,13 @@ const CATCH_UP_PAIR: Duration = Duration::from_millis(40);
 impl Cluster {
     /// Builds the network and starts every node of `plan`. Returns when all of them answer.
     pub async fn start(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
+        let mut cluster = Cluster::create(plan, directory).await?;
+        cluster.launch().await?;
+        Ok(cluster)
+    }
+
+    /// Builds the network, and writes the files of every node.
+    pub(crate) async fn create(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
         let (names, members) = (plan.suite.node_names(), plan.suite.member_names());
         let links = Links::new(Network::build(plan, directory).await?, &plan.suite)?;
         let (groups, timeouts) = (plan.suite.groups().into(), plan.suite.timeouts);
@@ -47,15 +54,38 @@ impl Cluster {
             }
             cluster.nodes.insert(name.clone(), node);
         }
+        Ok(cluster)
+    }
+
+    /// Starts the members for the first time, and sets them up.
+    pub(crate) async fn launch(&mut self) -> Result<()> {
+        let (plan, members) = (Arc::clone(&self.plan), self.plan.suite.member_names());
         for NodeGroup { mut nodes, .. } in plan.suite.groups() {
             nodes.retain(|it| members.contains(it));
-            cluster.start_group(plan, &nodes).await?;
+            self.start_group(&plan, &nodes).await?;
         }
-        let nodes = cluster.contexts(&members);
-        let setup = plan.suite.cluster.database().setup(&plan.suite, &nodes).await;
+        let setup =
+            plan.suite.cluster.database().setup(&plan.suite, &self.contexts(&members)).await;
         setup.context("`setup` failed to form a cluster")?;
-        members.iter().try_for_each(|name| cluster.disk(name)?.mark_ready())?;
-        Ok(cluster)
+        members.iter().try_for_each(|name| self.disk(name)?.mark_ready())
+    }
+
+    /// Repeats the setup of a running cluster with one group.
+    pub(crate) async fn set_up_again(&self) -> Result<()> {
+        let (suite, target) = (&self.plan.suite, self.plan.suite.cluster.database());
+        let nodes = self.contexts(&suite.member_names());
+        target.setup_group(suite, &nodes).await.and(target.setup(suite, &nodes).await)
+    }
+
+    /// Starts a stopped node. Returns why it has not answered within `timeout`, by default the suite's.
+    pub(crate) async fn start_and_wait(
+        &mut self,
+        name: &str,
+        timeout: Option<Duration>,
+    ) -> Result<Option<String>> {
+        let timeouts = Timeouts { startup: timeout.or(self.timeouts.startup), ..self.timeouts };
+        self.node(name)?.start().await?;
+        await_answer(self.node(name)?, &timeouts).await
     }
 
     /// Starts nodes together, waits until they are ready, and runs the `setup` of their role.

@@ -11,6 +11,7 @@ use anyhow::anyhow;
 use checker::FaultWindow;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 use rand::RngExt;
+use sandbox::disk::recording::Model;
 use sandbox::process::ExitEvidence;
 use tokio::task::JoinSet;
 
@@ -88,6 +89,11 @@ pub struct CrashPointAct {
     run: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     recovery: bool,
+    /// Which of the systematic states a power loss leaves. `None`: a random one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    state: Option<usize>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    model: Option<Model>,
 }
 
 affects!(CrashPointAct.node);
@@ -102,6 +108,8 @@ impl CrashPointSpec {
             before: Breakpoint { pattern, shape: None, nth, hold },
             run,
             recovery,
+            state: None,
+            model: None,
         }
     }
 }
@@ -109,6 +117,15 @@ impl CrashPointSpec {
 impl CrashPointAct {
     /// The evidence with the number of matching operations by shape.
     pub(crate) const OPERATIONS: &str = "file operations";
+    /// The evidence with the number of systematic states.
+    pub(crate) const STATES: &str = "crash states";
+
+    /// Lets a power loss leave the systematic state with this number.
+    pub(crate) fn select_state(&mut self, model: Model, number: usize) {
+        if self.by == CrashKind::PowerLoss {
+            (self.state, self.model) = (Some(number), Some(model));
+        }
+    }
 }
 
 pub(super) struct CrashPoint {
@@ -173,6 +190,10 @@ impl Fault for CrashPoint {
         nodes.map(|node| scene.whole(Act::CrashPoint(spec.act(node, nth)))).collect()
     }
 
+    fn records_disk(act: &CrashPointAct) -> bool {
+        act.state.is_some()
+    }
+
     fn describe(act: &CrashPointAct) -> String {
         let CrashPointAct { node, by, before: Breakpoint { pattern, shape, nth, .. }, .. } = act;
         let Some(nth) = nth else { return format!("{node}: {by} at the end") };
@@ -206,12 +227,25 @@ impl CrashPoint {
             (None, _) => NOT_RUNNING.to_owned(),
             (Some(exit), CrashKind::Kill) => exit.to_string(),
             (Some(exit), CrashKind::PowerLoss) => {
-                format!("{exit}; {}", discard_unsynced(cx, &self.act.node)?)
+                format!("{exit}; {}", self.lose_power(cx)?)
             }
         };
         cx.evidence.note(key, outcome);
         self.has_killed |= exit.is_some();
         Ok(exit.is_some())
+    }
+
+    fn lose_power(&self, cx: &mut FaultContext<'_>) -> Result<String> {
+        let Some(number) = self.act.state else { return discard_unsynced(cx, &self.act.node) };
+        let state = cx
+            .cluster
+            .disk(&self.act.node)?
+            .restore_crash_state(self.act.model.unwrap_or_default(), number)?;
+        cx.evidence.note(CrashPointAct::STATES, state.count);
+        for limit in &state.limits {
+            cx.evidence.note_unchecked(limit);
+        }
+        Ok(state.description)
     }
 
     /// Records the work that may go on after the counting of operations has ended.

@@ -78,6 +78,11 @@ pub(super) trait Fault {
         Ok(act.clone())
     }
 
+    /// Whether it needs a recording of the file operations.
+    fn records_disk(_: &Self::Act) -> bool {
+        false
+    }
+
     /// Returns what the network must be able to do to packets.
     fn impairment(_: &Self::Act) -> Option<&Impairment> {
         None

@@ -130,6 +130,10 @@ impl FaultAct for Act {
         dispatch!(self, |act| if F::TAGS.contains(&Tag::HoldsNodes) { act.named() } else { &[] })
     }
 
+    fn records_disk(&self) -> bool {
+        dispatch!(self, |act| F::records_disk(act))
+    }
+
     fn links(&self) -> Option<&Grudge> {
         dispatch!(self, |act| Affected::links(act))
     }

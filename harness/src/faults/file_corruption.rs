@@ -2,7 +2,7 @@
 //!
 //! A node may exit when it notices the corruption, at once or much later. That is safe, so the nemesis gives it
 //! an empty directory. Any corrupted node can thus lose its data at any time, which is why a suite may corrupt only
-//! a minority, and may not destroy other disks.
+//! a minority, and may not destroy other disks. A single node gets its intact files back instead.
 
 use std::slice::from_ref;
 
@@ -60,13 +60,14 @@ impl Fault for FileCorruption {
     const MANUAL: Manual = Manual {
         kind: "file-corruption",
         what: "A node is killed, and restarted with one corrupted file, which it keeps. If it exits \
-            at any later time, that is not a crash, and it gets an empty directory. The suite may \
+            at any later time, that is not a crash, and it gets an empty directory. A single node \
+            gets its intact files back, unless it has served a request since. The suite may \
             not have other faults that lose disks or change members.",
         evidence: "the changed file and offset, and whether the node exited on it",
         example: "file-corruption: { nodes: [n2], files: \"*.wal\", every: 4s, lasting: 500ms }",
     };
     const SELECTS: Selects = Selects::ONE_DISK;
-    const NODES: &str = "Targets one of these, which must be a minority of the replicas and of each role; default: n1.";
+    const NODES: &str = "Targets one of these, which in a cluster must be a minority of the replicas and of each role; default: n1.";
     const TAGS: &[Tag] =
         &[Tag::HoldsNodes, Tag::LosesDisk, Tag::RestoresOldData, Tag::KeepsCorruption];
 
@@ -103,7 +104,15 @@ impl Fault for FileCorruption {
                 ));
             }
         }
-        for (nodes, replicas) in replica_groups(suite) {
+        if suite.cluster.nodes == 1 && suite.must_recover {
+            return Err(Mistake::at(
+                at,
+                "on a single node excludes `must-recover`, because it may refuse corrupted data",
+            ));
+        }
+        for (nodes, replicas) in
+            replica_groups(suite).into_iter().filter(|_| suite.cluster.nodes > 1)
+        {
             let count = nodes.iter().filter(|it| corrupted.contains(it)).count()
                 + unknown
                     .iter()
@@ -190,6 +199,9 @@ impl FaultAction for FileCorruption {
             return Ok(Healed::Over);
         }
         let FileCorruptionAct { node, files, mode } = &self.act;
+        if cx.cluster.nodes().len() == 1 {
+            cx.cluster.disk(node)?.save_backup()?;
+        }
         let change = cx.cluster.disk(node)?.corrupt(cx.fault, files.clone(), *mode, true)?;
         self.is_recovering = change.is_some();
         cx.evidence.set_effective(change.is_some());

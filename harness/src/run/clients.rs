@@ -19,22 +19,22 @@ use super::{GLANCE, owned};
 use crate::plan::Plan;
 
 /// The workloads of a run, and the nodes they use.
-pub(super) struct Clients {
+pub(crate) struct Clients {
     /// Address of each node that serves clients.
-    pub(super) nodes: BTreeMap<String, SocketAddr>,
-    pub(super) workloads: Vec<Arc<dyn Workload>>,
+    pub(crate) nodes: BTreeMap<String, SocketAddr>,
+    pub(crate) workloads: Vec<Arc<dyn Workload>>,
     pub(super) driver: Arc<dyn Driver>,
     /// Whether the target uses a client of this project.
     pub(super) are_built_in: bool,
     /// The timeout of clients that the harness opens for itself.
-    pub(super) timeout: Duration,
+    pub(crate) timeout: Duration,
     /// The longest time that the first client of a workload took to start and connect.
     pub(super) connect_time: Duration,
     startup: Duration,
 }
 
 impl Clients {
-    pub(super) fn new(
+    pub(crate) fn new(
         plan: &Plan,
         mut nodes: BTreeMap<String, SocketAddr>,
         driver: Arc<dyn Driver>,
@@ -63,7 +63,7 @@ impl Clients {
     }
 
     /// Returns the connector for the clients of a workload.
-    pub(super) fn connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
+    pub(crate) fn connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
         let nodes = self.addresses();
         let connector = workloads::connector(workload, &*self.driver, &nodes);
         self.bounded(connector)

@@ -13,7 +13,7 @@ pub mod arrivals;
 mod assertions;
 pub(crate) mod bench;
 mod bounded_client;
-mod clients;
+pub(crate) mod clients;
 pub mod clock;
 mod drain;
 mod evidence;
@@ -39,7 +39,7 @@ pub mod seat;
 pub(crate) mod signals;
 pub(crate) mod status_line;
 pub mod worker;
-mod workers;
+pub(crate) mod workers;
 mod working_phases;
 
 use std::collections::BTreeMap;

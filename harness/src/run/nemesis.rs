@@ -73,6 +73,8 @@ pub struct Nemesis {
     /// Further evidence of the faults that scenarios have started, by number.
     step_notes: BTreeMap<u64, Note>,
     has_seen_crash: bool,
+    /// How many operations had succeeded at the last corruption of a file.
+    served_before_corruption: u64,
 }
 
 /// An active fault, with its evidence so far.
@@ -128,6 +130,7 @@ impl Nemesis {
             is_failing_over: false,
             step_notes: BTreeMap::new(),
             has_seen_crash: false,
+            served_before_corruption: 0,
         }
     }
 
@@ -233,6 +236,9 @@ impl Nemesis {
         }
         let Some(mut state) = self.active.remove(&fault) else { return Ok(()) };
         self.record(Kind::Invoke, "end", describe(&state.fault))?;
+        if state.fault.act.has(Tag::KeepsCorruption) {
+            self.served_before_corruption = self.recorder.tally().ok;
+        }
         let (action, context) = state.on(cluster);
         match action.heal(context).await? {
             Healed::Over => self.ended(&state),

@@ -96,7 +96,7 @@ impl Conductor<'_> {
 }
 
 /// Returns a generator for the workload with this index, at its first operation.
-pub(super) fn new_generator(
+pub(crate) fn new_generator(
     plan: &Plan,
     index: usize,
     workload: &dyn Workload,

@@ -41,6 +41,18 @@ pub fn junit(summary: &Summary, findings: &[Finding]) -> Result<String, JunitErr
     encode([suite])
 }
 
+/// Renders a `junit.xml` for findings that belong to no run.
+pub fn junit_of_findings(
+    name: &str,
+    duration_ms: u64,
+    findings: &[Finding],
+) -> Result<String, JunitError> {
+    let mut suite = TestSuite::new(name);
+    suite.set_time(Duration::from_millis(duration_ms));
+    suite.add_test_cases(findings.iter().map(|finding| test_case(name, finding)));
+    encode([suite])
+}
+
 /// Encodes `suites` as a file.
 pub(crate) fn encode(suites: impl IntoIterator<Item = TestSuite>) -> Result<String, JunitError> {
     let mut report = Report::new("schism");

@@ -16,6 +16,7 @@ use rand::rngs::ChaCha8Rng;
 use super::copy::{copy_entries, count_changed, mirror};
 use super::corruption::corrupt;
 use super::erase::files_below;
+use super::recording::{CrashPoint, Model, Recorder, RecorderOptions, Recording};
 use super::{Damage, Erased, Lost, MountedDisk, Remains, erase, lose_power};
 use crate::disk::CorruptionMode;
 
@@ -29,6 +30,17 @@ pub struct DataDirectory {
     path: PathBuf,
     copy: PathBuf,
     mounted: Option<MountedDisk>,
+}
+
+/// The state that a power loss has left on a recorded disk.
+#[derive(serde::Serialize, serde::Deserialize)]
+pub struct RestoredState {
+    /// What was lost.
+    pub description: String,
+    /// How many states there were to choose from.
+    pub count: usize,
+    /// The limits of the simulation that bear on it.
+    pub limits: Vec<String>,
 }
 
 impl DataDirectory {
@@ -49,9 +61,21 @@ impl DataDirectory {
     }
 
     /// Puts the directory on FUSE, with the faults that are configured in `orders`.
-    pub fn mount(&mut self, orders: &Path) -> io::Result<()> {
-        self.mounted = Some(MountedDisk::mount(&self.path, orders)?);
+    pub fn mount(&mut self, orders: &Path, recorder: Option<Recorder>) -> io::Result<()> {
+        self.mounted = Some(MountedDisk::mount(&self.path, orders, recorder)?);
         Ok(())
+    }
+
+    /// Puts the directory on FUSE, and records it. `position` returns the progress of the workload.
+    pub fn record(
+        &mut self,
+        options: RecorderOptions,
+        position: Box<dyn Fn() -> u64 + Send + Sync>,
+    ) -> Result<()> {
+        let recorder =
+            Recorder::create(options, position).context("failed to create the recording")?;
+        let mounted = self.mount(&self.home.join("disk-faults"), Some(recorder));
+        mounted.context("a recording needs /dev/fuse; see `schism doctor`")
     }
 
     /// Returns its FUSE file system, if it has one.
@@ -141,6 +165,76 @@ impl DataDirectory {
             self.refuse_hard_links()?;
             Ok((lose_power(&self.path, remains, rng)?, Vec::new()))
         })
+    }
+
+    /// Replaces the data of a recorded disk with one of the distinct states that a power loss can leave now, selected by
+    /// `number` modulo their count.
+    pub fn restore_crash_state(&self, model: Model, number: usize) -> Result<RestoredState> {
+        self.change("discard unsynced writes in", || {
+            let disk = self.mounted().context("it is not on FUSE")?;
+            let end = disk.mark()?;
+            let recording = Recording::open(&disk.recorder()?.options.directory)?;
+            let (point, classes) = (CrashPoint::at(&recording, model, end)?, recording.classes());
+            let (mut digests, mut sets) = (Vec::new(), Vec::new());
+            for losses in point.systematic(0..1, &classes) {
+                let digest = point.apply(&losses)?.snapshot.digest();
+                if !digests.contains(&digest) {
+                    digests.push(digest);
+                    sets.push(losses);
+                }
+            }
+            let losses = &sets[sets.len() - 1 - number % sets.len()];
+            erase(&self.path)?;
+            point.apply(losses)?.snapshot.write_to(&self.path)?;
+            self.settle()?;
+            let description = match &losses[..] {
+                [] => "nothing was lost".to_owned(),
+                [loss] => loss.describe(&recording),
+                all => format!("all {} unsynced changes were lost", all.len()),
+            };
+            let limits = disk
+                .limits(Lost { files: losses.len() as u64, ..Lost::default() })
+                .into_iter()
+                .map(str::to_owned)
+                .collect();
+            Ok(RestoredState { description, count: sets.len(), limits })
+        })
+    }
+
+    /// Unmounts any file system, and replaces the data with the directory `source`, which it moves.
+    pub fn replace_with(&mut self, source: &Path) -> Result<()> {
+        self.unmount()?;
+        self.mounted = None;
+        self.change("replace", || {
+            if self.path.exists() {
+                fs::remove_dir_all(&self.path)?;
+            }
+            Ok(fs::rename(source, &self.path)?)
+        })
+    }
+
+    /// Saves a copy that [`DataDirectory::corrupt`] leaves alone.
+    pub fn save_backup(&self) -> Result<()> {
+        self.change("copy", || Ok(mirror(&self.path, &self.backup()?).map(drop)?))
+    }
+
+    /// Durably replaces the data with that backup, once. Returns whether there was one.
+    pub fn restore_backup(&self) -> Result<bool> {
+        if !self.backup()?.exists() {
+            return Ok(false);
+        }
+        self.change("restore", || Ok(fs::rename(self.backup()?, &self.copy)?))?;
+        self.roll_back().map(|_| true)
+    }
+
+    fn backup(&self) -> Result<PathBuf> {
+        let path = self.path.with_extension("backup");
+        refuse_link(&path)?;
+        ensure!(
+            !mount_points()?.iter().any(|it| it.starts_with(&path)),
+            refusal(&path, "holds a mount point")
+        );
+        Ok(path)
     }
 
     /// Corrupts a file that matches the pattern `files`, drops any copy, and describes the change.

@@ -18,7 +18,7 @@ use super::book::{Fate, FileId, Undo, What};
 use super::orders::{Faults, Operation};
 use crate::disk::point::Step;
 
-static ZEROS: [u8; 64 << 10] = [0; _];
+pub(super) static ZEROS: [u8; 64 << 10] = [0; _];
 
 /// Where changes of files are recorded.
 pub(super) trait Changes: Debug + Send + Sync {
@@ -108,11 +108,12 @@ impl<L: Changes> FaultyFile<L> {
         Ok(end)
     }
 
-    /// Overwrites `range` with zeros, without extending the file.
-    pub(super) fn clear(&self, range: Range<u64>) -> io::Result<()> {
+    /// Overwrites `range` with zeros, without extending the file, and shows each write to `observe`.
+    pub(super) fn clear(&self, range: Range<u64>, observe: impl Fn(u64, &[u8])) -> io::Result<()> {
         let end = range.end.min(self.extent().content);
         (range.start..end).step_by(ZEROS.len()).try_for_each(|offset| {
-            self.write(&ZEROS[..ZEROS.len().min((end - offset) as usize)], offset)
+            let zeros = &ZEROS[..ZEROS.len().min((end - offset) as usize)];
+            self.write(zeros, offset).map(|()| observe(offset, zeros))
         })
     }
 

@@ -23,6 +23,7 @@
 //! | `Power` | `power.rs` | interrupts fsyncs at a power loss |
 //! | [`Remains`] | `survival.rs` | which states a power loss can leave of a file |
 //! | [`Lost`] | `power_loss.rs`, `rewind.rs` | what a power loss discarded |
+//! | [`recording::Recording`] | `recording/` | the operations of a mounted disk, and every state that they can leave |
 //! | [`Damage`] | `corruption.rs` | flipped bits and truncated files |
 //!
 //! Every fault returns what it did in numbers, because a fault without an effect proves nothing.
@@ -42,11 +43,12 @@ mod pattern;
 mod point;
 mod power;
 mod power_loss;
+pub mod recording;
 mod rewind;
 mod survival;
 
 pub use corruption::{CorruptionMode, Damage, Decay, damage};
-pub use directory::DataDirectory;
+pub use directory::{DataDirectory, RestoredState};
 pub use erase::{Erased, count_entries, erase, measure};
 pub use faulty::FaultyDisk;
 pub use mounted::{MountedDisk, Observer, Trace};

@@ -16,7 +16,7 @@ use rand::{Rng, RngExt};
 use super::book::{Fate, FileChange, What};
 
 /// Disks write a sector completely or not at all.
-const SECTOR_BYTES: u64 = 512;
+pub(super) const SECTOR_BYTES: u64 = 512;
 /// The unit of writeback and of block allocation.
 pub(super) const PAGE_BYTES: u64 = 4096;
 

@@ -22,7 +22,7 @@
 //! Servers other than the bundled store get a sandbox of their own below that, see `container.rs`.
 //!
 //! All `unsafe` code of this crate is in this module (forks in `warden`, the environment in
-//! `mark_run`, the steps between fork and exec in [`fork_setup`]) and in the packet sockets of
+//! `mark_run`, the steps between fork and exec in [`fork_setup`], seccomp in `sync_calls`) and in the packet sockets of
 //! [`fabric`](crate::network::fabric).
 //!
 //! Source: namespaces(7), `pid_namespaces(7)`, `user_namespaces(7)`, prctl(2).
@@ -33,6 +33,7 @@ pub mod namespaces;
 pub(crate) mod new_root;
 pub mod private_tmp;
 mod refusal;
+pub(crate) mod sync_calls;
 mod warden;
 
 use std::sync::OnceLock;

@@ -5,8 +5,7 @@
 //!
 //! **Spawner thread.** A node asks the kernel to kill it when its parent *thread* ends
 //! (`PR_SET_PDEATHSIG` refers to threads, not processes). If a runtime's worker spawned it, the
-//! node would die with that worker. So one thread that lives as long as the harness spawns all
-//! nodes.
+//! node would die with that worker. So nodes are spawned by threads that outlive them.
 //!
 //! A node of the bundled store is one process. Any other server runs in a container (see
 //! [`crate::isolation`]): the child is its outer process, and every process below init
@@ -51,6 +50,7 @@ pub use connections::{Connections, ResetEvidence};
 pub use evidence::{ExitEvidence, FilesEvidence, ProcessError, StateEvidence};
 pub use killer::Killer;
 pub use shutdown::WrappedShutdown;
+use spawner::Spawner;
 pub use stop_signal::StopSignal;
 use thread_waits::ThreadWaits;
 
@@ -100,6 +100,17 @@ impl NodeProcess {
         namespace: impl Into<Option<BorrowedFd<'_>>>,
         log: &Path,
     ) -> Result<NodeProcess, ProcessError> {
+        NodeProcess::spawn_on(None, name, start, namespace.into(), log).await
+    }
+
+    /// Starts a process as [`NodeProcess::spawn`] does, from the thread of `spawner` if there is one.
+    pub async fn spawn_on(
+        spawner: Option<&Spawner>,
+        name: &str,
+        start: &Start,
+        namespace: Option<BorrowedFd<'_>>,
+        log: &Path,
+    ) -> Result<NodeProcess, ProcessError> {
         let log_failed = |source| ProcessError::Log { name: name.into(), path: log.into(), source };
         let Start { program, arguments, environment, container } = start;
         let failed =
@@ -115,9 +126,10 @@ impl NodeProcess {
         };
         command.envs(environment);
         command.stdin(Stdio::null()).stdout(said).stderr(complained);
-        let namespace = namespace.into().map(|it| it.try_clone_to_owned()).transpose();
+        let namespace = namespace.map(|it| it.try_clone_to_owned()).transpose();
         fork_setup::prepare(&mut command, namespace.map_err(failed)?);
-        let child = spawner::spawn(command).await.map_err(failed)?;
+        let spawner = spawner.map_or_else(|| Spawner::shared(), Ok).map_err(failed)?;
+        let child = spawner.spawn(command).await.map_err(failed)?;
         let id = child.id().expect("a child that was not reaped has an id");
         let pid = Pid::from_raw(i32::try_from(id).expect("Linux keeps process ids below 2^22"));
         let (name, is_contained) = (name.into(), container.is_some());

@@ -1,4 +1,4 @@
-//! The thread that spawns all nodes, and runs as long as the harness.
+//! The threads that spawn nodes. A node dies with its thread, and inherits that thread's seccomp filter.
 
 use std::io;
 use std::process::Command;
@@ -9,42 +9,55 @@ use tokio::process::Child;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
-struct Order {
-    command: Command,
-    /// The runtime that is notified when the child ends.
-    runtime: Handle,
-    answer: oneshot::Sender<io::Result<Child>>,
-}
+type Task = Box<dyn FnOnce() + Send>;
 
-/// Spawns `command` from the spawner thread, for the runtime of the caller.
+/// A thread that runs until this is dropped.
+pub struct Spawner(Sender<Task>);
+
+/// Spawns `command` from a thread that runs as long as this process, for the runtime of the caller.
 pub async fn spawn(command: Command) -> io::Result<Child> {
-    let (answer, born) = oneshot::channel();
-    let order = Order { command, runtime: Handle::current(), answer };
-    desk()?.send(order).map_err(|_| gone())?;
-    born.await.map_err(|_| gone())?
+    Spawner::shared()?.spawn(command).await
 }
 
-/// Returns the channel to the spawner thread. The first call starts the thread.
-fn desk() -> io::Result<&'static Sender<Order>> {
-    static DESK: OnceLock<Sender<Order>> = OnceLock::new();
-    if let Some(desk) = DESK.get() {
-        return Ok(desk);
+impl Spawner {
+    pub(crate) fn start() -> io::Result<Spawner> {
+        let (sender, tasks) = channel::<Task>();
+        std::thread::Builder::new()
+            .name("spawner".into())
+            .spawn(|| tasks.into_iter().for_each(|task| task()))?;
+        Ok(Spawner(sender))
     }
-    let (desk, orders) = channel::<Order>();
-    std::thread::Builder::new().name("spawner".into()).spawn(move || {
-        for order in orders {
-            // If the caller has given up, the child is dropped, which kills it.
-            drop(order.answer.send(bear(order.command, &order.runtime)));
-        }
-    })?;
-    // Two concurrent first calls start two threads. The channel of one of them is dropped, which
-    // ends that thread before it has spawned anything.
-    Ok(DESK.get_or_init(|| desk))
-}
 
-fn bear(command: Command, runtime: &Handle) -> io::Result<Child> {
-    let _inside = runtime.enter();
-    tokio::process::Command::from(command).kill_on_drop(true).spawn()
+    pub(super) fn shared() -> io::Result<&'static Spawner> {
+        static SHARED: OnceLock<Spawner> = OnceLock::new();
+        if let Some(spawner) = SHARED.get() {
+            return Ok(spawner);
+        }
+        // Of two concurrent first calls, one drops its thread before that has spawned anything.
+        let spawner = Spawner::start()?;
+        Ok(SHARED.get_or_init(|| spawner))
+    }
+
+    /// Runs `task` on the thread, and blocks until it returns.
+    pub fn run<T: Send + 'static>(
+        &self,
+        task: impl FnOnce() -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let (sender, result) = channel();
+        self.0.send(Box::new(move || drop(sender.send(task())))).map_err(|_| gone())?;
+        result.recv().map_err(|_| gone())?
+    }
+
+    pub(super) async fn spawn(&self, command: Command) -> io::Result<Child> {
+        let ((sender, child), runtime) = (oneshot::channel(), Handle::current());
+        let task = move || {
+            let _inside = runtime.enter();
+            // If the caller has given up, the child is dropped, which kills it.
+            drop(sender.send(tokio::process::Command::from(command).kill_on_drop(true).spawn()));
+        };
+        self.0.send(Box::new(task)).map_err(|_| gone())?;
+        child.await.map_err(|_| gone())?
+    }
 }
 
 fn gone() -> io::Error {

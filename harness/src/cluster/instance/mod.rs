@@ -35,7 +35,7 @@ const STOP_DEADLINE: Duration = Duration::from_secs(5);
 const STALL: Duration = Duration::from_millis(20);
 
 /// A node on this machine. Dropping it kills its process.
-pub(super) struct Instance {
+pub(crate) struct Instance {
     name: String,
     home: PathBuf,
     start: Start,
@@ -52,7 +52,7 @@ pub(super) struct Instance {
     orders: Option<PathBuf>,
     /// The process that was started last. It is declared before the disk, so that it ends first.
     process: Option<NodeProcess>,
-    pub(super) data: DataDirectory,
+    pub(crate) data: DataDirectory,
     /// Whether the node has not been started since its disk was created or erased.
     is_disk_new: bool,
     footprint: Footprint,
@@ -60,6 +60,8 @@ pub(super) struct Instance {
     port: Option<u16>,
     stop_signal: Signal,
     shutdown: Option<WrappedShutdown>,
+    /// What its directory held before its first start.
+    own_files: Vec<PathBuf>,
 }
 
 /// A change of a node's process. It is answered once the kernel shows its effect.
@@ -94,16 +96,13 @@ impl Instance {
     pub(super) async fn carry_out(&mut self, order: ProcessOrder) -> Result<Value> {
         if let ProcessOrder::Start = order {
             self.redirect_assertions().context("failed to collect the server's assertions")?;
-            if std::mem::take(&mut self.is_disk_new)
-                && let Some(rootfs) = &self.rootfs
-            {
-                rootfs.seed_volumes(&self.data)?;
-            }
+            self.seed_new_disk()?;
             self.footprint.watch_start();
             let (network, log) = (self.network.as_ref().map(AsFd::as_fd), self.home.join(LOG));
             let in_image = self.rootfs.as_ref().map(|it| it.contain(&self.start)).transpose()?;
             let start = in_image.as_ref().unwrap_or(&self.start);
-            let process = NodeProcess::spawn(&self.name, start, network, &log).await?;
+            let spawner = self.data.mounted().map(|disk| &disk.spawner);
+            let process = NodeProcess::spawn_on(spawner, &self.name, start, network, &log).await?;
             if let Some(disk) = self.data.mounted() {
                 disk.observer.attach(process.killer());
             }

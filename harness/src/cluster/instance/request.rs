@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, Result};
+use sandbox::disk::recording::Model;
 use sandbox::disk::{Hits, Observer, Orders, count_entries};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -69,6 +70,12 @@ pub(in crate::cluster) enum Request {
     /// Discards what was not synced, except for a part drawn from the stream. Answered by `Lost`
     /// and the limits of the simulation that bear on it.
     LosePower { seed: Seed, stream: String, append_holes: Option<bool> },
+    /// Leaves the systematic crash state with this number. Answered by a `RestoredState`.
+    RestoreCrashState(Model, usize),
+    /// Copies the data directory before a corruption.
+    SaveBackup,
+    /// Restores that copy. Answered by whether there was one.
+    RestoreBackup,
     /// Notes that the server has finished its start.
     MarkReady,
     /// Notes where the server writes, so that its next start can be observed.
@@ -155,6 +162,11 @@ impl Instance {
             Request::Disarm { fault, only_if_hit } => {
                 json!(self.observer()?.disarm(fault, only_if_hit))
             }
+            Request::RestoreCrashState(model, number) => {
+                json!(self.data.restore_crash_state(model, number)?)
+            }
+            Request::SaveBackup => json!(self.data.save_backup()?),
+            Request::RestoreBackup => json!(self.data.restore_backup()?),
             Request::Settle => json!(self.data.settle()?),
             Request::Erase => {
                 self.is_disk_new = true;

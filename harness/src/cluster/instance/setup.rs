@@ -8,6 +8,7 @@ use anyhow::{Context, Result, ensure};
 use nix::sys::signal::Signal;
 use sandbox::clock::{ClockController, PRELOAD, VdsoClock, find_program, preloaded_environment};
 use sandbox::disk::DataDirectory;
+use sandbox::disk::recording::RecorderOptions;
 use sandbox::image::Rootfs;
 use sandbox::process::Start;
 use serde::{Deserialize, Serialize};
@@ -29,6 +30,8 @@ pub(in crate::cluster) struct Setup {
     pub(in crate::cluster) has_clock_faults: bool,
     /// Whether its disk takes orders, which costs some speed.
     pub(in crate::cluster) has_disk_faults: bool,
+    /// Whether the operations of its mounted disk are recorded.
+    pub(in crate::cluster) records_disk: bool,
 }
 
 /// How orders for the clock and the disk reach a server.
@@ -56,7 +59,16 @@ impl Instance {
         network: Option<OwnedFd>,
         rootfs: Option<Rootfs>,
     ) -> Result<Instance> {
-        let Setup { name, home, start, files, controls, has_clock_faults, has_disk_faults } = setup;
+        let Setup {
+            name,
+            home,
+            start,
+            files,
+            controls,
+            has_clock_faults,
+            has_disk_faults,
+            records_disk,
+        } = setup;
         if let Controls::Outside { program, remedy, .. } = &controls {
             [&start.program, program]
                 .into_iter()
@@ -89,6 +101,7 @@ impl Instance {
             port: None,
             stop_signal: Signal::SIGTERM,
             shutdown: None,
+            own_files: Vec::new(),
         };
         match controls {
             Controls::Options => instance.pass_options(),
@@ -96,10 +109,34 @@ impl Instance {
                 let of_image = instance.rootfs.as_ref().and_then(Rootfs::stop_signal);
                 instance.stop_signal = stop_signal.or(of_image).map_or(Signal::SIGTERM, |it| it.0);
                 instance.port = Some(port);
-                instance.control_from_outside(&program, port)?;
+                instance.control_from_outside(&program, port, records_disk)?;
             }
         }
+        for entry in std::fs::read_dir(&instance.home)? {
+            instance.own_files.push(entry?.path());
+        }
         Ok(instance)
+    }
+
+    /// Makes a stopped node as new, except that its data is the directory `data`, which is moved.
+    pub(crate) fn reset(&mut self, data: &Path) -> Result<()> {
+        self.data.replace_with(data)?;
+        (self.is_disk_new, self.assertions) = (false, None);
+        for entry in std::fs::read_dir(&self.home)? {
+            let path = entry?.path();
+            if !self.own_files.contains(&path) {
+                std::fs::remove_file(&path).or_else(|_| std::fs::remove_dir_all(&path))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Copies the volumes of its image to a disk that was not used yet.
+    pub(crate) fn seed_new_disk(&mut self) -> Result<()> {
+        match (std::mem::take(&mut self.is_disk_new), &self.rootfs) {
+            (true, Some(rootfs)) => rootfs.seed_volumes(&self.data),
+            _ => Ok(()),
+        }
     }
 
     fn pass_options(&mut self) {
@@ -109,7 +146,12 @@ impl Instance {
         arguments.extend(self.orders.iter().flat_map(|it| option("--disk-faults", it)));
     }
 
-    fn control_from_outside(&mut self, program: &Path, port: u16) -> Result<()> {
+    fn control_from_outside(
+        &mut self,
+        program: &Path,
+        port: u16,
+        records_disk: bool,
+    ) -> Result<()> {
         if let Some(clock) = &self.clock {
             let others = match &self.rootfs {
                 Some(rootfs) => Some(rootfs.variable(PRELOAD)),
@@ -119,7 +161,13 @@ impl Instance {
             self.start.environment.extend(variables);
             self.vdso = Some(VdsoClock::new(port));
         }
-        let mounted = self.orders.as_deref().map_or(Ok(()), |orders| self.data.mount(orders));
+        if records_disk {
+            return self.data.record(
+                RecorderOptions::new(self.home.join("disk-faults/recording")),
+                Box::new(|| 0),
+            );
+        }
+        let mounted = self.orders.as_deref().map_or(Ok(()), |orders| self.data.mount(orders, None));
         mounted.context("disk faults need /dev/fuse, for a file system that tracks what was synced")
     }
 }

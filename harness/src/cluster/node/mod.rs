@@ -136,7 +136,7 @@ impl Node {
 
     /// Shuts the node down, or kills it if it does not stop in time. Returns `None` if it had ended
     /// by itself, which is reported elsewhere.
-    pub(super) async fn terminate(&mut self) -> Result<Option<ExitEvidence>> {
+    pub(crate) async fn terminate(&mut self) -> Result<Option<ExitEvidence>> {
         if !self.is_started {
             return Ok(None);
         }
@@ -273,6 +273,7 @@ mod tests {
         let arguments = vec!["-c".to_owned(), script.to_owned()];
         let start = Start { program: "/bin/sh".into(), arguments, ..Start::default() };
         let instance = Setup {
+            records_disk: false,
             name: "n1".to_owned(),
             home: home.to_owned(),
             start,

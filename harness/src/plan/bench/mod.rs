@@ -201,6 +201,7 @@ impl Document {
             phases: Phases { warm_up, faults, recovery, quiesce },
             timeouts: Timeouts::default(),
             must_recover: false,
+            accept_first_start_failures: false,
             expect_recovery: None,
             swarm: false,
             faults: Vec::new(),

@@ -50,6 +50,9 @@ pub(crate) trait FaultAct: AnyFault {
     /// Returns the nodes whose processes no other fault may control at the same time.
     fn holds(&self) -> &[String];
 
+    /// Whether it needs a recording of the file operations.
+    fn records_disk(&self) -> bool;
+
     fn links(&self) -> Option<&Grudge>;
 
     fn impairment(&self) -> Option<&Impairment>;

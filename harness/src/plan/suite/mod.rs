@@ -116,6 +116,9 @@ pub struct Suite {
     /// With `false`, a run can be valid although the cluster never serves again after the faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expect_recovery: Option<bool>,
+    /// Whether `schism crash-points` accepts failures after a crash before the first acknowledged update.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accept_first_start_failures: bool,
     /// Whether each run uses a random subset of the faults, each faster by a random factor.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub swarm: bool,

@@ -9,7 +9,7 @@ use crate::plan::fault::Tag;
 
 impl Nemesis {
     /// Restarts each node that has exited on a corrupted file with an empty directory, unless a fault holds it.
-    /// Returns whether there was one.
+    /// A single node gets its intact files instead, if that loses nothing. Returns whether there was one.
     pub(crate) async fn replace_corrupted_disks(&mut self, cluster: &mut Cluster) -> Result<bool> {
         let (held, mut has_replaced) = (self.held(), false);
         let corrupted = cluster
@@ -18,7 +18,17 @@ impl Nemesis {
             .filter(|(name, node)| node.keeps_corruption && !held.contains(*name));
         for node in corrupted.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             let Some(exit) = cluster.disk(&node)?.exit_on_old_copy()? else { continue };
-            let outcome = format!("{exit}; restarted with an empty directory");
+            let (is_restarted, outcome) = if cluster.nodes().len() > 1 {
+                cluster.disk(&node)?.erase()?;
+                (true, format!("{exit}; restarted with an empty directory"))
+            } else if self.recorder.tally().ok == self.served_before_corruption
+                && cluster.disk(&node)?.restore_backup()?
+            {
+                (true, format!("{exit}; restarted with its intact files"))
+            } else {
+                cluster.node(&node)?.keeps_corruption = false;
+                (false, format!("{exit}; it has the only copy of its data, and stays down"))
+            };
             match self
                 .recovering
                 .values_mut()
@@ -29,9 +39,10 @@ impl Nemesis {
                     "whether an earlier file corruption is why {node} {outcome}"
                 ))?,
             }
-            cluster.disk(&node)?.erase()?;
-            cluster.restart(&[node]).await?;
-            has_replaced = true;
+            if is_restarted {
+                cluster.restart(&[node]).await?;
+                has_replaced = true;
+            }
         }
         Ok(has_replaced)
     }

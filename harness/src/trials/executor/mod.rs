@@ -32,7 +32,7 @@ use crate::run::status_line;
 /// How often tasks, processes, the time and the CPU load are polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The silence after which a log gets a status line.
-pub(super) const LOG_INTERVAL: Duration = Duration::from_secs(15);
+pub(crate) const LOG_INTERVAL: Duration = Duration::from_secs(15);
 
 /// The limits and options of a command's runs. Clones stop together.
 #[derive(Clone, Debug, Default)]
@@ -78,7 +78,7 @@ impl Executor {
     }
 
     /// Returns why and when the executor was stopped, if it was.
-    pub(super) fn stopped(&self) -> Option<(Stop, Instant)> {
+    pub(crate) fn stopped(&self) -> Option<(Stop, Instant)> {
         if stop::signal_count() > 0 {
             self.stop(Stop::Signal);
         } else if self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {

@@ -189,6 +189,7 @@ pub(super) fn together((row, of): (&str, &Row), (column, under): (&str, &Column)
         phases: under.phases.clone(),
         timeouts: Timeouts::default(),
         must_recover: false,
+        accept_first_start_failures: false,
         expect_recovery: None,
         swarm: under.swarm,
         faults: under.faults.clone(),

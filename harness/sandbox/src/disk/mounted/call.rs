@@ -8,10 +8,11 @@ use regex_lite::Regex;
 use crate::disk::{FileOperation, FilePattern, glob};
 
 /// A file operation that is about to be carried out.
-pub(super) struct Call {
-    pub(super) operation: FileOperation,
+#[derive(Debug, serde::Serialize, serde::Deserialize)]
+pub(in crate::disk) struct Call {
+    pub(in crate::disk) operation: FileOperation,
     /// Relative to the data directory. A rename has the old and the new path.
-    pub(super) paths: Vec<String>,
+    pub(in crate::disk) paths: Vec<String>,
 }
 
 impl fmt::Display for Call {
@@ -21,16 +22,18 @@ impl fmt::Display for Call {
 }
 
 impl Call {
-    /// Returns the description with `*` in place of numbers and of words that look random.
-    pub(super) fn shape(&self) -> String {
-        let text = self.to_string();
-        let words =
-            text.as_bytes().chunk_by(|a, b| a.is_ascii_alphanumeric() == b.is_ascii_alphanumeric());
-        let bytes = words.flat_map(|word| if is_generated(word) { &b"*"[..] } else { word });
-        let bytes = bytes.map(|&it| if it.is_ascii_digit() { b'*' } else { it });
-        String::from_utf8_lossy(&bytes.dedup_by(|a, b| [*a, *b] == *b"**").collect_vec())
-            .into_owned()
+    pub(in crate::disk) fn shape(&self) -> String {
+        shape(&self.to_string())
     }
+}
+
+/// Returns `text` with `*` in place of numbers and of words that look random.
+pub(in crate::disk) fn shape(text: &str) -> String {
+    let words =
+        text.as_bytes().chunk_by(|a, b| a.is_ascii_alphanumeric() == b.is_ascii_alphanumeric());
+    let bytes = words.flat_map(|word| if is_generated(word) { &b"*"[..] } else { word });
+    let bytes = bytes.map(|&it| if it.is_ascii_digit() { b'*' } else { it });
+    String::from_utf8_lossy(&bytes.dedup_by(|a, b| [*a, *b] == *b"**").collect_vec()).into_owned()
 }
 
 /// Guesses whether `word` is a hexadecimal number or a temporary name.
@@ -42,19 +45,19 @@ fn is_generated(word: &[u8]) -> bool {
 }
 
 /// Counts the calls that match a pattern.
-pub(super) struct Counter {
-    pub(super) pattern: FilePattern,
+pub(in crate::disk) struct Counter {
+    pub(in crate::disk) pattern: FilePattern,
     files: Regex,
-    pub(super) count: u64,
+    pub(in crate::disk) count: u64,
 }
 
 impl Counter {
-    pub(super) fn new(pattern: FilePattern) -> io::Result<Counter> {
+    pub(in crate::disk) fn new(pattern: FilePattern) -> io::Result<Counter> {
         Ok(Counter { files: glob(&pattern.files)?, pattern, count: 0 })
     }
 
     /// Counts `call` if it matches, and returns whether it does.
-    pub(super) fn add(&mut self, call: &Call) -> bool {
+    pub(in crate::disk) fn add(&mut self, call: &Call) -> bool {
         let FilePattern { operations, files } = &self.pattern;
         let is_match = (operations.is_empty() || operations.contains(&call.operation))
             && (files.is_empty() || call.paths.iter().any(|path| self.files.is_match(path)));

@@ -27,17 +27,25 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use fuser::{BackgroundSession, Config, INodeNo, MountOption, SessionACL};
+use fuser::{BackgroundSession, Config, INodeNo, MountOption, Notifier, SessionACL};
 use rand::Rng;
 
 use super::power::Outage;
+use super::recording::Recorder;
 use super::{Lost, Remains};
+use crate::isolation::sync_calls;
+use crate::process::spawner::Spawner;
+pub(super) use call::{Call, Counter, shape};
+pub(super) use names::{Change, Id, Place, apply};
 pub use observer::{Observer, Trace};
 use service::Service;
-use tree::{ROOT, Tree};
+pub(super) use tree::ROOT;
+use tree::Tree;
 
 /// How many requests of a server are answered at a time. Slow fsyncs must not stop the others.
 const THREADS: usize = 16;
+const UNSEEN_SYNCS: &str = "sync(2) and syncfs(2) cannot be observed, because this machine refuses a seccomp \
+    listener: a power loss discards data that the server made durable only with them";
 
 /// A mounted disk.
 pub struct MountedDisk {
@@ -45,6 +53,10 @@ pub struct MountedDisk {
     tree: Arc<Tree>,
     /// Counts its file operations.
     pub observer: Arc<Observer>,
+    /// Must start the programs that use the disk, so that it sees their calls of sync(2) and syncfs(2).
+    pub spawner: Spawner,
+    /// Whether this machine lets it see those calls.
+    pub sees_syncs: bool,
     /// `None` once it is unmounted.
     session: Option<BackgroundSession>,
 }
@@ -52,8 +64,14 @@ pub struct MountedDisk {
 impl MountedDisk {
     /// Mounts a disk at `data`, with the files that are there, and with the faults ordered in
     /// `orders`.
-    pub fn mount(data: &Path, orders: &Path) -> io::Result<MountedDisk> {
-        let tree = Arc::new(Tree::adopt(data, data.with_extension("contents"), orders)?);
+    pub fn mount(
+        data: &Path,
+        orders: &Path,
+        recorder: Option<Recorder>,
+    ) -> io::Result<MountedDisk> {
+        let mut tree = Tree::adopt(data, data.with_extension("contents"), orders)?;
+        recorder.map_or(Ok(()), |it| tree.record_to(it))?;
+        let tree = Arc::new(tree);
         let mut config = Config::default();
         config.acl = SessionACL::All;
         config.n_threads = Some(THREADS);
@@ -69,8 +87,39 @@ impl MountedDisk {
             Arc::clone(&observer),
             &data.with_extension("contents"),
         );
-        let session = Some(fuser::spawn_mount(service, data, &config)?);
-        Ok(MountedDisk { data: data.to_owned(), tree, observer, session })
+        let (spawner, session) = (Spawner::start()?, fuser::spawn_mount(service, data, &config)?);
+        let (synced, notifier) = (Arc::clone(&tree), session.notifier());
+        let on_sync = Box::new(move || {
+            drop_pages(&synced, &notifier);
+            // It fails only during a power loss, which also kills the caller.
+            let _ = synced.settle();
+        });
+        let sees_syncs = spawner.run(|| sync_calls::intercept(on_sync)).is_ok();
+        Ok(MountedDisk {
+            data: data.to_owned(),
+            tree,
+            observer,
+            spawner,
+            sees_syncs,
+            session: Some(session),
+        })
+    }
+
+    /// Writes out the recording, and returns its current crash point.
+    ///
+    /// *Errors*: `FileTooLarge` if the recording has exceeded its limit.
+    pub fn mark(&self) -> io::Result<usize> {
+        self.drop_pages();
+        self.recorder()?.mark()
+    }
+
+    pub(super) fn recorder(&self) -> io::Result<&Recorder> {
+        self.tree.recorder.as_ref().ok_or_else(|| io::Error::other("the disk is not recorded"))
+    }
+
+    /// Whether a program has written through a memory map. The disk sees that only at writeback.
+    pub fn has_mapped_writes(&self) -> bool {
+        self.tree.has_mapped_writes()
     }
 
     /// Begins a power loss: no fsync completes until the result is dropped.
@@ -80,7 +129,9 @@ impl MountedDisk {
 
     /// Returns the limits of the simulation that bear on a power loss which discarded `lost`.
     pub fn limits(&self, lost: Lost) -> Vec<&'static str> {
-        self.tree.limits(lost)
+        let mut limits = self.tree.limits();
+        limits.extend((!self.sees_syncs && lost != Lost::default()).then_some(UNSEEN_SYNCS));
+        limits
     }
 
     /// Discards what was not synced, except for a part drawn from `rng`. *Requires* that the server
@@ -99,12 +150,9 @@ impl MountedDisk {
         self.tree.settle()
     }
 
-    /// Makes the kernel write back and drop its cached pages.
     fn drop_pages(&self) {
-        let Some(session) = &self.session else { return };
-        for id in self.tree.known().0 {
-            // An error means that the kernel has not cached the inode.
-            let _ = session.notifier().inval_inode(INodeNo(id), 0, 0);
+        if let Some(session) = &self.session {
+            drop_pages(&self.tree, &session.notifier());
         }
     }
 
@@ -123,6 +171,14 @@ impl MountedDisk {
         let Some(session) = self.session.take() else { return Ok(()) };
         session.umount_and_join()?;
         self.tree.give_back(&self.data)
+    }
+}
+
+/// Makes the kernel write back and drop its cached pages.
+fn drop_pages(tree: &Tree, notifier: &Notifier) {
+    for id in tree.known().0 {
+        // An error means that the kernel has not cached the inode.
+        let _ = notifier.inval_inode(INodeNo(id), 0, 0);
     }
 }
 

@@ -7,13 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 
 /// Number of a file or directory. It is never used again.
-pub(super) type Id = u64;
+pub(in crate::disk) type Id = u64;
 
 /// A name in a directory.
-pub(super) type Place = (Id, OsString);
+pub(in crate::disk) type Place = (Id, OsString);
 
 /// Names that change together: each refers to another file, or to none, afterwards.
-pub(super) type Change = Vec<(Place, Option<Id>)>;
+pub(in crate::disk) type Change = Vec<(Place, Option<Id>)>;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Names {
@@ -94,7 +94,7 @@ impl Names {
     }
 }
 
-fn apply(change: &Change, names: &mut BTreeMap<Place, Id>) {
+pub(in crate::disk) fn apply(change: &Change, names: &mut BTreeMap<Place, Id>) {
     for (place, id) in change {
         match id {
             Some(id) => names.insert(place.clone(), *id),

@@ -263,6 +263,9 @@ impl Filesystem for Service {
         let is_synchronous = OFlag::from_bits_truncate(flags.0).contains(OFlag::O_DSYNC);
         // Stores to a memory map are in the page cache already, so they survive a kill.
         let is_writeback = origin.contains(WriteFlags::FUSE_WRITE_CACHE);
+        if is_writeback {
+            self.tree.note_mapped_write();
+        }
         let admitted = self.admit(Write, &[(id, None)]);
         let file = if is_writeback { Ok(()) } else { admitted }.and(self.files.get(handle));
         let written = file.and_then(|file| self.tree.write(&file, offset, data, is_synchronous));

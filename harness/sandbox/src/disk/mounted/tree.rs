@@ -3,14 +3,16 @@
 //! Names and rights are kept in memory, because the harness outlives the servers. The content of a
 //! file is in a file of the system whose name is its number.
 
+mod adoption;
 mod durability;
+mod recording;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
-use std::fs::{self, FileTimes, Permissions};
+use std::fs::{self, FileTimes};
 use std::io;
-use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::SystemTime;
 
@@ -18,14 +20,17 @@ use fuser::{FileAttr, FileType, RenameFlags};
 use nix::errno::Errno;
 use vfs::{SystemDisk, Vfs};
 
+use super::super::FileOperation;
 use super::super::book::{Entry, Fate, FileId, Undo, UnsyncedChanges};
 use super::super::faulty_file::{Changes, FaultyFile, Shared};
-use super::super::orders::{Faults, Operation};
+use super::super::orders::Operation;
+use super::super::recording::{Effect, Recorder};
+use super::call::Call;
 use super::inode::{Inode, rights};
 use super::names::{Change, Id, Names};
 use super::xattrs::Xattrs;
 
-pub(super) const ROOT: Id = 1;
+pub(in crate::disk) const ROOT: Id = 1;
 /// The longest name that Linux file systems take. FUSE itself takes longer ones.
 const NAME_BYTES_MAX: usize = 255;
 
@@ -69,6 +74,8 @@ struct State {
     committed: u64,
     /// Whether a synchronous write ever made other writes durable.
     has_widened_sync: bool,
+    /// Whether a memory map was ever written back.
+    has_mapped_writes: bool,
 }
 
 /// The files and directories of a mounted disk.
@@ -78,64 +85,10 @@ pub(super) struct Tree {
     contents: PathBuf,
     shared: Arc<Shared<Book>>,
     state: Mutex<State>,
+    pub(super) recorder: Option<Recorder>,
 }
 
 impl Tree {
-    /// Takes everything in `data` over, as durable. Contents are kept in the directory `contents`.
-    pub(super) fn adopt(data: &Path, contents: PathBuf, orders: &Path) -> io::Result<Tree> {
-        fs::create_dir_all(&contents)?;
-        let faults = Faults::open(orders)?;
-        let root = Inode::of(&fs::metadata(data)?);
-        let inodes = BTreeMap::from([(ROOT, root)]);
-        let state = State { inodes, next: ROOT + 1, ..State::default() };
-        let shared = Arc::new(Shared { ledger: Book::default(), faults });
-        let tree = Tree { contents, shared, state: Mutex::new(state) };
-        let mut rest = vec![(ROOT, data.to_owned())];
-        while let Some((above, directory)) = rest.pop() {
-            for entry in fs::read_dir(directory)? {
-                let entry = entry?;
-                let mut inode = Inode::of(&entry.metadata()?);
-                if inode.kind == FileType::Symlink {
-                    inode.target = fs::read_link(entry.path())?.into_os_string();
-                }
-                let kind = inode.kind;
-                let id = tree.state().add(inode);
-                if kind == FileType::RegularFile {
-                    fs::rename(entry.path(), tree.content(id))?;
-                }
-                tree.state().names.change(0, vec![((above, entry.file_name()), Some(id))]);
-                if kind == FileType::Directory {
-                    rest.push((id, entry.path()));
-                }
-            }
-        }
-        tree.state().names.commit(1);
-        Ok(tree)
-    }
-
-    /// Gives all files back to the directory `data`, under their names.
-    pub(super) fn give_back(&self, data: &Path) -> io::Result<()> {
-        let state = self.state();
-        let mut rest = vec![(ROOT, data.to_owned())];
-        while let Some((above, directory)) = rest.pop() {
-            fs::create_dir_all(&directory)?;
-            for (name, id) in state.names.within(above) {
-                let (path, inode) = (directory.join(name), &state.inodes[&id]);
-                match inode.kind {
-                    FileType::Directory => rest.push((id, path)),
-                    FileType::Symlink => symlink(&inode.target, path)?,
-                    FileType::RegularFile => {
-                        fs::hard_link(self.content(id), &path)?;
-                        fs::set_permissions(path, Permissions::from_mode(inode.mode.into()))?;
-                    }
-                    // Sockets and pipes are of no use without their server.
-                    _ => {}
-                }
-            }
-        }
-        fs::remove_dir_all(&self.contents)
-    }
-
     fn state(&self) -> MutexGuard<'_, State> {
         locked(&self.state)
     }
@@ -152,17 +105,8 @@ impl Tree {
     }
 
     /// Returns a path of `id` relative to the root, followed by `name`.
-    pub(super) fn path(&self, mut id: Id, name: Option<&OsStr>) -> String {
-        let state = self.state();
-        let mut parts = Vec::from_iter(name.map(OsStr::to_string_lossy));
-        while id != ROOT {
-            let Some((directory, name)) = state.names.places(id).next() else {
-                return "(deleted)".to_owned();
-            };
-            parts.insert(0, name.to_string_lossy());
-            id = *directory;
-        }
-        if parts.is_empty() { ".".to_owned() } else { parts.join("/") }
+    pub(super) fn path(&self, id: Id, name: Option<&OsStr>) -> String {
+        self.state().path(id, name)
     }
 
     pub(super) fn attributes(&self, id: Id) -> io::Result<FileAttr> {
@@ -219,6 +163,7 @@ impl Tree {
         if kind == FileType::RegularFile {
             SystemDisk.create(&self.content(id))?;
         }
+        self.record_inode(&state, id);
         self.change(&mut state, vec![((directory, name.to_owned()), Some(id))]);
         drop(state);
         self.attributes(id)
@@ -291,6 +236,7 @@ impl Tree {
             let set = times.0.map_or(FileTimes::new(), |it| FileTimes::new().set_accessed(it));
             file.set_times(times.1.map_or(set, |it| set.set_modified(it)))?;
         }
+        self.record_inode(&self.state(), id);
         Ok(())
     }
 
@@ -307,7 +253,7 @@ impl Tree {
         let mut state = self.state();
         let inode = state.inode(id)?;
         inode.journal(self.shared.ledger.next(), false);
-        change(&mut inode.xattrs)
+        change(&mut inode.xattrs).map(|()| self.record_inode(&state, id))
     }
 
     /// Opens a file. All its handles are one, so that they agree on its length.
@@ -337,11 +283,40 @@ impl Tree {
                 }
             }
         }
+        if let Some(recorder) = &self.recorder {
+            let operation = match change[..] {
+                [(_, Some(_))] => FileOperation::Create,
+                [_] => FileOperation::Remove,
+                _ => FileOperation::Rename,
+            };
+            let paths = change
+                .iter()
+                .map(|((directory, name), _)| state.path(*directory, Some(name)))
+                .collect();
+            recorder.record(
+                number,
+                Some(Call { operation, paths }),
+                Effect::Names(change.clone()),
+                &[],
+            );
+        }
         state.names.change(number, change);
     }
 }
 
 impl State {
+    fn path(&self, mut id: Id, name: Option<&OsStr>) -> String {
+        let mut parts = Vec::from_iter(name.map(OsStr::to_string_lossy));
+        while id != ROOT {
+            let Some((directory, name)) = self.names.places(id).next() else {
+                return "(deleted)".to_owned();
+            };
+            parts.insert(0, name.to_string_lossy());
+            id = *directory;
+        }
+        if parts.is_empty() { ".".to_owned() } else { parts.join("/") }
+    }
+
     fn add(&mut self, inode: Inode) -> Id {
         let id = self.next;
         self.next += 1;

@@ -3,9 +3,12 @@
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 
 use nix::errno::Errno;
 use nix::libc::{XATTR_CREATE, XATTR_REPLACE};
+use rustix::fs::{lgetxattr, llistxattr};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Xattrs(BTreeMap<OsString, Vec<u8>>);
@@ -13,6 +16,28 @@ pub(super) struct Xattrs(BTreeMap<OsString, Vec<u8>>);
 impl Xattrs {
     pub(super) fn get(&self, name: &OsStr) -> io::Result<Vec<u8>> {
         Ok(self.0.get(name).ok_or(Errno::ENODATA)?.clone())
+    }
+
+    /// Reads the attributes of a file of the system. One that supports none has none.
+    pub(super) fn of(path: &Path) -> Xattrs {
+        let read = |get: &dyn Fn(&mut [u8]) -> rustix::io::Result<usize>| {
+            let mut bytes = vec![0; get(&mut []).ok()?];
+            get(&mut bytes).ok().map(|_| bytes)
+        };
+        let names = read(&|buffer| llistxattr(path, buffer)).unwrap_or_default();
+        let names =
+            names.split(|it| *it == 0).filter(|it| it.starts_with(b"user.")).map(OsStr::from_bytes);
+        Xattrs(
+            names
+                .filter_map(|name| {
+                    Some((name.into(), read(&|buffer| lgetxattr(path, name, buffer))?))
+                })
+                .collect(),
+        )
+    }
+
+    pub(super) fn entries(&self) -> Vec<(OsString, Vec<u8>)> {
+        self.0.clone().into_iter().collect()
     }
 
     /// Returns all names, each followed by a zero byte.

@@ -153,6 +153,12 @@ fn bypass_netfilter() {
     }
 }
 
+/// Lets the processes of a sandbox without nodes connect to each other. *Requires* a thread without a runtime.
+pub fn enable_loopback() -> Result<(), FabricError> {
+    let runtime = small_runtime().map_err(|source| FabricError::Namespace { source })?;
+    runtime.block_on(async { Netlink::open()?.set_up("lo", None).await })
+}
+
 /// Configures the node's end of a cable. *Requires* a thread in the node's namespace that ends
 /// soon.
 fn set_up_node(address: Ipv4Addr) -> Result<(), FabricError> {

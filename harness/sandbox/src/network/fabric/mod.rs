@@ -57,6 +57,7 @@ use nix::sched::{CloneFlags, setns};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 
+pub use cable::enable_loopback;
 pub use error::FabricError;
 pub use link::Carried;
 

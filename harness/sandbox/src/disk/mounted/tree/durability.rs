@@ -13,16 +13,16 @@ use nix::fcntl::FallocateFlags;
 use rand::{Rng, RngExt};
 use vfs::VfsFile;
 
-use super::{Id, Open, ROOT, State, Tree, locked};
+use super::{Call, Id, Open, ROOT, State, Tree, locked};
+use crate::disk::FileOperation;
 use crate::disk::book::{Fate, What};
 use crate::disk::faulty_file::Changes;
 use crate::disk::orders::Operation;
 use crate::disk::power::Outage;
 use crate::disk::power_loss::{Lost, restore_file};
+use crate::disk::recording::{Effect, Recorder};
 use crate::disk::survival::{PAGE_BYTES, Remains};
 
-const UNSEEN_SYNCS: &str = "sync(2) and syncfs(2) do not reach the simulated disk: a power loss \
-    discards data that the server made durable only with them";
 const WIDENED_SYNCS: &str = "a synchronous write (O_SYNC, O_DSYNC, RWF_DSYNC) also made other writes \
     to its file durable, because FUSE syncs whole files: a missing fsync of those goes unnoticed";
 
@@ -44,7 +44,11 @@ impl Tree {
             data = &data[..head];
         }
         let (length, end) = (file.length(), offset + data.len() as u64);
+        // A program that writes without end must not fill the machine's memory.
+        self.recorder.as_ref().map_or(Ok(()), Recorder::require_complete)?;
+        let number = self.shared.ledger.next();
         file.write(data, offset)?;
+        self.record_write(number, file.id(), offset, data);
         let mut state = self.state();
         let inode = state.inode(file.id())?;
         inode.journal(self.shared.ledger.next(), end > length.min(inode.allocated_bytes));
@@ -56,7 +60,9 @@ impl Tree {
     }
 
     pub(in super::super) fn truncate(&self, file: &Open, length: u64) -> io::Result<()> {
+        let number = self.shared.ledger.next();
         file.set_len(length)?;
+        self.record_length(number, file);
         self.journal_extents(file)
     }
 
@@ -74,14 +80,22 @@ impl Tree {
         }
         let frees = mode.contains(FallocateFlags::FALLOC_FL_PUNCH_HOLE);
         self.shared.faults.strike(if frees { Operation::Change } else { Operation::Write })?;
-        let end = offset + length;
+        let (end, number) = (offset + length, self.shared.ledger.next());
         if mode.intersects(clears) {
-            file.clear(offset..end)?;
+            file.clear(offset..end, |offset, zeros| {
+                self.record_write(number, file.id(), offset, zeros)
+            })?;
         }
         if !mode.contains(FallocateFlags::FALLOC_FL_KEEP_SIZE) && end > file.length() {
             file.resize(end, |file| file.allocate(end))?;
+            self.record_length(number, file);
         }
         self.journal_extents(file)
+    }
+
+    fn record_length(&self, number: u64, file: &Open) {
+        let effect = Effect::Resize { file: file.id(), length: file.length() };
+        self.record(number, (FileOperation::Resize, file.id()), effect, &[]);
     }
 
     fn journal_extents(&self, file: &Open) -> io::Result<()> {
@@ -100,21 +114,27 @@ impl Tree {
         inode.has_buffered_writes = false;
         let end = if is_data_only { inode.fdatasync_end } else { inode.fsync_end };
         drop(state);
-        file.sync()?;
+        self.record_fsync(file.id(), end, &|| file.sync())?;
         self.commit(end)
     }
 
     pub(in super::super) fn sync_directory(&self, id: Id) -> io::Result<()> {
         let end = self.state().inode(id)?.fsync_end;
         self.shared.faults.strike(Operation::Sync)?;
-        self.shared.faults.power.require()?;
+        self.record_fsync(id, end, &|| self.shared.faults.power.require())?;
         self.commit(end)
     }
 
     /// Makes all changes so far durable, as the kernel's writeback does in time.
     pub(in super::super) fn settle(&self) -> io::Result<()> {
+        self.shared.faults.power.require()?;
         let ledger = &self.shared.ledger;
         let end = ledger.next();
+        if let Some(recorder) = &self.recorder {
+            let call =
+                Call { operation: FileOperation::Fsync, paths: vec!["(all files)".to_owned()] };
+            recorder.record(end, Some(call), Effect::SyncAll, &[]);
+        }
         for (id, inode) in &mut self.state().inodes {
             inode.has_buffered_writes = false;
             ledger.settle(*id, end, Fate::Durable)?;
@@ -187,13 +207,16 @@ impl Tree {
         Ok(lost)
     }
 
-    /// Returns the limits of the simulation that bear on a power loss which discarded `lost`.
-    pub(in super::super) fn limits(&self, lost: Lost) -> Vec<&'static str> {
-        let state = self.state();
-        let limits = [
-            (lost != Lost::default()).then_some(UNSEEN_SYNCS),
-            state.has_widened_sync.then_some(WIDENED_SYNCS),
-        ];
-        limits.into_iter().flatten().collect()
+    /// Returns the limits of the simulation that the operations so far have met.
+    pub(in super::super) fn limits(&self) -> Vec<&'static str> {
+        Vec::from_iter(self.state().has_widened_sync.then_some(WIDENED_SYNCS))
+    }
+
+    pub(in super::super) fn note_mapped_write(&self) {
+        self.state().has_mapped_writes = true;
+    }
+
+    pub(in super::super) fn has_mapped_writes(&self) -> bool {
+        self.state().has_mapped_writes
     }
 }

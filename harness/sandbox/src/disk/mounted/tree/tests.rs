@@ -1,6 +1,7 @@
 //! Tests what a power loss leaves of a tree of files.
 
 mod crash_states;
+mod enumeration;
 
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
@@ -20,7 +21,7 @@ fn disk() -> (TempDir, Tree) {
     fs::write(data.join("below/old"), "first").unwrap();
     let (contents, orders) = (scratch.path().join("contents"), scratch.path().join("orders"));
     let tree = Tree::adopt(&data, contents, &orders).unwrap();
-    assert_eq!(fs::read_dir(data.join("below")).unwrap().count(), 0, "the files are taken over");
+    assert_eq!(fs::read_dir(data).unwrap().count(), 0, "the files are taken over");
     (scratch, tree)
 }
 

@@ -206,7 +206,7 @@ fn a_refused_write_reports_what_it_has_written() {
 #[test]
 fn limits_are_named_where_they_apply() {
     let (_scratch, tree) = disk();
-    let limits = || tree.limits(lose_power(&tree)).join("\n");
+    let limits = || tree.limits().join("\n");
     let file = durable(&tree, ROOT, "f", b"..");
     let write_synchronously = || {
         tree.write(&file, 0, b"x", true).unwrap();
@@ -214,8 +214,6 @@ fn limits_are_named_where_they_apply() {
     };
     write_synchronously();
     assert_eq!(limits(), "");
-    write(&tree, &file, 1, b"x");
-    assert!(limits().contains("syncfs(2)"));
     write(&tree, &file, 1, b"x");
     write_synchronously();
     assert!(limits().contains("RWF_DSYNC"));

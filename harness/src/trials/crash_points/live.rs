@@ -1,4 +1,5 @@
-//! Enumerates crash points: one run counts a node's file operations, and one more run crashes before each.
+//! Enumerates crash points: one run counts a node's file operations, and more runs crash before each, one for
+//! each state that the crash can leave.
 //!
 //! Threads interleave differently in every run, so a point is the n-th operation of one shape, not of all.
 //!
@@ -13,12 +14,13 @@ use anyhow::{Context, Result, ensure};
 use checker::{FaultWindow, Verdict};
 use itertools::Itertools as _;
 use results::{RunDirectory, Summary};
+use sandbox::disk::recording::Model;
 
-use super::executor::{Executor, LOG_INTERVAL};
-use super::{Outcome, read};
 use crate::plan::Plan;
 use crate::plan::fault::{Act, CrashPointAct};
 use crate::run::status_line;
+use crate::trials::executor::{Executor, LOG_INTERVAL};
+use crate::trials::{Outcome, read};
 
 /// How many runs a point gets while their verdict is unknown.
 const ATTEMPTS: usize = 3;
@@ -29,6 +31,7 @@ const AT_THE_END: &str = "(the end)";
 pub(crate) struct Enumeration {
     /// How many operations of each shape are tried.
     pub(crate) depth: u64,
+    pub(crate) model: Model,
     /// The directory of the runs. Valid ones are removed.
     pub(crate) home: PathBuf,
     pub(crate) executor: Executor,
@@ -40,6 +43,8 @@ pub(crate) struct Trial {
     pub(crate) fault: FaultWindow,
     pub(crate) outcome: Outcome,
     not_checked: Vec<String>,
+    /// How many states of the point were tried.
+    pub(crate) states: usize,
 }
 
 /// The results of an enumeration.
@@ -89,14 +94,30 @@ impl Enumeration {
         )
     }
 
+    /// Tries the states of one point, until one is not valid.
     fn try_point(&self, plan: &Plan, number: u64, point: Option<(u64, &str)>) -> Result<Trial> {
+        let mut trial = self.try_state(plan, number, point, 0)?;
+        let count =
+            trial.fault.evidence.get(CrashPointAct::STATES).and_then(serde_json::Value::as_u64);
+        while trial.outcome.verdict == Verdict::Valid && Some(trial.states as u64) < count {
+            trial = self.try_state(plan, number, point, trial.states)?;
+        }
+        Ok(trial)
+    }
+
+    fn try_state(
+        &self,
+        plan: &Plan,
+        number: u64,
+        point: Option<(u64, &str)>,
+        state: usize,
+    ) -> Result<Trial> {
         let (mut plan, (nth, shape)) = (plan.clone(), point.unzip());
-        // The fault's number selects what survives a power loss, while the seed keeps the workload the same.
-        plan.faults[0].fault = number;
         let Act::CrashPoint(act) = &mut plan.faults[0].act else {
             unreachable!("the fault is a crash point")
         };
         (act.before.nth, act.before.shape) = (nth, shape.map(str::to_owned));
+        act.select_state(self.model, state);
         let directory = self.home.join(format!("{}-{number}", plan.seed));
         let mut outcome = self.executor.run_plan(&plan, &directory)?;
         for _ in 1..ATTEMPTS {
@@ -113,7 +134,13 @@ impl Enumeration {
         if outcome.verdict == Verdict::Valid {
             let _ = std::fs::remove_dir_all(&directory);
         }
-        Ok(Trial { shape: shape.unwrap_or(AT_THE_END).to_owned(), fault, outcome, not_checked })
+        Ok(Trial {
+            shape: shape.unwrap_or(AT_THE_END).to_owned(),
+            fault,
+            outcome,
+            not_checked,
+            states: state + 1,
+        })
     }
 }
 

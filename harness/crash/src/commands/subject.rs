@@ -1,0 +1,184 @@
+//! Records and checks the commands of a test.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use results::printable::one_line;
+use sandbox::disk::recording::RecorderOptions;
+use sandbox::disk::{DataDirectory, MountedDisk};
+
+use super::process::{Prints, Shell};
+use super::terminal::Terminal;
+use super::{CommandLine, Commands};
+use crate::{
+    ACKNOWLEDGED, Check, Outcome, Recorded, STATE, Steps, Subject, Symptom, SymptomKind, UsageError,
+};
+
+const DEFAULT_TIMEOUT: Duration = Duration::from_mins(1);
+
+struct CommandSubject {
+    commands: Commands,
+    shell: Shell,
+    state: PathBuf,
+    /// The length of the output before the last check.
+    position: usize,
+}
+
+impl Commands {
+    pub(crate) fn open(self, home: &Path, seed: u64) -> Result<Box<dyn Subject>> {
+        sandbox::network::fabric::enable_loopback()?;
+        let shell = Shell {
+            data: DataDirectory::create(home)?,
+            terminal: Arc::new(Terminal::open().context("failed to open a pseudo-terminal")?),
+            output: home.join("output"),
+            log: home.join("log"),
+            seed,
+            timeout: self.timeout.unwrap_or(DEFAULT_TIMEOUT),
+        };
+        Ok(Box::new(CommandSubject { commands: self, shell, state: home.join(STATE), position: 0 }))
+    }
+}
+
+impl CommandSubject {
+    /// Runs a command. The exit code `detected` reports a corruption.
+    fn run(
+        &self,
+        name: &str,
+        line: &CommandLine,
+        prints: Prints,
+        detected: Option<i32>,
+    ) -> Result<Outcome> {
+        let (kind, result) = match self.shell.run(line, prints)? {
+            Some(status) if status.success() => return Ok(None),
+            Some(status) if detected.is_some() && status.code() == detected => {
+                (SymptomKind::Detected, "reported corruption".to_owned())
+            }
+            Some(status) => (SymptomKind::Violation, format!("failed ({status})")),
+            None => (
+                SymptomKind::Timeout,
+                format!("did not end within {:.1?} (`timeout`)", self.shell.timeout),
+            ),
+        };
+        let detail = self.shell.tail()?;
+        let last_line = detail.lines().last().map(|it| format!(": {}", one_line(it.trim(), 200)));
+        Ok(Some(Symptom {
+            kind,
+            summary: format!("{name} {result}{}", last_line.unwrap_or_default()),
+            detail,
+        }))
+    }
+
+    fn read(&self, name: &str) -> Result<Outcome> {
+        self.run(name, &self.commands.check, Prints::Messages, None)
+    }
+
+    fn read_write_read(&self) -> Result<Outcome> {
+        let outcome = self.read("the check")?;
+        let Some(write) = self.commands.write.as_ref().filter(|_| outcome.is_none()) else {
+            return Ok(outcome);
+        };
+        match self.run("the write after the recovery", write, Prints::Acknowledgements, None)? {
+            None => self.read("the check after a further write"),
+            failure => Ok(failure),
+        }
+    }
+
+    fn mount(&mut self, options: RecorderOptions) -> Result<()> {
+        let terminal = Arc::clone(&self.shell.terminal);
+        self.shell.data.record(options, Box::new(move || terminal.position()))
+    }
+
+    fn disk(&self) -> &MountedDisk {
+        self.shell.data.mounted().expect("a recording mounts the disk")
+    }
+
+    fn note_limits(&self, recorded: &mut Recorded) -> Result<()> {
+        recorded.can_crash_recovery =
+            self.commands.crash_recovery != Some(false) && self.read("")?.is_none();
+        let limits = [
+            (self.position == 0, "durability, because the workload printed no acknowledgement"),
+            (self.commands.write.is_none(), "writes after a recovery; add a `write` command"),
+            (
+                !recorded.can_crash_recovery,
+                "crashes during recovery: `crash-recovery` is off, or the check fails when it is repeated",
+            ),
+        ];
+        recorded.not_checked.extend(
+            limits.iter().filter(|(applies, _)| *applies).map(|(_, text)| (*text).to_owned()),
+        );
+        Ok(())
+    }
+}
+
+/// Turns a failure without any fault into a usage error.
+fn require_success(outcome: Outcome) -> Result<()> {
+    let Some(Symptom { summary, detail, .. }) = outcome else { return Ok(()) };
+    let detail = if detail.contains('\n') { format!("\n{detail}") } else { String::new() };
+    Err(UsageError(format!("without any crash, {summary}{detail}")).into())
+}
+
+impl Subject for CommandSubject {
+    fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
+        if let Some(setup) = &self.commands.setup {
+            require_success(self.run("the setup", setup, Prints::Messages, None)?)?;
+        }
+        let (has_fault, acknowledged) =
+            (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
+        self.mount(options)?;
+        let first = self.disk().mark()?;
+        let mut recorded = Recorded { first, ready: first, ..Recorded::default() };
+        let workload =
+            self.run("the workload", &self.commands.workload, Prints::Acknowledgements, None)?;
+        recorded.restart = recorded.finish(self.disk())?;
+        self.position = self.shell.terminal.output().len();
+        // After a setup, there is something to lose from the beginning.
+        recorded.first_acknowledgement =
+            u64::from(self.commands.setup.is_none() && (self.position > 0 || has_fault));
+        if has_fault {
+            recorded.after_restart = self.read_write_read()?;
+        } else {
+            require_success(workload)?;
+            require_success(self.read_write_read()?)?;
+            self.note_limits(&mut recorded)?;
+        }
+        let end = self.disk().mark()?;
+        recorded.last = if has_fault { end } else { recorded.restart };
+        fs::write(acknowledged, &*self.shell.terminal.output())?;
+        Ok(recorded)
+    }
+
+    fn check(&mut self, check: &Check) -> Result<Outcome> {
+        self.shell.data.replace_with(&self.state)?;
+        let mut output = Vec::new();
+        self.position =
+            File::open(&check.acknowledged)?.take(check.position).read_to_end(&mut output)?;
+        *self.shell.terminal.output() = output;
+        self.shell.timeout = self
+            .commands
+            .timeout
+            .unwrap_or(DEFAULT_TIMEOUT)
+            .min(check.timeout.unwrap_or(Duration::MAX));
+        match &check.steps {
+            Steps::All => self.read_write_read(),
+            Steps::ReadCorrupted => {
+                let detected = self.commands.corruption_exit_code.map(|it| it.get().into());
+                self.run("the check", &self.commands.check, Prints::Messages, detected)
+            }
+            Steps::RecordRecovery(options) => {
+                self.mount(options.clone())?;
+                let outcome = self.read("the check")?;
+                self.disk().mark()?;
+                Ok(outcome)
+            }
+        }
+    }
+
+    fn save_evidence(&mut self, directory: &Path, _: &str) -> Result<()> {
+        fs::copy(&self.shell.log, directory.join("check.log"))?;
+        Ok(fs::write(directory.join(ACKNOWLEDGED), &self.shell.terminal.output()[..self.position])?)
+    }
+}

@@ -1,0 +1,304 @@
+//! The result of a search, as text, JSON, JUnit and HTML. `docs/guides/crash-points.md` lists the fields.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use askama::Template;
+use checker::{Finding, Verdict};
+use results::printable::{for_log, one_line};
+use results::{Style, write_atomically};
+use sandbox::disk::recording::Model;
+use serde::Serialize;
+
+use crate::Fault;
+
+/// A terminal shows the coverage of at most this many shapes.
+const ROWS_MAX: usize = 24;
+
+/// What a search has checked and found.
+#[derive(Debug, Default, Serialize, Template)]
+#[template(path = "crash.html")]
+pub struct Report {
+    pub(crate) version: u32,
+    pub(crate) suite: String,
+    /// Set when the report is written.
+    pub(crate) verdict: Option<Verdict>,
+    pub(crate) fault: Fault,
+    pub(crate) model: Model,
+    pub(crate) duration_ms: u64,
+    pub(crate) points: Count,
+    /// The systematic states, including duplicates.
+    pub(crate) states: Count,
+    /// All states on which the program was started.
+    pub(crate) distinct_states: usize,
+    pub(crate) random_states: usize,
+    pub(crate) recovery_states: usize,
+    pub(crate) detected_corruptions: usize,
+    pub(crate) causes: Vec<Cause>,
+    pub(crate) unknown: BTreeSet<String>,
+    pub(crate) not_checked: BTreeSet<String>,
+    /// By the shape of an operation or file.
+    pub(crate) coverage: BTreeMap<String, Coverage>,
+}
+
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub(crate) struct Count {
+    pub(crate) checked: usize,
+    total: usize,
+}
+
+impl std::fmt::Display for Count {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} of {}", self.checked, self.total)
+    }
+}
+
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Coverage {
+    points: Count,
+    states: Count,
+}
+
+/// A group of failing states, described by the first.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(crate) struct Cause {
+    pub(crate) number: usize,
+    pub(crate) title: String,
+    pub(crate) status: Status,
+    pub(crate) before_first_acknowledgement: bool,
+    pub(crate) possible_on_ext4: bool,
+    pub(crate) states: usize,
+    /// The crash whose recovery this one has interrupted.
+    pub(crate) first_crash: Option<String>,
+    pub(crate) crash: String,
+    pub(crate) losses: Vec<LostData>,
+    /// Includes the operations that depend on the listed ones.
+    pub(crate) lost_operations: usize,
+    pub(crate) survived: Option<String>,
+    pub(crate) symptom: String,
+    pub(crate) output: String,
+    pub(crate) trace: Vec<TraceLine>,
+    pub(crate) directory: PathBuf,
+    pub(crate) repeat: String,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Status {
+    #[default]
+    Violation,
+    /// The suite accepts it.
+    Accepted,
+    /// The recording may lack something that prevents it.
+    Unconfirmed,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct LostData {
+    pub(crate) description: String,
+    pub(crate) file: String,
+    pub(crate) offset: Option<u64>,
+    pub(crate) length: Option<u64>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct TraceLine {
+    pub(crate) index: usize,
+    pub(crate) operation: String,
+    pub(crate) fate: Fate,
+    #[serde(skip)]
+    pub(crate) follows_gap: bool,
+    /// Whether the workload's output or history has grown since the previous operation.
+    pub(crate) follows_progress: bool,
+}
+
+#[derive(Clone, Copy, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Fate {
+    Done,
+    Lost,
+    Torn,
+    Crash,
+}
+
+impl std::fmt::Display for Fate {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.serialize(f)
+    }
+}
+
+impl Cause {
+    pub(crate) fn heading(&self) -> String {
+        let remarks = [
+            (self.first_crash.is_some(), ", during a recovery"),
+            (self.before_first_acknowledgement, ", before the first acknowledgement"),
+            (self.status == Status::Accepted, " (accepted)"),
+            (self.status == Status::Unconfirmed, " (unconfirmed)"),
+        ];
+        remarks
+            .iter()
+            .filter(|(applies, _)| *applies)
+            .fold(one_line(&self.title, 300), |text, (_, remark)| text + remark)
+    }
+
+    fn facts(&self, report: &Report) -> Vec<(&'static str, String)> {
+        let mut facts =
+            Vec::from_iter(self.first_crash.clone().map(|it| ("First", format!("a crash {it}"))));
+        facts.push(("Crash", self.crash.clone()));
+        facts.extend(self.losses.iter().map(|it| ("Damage", one_line(&it.description, 400))));
+        let further = self.lost_operations.saturating_sub(self.losses.len());
+        facts.extend(
+            (further > 0)
+                .then(|| ("", format!("later unsynced operations lost with it: {further}"))),
+        );
+        facts.extend(self.survived.clone().map(|it| ("Survived", it)));
+        facts.push(("Result", self.symptom.clone()));
+        let ext4 = if self.possible_on_ext4 { "possible on ext4" } else { "not possible on ext4" };
+        facts.extend(report.model.posix.then(|| ("Model", ext4.to_owned())));
+        facts.push(("States", self.states.to_string()));
+        facts
+    }
+
+    fn text(&self, report: &Report, style: Style) -> String {
+        let facts: String = self
+            .facts(report)
+            .iter()
+            .map(|(name, text)| style.wrap(&format!("  {name:9}"), text))
+            .collect();
+        format!("Cause {}: {}\n{facts}  Repeat   {}\n", self.number, self.heading(), self.repeat)
+    }
+}
+
+impl Report {
+    /// Adds points and states that there are to check.
+    pub(crate) fn plan(&mut self, shape: String, points: usize, states: usize) {
+        let row = self.coverage.entry(shape).or_default();
+        row.points.total += points;
+        row.states.total += states;
+        self.points.total += points;
+        self.states.total += states;
+    }
+
+    /// Counts a planned state as checked.
+    pub(crate) fn count(&mut self, shape: &str, is_new_point: bool) {
+        let row = self.coverage.get_mut(shape).expect("the state was planned");
+        row.points.checked += usize::from(is_new_point);
+        row.states.checked += 1;
+        self.points.checked += usize::from(is_new_point);
+        self.states.checked += 1;
+    }
+
+    /// Returns the verdict so far.
+    pub fn verdict(&self) -> Verdict {
+        if self.causes.iter().any(|it| it.status == Status::Violation) {
+            Verdict::Invalid
+        } else if self.unknown.is_empty() && self.states.checked > 0 {
+            Verdict::Valid
+        } else {
+            Verdict::Unknown
+        }
+    }
+
+    pub(crate) fn status(&self) -> String {
+        format!(
+            "{} states, {} distinct, causes found: {}",
+            self.states,
+            self.distinct_states,
+            self.causes.len()
+        )
+    }
+
+    /// Returns the name of the points, and the heading of their table.
+    fn point_names(&self) -> [&'static str; 2] {
+        match self.fault {
+            Fault::PowerLoss => ["crash points", "power loss before"],
+            Fault::Kill => ["crash points", "kill before"],
+            Fault::FsyncError => ["fsyncs", "failure of"],
+            Fault::Corruption => ["blocks", "corruption of"],
+        }
+    }
+
+    fn effort(&self) -> String {
+        let Report { points, states, distinct_states, .. } = self;
+        let ([name, _], seconds) = (self.point_names(), self.duration_ms as f64 / 1e3);
+        let mut text = format!(
+            "checked {points} {name} and {states} systematic states in {seconds:.1} s. Distinct states: {distinct_states}"
+        );
+        let parts = [
+            ("random", self.random_states),
+            ("after a second crash", self.recovery_states),
+            ("with the corruption detected", self.detected_corruptions),
+        ];
+        for (name, count) in parts.into_iter().filter(|(_, count)| *count > 0) {
+            let _ = write!(text, "; {name}: {count}");
+        }
+        text
+    }
+
+    /// Formats the report for a terminal.
+    pub fn text(&self, style: Style) -> String {
+        let mut text = String::new();
+        if (1..=ROWS_MAX).contains(&self.coverage.len()) {
+            let mut rows =
+                vec![[self.point_names()[1], "points", "states"].map(str::to_owned).to_vec()];
+            rows.extend(self.coverage.iter().map(|(shape, it)| {
+                vec![one_line(shape, 70), it.points.to_string(), it.states.to_string()]
+            }));
+            text = results::align_columns("", &rows, 1..3) + "\n";
+        }
+        text.extend(self.causes.iter().map(|it| it.text(self, style) + "\n"));
+        let mut violations =
+            self.causes.iter().filter(|it| it.status == Status::Violation).peekable();
+        if violations.peek().is_some() && violations.all(|it| it.before_first_acknowledgement) {
+            text += "Nothing acknowledged was lost. To allow these causes, use --accept-first-start-failures.\n";
+        }
+        text.extend(self.not_checked.iter().map(|it| style.wrap("Not checked: ", it)));
+        text.extend(self.unknown.iter().map(|it| style.wrap("Unknown: ", it)));
+        text + &style.wrap("Verdict ", &format!("{}; {}", self.verdict(), self.effort()))
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        let finding = |checker, verdict, summary| Finding {
+            checker,
+            keyspace: None,
+            verdict,
+            summary,
+            anomalies: Vec::new(),
+            levels: Vec::new(),
+        };
+        let coverage =
+            if self.verdict() == Verdict::Unknown { Verdict::Unknown } else { Verdict::Valid };
+        let summary = self.unknown.iter().fold(self.effort(), |text, why| format!("{text}. {why}"));
+        let mut findings = vec![finding("coverage".to_owned(), coverage, summary)];
+        for cause in &self.causes {
+            let verdict = match cause.status {
+                Status::Violation => Verdict::Invalid,
+                Status::Accepted => Verdict::Valid,
+                Status::Unconfirmed => Verdict::Unknown,
+            };
+            findings.push(finding(cause.heading(), verdict, cause.text(self, Style::PLAIN)));
+        }
+        findings
+    }
+
+    pub(crate) fn write(&mut self, directory: &Path) -> Result<()> {
+        if self.fault == Fault::Kill {
+            self.not_checked.insert(
+                "missing fsyncs, because a kill loses no write; use --by power-loss".to_owned(),
+            );
+        }
+        self.verdict = Some(self.verdict());
+        let junit = results::junit_of_findings(&self.suite, self.duration_ms, &self.findings())?;
+        write_atomically(&directory.join("junit.xml"), junit.as_bytes())?;
+        write_atomically(
+            &directory.join("crash-points.json"),
+            serde_json::to_string_pretty(self)?.as_bytes(),
+        )?;
+        Ok(write_atomically(
+            &directory.join("report.html"),
+            for_log(&self.render()?, false).as_bytes(),
+        )?)
+    }
+}

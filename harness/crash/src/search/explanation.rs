@@ -1,0 +1,143 @@
+//! Describes a crash state: what was lost, what survived, and the operations around them.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use itertools::Itertools as _;
+use sandbox::disk::recording::{CrashPoint, CrashState, Loss, LossKind, Model, Recording};
+
+use crate::report::{Cause, Fate, LostData, TraceLine};
+
+/// How many losses are listed.
+const LOSSES_MAX: usize = 4;
+
+/// A crash, and the state that it leaves.
+pub(super) struct Crash<'a> {
+    pub(super) point: &'a CrashPoint<'a>,
+    pub(super) losses: &'a [Loss],
+    pub(super) state: CrashState,
+}
+
+impl Crash<'_> {
+    /// Describes the crash, which may have interrupted the recovery from a `first` one.
+    pub(super) fn explain(&self, first: Option<&Crash<'_>>) -> Result<Cause> {
+        let CrashPoint { recording, index, .. } = *self.point;
+        let survivor = self
+            .losses
+            .first()
+            .and_then(|loss| (loss.operation..index).rfind(|it| self.is_surviving_change(*it)));
+        let first_crash = first.map(|it| {
+            let losses =
+                it.losses.iter().take(LOSSES_MAX).map(|loss| loss.describe(it.point.recording));
+            [it.moment()].into_iter().chain(losses).join("; ")
+        });
+        Ok(Cause {
+            title: self.title(),
+            possible_on_ext4: self.is_possible_on_ext4()?
+                && first.map_or(Ok(true), Crash::is_possible_on_ext4)?,
+            first_crash,
+            crash: self.moment(),
+            losses: self
+                .losses
+                .iter()
+                .take(LOSSES_MAX)
+                .map(|it| lost_data(it, recording))
+                .collect(),
+            lost_operations: self.state.lost.len(),
+            survived: survivor.map(|it| format!("#{it} {}", recording.operations[it])),
+            trace: self.trace(),
+            ..Cause::default()
+        })
+    }
+
+    fn title(&self) -> String {
+        let operations = &self.point.recording.operations;
+        let name = |loss: &Loss| {
+            let kind = match loss.kind {
+                LossKind::Whole => "lost",
+                LossKind::Torn => "torn",
+                LossKind::Hole => "hole in",
+            };
+            format!("{kind} `{}`", operations[loss.operation].shape().unwrap_or_default())
+        };
+        if !self.losses.is_empty() {
+            return self.losses.iter().map(name).dedup().take(LOSSES_MAX).join(" and ");
+        }
+        match (0..self.point.index)
+            .rfind(|it| self.is_surviving_change(*it))
+            .and_then(|it| operations[it].shape())
+        {
+            Some(shape) => format!("crash after `{shape}`, with nothing lost"),
+            None => "crash before the first change".to_owned(),
+        }
+    }
+
+    fn moment(&self) -> String {
+        let (index, operation) =
+            (self.point.index, &self.point.recording.operations[self.point.index]);
+        if operation.path().is_empty() {
+            "after the last operation".to_owned()
+        } else {
+            format!("before #{index} {operation}")
+        }
+    }
+
+    fn is_surviving_change(&self, index: usize) -> bool {
+        let operation = &self.point.recording.operations[index];
+        !operation.path().is_empty()
+            && !operation.is_fsync()
+            && !self.state.lost.contains_key(&index)
+    }
+
+    fn is_possible_on_ext4(&self) -> Result<bool> {
+        let CrashPoint { recording, model, index, .. } = *self.point;
+        if !model.posix {
+            return Ok(true);
+        }
+        let on_ext4 = CrashPoint::at(recording, Model { posix: false, ..model }, index)?
+            .apply(self.losses)?;
+        Ok(on_ext4.snapshot.digest() == self.state.snapshot.digest())
+    }
+
+    /// Lists the operations around each loss, and those before the crash.
+    fn trace(&self) -> Vec<TraceLine> {
+        let (operations, end) = (&self.point.recording.operations, self.point.index);
+        let around = self
+            .losses
+            .iter()
+            .take(LOSSES_MAX)
+            .flat_map(|it| it.operation.saturating_sub(4)..end.min(it.operation + 5));
+        let shown: BTreeSet<usize> = around.chain(end.saturating_sub(8)..=end).collect();
+        let line = |index: usize| TraceLine {
+            index,
+            operation: operations[index].to_string(),
+            follows_gap: index > 0 && !shown.contains(&(index - 1)),
+            follows_progress: index > 0
+                && operations[index].position > operations[index - 1].position,
+            fate: match self.state.lost.get(&index) {
+                _ if index == end => Fate::Crash,
+                Some(LossKind::Whole) => Fate::Lost,
+                Some(_) => Fate::Torn,
+                None => Fate::Done,
+            },
+        };
+        shown
+            .iter()
+            .copied()
+            .filter(|it| *it == end || !operations[*it].path().is_empty())
+            .map(line)
+            .collect()
+    }
+}
+
+fn lost_data(loss: &Loss, recording: &Recording) -> LostData {
+    let operation = &recording.operations[loss.operation];
+    let bytes =
+        operation.written().map(|it| it.start.max(loss.bytes.start)..it.end.min(loss.bytes.end));
+    LostData {
+        description: loss.describe(recording),
+        file: operation.path().to_owned(),
+        offset: bytes.as_ref().map(|it| it.start),
+        length: bytes.map(|it| it.end - it.start),
+    }
+}

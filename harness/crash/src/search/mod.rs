@@ -1,0 +1,155 @@
+//! Chooses the states to check, and collects the results.
+//!
+//! The *required* states are those up to the depth; a search that does not finish them is never valid. The remaining
+//! time goes to deeper ones, and then to random combinations.
+
+mod causes;
+mod corruption;
+mod explanation;
+mod fsync_errors;
+mod power_loss;
+mod schedule;
+mod trial;
+
+use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use sandbox::disk::FilePattern;
+use sandbox::disk::recording::Model;
+use serde::Serialize;
+
+use self::causes::Causes;
+use self::trial::Trial;
+use crate::scratch::Scratch;
+use crate::worker::Stopped;
+use crate::{Report, SubjectSpec};
+
+/// What goes wrong.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Fault {
+    /// Unsynced changes are lost.
+    #[default]
+    PowerLoss,
+    /// The program is killed, and loses no write.
+    Kill,
+    /// One fsync fails.
+    FsyncError,
+    /// One block is corrupted.
+    Corruption,
+}
+
+/// The options of a search.
+#[derive(Debug)]
+pub struct Options {
+    /// The name in reports.
+    pub suite: String,
+    /// What goes wrong.
+    pub fault: Fault,
+    /// The guarantees of the file system.
+    pub model: Model,
+    /// The operations before which the program crashes, or the files that are corrupted.
+    pub pattern: FilePattern,
+    /// How many crash points of each kind are required.
+    pub depth: usize,
+    /// How many of those must have their recovery crashed too.
+    pub recovery_depth: usize,
+    /// Whether failures before the first acknowledgement leave the verdict valid.
+    pub accepts_first_start: bool,
+    /// The number of workers.
+    pub jobs: usize,
+    /// The largest size of a recording.
+    pub limit_bytes: u64,
+    /// The delay of each fsync during the workload.
+    pub fsync_delay: Duration,
+    /// The directory for the results.
+    pub home: PathBuf,
+    /// The command that checks a saved state, without its argument.
+    pub replay_command: String,
+}
+
+/// Connects a search to its user.
+pub trait Monitor: Sync {
+    /// Whether a signal or the time limit ends the search.
+    fn is_stopped(&self) -> bool;
+    /// Shows the progress, if an update is due.
+    fn show_status(&self, status: &dyn Fn() -> String);
+    /// Prints a line.
+    fn note(&self, text: &str);
+}
+
+/// A search over the recordings of one program.
+pub struct Search<'a> {
+    options: Options,
+    monitor: &'a dyn Monitor,
+    scratch: Scratch,
+    start: Instant,
+    report: Mutex<Report>,
+    /// Locked before `report`.
+    causes: Mutex<Causes>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl<'a> Search<'a> {
+    /// *Requires* a sandbox.
+    pub fn new(options: Options, monitor: &'a dyn Monitor) -> Result<Search<'a>> {
+        let Options { fault, model, .. } = options;
+        let report =
+            Report { version: 1, suite: options.suite.clone(), fault, model, ..Report::default() };
+        let (scratch, start) = (Scratch::create(&options.home)?, Instant::now());
+        Ok(Search {
+            options,
+            monitor,
+            scratch,
+            start,
+            report: Mutex::new(report),
+            causes: Mutex::default(),
+        })
+    }
+
+    fn report(&self) -> MutexGuard<'_, Report> {
+        lock(&self.report)
+    }
+
+    /// Records `subject`, and checks its required states. With a `budget`, it goes on until that time is used up.
+    pub fn run(&self, subject: &SubjectSpec, seed: u64, budget: Option<Duration>) -> Result<()> {
+        let poll = || {
+            self.monitor.show_status(&|| {
+                format!("{} s  {}", self.start.elapsed().as_secs(), self.report().status())
+            });
+            !self.monitor.is_stopped()
+        };
+        let mut trial = Trial::new(self, subject, seed, budget, &poll);
+        match trial.run() {
+            Err(error) if error.is::<Stopped>() && trial.is_past_required() => {}
+            Err(error) if error.is::<Stopped>() => {
+                let why = "it was stopped before the required states were checked; raise --time-limit, or lower --depth";
+                self.report().unknown.insert(why.to_owned());
+            }
+            // A violation counts, whatever goes wrong later.
+            Err(error) if self.has_violation() => {
+                self.monitor.note(&format!("stopped early: {error:#}"))
+            }
+            result => result?,
+        }
+        Ok(())
+    }
+
+    /// Whether the verdict is invalid by now.
+    pub fn has_violation(&self) -> bool {
+        self.report().verdict() == checker::Verdict::Invalid
+    }
+
+    /// Writes the reports.
+    pub fn finish(self) -> Result<Report> {
+        let mut report = self.report.into_inner().unwrap_or_else(PoisonError::into_inner);
+        report.duration_ms = self.start.elapsed().as_millis() as u64;
+        report.write(&self.options.home)?;
+        Ok(report)
+    }
+}

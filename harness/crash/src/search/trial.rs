@@ -1,0 +1,259 @@
+//! The search for one seed: its recording, its control checks, its workers and its time.
+
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail};
+use sandbox::disk::FilePattern;
+use sandbox::disk::recording::{
+    Corruption, CrashPoint, Model, RecorderOptions, Recording, Snapshot,
+};
+
+use super::causes::Seen;
+use super::{Fault, Search, lock};
+use crate::worker::{Poll, Worker};
+use crate::{ACKNOWLEDGED, Check, Outcome, Recorded, Steps, SubjectSpec, SymptomKind, UsageError};
+
+const QUICK_TIMEOUT_MIN: Duration = Duration::from_millis(500);
+
+/// Work for any one worker.
+pub(super) type Task<'t> = Box<dyn FnOnce(&mut Worker<'_>) -> Result<()> + Send + 't>;
+
+pub(super) struct Trial<'a> {
+    pub(super) search: &'a Search<'a>,
+    pub(super) subject: &'a SubjectSpec,
+    pub(super) seed: u64,
+    /// The timeout of a first attempt, so that many states with one cause do not each take the full one.
+    pub(super) quick_timeout: Option<Duration>,
+    /// By the digest of a state and its position.
+    pub(super) seen: Mutex<HashMap<(u64, u64), Seen>>,
+    start: Instant,
+    budget: Option<Duration>,
+    is_past_required: AtomicBool,
+    idle: Mutex<Vec<Worker<'a>>>,
+    poll: Poll<'a>,
+}
+
+/// One recorded run of the workload. Dropping it removes its files.
+pub(super) struct Run {
+    pub(super) recording: Recording,
+    pub(super) facts: Recorded,
+    directory: PathBuf,
+}
+
+impl Run {
+    pub(super) fn position(&self, point: usize) -> u64 {
+        self.recording.operations[point].position
+    }
+
+    /// Returns the files as the program saw them at `point`.
+    pub(super) fn files_at(&self, point: usize) -> Result<Snapshot> {
+        Ok(CrashPoint::at(&self.recording, Model::default(), point)?.cached)
+    }
+
+    /// Returns the request to check a state against what was acknowledged before `point`.
+    pub(super) fn check_at(&self, point: usize, steps: Steps, timeout: Option<Duration>) -> Check {
+        Check {
+            acknowledged: self.directory.join(ACKNOWLEDGED),
+            position: self.position(point),
+            steps,
+            timeout,
+        }
+    }
+
+    pub(super) fn is_first_start(&self, point: usize) -> bool {
+        self.position(point) < self.facts.first_acknowledgement
+    }
+}
+
+impl Drop for Run {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_dir_all(&self.directory);
+    }
+}
+
+pub(super) fn check_files(
+    worker: &mut Worker<'_>,
+    files: &Snapshot,
+    check: Check,
+) -> Result<Outcome> {
+    files.write_to(&worker.state()).context("failed to write a crash state")?;
+    worker.check(check)
+}
+
+impl<'a> Trial<'a> {
+    pub(super) fn new(
+        search: &'a Search<'a>,
+        subject: &'a SubjectSpec,
+        seed: u64,
+        budget: Option<Duration>,
+        poll: Poll<'a>,
+    ) -> Trial<'a> {
+        let (quick_timeout, seen, is_past_required, idle) = Default::default();
+        Trial {
+            search,
+            subject,
+            seed,
+            quick_timeout,
+            seen,
+            start: Instant::now(),
+            budget,
+            is_past_required,
+            idle,
+            poll,
+        }
+    }
+
+    pub(super) fn run(&mut self) -> Result<()> {
+        let Search { options, monitor, .. } = self.search;
+        monitor.note(&format!(
+            "seed {}: recording the file operations of {}",
+            self.seed, options.suite
+        ));
+        let (run, mut recorder) = self.record(None)?;
+        self.search.report().not_checked.extend(run.facts.not_checked.iter().cloned());
+        if let Some(why) =
+            run.facts.unknown.clone().map_or_else(|| self.control(&run), |it| Ok(Some(it)))?
+        {
+            self.search.report().unknown.insert(why);
+            return Ok(());
+        }
+        self.report_restart(&run, &mut recorder, None)?;
+        drop(recorder);
+        match options.fault {
+            Fault::PowerLoss | Fault::Kill => self.crash_at_each_point(&run),
+            Fault::FsyncError => self.fail_each_fsync(&run),
+            Fault::Corruption => self.corrupt_each_block(&run),
+        }
+    }
+
+    pub(super) fn recorder_options(&self) -> RecorderOptions {
+        RecorderOptions {
+            limit_bytes: self.search.options.limit_bytes,
+            ..RecorderOptions::new(self.search.scratch.new_recording())
+        }
+    }
+
+    /// Records the workload in a new worker.
+    pub(super) fn record(
+        &self,
+        failing_fsync: Option<(String, usize)>,
+    ) -> Result<(Run, Worker<'a>)> {
+        let options = RecorderOptions {
+            failing_fsync,
+            fsync_delay: self.search.options.fsync_delay,
+            ..self.recorder_options()
+        };
+        let (mut worker, directory) = (self.new_worker()?, options.directory.clone());
+        let facts = worker.record(options)?;
+        let recording = Recording::open(&directory).context("failed to read the recording")?;
+        Ok((Run { recording, facts, directory }, worker))
+    }
+
+    /// Verifies that the check passes on intact files, and fails on destroyed ones. Otherwise returns why it does not.
+    fn control(&mut self, run: &Run) -> Result<Option<String>> {
+        let (mut worker, point) = (self.new_worker()?, run.facts.restart);
+        let (mut files, start) = (run.files_at(point)?, Instant::now());
+        let is_server = matches!(self.subject, SubjectSpec::Server(_));
+        if run.facts.after_restart.is_none()
+            && let Some(symptom) =
+                check_files(&mut worker, &files, run.check_at(point, Steps::All, None))?
+        {
+            let why = format!("on an intact copy of the data directory, {}", symptom.summary);
+            if is_server {
+                bail!(crate::NeedsLiveRuns(why));
+            }
+            bail!(UsageError(format!("{why}. The commands must keep all their state in $DATA")));
+        }
+        self.quick_timeout = Some(QUICK_TIMEOUT_MIN.max(start.elapsed() * 3));
+        let mut passes = |files: &Snapshot| {
+            let outcome = check_files(
+                &mut worker,
+                files,
+                run.check_at(point, Steps::All, self.quick_timeout),
+            );
+            outcome.map(|it| it.is_none_or(|symptom| symptom.kind == SymptomKind::Undecided))
+        };
+        if passes(&run.files_at(run.facts.first)?)? {
+            for block in files.blocks(&FilePattern::default())? {
+                files.corrupt(&block, Corruption::Zeros);
+            }
+            if is_server && run.is_first_start(run.facts.first) || passes(&files)? {
+                return Ok(Some("the check also passes when the data is destroyed, so it shows nothing. Does the program keep its data in {{data}}, and does the check read it?".into()));
+            }
+            if !is_server {
+                let limit = "durability, because the check also passes when all changes of the workload are lost";
+                self.search.report().not_checked.insert(limit.to_owned());
+            }
+        }
+        lock(&self.idle).push(worker);
+        Ok(None)
+    }
+
+    fn new_worker(&self) -> Result<Worker<'a>> {
+        Worker::start(self.subject, &self.search.scratch, self.poll)
+    }
+
+    /// Does the tasks in order on all workers, until one fails or the time is up.
+    pub(super) fn for_each<'t>(
+        &self,
+        tasks: &mut (dyn Iterator<Item = Result<Task<'t>>> + Send),
+    ) -> Result<()> {
+        let (tasks, error) = (Mutex::new(tasks), Mutex::new(None));
+        let work = || -> Result<()> {
+            while self.has_time() && lock(&error).is_none() {
+                let Some(task) = lock(&tasks).next() else { break };
+                let idle = lock(&self.idle).pop();
+                let mut worker = idle.map_or_else(|| self.new_worker(), Ok)?;
+                task?(&mut worker)?;
+                lock(&self.idle).push(worker);
+            }
+            Ok(())
+        };
+        std::thread::scope(|scope| {
+            for _ in 0..self.search.options.jobs {
+                scope.spawn(|| {
+                    work().map_err(|it| {
+                        lock(&error).get_or_insert(it);
+                    })
+                });
+            }
+        });
+        lock(&error).take().map_or(Ok(()), Err)?;
+        // A task with only duplicates never asks its worker, which would notice the stop.
+        anyhow::ensure!((self.poll)(), crate::worker::Stopped);
+        Ok(())
+    }
+
+    /// Notes that all further states are optional.
+    pub(super) fn end_required(&self) {
+        self.is_past_required.store(true, Relaxed);
+    }
+
+    pub(super) fn is_past_required(&self) -> bool {
+        self.is_past_required.load(Relaxed)
+    }
+
+    /// Whether to check another state. Required ones are given up only once the verdict is invalid.
+    pub(super) fn has_time(&self) -> bool {
+        (self.poll)()
+            && match self.budget {
+                None => !self.is_past_required(),
+                Some(budget) => {
+                    self.start.elapsed() < budget
+                        || !(self.is_past_required() || self.search.has_violation())
+                }
+            }
+    }
+
+    /// Makes the verdict unknown, because there is nothing to enumerate.
+    pub(super) fn report_no(&self, what: &str) {
+        let why = format!(
+            "the program made no matching {what}; check that it writes to {{{{data}}}}, or raise --window"
+        );
+        self.search.report().unknown.insert(why);
+    }
+}

@@ -1,0 +1,151 @@
+//! The interface of a program under test.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Result;
+use itertools::Itertools as _;
+use sandbox::disk::recording::RecorderOptions;
+use sandbox::disk::{Lost, MountedDisk};
+use serde::{Deserialize, Serialize};
+
+use crate::Commands;
+
+/// The file with the workload's output or history, beside a recording or a saved state.
+pub const ACKNOWLEDGED: &str = "acknowledged";
+/// Where a subject finds the state to check, within its own directory.
+pub const STATE: &str = "state";
+
+/// A program under test. Its directory has the same path in every worker.
+pub trait Subject {
+    /// Runs the workload on a recorded disk, restarts the program, and checks it. It is the worker's only request.
+    fn record(&mut self, options: RecorderOptions) -> Result<Recorded>;
+    /// Starts the program on the files in [`STATE`], which it moves, and checks it.
+    fn check(&mut self, check: &Check) -> Result<Outcome>;
+    /// Saves the logs of the last check in `directory`, and as [`ACKNOWLEDGED`] what it was checked against.
+    fn save_evidence(&mut self, directory: &Path, repeat: &str) -> Result<()>;
+}
+
+/// Describes a subject to a worker.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SubjectSpec {
+    /// Commands, with the seed for their environment.
+    Commands(Commands, u64),
+    /// The plan of a server, as YAML.
+    Server(String),
+}
+
+/// A mistake in the user's test, as opposed to a failure of schism.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct UsageError(pub String);
+
+/// A server passes after a restart, but not on a copy of its files.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct NeedsLiveRuns(pub(crate) String);
+
+/// What a subject knows about its recording.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Recorded {
+    /// The first crash point to check.
+    pub first: usize,
+    /// The point from which an fsync may fail.
+    pub ready: usize,
+    /// The point after the workload, at which the program was restarted.
+    pub restart: usize,
+    /// The last crash point to check.
+    pub last: usize,
+    /// The lowest position at which something was acknowledged.
+    pub first_acknowledgement: u64,
+    /// The result of the check after the restart.
+    pub after_restart: Outcome,
+    /// Whether the recovery of a state may be crashed too.
+    pub can_crash_recovery: bool,
+    /// Whether sync(2) and syncfs(2) were observable.
+    pub sees_syncs: bool,
+    /// Whether the program wrote through a memory map.
+    pub has_mapped_writes: bool,
+    /// Why no state of this recording can show anything.
+    pub unknown: Option<String>,
+    /// Limits for the report.
+    pub not_checked: Vec<String>,
+}
+
+impl Recorded {
+    /// Completes the recording of `disk`, and returns its last point.
+    pub fn finish(&mut self, disk: &MountedDisk) -> io::Result<usize> {
+        (self.sees_syncs, self.has_mapped_writes) = (disk.sees_syncs, disk.has_mapped_writes());
+        self.not_checked.extend(disk.limits(Lost::default()).into_iter().map(str::to_owned));
+        disk.mark()
+    }
+}
+
+/// The request to check one state.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Check {
+    /// The workload's output or history.
+    pub acknowledged: PathBuf,
+    /// How much of that file precedes the crash.
+    pub position: u64,
+    /// What to do.
+    pub steps: Steps,
+    /// Shortens the subject's own timeouts.
+    pub timeout: Option<Duration>,
+}
+
+/// What a check consists of.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Steps {
+    /// Start, read, write, restart and read.
+    All,
+    /// Start and read. The program may report an error instead.
+    ReadCorrupted,
+    /// Start and read, on a recorded disk.
+    RecordRecovery(RecorderOptions),
+}
+
+/// The result of a check: `None` if the program has passed.
+pub type Outcome = Option<Symptom>;
+
+/// How a program has failed a check.
+#[derive(Clone, Debug, Serialize, Deserialize, thiserror::Error)]
+#[error("{summary}")]
+pub struct Symptom {
+    /// What it means for the verdict.
+    pub kind: SymptomKind,
+    /// One line.
+    pub summary: String,
+    /// The program's last output, or the checker's explanation.
+    pub detail: String,
+}
+
+/// What a symptom means for the verdict.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SymptomKind {
+    /// The program failed, or returned wrong data.
+    Violation,
+    /// The program did not serve in time. This is a violation once it has had its full timeout.
+    Timeout,
+    /// The program reported corrupted data, which is correct.
+    Detected,
+    /// A checker could not decide.
+    Undecided,
+}
+
+impl Symptom {
+    /// Returns the words of the summary that are the same for each occurrence.
+    pub(crate) fn signature(&self) -> String {
+        let is_constant = |word: &&str| {
+            !word.contains(char::is_numeric) && !word.chars().all(|it| it.is_ascii_hexdigit())
+        };
+        self.summary
+            .split(|it: char| !it.is_alphanumeric())
+            .filter(is_constant)
+            .dedup()
+            .take(24)
+            .join(" ")
+    }
+}

@@ -1,0 +1,160 @@
+//! The ways to lose one unsynced change, and their selection at a crash point.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use itertools::Itertools as _;
+use rand::RngExt;
+use rand::rngs::ChaCha8Rng;
+
+use super::crash_point::Pending;
+use super::{CrashPoint, Model, Recording};
+use crate::disk::survival::{PAGE_BYTES, SECTOR_BYTES};
+
+/// What happens to a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum LossKind {
+    /// None of it reaches the disk.
+    Whole,
+    /// Some bytes of a write do not. An append ends before them.
+    Torn,
+    /// Some bytes of an append do not, but its length does.
+    Hole,
+}
+
+/// A change, or a part of one, that does not reach the disk.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Loss {
+    /// Its index in the recording.
+    pub operation: usize,
+    /// What happens to it.
+    pub kind: LossKind,
+    /// The bytes of the file that are not written.
+    pub bytes: Range<u64>,
+}
+
+impl Loss {
+    /// Loses all of an operation.
+    pub fn whole(operation: usize) -> Loss {
+        Loss { operation, kind: LossKind::Whole, bytes: 0..u64::MAX }
+    }
+
+    /// Describes it as in `#7 write db (offset 0, 1024 bytes) was torn: bytes 512..1024 were lost`.
+    pub fn describe(&self, recording: &Recording) -> String {
+        let Loss { operation: index, kind, bytes } = self;
+        let operation = &recording.operations[*index];
+        match kind {
+            LossKind::Whole => format!("#{index} {operation} was lost"),
+            LossKind::Torn => format!("#{index} {operation} was torn: bytes {bytes:?} were lost"),
+            LossKind::Hole => {
+                format!("#{index} {operation} left a hole: bytes {bytes:?} were lost")
+            }
+        }
+    }
+}
+
+/// Lists the losses of a write to a file of `length`. It is torn between the sectors that it `changed`, because
+/// losing any other sector makes no difference.
+pub(super) fn of_write(
+    operation: usize,
+    range: &Range<u64>,
+    length: u64,
+    mut changed: Vec<u64>,
+    model: Model,
+) -> Vec<Loss> {
+    let (mut losses, is_append) = (vec![Loss::whole(operation)], range.end > length);
+    let mut add = |kind, bytes| losses.push(Loss { operation, kind, bytes });
+    if is_append {
+        let pages = (length.max(range.start) + 1).next_multiple_of(PAGE_BYTES)..range.end;
+        let ends = first_middle_last(&pages.step_by(PAGE_BYTES as usize).collect_vec());
+        for end in ends.into_iter().chain((range.start < length).then_some(length)) {
+            add(LossKind::Torn, end..range.end);
+        }
+    }
+    let kind = if is_append && model.append_holes {
+        add(LossKind::Hole, range.clone());
+        LossKind::Hole
+    } else {
+        changed.retain(|start| *start < length);
+        LossKind::Torn
+    };
+    for cut in first_middle_last(changed.get(1..).unwrap_or_default()) {
+        add(kind, cut..range.end);
+        add(kind, range.start..cut);
+    }
+    if changed.len() > 2 {
+        let middle = changed[changed.len() / 2];
+        add(kind, middle..middle + SECTOR_BYTES);
+    }
+    losses
+}
+
+fn first_middle_last(offsets: &[u64]) -> Vec<u64> {
+    let chosen = [offsets.first(), offsets.get(offsets.len() / 2), offsets.last()];
+    chosen.into_iter().flatten().copied().dedup().collect()
+}
+
+impl CrashPoint<'_> {
+    fn losable(&self) -> impl DoubleEndedIterator<Item = &Pending> {
+        self.pending.iter().filter(|it| !it.is_committed)
+    }
+
+    /// Returns how many sets [`CrashPoint::systematic`] has in all ranks.
+    pub fn systematic_count(&self) -> usize {
+        1 + self.loss_count + usize::from(self.losable().nth(1).is_some())
+    }
+
+    /// Lists the sets of losses to try: none, each single one, and all changes.
+    ///
+    /// Changes of one `class` are ranked from both ends, so rank 0 has the oldest and the newest. It also has
+    /// the first and the last set.
+    pub fn systematic(&self, ranks: Range<usize>, class: &[usize]) -> Vec<Vec<Loss>> {
+        let mut classes = BTreeMap::<usize, Vec<&Pending>>::new();
+        for change in self.losable() {
+            classes.entry(class[change.operation]).or_default().push(change);
+        }
+        let mut singles = Vec::new();
+        for changes in classes.values() {
+            for (index, change) in changes.iter().enumerate() {
+                if ranks.contains(&index.min(changes.len() - 1 - index)) {
+                    singles.extend_from_slice(&change.losses);
+                }
+            }
+        }
+        // Simple explanations come first, and the loss of a newer change takes fewer others along.
+        singles.sort_unstable_by_key(|it| (it.kind, usize::MAX - it.operation));
+        let mut sets = Vec::from_iter(ranks.contains(&0).then(Vec::new));
+        sets.extend(singles.into_iter().map(|it| vec![it]));
+        if ranks.contains(&0) && self.losable().nth(1).is_some() {
+            sets.push(self.losable().map(|it| Loss::whole(it.operation)).collect());
+        }
+        sets
+    }
+
+    /// Draws a combination of lost changes and lost sectors.
+    pub fn random(&self, rng: &mut ChaCha8Rng) -> Vec<Loss> {
+        let count = self.losable().count() as u32;
+        let (expected, mut losses) =
+            (if rng.random() { 2 } else { rng.random_range(1..=count.max(1)) }, Vec::new());
+        for Pending { operation, range, losses: single, .. } in self.losable() {
+            if rng.random_range(0..=count) >= expected {
+                continue;
+            }
+            if range.is_empty() || rng.random() {
+                losses.push(single[rng.random_range(0..single.len())].clone());
+                continue;
+            }
+            for _ in 0..rng.random_range(1..=3_u32) {
+                let sector =
+                    rng.random_range(range.start / SECTOR_BYTES..range.end.div_ceil(SECTOR_BYTES));
+                let bytes = range.start.max(sector * SECTOR_BYTES)
+                    ..range.end.min((sector + 1) * SECTOR_BYTES);
+                let is_hole =
+                    single.iter().any(|it| it.kind == LossKind::Hole) && rng.random_ratio(3, 4);
+                let kind = if is_hole { LossKind::Hole } else { LossKind::Torn };
+                losses.push(Loss { operation: *operation, kind, bytes });
+            }
+        }
+        losses
+    }
+}

@@ -1,0 +1,143 @@
+//! Appends the operations of a mounted disk to a recording.
+//!
+//! *Invariant*: an operation is recorded before the program sees its result. So whatever the workload has
+//! acknowledged at an operation's position depends only on earlier operations.
+
+use std::fs::{self, File};
+use std::io::{self, BufWriter, Write};
+use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, SystemTime};
+
+use super::{BYTES, Call, Effect, OPERATIONS, Operation};
+
+/// Each operation also counts with this size against the limit, because a replay keeps it in memory.
+const OPERATION_BYTES: u64 = 1024;
+
+/// How a disk is recorded.
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
+pub struct RecorderOptions {
+    /// The directory of the recording.
+    pub directory: PathBuf,
+    /// The largest size of the recording.
+    pub limit_bytes: u64,
+    /// The delay of each fsync, which lets an acknowledgement that does not wait for it arrive first.
+    pub fsync_delay: Duration,
+    /// The shape of an fsync that fails, and how many of that shape succeed before it.
+    pub failing_fsync: Option<(String, usize)>,
+}
+
+impl RecorderOptions {
+    /// Records up to 1 GiB into `directory`, without faults.
+    pub fn new(directory: PathBuf) -> RecorderOptions {
+        RecorderOptions {
+            directory,
+            limit_bytes: 1 << 30,
+            fsync_delay: Duration::ZERO,
+            failing_fsync: None,
+        }
+    }
+}
+
+/// Writes one recording.
+pub struct Recorder {
+    pub(in crate::disk) options: RecorderOptions,
+    position: Box<dyn Fn() -> u64 + Send + Sync>,
+    log: Mutex<Log>,
+}
+
+struct Log {
+    operations: BufWriter<File>,
+    bytes: BufWriter<File>,
+    count: usize,
+    data_bytes: u64,
+    matching_fsyncs: usize,
+    /// Why the recording is incomplete.
+    error: Option<io::Error>,
+}
+
+impl std::fmt::Debug for Recorder {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.options.fmt(f)
+    }
+}
+
+impl Recorder {
+    /// Starts a recording. `position` returns the progress of the workload.
+    pub fn create(
+        options: RecorderOptions,
+        position: Box<dyn Fn() -> u64 + Send + Sync>,
+    ) -> io::Result<Recorder> {
+        fs::create_dir_all(&options.directory)?;
+        let create = |name| File::create(options.directory.join(name)).map(BufWriter::new);
+        let (operations, bytes) = (create(OPERATIONS)?, create(BYTES)?);
+        let log =
+            Log { operations, bytes, count: 0, data_bytes: 0, matching_fsyncs: 0, error: None };
+        Ok(Recorder { options, position, log: Mutex::new(log) })
+    }
+
+    fn log(&self) -> MutexGuard<'_, Log> {
+        self.log.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Appends an operation, and returns its index. [`Recorder::mark`] reports any error.
+    pub(in crate::disk) fn record(
+        &self,
+        number: u64,
+        call: Option<Call>,
+        mut effect: Effect,
+        data: &[u8],
+    ) -> usize {
+        let mut log = self.log();
+        if let Effect::Write { source, .. } = &mut effect {
+            *source = log.data_bytes;
+        }
+        log.data_bytes += data.len() as u64;
+        log.count += 1;
+        if log.error.is_none() {
+            let (position, time) = ((self.position)(), SystemTime::now());
+            let operation = Operation { position, number, time, call, effect };
+            log.error = log.append(&operation, data, self.options.limit_bytes).err();
+        }
+        log.count - 1
+    }
+
+    /// Delays an fsync, and returns whether it must fail.
+    pub(in crate::disk) fn begin_fsync(&self, call: &Call) -> bool {
+        if (self.position)() > 0 {
+            std::thread::sleep(self.options.fsync_delay);
+        }
+        let Some((shape, earlier)) = &self.options.failing_fsync else { return false };
+        let (mut log, is_match) = (self.log(), call.shape() == *shape);
+        log.matching_fsyncs += usize::from(is_match);
+        is_match && log.matching_fsyncs == earlier + 1
+    }
+
+    /// *Errors*: the recording is incomplete; `FileTooLarge` if it has exceeded its limit.
+    pub(in crate::disk) fn require_complete(&self) -> io::Result<()> {
+        self.log()
+            .error
+            .as_ref()
+            .map_or(Ok(()), |it| Err(io::Error::new(it.kind(), it.to_string())))
+    }
+
+    /// Writes out everything so far, and returns the current crash point.
+    pub(in crate::disk) fn mark(&self) -> io::Result<usize> {
+        let point = self.record(0, None, Effect::Mark, &[]);
+        self.require_complete()?;
+        let mut log = self.log();
+        log.operations.flush()?;
+        log.bytes.flush().map(|()| point)
+    }
+}
+
+impl Log {
+    fn append(&mut self, operation: &Operation, data: &[u8], limit_bytes: u64) -> io::Result<()> {
+        if self.data_bytes + self.count as u64 * OPERATION_BYTES > limit_bytes {
+            let text = format!("the recording exceeds its limit of {} MiB", limit_bytes >> 20);
+            return Err(io::Error::new(io::ErrorKind::FileTooLarge, text));
+        }
+        self.operations.write_all((serde_json::to_string(operation)? + "\n").as_bytes())?;
+        self.bytes.write_all(data)
+    }
+}

@@ -1,0 +1,79 @@
+//! Runs an enumeration with a live run for each crash state, and prints its results.
+
+use std::time::Instant;
+
+use checker::Verdict;
+
+use super::CrashPointsArguments;
+use crate::cli::execution::conclude;
+use crate::cli::{Failure, command_name, exit_code, print_error, say, style};
+use crate::plan::Plan;
+use crate::plan::fault::{CrashKind, FaultSpec};
+use crate::plan::suite::Suite;
+use crate::trials::crash_points::live::{Enumeration, NoOperations, Tally, Trial};
+use crate::trials::kinds;
+
+/// Enumerates the crash points for each seed, and prints the results.
+pub(super) fn enumerate(
+    arguments: &CrashPointsArguments,
+    suite: &Suite,
+    enumeration: &Enumeration,
+) -> Result<u8, Failure> {
+    let (begun, mut tally) = (Instant::now(), Tally::default());
+    let mut result = Ok(());
+    for seed in arguments.execution.seeds_from(None)?.iter() {
+        print_error(&format!("seed {seed}: counting the file operations of {}", suite.suite));
+        result = enumeration.execute(&Plan::resolve(suite.clone(), seed), &mut tally);
+        if result.is_err() || tally.verdict() == Verdict::Invalid {
+            break;
+        }
+    }
+    let _ = std::fs::remove_dir(&enumeration.home);
+    let verdict =
+        tally.verdict().max(if result.is_ok() { Verdict::Valid } else { Verdict::Unknown });
+    if let Some(worst) = tally.worst() {
+        say(&format!("\n{}", tally.table()))?;
+        for gap in tally.not_checked() {
+            say(style().wrap("Not checked: ", gap).trim_end())?;
+        }
+        if matches!(&suite.faults[0], FaultSpec::CrashPoint(it) if it.by == Some(CrashKind::Kill)) {
+            say("Not checked: missing fsyncs, because a kill loses no write; use --by power-loss")?;
+        }
+        let (tried, seen) = (tally.trials.len(), tally.seen.values().sum::<u64>());
+        let states: usize = tally.trials.iter().map(|it| it.states).sum();
+        say(&format!(
+            "Verdict {verdict}; tried {tried} of {seen} points with {states} states in {:.0?}",
+            begun.elapsed()
+        ))?;
+        if worst.outcome.verdict != Verdict::Valid {
+            print_trial(worst)?;
+        }
+    }
+    match result {
+        Err(error) if verdict == Verdict::Invalid || error.is::<NoOperations>() => {
+            print_error(&format!("stopped early: {error:#}"));
+            Ok(exit_code(verdict))
+        }
+        result => conclude(verdict, result),
+    }
+}
+
+fn print_trial(Trial { fault, outcome, .. }: &Trial) -> Result<(), Failure> {
+    say(&format!("Point   {}", fault.description))?;
+    for (name, text) in fault.evidence.iter().filter_map(|(name, it)| Some((name, it.as_str()?))) {
+        say(&format!("        {name}: {text}"))?;
+    }
+    for kind in kinds(&outcome.findings) {
+        say(&format!("Anomaly {kind}"))?;
+    }
+    // An anomaly without operations, such as a crash or an outage, quotes the server.
+    let anomalies = outcome.findings.iter().flat_map(|it| &it.anomalies);
+    for anomaly in anomalies.filter(|it| it.witness.is_empty()) {
+        say(style().wrap("        ", &anomaly.because).trim_end())?;
+    }
+    for finding in outcome.findings.iter().filter(|it| it.verdict == Verdict::Unknown) {
+        say(&format!("Unknown {}: {}", finding.checker, finding.summary))?;
+    }
+    say(&format!("Report  {}", outcome.directory.join("report.html").display()))?;
+    say(&format!("Repeat  {} replay {}", command_name(), results::shell_word(&outcome.directory)))
+}

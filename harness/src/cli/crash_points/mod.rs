@@ -1,0 +1,240 @@
+//! `schism crash-points`: checks the states that a crash at each file operation can leave.
+
+mod live;
+mod recorded;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::anyhow;
+use clap::{Args, ValueEnum};
+use crash::{Commands, Fault, Options, SubjectSpec};
+use sandbox::disk::recording::Model;
+
+pub(super) use self::recorded::{replay, worker};
+use super::execution::Execution;
+use super::input::{load_suite, suite_text};
+use super::{Failure, command_name, print_error};
+use crate::cluster::tier::Tier;
+use crate::plan::Plan;
+use crate::plan::fault::{AtOnce, CrashKind, CrashPointSpec, FaultSpec, FilePattern};
+use crate::plan::suite::{Suite, SuiteError, validate};
+use crate::plan::words::duration;
+use crate::trials::crash_points::live::Enumeration;
+use crate::trials::crash_points::server::needs_live_runs;
+use crate::trials::home;
+
+const HOW: &str = "\
+Commands and single servers are recorded once, and checked on the states that a crash can leave.
+The states up to --depth are required. Others follow until --time-limit; with neither, for 30s.
+A cluster gets a live run for each state, until one fails.
+A suite's first `crash-point` supplies the nodes, files and defaults. Other faults are left out.
+
+Examples:
+  schism crash-points --workload './insert $DATA' --check './verify $DATA $OUTPUT'
+  schism crash-points suite.yaml --model posix --time-limit 10m
+  schism crash-points suite.yaml -- ./compact '{{ip}}:{{port}}'
+
+Exit codes: 0 all states checked are valid, 1 one is invalid, 2 a required one was not decided.";
+
+/// A workload repeats its operations, whereas each one of a command may matter.
+const COMMAND_DEPTH: u64 = 100;
+/// Lets an acknowledgement that does not wait for an fsync overtake it.
+const FSYNC_DELAY: Duration = Duration::from_millis(5);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum By {
+    /// SIGKILL, which loses no write
+    Kill,
+    /// Changes without an fsync are lost, torn or reordered
+    PowerLoss,
+    /// One fsync fails; then a restart with the page cache intact, or evicted
+    FsyncError,
+    /// One block is corrupted; an error is correct, and wrong data is not
+    Corruption,
+}
+
+/// Arguments of `schism crash-points`
+#[derive(Debug, Args)]
+#[command(after_help = HOW, mut_arg("jobs", |it| it.default_value("auto")))]
+#[command(mut_arg("seeds", |it| it.default_value("1")))]
+pub(crate) struct CrashPointsArguments {
+    /// A file with `workload` and `check` commands, or a suite with an external target
+    #[arg(required_unless_present_any = ["workload", "check"], conflicts_with_all = ["workload", "check"])]
+    suite: Option<String>,
+    /// A script that changes the directory $DATA, and prints a line for each durable change
+    #[arg(long, value_name = "SCRIPT", requires = "check")]
+    workload: Option<String>,
+    /// A script that fails unless $DATA has what the file $OUTPUT acknowledges
+    #[arg(long, value_name = "SCRIPT", requires = "workload")]
+    check: Option<String>,
+    /// Enumerate the operations during this command, such as a compaction
+    #[arg(last = true)]
+    command: Vec<String>,
+    /// Crash the recovery of every required state; in live runs, only the recovery
+    #[arg(long, conflicts_with = "command")]
+    recovery: bool,
+    /// What goes wrong [default: the suite's, else power-loss]
+    #[arg(long, value_name = "KIND", value_enum)]
+    by: Option<By>,
+    /// Guarantees of the file system; under posix, only a directory's fsync makes names durable
+    #[arg(long, value_parser = ["ext4", "posix"], default_value = "ext4")]
+    model: String,
+    /// A file's length can reach the disk before its data
+    #[arg(long)]
+    append_holes: bool,
+    /// Failures before the first acknowledgement leave the verdict valid
+    #[arg(long)]
+    accept_first_start_failures: bool,
+    /// Give each state a live run, also for a single server
+    #[arg(long)]
+    live: bool,
+    /// Largest size of a recording
+    #[arg(long, value_name = "MIB", default_value_t = 1024, value_parser = clap::value_parser!(u64).range(1..1 << 40))]
+    recording_limit: u64,
+    /// Required points of each kind [default: 2; in live runs 5; with a command 100]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
+    depth: Option<u64>,
+    /// Length of a server's workload after the warm-up [default: the suite's `lasting`, else 2s]
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    window: Option<Duration>,
+    #[command(flatten)]
+    execution: Execution,
+    /// Directory for the reports and the failing states
+    #[arg(long, value_name = "DIR", default_value = "runs/crash-points")]
+    runs: PathBuf,
+}
+
+impl CrashPointsArguments {
+    fn options(&self, name: &str, spec: &CrashPointSpec) -> Options {
+        let depth =
+            self.depth.unwrap_or(if spec.run.is_empty() { 2 } else { COMMAND_DEPTH }) as usize;
+        Options {
+            suite: name.to_owned(),
+            fault: match (self.by, spec.by) {
+                (Some(By::FsyncError), _) => Fault::FsyncError,
+                (Some(By::Corruption), _) => Fault::Corruption,
+                (Some(By::Kill), _) | (None, Some(CrashKind::Kill)) => Fault::Kill,
+                _ => Fault::PowerLoss,
+            },
+            model: Model { posix: self.model == "posix", append_holes: self.append_holes },
+            pattern: FilePattern::new(spec.operations.clone(), spec.files.clone()),
+            depth,
+            recovery_depth: if self.recovery || spec.recovery { depth } else { 1 },
+            accepts_first_start: self.accept_first_start_failures,
+            jobs: std::thread::available_parallelism().map_or(1, usize::from),
+            limit_bytes: self.recording_limit << 20,
+            fsync_delay: spec.hold.max(FSYNC_DELAY),
+            home: home(&self.runs),
+            replay_command: format!("{} replay", command_name()),
+        }
+    }
+
+    /// Returns the suite with one `crash-point` as its only fault, and that fault.
+    fn load_suite(&self, name: &str) -> Result<(Suite, CrashPointSpec), Failure> {
+        let mut suite = load_suite(name)?;
+        let own = suite.faults.drain(..).find_map(|fault| match fault {
+            FaultSpec::CrashPoint(spec) => Some(spec),
+            _ => None,
+        });
+        let lasting = Duration::from_secs(2);
+        let mut spec = own.unwrap_or(CrashPointSpec { lasting, ..CrashPointSpec::default() });
+        if self.recovery || !self.command.is_empty() {
+            (spec.recovery, spec.run) = (self.recovery, self.command.clone());
+        }
+        spec.by = self
+            .by
+            .map(|it| if it == By::Kill { CrashKind::Kill } else { CrashKind::PowerLoss })
+            .or(spec.by)
+            .or(Some(CrashKind::PowerLoss));
+        spec.lasting = self.window.unwrap_or(spec.lasting);
+        (spec.every, spec.after_operations, spec.at_once) = (None, None, AtOnce::One);
+        suite.phases.faults = spec.at.get_or_insert_default().saturating_add(spec.lasting);
+        (suite.faults, suite.found_by) = (vec![FaultSpec::CrashPoint(spec.clone())], None);
+        // A crash may come at any time, so the files of the first start need their fsync too.
+        suite.cluster.settle.get_or_insert(false);
+        suite.must_recover = suite.expects_recovery();
+        validate(&suite).map_err(Failure::usage)?;
+        Ok((suite, spec))
+    }
+}
+
+/// Runs the subcommand.
+pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failure> {
+    if let (Some(workload), Some(check)) = (&arguments.workload, &arguments.check) {
+        return test_commands(
+            arguments,
+            &Commands::new(workload.clone(), check.clone()),
+            "the commands",
+        );
+    }
+    let name = arguments.suite.as_deref().expect("clap requires a suite or the commands");
+    match suite_text(name) {
+        Ok(text) if Commands::is_in(&text) => {
+            let commands = Commands::parse(&text)
+                .map_err(|error| Failure::usage(SuiteError::syntax(name, &text, &error)))?;
+            test_commands(arguments, &commands, name)
+        }
+        _ => test_server(arguments, name),
+    }
+}
+
+fn test_commands(
+    arguments: &CrashPointsArguments,
+    commands: &Commands,
+    name: &str,
+) -> Result<u8, Failure> {
+    if arguments.live || arguments.window.is_some() || !arguments.command.is_empty() {
+        return Err(Failure::usage(anyhow!(
+            "--live, --window and a command after `--` need a suite with a server"
+        )));
+    }
+    if arguments.by == Some(By::Corruption) && commands.corruption_exit_code.is_none() {
+        return Err(Failure::usage(anyhow!(
+            "--by corruption must tell a clear error from wrong data. Let the check exit with a code of its own when the \
+             program reports an error, and name that in the test's file, as in `corruption-exit-code: 3`"
+        )));
+    }
+    let mut options =
+        arguments.options(commands.suite.as_deref().unwrap_or(name), &CrashPointSpec::default());
+    options.accepts_first_start |= commands.accept_first_start_failures;
+    recorded::enter_sandbox(None)?;
+    let executor = arguments.execution.executor(Tier::default())?;
+    options.jobs = executor.jobs.unwrap_or(options.jobs);
+    let code = recorded::search(arguments, &executor, options, &|seed| {
+        Ok(SubjectSpec::Commands(commands.clone(), seed))
+    })?;
+    Ok(code.expect("only servers need live runs"))
+}
+
+fn test_server(arguments: &CrashPointsArguments, name: &str) -> Result<u8, Failure> {
+    let (suite, spec) = arguments.load_suite(name)?;
+    let mut options = arguments.options(&suite.suite, &spec);
+    options.accepts_first_start |= suite.accept_first_start_failures;
+    options.model.append_holes |= suite.cluster.append_holes == Some(true);
+    let live_reason =
+        if arguments.live { Some("--live is given") } else { needs_live_runs(&suite) };
+    if live_reason.is_none() {
+        recorded::enter_sandbox(Some(&Plan::resolve(suite.clone(), 1)))?;
+    }
+    let executor = arguments.execution.executor(Tier::default())?;
+    // A server spends part of each check waiting.
+    options.jobs = executor.jobs.unwrap_or(options.jobs * 2);
+    let (model, home) = (options.model, options.home.clone());
+    let subject =
+        |seed| Ok(SubjectSpec::Server(serde_yaml::to_string(&Plan::resolve(suite.clone(), seed))?));
+    if live_reason.is_none()
+        && let Some(code) = recorded::search(arguments, &executor, options, &subject)?
+    {
+        return Ok(code);
+    }
+    let reason = live_reason.unwrap_or("its server does not work on a copy of its data");
+    if matches!(arguments.by, Some(By::FsyncError | By::Corruption)) {
+        return Err(Failure::usage(anyhow!(
+            "this kind of --by needs a recording, which {name} cannot have because {reason}; use the fault `disk` or `file-corruption`"
+        )));
+    }
+    print_error(&format!("each crash state gets a live run, because {reason}"));
+    let depth = arguments.depth.unwrap_or(if spec.run.is_empty() { 5 } else { COMMAND_DEPTH });
+    live::enumerate(arguments, &suite, &Enumeration { depth, model, home, executor })
+}

@@ -1,0 +1,156 @@
+//! A single server as the subject of a crash test.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Result;
+use checker::{Event, Finding, History};
+use crash::{ACKNOWLEDGED, Check, Outcome, Recorded, STATE, Steps, Subject};
+use futures_util::future::LocalBoxFuture;
+use results::{RunDirectory, RunInfo};
+use sandbox::disk::recording::RecorderOptions;
+use sandbox::home::LOG;
+use tokio::runtime::Runtime;
+use workloads::Datatype;
+
+use super::session::Session;
+use crate::cluster::Cluster;
+use crate::plan::Plan;
+use crate::plan::suite::Suite;
+use crate::run::clients::Clients;
+use crate::run::judge::read_history;
+
+pub(super) const NODE: &str = "n1";
+
+/// Returns why the crash states of `suite` need live runs, if they do.
+pub(crate) fn needs_live_runs(suite: &Suite) -> Option<&'static str> {
+    let has_final_reads = suite.workloads.iter().map(|it| it.workload.build()).all(|it| {
+        !matches!(it.datatype(), Datatype::Custom | Datatype::Lock | Datatype::Watch)
+            && it.last().is_empty()
+    });
+    let reasons = [
+        (suite.cluster.nodes > 1, "it has several nodes"),
+        (!suite.cluster.hosts.is_empty(), "it runs on a host"),
+        (!suite.expects_recovery(), "it expects no recovery"),
+        (!has_final_reads, "the data of its workloads cannot be read back"),
+    ];
+    reasons.into_iter().find_map(|(applies, reason)| applies.then_some(reason))
+}
+
+pub(super) struct Server {
+    pub(super) plan: Arc<Plan>,
+    pub(super) cluster: Cluster,
+    pub(super) session: Session,
+    pub(super) directory: RunDirectory,
+    /// Shortens the suite's timeouts.
+    pub(super) timeout: Option<Duration>,
+    /// Those of the last check.
+    pub(super) findings: Vec<Finding>,
+    /// How many events preceded the last crash.
+    pub(super) position: usize,
+    /// The file that was read last, with its events.
+    recorded: (PathBuf, Vec<Event>),
+}
+
+struct ServerSubject {
+    server: Server,
+    /// It has one thread, so the history shows the order in which generators were called.
+    runtime: Runtime,
+}
+
+/// Prepares the node of `plan` in `home`, without starting it.
+pub(crate) fn open(plan: &str, home: &Path) -> Result<Box<dyn Subject>> {
+    let (plan, directory) = (Plan::parse("the plan", plan)?, RunDirectory::open(home)?);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    // The search injects the faults.
+    let without_faults = Plan { faults: Vec::new(), ..plan.clone() };
+    let cluster = block_on(&runtime, Cluster::create(&without_faults, &directory))?;
+    let (plan, (timeout, findings, position, recorded)) = (Arc::new(plan), Default::default());
+    let session = Session::new(
+        Arc::clone(&plan),
+        &Clients::new(&plan, cluster.addresses(), cluster.driver()),
+    );
+    let server =
+        Server { plan, cluster, session, directory, timeout, findings, position, recorded };
+    Ok(Box::new(ServerSubject { server, runtime }))
+}
+
+/// Erases the type of `work`, so that the runtime's scheduler is compiled once.
+fn block_on<T>(runtime: &Runtime, work: impl Future<Output = T>) -> T {
+    let mut result = None;
+    runtime.block_on(Box::pin(async { result = Some(work.await) }) as LocalBoxFuture<'_, ()>);
+    result.expect("the future has completed")
+}
+
+pub(super) fn write_events(path: &Path, events: &[Event]) -> Result<()> {
+    let mut text = Vec::new();
+    for event in events {
+        serde_json::to_writer(&mut text, event)?;
+        text.push(b'\n');
+    }
+    Ok(fs::write(path, text)?)
+}
+
+impl Subject for ServerSubject {
+    fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
+        let recorded = block_on(&self.runtime, self.server.record(options));
+        // A recording beyond its limit fails the server's writes, and is then the cause of any other error.
+        self.server.mounted().map_or(Ok(0), sandbox::disk::MountedDisk::mark)?;
+        recorded
+    }
+
+    fn check(&mut self, check: &Check) -> Result<Outcome> {
+        block_on(&self.runtime, self.server.check(check))
+    }
+
+    /// Makes `directory` a run directory.
+    fn save_evidence(&mut self, directory: &Path, repeat: &str) -> Result<()> {
+        let Server { plan, session, findings, position, .. } = &self.server;
+        let (run, history): (_, History) = (RunDirectory::open(directory)?, session.history()?);
+        write_events(&directory.join(ACKNOWLEDGED), &session.events[..*position])?;
+        write_events(&run.history(), history.events())?;
+        crate::trials::write_yaml(&**plan, &run.plan())?;
+        fs::create_dir_all(run.node(NODE))?;
+        fs::copy(self.server.log(), run.node(NODE).join(LOG))?;
+        let info = RunInfo {
+            suite: plan.suite.suite.clone(),
+            seed: plan.seed,
+            tier: "a recorded crash state".to_owned(),
+            started: jiff::Timestamp::now(),
+            repeat: repeat.to_owned(),
+            nodes: plan.suite.node_names(),
+            interrupted: false,
+            configuration: plan.suite.cluster.database().settings(plan),
+        };
+        Ok(results::render_all(&run, &info, &history, findings).map(drop)?)
+    }
+}
+
+impl Server {
+    pub(super) fn log(&self) -> PathBuf {
+        self.directory.node(NODE).join(LOG)
+    }
+
+    async fn check(&mut self, check: &Check) -> Result<Outcome> {
+        let (path, events) = &mut self.recorded;
+        if *path != check.acknowledged {
+            (*path, *events) =
+                (check.acknowledged.clone(), read_history(&check.acknowledged)?.events().to_vec());
+        }
+        (self.position, self.timeout) = (events.len().min(check.position as usize), check.timeout);
+        self.session.resume(&events[..self.position]);
+        let instance = self.cluster.local_instance(NODE)?;
+        instance.reset(&self.directory.path().join(STATE))?;
+        if let Steps::RecordRecovery(options) = &check.steps {
+            instance.data.record(options.clone(), Box::new(|| 0))?;
+        }
+        let outcome = self.verify(&check.steps).await?;
+        self.kill().await?;
+        if let Steps::RecordRecovery(_) = &check.steps {
+            self.mounted()?.mark()?;
+        }
+        Ok(outcome)
+    }
+}

@@ -1,0 +1,186 @@
+//! The history that one crash state is checked against, and the clients that continue it.
+//!
+//! New updates must not repeat the values of earlier ones. So the generators are brought up to date by replaying the
+//! history, in which a generated operation has a process that is its worker modulo the number of workers.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use checker::{Event, Function, History, Kind, Note, Process, Value};
+use workloads::{BrokenClient, Client, Completion, Connector, Generator, Invocation, Workload};
+
+use super::server::NODE;
+use crate::plan::Plan;
+use crate::run::clients::Clients;
+use crate::run::worker::{complete, invoked};
+use crate::run::workers::new_generator;
+
+/// Processes from here on send operations that no generator has made.
+const FIRST_OWN_PROCESS: u32 = 1 << 30;
+
+pub(super) struct Load {
+    pub(super) workload: Arc<dyn Workload>,
+    pub(super) connector: Arc<dyn Connector>,
+    generator: Box<dyn Generator>,
+    client: Option<Box<dyn Client>>,
+}
+
+pub(super) struct Session {
+    pub(super) loads: Vec<Load>,
+    pub(super) address: SocketAddr,
+    /// Only those of clients.
+    pub(super) events: Vec<Event>,
+    /// How many events it has added itself.
+    pub(super) added: Arc<AtomicU64>,
+    /// The first event of the latest final reads.
+    pub(super) final_reads: usize,
+    /// The timeout of new connections and their operations.
+    pub(super) timeout: Duration,
+    plan: Arc<Plan>,
+    last_event: Instant,
+}
+
+impl Session {
+    pub(super) fn new(plan: Arc<Plan>, clients: &Clients) -> Session {
+        let load = |(index, workload): (usize, &Arc<dyn Workload>)| Load {
+            workload: Arc::clone(workload),
+            connector: clients.connector(&**workload),
+            generator: new_generator(&plan, index, &**workload),
+            client: None,
+        };
+        let (loads, address) =
+            (clients.workloads.iter().enumerate().map(load).collect(), clients.nodes[NODE]);
+        let (events, added, final_reads) = Default::default();
+        Session {
+            loads,
+            address,
+            events,
+            added,
+            final_reads,
+            timeout: clients.timeout,
+            plan,
+            last_event: Instant::now(),
+        }
+    }
+
+    /// Continues after `events`. Operations that were in flight have an unknown outcome.
+    pub(super) fn resume(&mut self, events: &[Event]) {
+        for (index, load) in self.loads.iter_mut().enumerate() {
+            load.generator = new_generator(&self.plan, index, &*load.workload);
+        }
+        let mut in_flight: Vec<&Event> = Vec::new();
+        for event in events {
+            in_flight.retain(|it| it.process != event.process);
+            if event.kind == Kind::Invoke {
+                in_flight.push(event);
+                self.worker_of(event).and_then(|worker| self.generate(worker));
+            }
+            self.observe(event);
+        }
+        (self.events, self.last_event) = (events.to_vec(), Instant::now());
+        for event in in_flight {
+            self.add(Event {
+                kind: Kind::Info,
+                error: Some("the node crashed".to_owned()),
+                ..event.clone()
+            });
+        }
+        self.final_reads = self.events.len();
+    }
+
+    /// Returns the worker whose generator has made the operation of `event`.
+    pub(super) fn worker_of(&self, event: &Event) -> Option<usize> {
+        match event.process {
+            Process::Client(process @ ..FIRST_OWN_PROCESS) => {
+                Some(process as usize % self.plan.clients.len())
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the next operation of `worker`, which must then be sent.
+    pub(super) fn generate(&mut self, worker: usize) -> Option<Invocation> {
+        self.loads[self.plan.clients[worker].workload].generator.next(worker as u32)
+    }
+
+    fn observe(&mut self, event: &Event) {
+        if let Some(worker) = self.worker_of(event) {
+            self.loads[self.plan.clients[worker].workload].generator.observe(event);
+        }
+    }
+
+    fn add(&mut self, mut event: Event) {
+        let elapsed = std::mem::replace(&mut self.last_event, Instant::now()).elapsed();
+        event.time = self.events.last().map_or(0, |it| it.time) + elapsed.as_nanos() as u64;
+        self.observe(&event);
+        self.events.push(event);
+        self.added.fetch_add(1, SeqCst);
+    }
+
+    pub(super) fn disconnect(&mut self) {
+        self.loads.iter_mut().for_each(|it| it.client = None);
+    }
+
+    /// Sends and records an operation of the workload `load`, which its generator has made if there is a `worker`.
+    pub(super) async fn send(
+        &mut self,
+        load: usize,
+        invocation: &Invocation,
+        worker: Option<usize>,
+    ) -> Result<Completion> {
+        let count = self.events.len() + 1;
+        let process = worker
+            .map_or(FIRST_OWN_PROCESS as usize + count, |it| count * self.plan.clients.len() + it);
+        let mut event = invoked(process as u32, NODE, invocation);
+        self.add(event.clone());
+        let Load { client, connector, .. } = &mut self.loads[load];
+        let connected = match client.take() {
+            Some(client) => Ok(client),
+            None => connector.connect(self.address, self.timeout).await,
+        };
+        let completion = match connected {
+            Ok(mut connected) => {
+                let completion = connected.invoke(invocation).await;
+                connected.broken().cloned().map_or(Ok(()), Err)?;
+                *client = (connected.is_usable() && matches!(completion, Completion::Ok(..)))
+                    .then_some(connected);
+                completion
+            }
+            Err(error) => BrokenClient::of(&error)
+                .cloned()
+                .map_or(Ok(Completion::Fail(error.to_string())), Err)?,
+        };
+        complete(&mut event, completion.clone());
+        self.add(event);
+        Ok(completion)
+    }
+
+    /// Returns the history as that of a run which ends with the latest final reads.
+    pub(super) fn history(&self) -> Result<History> {
+        let phase = |name: &str, time| {
+            let value = Value::Note(Note::from([("phase".to_owned(), name.into())]));
+            let note = invoked(
+                0,
+                "",
+                &Invocation { f: Function::named("phase"), key: String::new(), value },
+            );
+            Event {
+                time,
+                process: Process::Nemesis,
+                kind: Kind::Info,
+                key: None,
+                node: None,
+                ..note
+            }
+        };
+        let (earlier, last) = self.events.split_at(self.final_reads);
+        let mut events = vec![phase("faults", 0)];
+        events.extend(earlier.iter().filter(|it| it.f != Function::ReadReplica).cloned());
+        events.push(phase("final reads", last.first().or(earlier.last()).map_or(0, |it| it.time)));
+        events.extend_from_slice(last);
+        Ok(History::from_events(events)?)
+    }
+}
