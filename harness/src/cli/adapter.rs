@@ -12,6 +12,7 @@ use workloads::{
 };
 
 use super::{Failure, say};
+use crate::cluster::tasks::block_on;
 
 const EXAMPLES: &str = "\
 The client is started once for each connection, and speaks JSON lines on its standard input and
@@ -53,7 +54,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) fn adapter(arguments: &AdapterArguments) -> Result<u8, Failure> {
     let AdapterCommand::Check(arguments) = &arguments.command;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let failed = runtime.map_err(Failure::harness)?.block_on(check(arguments))?;
+    let failed = block_on(&runtime.map_err(Failure::harness)?, check(arguments))?;
     say(match failed {
         0 => "\nThe client follows the protocol.",
         _ => "\nThe client does not follow the protocol.",

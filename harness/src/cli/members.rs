@@ -14,6 +14,7 @@ use workloads::connection::Connection;
 
 use super::access::ServerArguments;
 use super::{Failure, say};
+use crate::cluster::tasks::block_on;
 
 /// Timeout for the answer to a change. The members must agree, and may first have to read a whole keyspace.
 const DECISION: Duration = Duration::from_mins(5);
@@ -127,7 +128,7 @@ pub(super) fn cancel(arguments: &CancelArguments) -> Result<u8, Failure> {
 pub(super) fn run(work: impl Future<Output = Result<String>>) -> Result<u8, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Failure::harness(anyhow!(error)))?;
-    let text = runtime.block_on(work).map_err(Failure::harness)?;
+    let text = block_on(&runtime, work).map_err(Failure::harness)?;
     say(&text)?;
     Ok(0)
 }

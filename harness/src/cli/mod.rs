@@ -271,7 +271,7 @@ fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
         let suite = Suite::parse(embedded.name, embedded.text);
         let about = suite.map(|suite| suite.about).unwrap_or_default();
         let name = aliases::SUITES.documented(embedded.name);
-        say(style().wrap(&format!("{name:<20}"), &about).trim_end())?;
+        say(style().wrap(&format!("{name:<19} "), &about).trim_end())?;
     }
     Ok(0)
 }

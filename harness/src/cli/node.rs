@@ -15,6 +15,7 @@ use tracing_subscriber::prelude::*;
 
 use super::{Failure, allocator, text_file};
 use crate::cluster::marks;
+use crate::cluster::tasks::{block_on, spawn};
 use crate::targets::bundled::clock::SkewedClock;
 
 /// Arguments of `schism node`
@@ -86,7 +87,7 @@ pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
         });
     }
     let machine = machine(arguments, &config)?;
-    runtime(arguments.threads)?.block_on(async {
+    block_on(&runtime(arguments.threads)?, async {
         ignore_hangups();
         let node = store::Node::start_on(machine, config).await.map_err(|error| match error {
             store::StartError::Config(_) => Failure::usage(error),
@@ -168,7 +169,7 @@ fn single(arguments: &NodeArguments) -> store::Config {
 /// Log rotation and closed terminals send SIGHUP, which would otherwise kill the node.
 fn ignore_hangups() {
     let Ok(mut hangups) = signal(SignalKind::hangup()) else { return };
-    tokio::spawn(async move {
+    spawn(async move {
         while hangups.recv().await.is_some() {
             super::print_error(
                 "SIGHUP is ignored: restart the node to read its configuration again",

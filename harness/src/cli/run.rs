@@ -17,6 +17,7 @@ use super::input::seed;
 use super::invocation::{command_name, runs_option};
 use super::run_options::RunOptions;
 use super::{Failure, exit_code, faults, github, ground, print_error, say};
+use crate::cluster::tasks::{block_on, spawn, spawn_blocking};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::run::progress::Progress;
@@ -183,9 +184,7 @@ fn record_and_judge(
     let judged = if crate::trials::executor::is_child() {
         Ok(judge())
     } else {
-        until_signal(async {
-            tokio::task::spawn_blocking(judge).await.context("a checker panicked")
-        })
+        until_signal(async { spawn_blocking(judge).await.context("a checker panicked") })
     };
     let verdict = judged.map_err(incomplete)??;
     match interrupted {
@@ -212,7 +211,7 @@ async fn record(
     directory: &RunDirectory,
     progress: &Arc<Progress>,
 ) -> anyhow::Result<()> {
-    let shown = tokio::spawn(Arc::clone(progress).show());
+    let shown = spawn(Arc::clone(progress).show());
     let done = crate::run::run(plan, directory, progress).await;
     shown.abort();
     done
@@ -225,7 +224,7 @@ pub(super) fn until_signal<T>(work: impl Future<Output = anyhow::Result<T>>) -> 
         .enable_all()
         .build()
         .context("failed to start the runtime")?;
-    let done = runtime.block_on(async {
+    let done = block_on(&runtime, async {
         tokio::select! {
             // Signal handlers are installed first: without them a signal would kill this process.
             biased;

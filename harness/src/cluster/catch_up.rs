@@ -10,13 +10,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::sync::{Mutex, watch};
-use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::cluster::leadership;
 use crate::cluster::probe::Probe;
+use crate::cluster::tasks::{JoinSet, join_all};
 use crate::plan::targets::Capability;
 
 /// How long a node may take to report its state, and the interval between two questions.

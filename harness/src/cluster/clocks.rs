@@ -8,10 +8,10 @@ use sandbox::clock::skew::Skew;
 use sandbox::clock::{Reading, true_micros};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
-use tokio::task::JoinHandle;
 
 use super::instance::Request;
 use super::node::Node;
+use crate::cluster::tasks::{JoinHandle, spawn};
 
 const READ_TIMEOUT: Duration = Duration::from_millis(250);
 
@@ -36,7 +36,7 @@ impl Clock<'_> {
     /// Asks the server for its time, in a background task.
     pub(crate) fn read(self) -> JoinHandle<Result<Reading>> {
         let (machine, client) = (self.0.runner.machine(), self.0.client);
-        tokio::spawn(async move { machine.read_clock(client, READ_TIMEOUT).await })
+        spawn(async move { machine.read_clock(client, READ_TIMEOUT).await })
     }
 }
 

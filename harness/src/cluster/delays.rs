@@ -4,11 +4,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
-use futures_util::future::try_join_all;
 
 use super::Cluster;
 use super::hosts::{Agent, NodeCall};
 use super::sync_watch::SyncWatch;
+use crate::cluster::tasks::try_join_all;
 
 /// The longest delays of machines. `None`: not measured.
 #[derive(Clone, Copy, Debug, Default)]
@@ -46,7 +46,7 @@ impl DelayWatch {
             DelayWatch::Local(watch) => Ok(Delays { sync: watch.finish().await?, link: None }),
             DelayWatch::Hosts(agents) => {
                 let syncs = agents.iter().map(|agent| agent.ask(NodeCall::SlowestSync));
-                let syncs: Vec<Option<Duration>> = try_join_all(syncs).await?;
+                let syncs: Vec<Option<Duration>> = try_join_all(syncs.collect()).await?;
                 let link = agents.iter().map(Agent::take_longest_delay).max();
                 Ok(Delays { sync: syncs.into_iter().flatten().max(), link })
             }

@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Result;
-use futures_util::future::join_all;
-use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use workloads::Standing;
 
 use super::Cluster;
 use crate::cluster::probe::Probe;
+use crate::cluster::tasks::{JoinSet, join_all};
 
 /// How long a node may take to say whether it leads. It is short, because a paused node uses all of it.
 const ANSWER: Duration = Duration::from_millis(100);

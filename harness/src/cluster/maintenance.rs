@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use futures_util::future::join_all;
 use sandbox::process::ExitEvidence;
 use tokio::time::{Instant, sleep};
 
 use super::Cluster;
 use super::node::Node;
+use crate::cluster::tasks::join_all;
 
 /// How long a node may take to accept or refuse a disk. After that the run continues without the
 /// answer.

@@ -13,11 +13,11 @@ use regex_lite::Regex;
 use results::RunDirectory;
 use results::marks::{Hits, Marks};
 use tokio::sync::watch;
-use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::cluster::Cluster;
 use crate::cluster::http::get;
+use crate::cluster::tasks::JoinSet;
 use crate::plan::suite::Suite;
 use crate::plan::targets::Sign;
 
@@ -48,7 +48,7 @@ impl Scrapers {
             Sign::Log(_) => None,
         });
         let counters: Vec<Counter> = names.unique().map(|name| Counter::named(name)).collect();
-        let (mut tasks, running) = (JoinSet::new(), watch::Sender::new(()));
+        let (mut tasks, running) = (JoinSet::default(), watch::Sender::new(()));
         for node in cluster.nodes.values().filter(|_| !counters.is_empty()) {
             if let Some(url) = &node.launch.metrics {
                 tasks.spawn(scrape(url.clone(), counters.clone(), running.subscribe()));

@@ -9,13 +9,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
-use futures_util::future::join_all;
 use sandbox::process::ExitEvidence;
 
 use super::Cluster;
 use super::maintenance::is_refusal;
 use super::node::Node;
 use crate::cluster::probe::Probe;
+use crate::cluster::tasks::join_all;
 use crate::plan::configuration::Configuration;
 use crate::plan::fault::Membership;
 use crate::plan::targets::NodeGroup;

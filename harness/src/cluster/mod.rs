@@ -26,6 +26,7 @@ pub(crate) mod stall_watch;
 mod startup;
 pub(crate) mod starvation;
 mod sync_watch;
+pub(crate) mod tasks;
 pub mod tier;
 
 use std::collections::BTreeMap;
@@ -35,7 +36,7 @@ use std::time::Duration;
 
 use ::sandbox::process::{ExitEvidence, StateEvidence};
 use anyhow::{Context, Result};
-use futures_util::future::{join_all, pending};
+use futures_util::future::pending;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use workloads::antithesis::Assertions;
 
@@ -44,6 +45,7 @@ pub(crate) use crate::cluster::network::Carriage;
 pub use crate::cluster::network::Dropped;
 use crate::cluster::probe::Probe;
 use crate::cluster::starvation::Counts;
+use crate::cluster::tasks::join_all;
 use crate::plan::Plan;
 use crate::plan::suite::Timeouts;
 use crate::plan::targets::NodeGroup;

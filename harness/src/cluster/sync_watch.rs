@@ -12,7 +12,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use tokio::sync::watch;
-use tokio::task::{JoinHandle, spawn_blocking};
+
+use crate::cluster::tasks::{JoinHandle, spawn_blocking};
 
 /// Pause between two fsyncs, long enough not to disturb the nodes.
 const PAUSE: Duration = Duration::from_millis(100);

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use rand::RngExt;
 use sandbox::clock::Reading;
-use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::prelude::*;
+use crate::cluster::tasks::JoinHandle;
 use crate::plan::skew::Skew;
 
 fault_options! {

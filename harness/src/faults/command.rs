@@ -7,14 +7,13 @@ use std::slice::from_ref;
 use std::time::Duration;
 
 use checker::FaultWindow;
-use futures_util::future::join_all;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 use rand::seq::SliceRandom;
 use sandbox::process::command::is_start_failure;
-use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::prelude::*;
+use crate::cluster::tasks::{JoinSet, join_all};
 use crate::plan::targets::NodeContext;
 use crate::targets::templates::Templates;
 

@@ -13,10 +13,10 @@ use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration
 use rand::RngExt;
 use sandbox::disk::recording::Model;
 use sandbox::process::ExitEvidence;
-use tokio::task::JoinSet;
 
 use super::power_loss::discard_unsynced;
 use super::prelude::*;
+use crate::cluster::tasks::JoinSet;
 use crate::plan::fault::{Breakpoint, FileOperation, FilePattern};
 use crate::plan::suite::DURATION_MAX;
 use crate::targets::templates::Templates;
@@ -203,7 +203,7 @@ impl Fault for CrashPoint {
     }
 
     fn action(act: CrashPointAct) -> impl Executable {
-        CrashPoint { act, command: JoinSet::new(), has_killed: false }
+        CrashPoint { act, command: JoinSet::default(), has_killed: false }
     }
 }
 

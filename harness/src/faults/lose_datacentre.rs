@@ -21,7 +21,6 @@ use std::fmt;
 
 use checker::FaultWindow;
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
 use super::membership::{
@@ -30,6 +29,7 @@ use super::membership::{
 use super::prelude::*;
 use crate::cluster::members;
 use crate::cluster::members::{Nodes, Survey};
+use crate::cluster::tasks::{JoinHandle, spawn};
 use crate::plan::configuration::Configuration;
 use crate::plan::fault::members::keeps_majority;
 use crate::plan::suite::{Load, known_datacentre};
@@ -211,7 +211,7 @@ impl LoseDatacentre {
         cx.evidence.note_each("exit", &outcome);
         self.lost = exits.into_keys().collect();
         let (lost, waits_for) = (self.lost.clone().into(), self.waits_for.clone());
-        self.stage = Stage::Removing(tokio::spawn(remove(
+        self.stage = Stage::Removing(spawn(remove(
             cx.cluster.members().peers_of(&self.what.nodes[0]),
             lost,
             waits_for,
@@ -238,9 +238,8 @@ impl LoseDatacentre {
 #[async_trait]
 impl FaultAction for LoseDatacentre {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.stage = Stage::Surveying(tokio::spawn(before(
-            cx.cluster.members().peers_of(&self.what.nodes[0]),
-        )));
+        self.stage =
+            Stage::Surveying(spawn(before(cx.cluster.members().peers_of(&self.what.nodes[0]))));
         Ok(())
     }
 
@@ -250,7 +249,7 @@ impl FaultAction for LoseDatacentre {
                 Ok(before) => self.lose(&before, &mut cx).await?,
                 Err(why) => {
                     self.waits_for.send_replace(why);
-                    self.stage = Stage::Surveying(tokio::spawn(before(
+                    self.stage = Stage::Surveying(spawn(before(
                         cx.cluster.members().peers_of(&self.what.nodes[0]),
                     )));
                 }

@@ -8,12 +8,12 @@ use itertools::Itertools as _;
 use nix::sys::signal::Signal;
 use serde_json::Value;
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::prelude::*;
 use crate::cluster::catch_up;
 use crate::cluster::restarts::Shutdown;
+use crate::cluster::tasks::{JoinHandle, spawn};
 
 fault_options! {
     /// Parameters of a rolling restart.
@@ -186,7 +186,7 @@ impl RollingRestart {
             None => cx.evidence.set_effective(true),
         }
         let (name, nodes, waits_for) = (node.clone(), cx.cluster.probes(), self.waits_for.clone());
-        let health = tokio::spawn(async move {
+        let health = spawn(async move {
             catch_up::until_healthy(&name, &nodes, &waits_for).await;
         });
         self.last = Some(Restarted { node, at, health });

@@ -18,6 +18,7 @@ pub(crate) mod schema;
 pub mod script;
 pub mod suite;
 pub mod targets;
+pub(crate) mod through_yaml;
 pub(crate) mod timeline;
 mod validate;
 pub(crate) mod words;

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use checker::{History, Value};
-use futures_util::future::join_all;
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep};
 use workloads::{
@@ -16,6 +15,7 @@ use workloads::{
 
 use super::bounded_client::BoundedConnector;
 use super::{GLANCE, owned};
+use crate::cluster::tasks::join_all;
 use crate::plan::Plan;
 
 /// The workloads of a run, and the nodes they use.

@@ -18,11 +18,11 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::Note;
 use serde_json::json;
-use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::cluster::Cluster;
 use crate::cluster::leadership::{Standings, ask};
+use crate::cluster::tasks::{JoinHandle, spawn};
 use crate::run::nemesis::Nemesis;
 
 /// How long the primary may be missing.
@@ -90,7 +90,7 @@ impl Failover {
             return Ok(());
         }
         let nodes = cluster.probes();
-        let asked = self.asked.get_or_insert_with(|| tokio::spawn(ask(nodes)));
+        let asked = self.asked.get_or_insert_with(|| spawn(ask(nodes)));
         if !asked.is_finished() {
             return Ok(());
         }
@@ -119,7 +119,7 @@ impl Failover {
             cluster.appoint(&next)?;
             let (probe, timeout) = (cluster.node(&next)?.probe.clone(), cluster.timeouts.command());
             let promotion = async move { probe.promote(timeout).await };
-            self.promoted = Some((next, tokio::spawn(promotion)));
+            self.promoted = Some((next, spawn(promotion)));
         }
         Ok(())
     }

@@ -19,11 +19,11 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::{Kind, Value};
-use futures_util::future::try_join_all;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use workloads::{Completion, Connector, Invocation};
 
+use crate::cluster::tasks::try_join_all;
 use crate::run::recorder::Recorder;
 use crate::run::seat::{Node, Seat};
 use crate::run::worker::{complete, invoked};

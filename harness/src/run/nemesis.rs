@@ -29,12 +29,12 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::{Event, Function, Kind, Note, Process, Value};
 use serde_json::json;
-use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
 use self::notes::{describe, given_up};
 use crate::cluster::Cluster;
 use crate::cluster::catch_up::{self, Back, Recovery, Standings, Watch};
+use crate::cluster::tasks::JoinHandle;
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::FaultAct;
 use crate::plan::fault::Tag;

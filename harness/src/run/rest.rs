@@ -9,12 +9,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::Result;
-use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
 
 use super::quiesce::quiesce;
 use super::{Conductor, GLANCE};
 use crate::cluster::starvation::longest_wait;
+use crate::cluster::tasks::join_all;
 use crate::plan::targets::Capability;
 
 /// How long the replicas must be at rest before the final reads.

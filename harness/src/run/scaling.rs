@@ -9,10 +9,10 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::Note;
 use serde_json::json;
-use tokio::task::JoinHandle;
 
 use super::nemesis::Nemesis;
 use crate::cluster::Cluster;
+use crate::cluster::tasks::{JoinHandle, spawn};
 use crate::plan::Plan;
 use crate::plan::fault::Act;
 use crate::plan::fault::FaultAct;
@@ -74,7 +74,7 @@ impl Scaling {
         self.follow_change(now, cluster, nemesis).await?;
         if self.asked.is_none() && now >= self.next && self.phase.contains(&now) {
             let nodes = cluster.addresses().into_values().collect();
-            self.asked = Some(tokio::spawn(cluster.keyspace_api()?.survey_load(nodes)));
+            self.asked = Some(spawn(cluster.keyspace_api()?.survey_load(nodes)));
             self.next = now + self.every;
         }
         let Some(asked) = self.asked.take_if(|asked| asked.is_finished()) else { return Ok(()) };

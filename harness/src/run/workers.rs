@@ -3,13 +3,12 @@
 use std::sync::{Arc, Mutex};
 
 use anyhow::Result;
-use futures_util::future::join_all;
 use tokio::sync::watch;
-use tokio::task::JoinSet;
 use tokio::time::Instant;
 use workloads::{Generator, Workload};
 
 use super::Conductor;
+use crate::cluster::tasks::{JoinSet, join_all};
 use crate::plan::Plan;
 use crate::plan::script::Script;
 use crate::plan::seed::Seed;
@@ -64,7 +63,7 @@ impl Conductor<'_> {
         });
         let paced: Vec<_> = paced.collect();
         self.generators = self.new_generators(script);
-        let mut working = JoinSet::new();
+        let mut working = JoinSet::default();
         for ((number, client, pacing), mut seat) in paced.into_iter().zip(seats) {
             seat.paused = Some(self.nemesis.paused_clients());
             let worker = Worker {

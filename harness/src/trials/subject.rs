@@ -72,7 +72,7 @@ impl Subject {
             Document::Suite(suite) => write_yaml(suite, &copy),
             Document::Plan(plan) => write_yaml(plan, &copy),
             Document::Benchmark(suite, file) => {
-                file["cluster"] = serde_yaml::to_value(&suite.cluster)?;
+                file["cluster"] = serde_yaml::from_str(&serde_yaml::to_string(&suite.cluster)?)?;
                 write_yaml(file, &copy)
             }
         }?;

@@ -20,11 +20,11 @@ use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpListener;
-use tokio::task::spawn_blocking;
 
 use super::reply::{Refusal, Reply};
 use super::site::{HTML, Site};
 use crate::cli::print_error;
+use crate::cluster::tasks::{spawn, spawn_blocking};
 
 /// The names of this machine. Any port may follow, because a tunnel can change it.
 const LOCAL: [&str; 3] = ["127.0.0.1", "localhost", "[::1]"];
@@ -52,7 +52,7 @@ pub(super) async fn serve(listener: TcpListener, site: Site) {
                 // With a timer, hyper closes connections on which no request arrives.
                 let mut builder = http1::Builder::new();
                 let builder = builder.timer(TokioTimer::new());
-                tokio::spawn(builder.serve_connection(TokioIo::new(stream), service));
+                spawn(builder.serve_connection(TokioIo::new(stream), service));
             }
             Err(error) => {
                 print_error(&format!("failed to accept a connection: {error}"));

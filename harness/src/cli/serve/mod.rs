@@ -27,6 +27,7 @@ use tokio::net::TcpListener;
 use self::root::Root;
 use self::site::Site;
 use super::{Failure, default_runs, say};
+use crate::cluster::tasks::{block_on, spawn};
 use crate::run::signals::{Interrupted, interrupted};
 
 const EXAMPLES: &str = "\
@@ -52,7 +53,7 @@ pub(crate) fn serve(arguments: &ServeArguments) -> Result<u8, Failure> {
     let root = Root::open(&arguments.directory).map_err(Failure::usage)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(Failure::harness)?;
-    let ended = runtime.block_on(listen(Site::new(root), arguments));
+    let ended = block_on(&runtime, listen(Site::new(root), arguments));
     // A page of a long history may still be in the making, and nobody waits for it.
     runtime.shutdown_background();
     ended
@@ -66,7 +67,7 @@ async fn listen(site: Site, arguments: &ServeArguments) -> Result<u8, Failure> {
     let listener = listener.with_context(advice).map_err(Failure::usage)?;
     let address = listener.local_addr().map_err(Failure::harness)?;
     say(&format!("The runs in {} are at http://{address}/ until Ctrl-C.", directory.display()))?;
-    tokio::spawn(http::serve(listener, site));
+    spawn(http::serve(listener, site));
     match interrupted().await {
         signal if signal.is::<Interrupted>() => Ok(0),
         error => Err(Failure::harness(error)),

@@ -12,6 +12,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 
 use super::{Failure, print_error, say};
+use crate::cluster::tasks::block_on;
 use files::NodeFile;
 use processes::{NodeProcess, POLL_INTERVAL};
 
@@ -48,7 +49,7 @@ pub(super) struct UpArguments {
 pub(super) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
     let files = files::prepare(arguments)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.map_err(Failure::harness)?.block_on(run(&files)).map_err(Failure::harness)?;
+    block_on(&runtime.map_err(Failure::harness)?, run(&files)).map_err(Failure::harness)?;
     // The terminal may have been closed.
     print_error(&format!("stopped; the data stays in {}", arguments.dir.display()));
     Ok(0)

@@ -22,12 +22,12 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
-use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::protocol::{Call, FromAgent, NodeCall, Status, ToAgent, line};
 use super::transport::{Build, Transport};
 use crate::cluster::instance::LOG;
+use crate::cluster::tasks::{JoinSet, spawn_blocking};
 use crate::plan::suite::Host;
 
 const HEARTBEAT_EVERY: Duration = Duration::from_millis(100);
@@ -106,7 +106,7 @@ impl Connection {
             })?;
         let (outbox, messages) = unbounded_channel();
         let agent = Agent { name, outbox, state: Arc::default() };
-        let mut tasks = JoinSet::new();
+        let mut tasks = JoinSet::default();
         tasks.spawn(write(input, messages));
         tasks.spawn(agent.clone().read(output, log, errors));
         Ok(Connection { agent, child, _tasks: tasks })

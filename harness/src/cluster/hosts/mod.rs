@@ -22,12 +22,11 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 use anyhow::{Result, bail, ensure};
-use futures_util::future::try_join_all;
 use itertools::Itertools as _;
 use results::RunDirectory;
 use serde::de::DeserializeOwned;
-use tokio::task::spawn_blocking;
 
+use crate::cluster::tasks::{spawn_blocking, try_join_all};
 use crate::plan::Plan;
 use crate::plan::grudge::Grudge;
 pub(crate) use connection::Agent;
@@ -59,7 +58,7 @@ impl Hosts {
             spawn_blocking(move || distance::ensure_near(&name, client)).await??;
             anyhow::Ok((node.clone(), (connection, welcome)))
         });
-        let all = try_join_all(connected).await?.into_iter().collect();
+        let all = try_join_all(connected.collect()).await?.into_iter().collect();
         let hosts = Hosts { all, has_firewalls: plan.cuts_links() };
         hosts.ensure_distinct()?;
         if hosts.has_firewalls {
@@ -124,7 +123,7 @@ impl Hosts {
 
     /// Ends all agents, and waits until they have removed what they have made.
     pub(super) async fn close(&mut self) -> Result<()> {
-        try_join_all(self.all.values_mut().map(|(connection, _)| connection.close()))
+        try_join_all(self.all.values_mut().map(|(connection, _)| connection.close()).collect())
             .await
             .map(drop)
     }

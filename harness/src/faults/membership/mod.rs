@@ -32,7 +32,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use checker::FaultWindow;
 use serde_json::json;
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
 use self::change::Follower;
@@ -45,6 +44,7 @@ pub(super) use self::planning::{
 use super::prelude::*;
 use crate::cluster::members;
 use crate::cluster::members::{MemberState, Nodes, Survey};
+use crate::cluster::tasks::{JoinHandle, spawn};
 use crate::plan::grudge::Grudge;
 pub(super) use crate::targets::membership::Change;
 
@@ -114,9 +114,8 @@ impl MembershipChange {
     }
 
     fn survey(&mut self, cx: &mut FaultContext<'_>) {
-        self.stage = Stage::Surveying(tokio::spawn(before(
-            cx.cluster.members().peers_of(self.change.node()),
-        )));
+        self.stage =
+            Stage::Surveying(spawn(before(cx.cluster.members().peers_of(self.change.node()))));
     }
 
     /// Begins the change, now that the state before it is known.
@@ -157,7 +156,7 @@ impl MembershipChange {
     fn await_down(&mut self, member: String, cx: &mut FaultContext<'_>) {
         self.waits_for.send_replace(format!("the members have not marked {member} down"));
         let nodes = cx.cluster.members().peers_of(self.change.node());
-        self.stage = Stage::AwaitingDown(tokio::spawn(async move {
+        self.stage = Stage::AwaitingDown(spawn(async move {
             while !members::survey(&nodes).await.is_ok_and(|it| it.is_down(&member)) {
                 sleep(POLL_INTERVAL).await;
             }
@@ -185,7 +184,7 @@ impl MembershipChange {
             has_begun: self.has_begun.clone(),
             waits_for: self.waits_for.clone(),
         };
-        self.stage = Stage::Changing(tokio::spawn(follower.run()));
+        self.stage = Stage::Changing(spawn(follower.run()));
     }
 
     /// Starts the joining node again if the members refused it, as its supervisor would.

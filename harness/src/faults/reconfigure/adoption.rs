@@ -7,10 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use crate::cluster::tasks::{JoinSet, join_all};
 use crate::plan::configuration::Configuration;
 use crate::plan::targets::keyspaces::KeyspaceApi;
 
@@ -38,7 +37,7 @@ impl Adoption {
         next: Configuration,
         nodes: BTreeMap<String, SocketAddr>,
     ) -> Adoption {
-        let mut tasks = JoinSet::new();
+        let mut tasks = JoinSet::default();
         for (node, address) in nodes.clone() {
             let next = next.clone();
             tasks.spawn(async move {

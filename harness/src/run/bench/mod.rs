@@ -26,6 +26,7 @@ use self::generator::Generator;
 use self::loading::Loading;
 use self::step::Measurement;
 use crate::cluster::Cluster;
+use crate::cluster::tasks::{block_on, spawn_blocking};
 use crate::plan::Plan;
 use crate::plan::bench::{Benchmark, Pace, Ramp};
 use crate::plan::seed::Seed;
@@ -74,9 +75,9 @@ impl Session {
 
     /// Measures servers that are running. Returns the checks of the thresholds.
     pub(crate) async fn on_servers(self, servers: Vec<SocketAddr>) -> Result<Vec<Check>> {
-        let measured = tokio::task::spawn_blocking(move || {
+        let measured = spawn_blocking(move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(self.measure(&servers))
+            block_on(&runtime, self.measure(&servers))
         });
         measured.await.context("the generator panicked")?
     }

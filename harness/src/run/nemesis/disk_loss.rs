@@ -7,6 +7,7 @@ use tokio::time::timeout;
 use super::{ActiveFault, Nemesis};
 use crate::cluster::Cluster;
 use crate::cluster::catch_up::{self, Standings, behind};
+use crate::cluster::tasks::spawn;
 use crate::plan::fault::{AnyFault, Tag};
 use crate::plan::schedule::PlannedFault;
 
@@ -40,7 +41,7 @@ impl Nemesis {
             return Some("nodes have not caught up since they were reconfigured".to_owned());
         }
         let nodes = cluster.probes();
-        let ask = || tokio::spawn(async move { catch_up::ask(&nodes).await });
+        let ask = || spawn(async move { catch_up::ask(&nodes).await });
         let answers = timeout(STATUS_TIMEOUT, self.asked.get_or_insert_with(ask)).await;
         let Ok(answers) = answers else {
             return Some("not every node has reported whether it has caught up".to_owned());

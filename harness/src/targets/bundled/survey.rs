@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
-use futures_util::future::join_all;
 use store::client::ConnectOptions;
 use store::cluster::map::ClusterMap;
 use store::net::Address;
 
 use super::control;
+use crate::cluster::tasks::join_all;
 use crate::plan::scale::{Report, Survey};
 
 /// How long a member may take for one answer.

@@ -48,7 +48,7 @@ impl Definition {
 
     /// Returns the files to write into a node's directory.
     pub(super) fn client_files(&self, plan: &Plan) -> impl Iterator<Item = (String, String)> {
-        let templates = serde_json::json!((&self.description, &plan.faults)).to_string();
+        let templates = format!("{:?} {:?}", self.description, plan.faults);
         let files = if REFERENCE.is_match(&templates) { FILES } else { &[] };
         files.iter().map(|(name, text)| (format!("{CLIENTS_DIRECTORY}/{name}"), (*text).to_owned()))
     }

@@ -10,11 +10,11 @@ use crash::{ACKNOWLEDGED, Recorded, Steps};
 use sandbox::disk::MountedDisk;
 use sandbox::disk::recording::RecorderOptions;
 use tokio::sync::watch;
-use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use workloads::OperationKind;
 
 use super::server::{NODE, Server, write_events};
+use crate::cluster::tasks::JoinSet;
 use crate::plan::fault::FaultSpec;
 use crate::run::clock::Clock;
 use crate::run::judge::read_history;
@@ -128,7 +128,7 @@ impl Server {
         stop: &watch::Receiver<bool>,
     ) -> JoinSet<Result<()>> {
         let (plan, workers, mut running) =
-            (&*self.plan, self.plan.clients.len() as u32, JoinSet::new());
+            (&*self.plan, self.plan.clients.len() as u32, JoinSet::default());
         for (index, (load, options)) in
             self.session.loads.iter().zip(&plan.suite.workloads).enumerate()
         {

@@ -8,7 +8,6 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::{Event, Finding, History};
 use crash::{ACKNOWLEDGED, Check, Outcome, Recorded, STATE, Steps, Subject};
-use futures_util::future::LocalBoxFuture;
 use results::{RunDirectory, RunInfo};
 use sandbox::disk::recording::RecorderOptions;
 use sandbox::home::LOG;
@@ -17,6 +16,7 @@ use workloads::Datatype;
 
 use super::session::Session;
 use crate::cluster::Cluster;
+use crate::cluster::tasks::block_on;
 use crate::plan::Plan;
 use crate::plan::suite::Suite;
 use crate::run::clients::Clients;
@@ -75,13 +75,6 @@ pub(crate) fn open(plan: &str, home: &Path) -> Result<Box<dyn Subject>> {
     let server =
         Server { plan, cluster, session, directory, timeout, findings, position, recorded };
     Ok(Box::new(ServerSubject { server, runtime }))
-}
-
-/// Erases the type of `work`, so that the runtime's scheduler is compiled once.
-fn block_on<T>(runtime: &Runtime, work: impl Future<Output = T>) -> T {
-    let mut result = None;
-    runtime.block_on(Box::pin(async { result = Some(work.await) }) as LocalBoxFuture<'_, ()>);
-    result.expect("the future has completed")
 }
 
 pub(super) fn write_events(path: &Path, events: &[Event]) -> Result<()> {

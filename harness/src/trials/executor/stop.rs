@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use futures_util::FutureExt as _;
 
+use crate::cluster::tasks::block_on;
 use crate::run::signals::interrupted;
 
 /// The exit code after the third signal.
@@ -49,7 +50,7 @@ pub(super) fn watch_signals() -> Result<()> {
         std::process::exit(NO_VERDICT);
     });
     // The first poll installs the handlers.
-    runtime.block_on(async { (&mut watch).now_or_never() });
-    std::thread::spawn(move || runtime.block_on(watch));
+    block_on(&runtime, async { (&mut watch).now_or_never() });
+    std::thread::spawn(move || block_on(&runtime, watch));
     Ok(())
 }

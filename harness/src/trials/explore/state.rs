@@ -47,9 +47,7 @@ impl State {
             "{} has format {format}; this release reads {FORMAT}",
             file.display()
         );
-        // Suites are converted from JSON values anyway. A parser for JSON text would be compiled only for this.
-        let state: State = serde_json::from_value(read(&file)?)
-            .with_context(|| format!("{} is corrupted", file.display()))?;
+        let state: State = read(&file)?;
         state.space.validate()?;
         Ok(state)
     }

@@ -18,6 +18,7 @@ use crate::cluster::clocks;
 use crate::cluster::hosts::protocol::{FromAgent, NodeCall, Status};
 use crate::cluster::instance::{Instance, LOG};
 use crate::cluster::sync_watch::SyncWatch;
+use crate::cluster::tasks::{self, block_on};
 
 /// The interval between two statuses: that at which the harness looks at nodes.
 const STATUS_EVERY: Duration = Duration::from_millis(50);
@@ -50,7 +51,7 @@ pub(super) fn spawn(
         unsent: Vec::new(),
         outbox,
     };
-    Ok(std::thread::spawn(move || runtime.block_on(supervisor.run(calls))))
+    Ok(std::thread::spawn(move || block_on(&runtime, supervisor.run(calls))))
 }
 
 impl Supervisor {
@@ -103,7 +104,7 @@ impl Supervisor {
         work: impl Future<Output = Result<T>> + Send + 'static,
     ) {
         let outbox = self.outbox.clone();
-        tokio::spawn(async move {
+        tasks::spawn(async move {
             let answer = work.await.map(|answer| json!(answer));
             outbox.send(FromAgent::reply(number, answer))
         });

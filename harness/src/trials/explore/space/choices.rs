@@ -46,15 +46,21 @@ impl Choices {
         name: &str,
         options: impl IntoIterator<Item = (L, T)>,
     ) -> T {
-        let mut options: Vec<_> =
-            options.into_iter().map(|(label, it)| (label.to_string(), it)).collect();
-        assert!(!options.is_empty(), "the choice `{name}` has no options");
-        self.offered.extend(options.iter().map(|(label, _)| (name.to_owned(), label.clone())));
-        let kept = options.iter().position(|(label, _)| self.inherited.get(name) == Some(label));
-        let index = kept.unwrap_or_else(|| self.rng.random_range(0..options.len()));
-        let (label, option) = options.swap_remove(index);
-        self.taken.insert(name.to_owned(), label);
-        option
+        let (mut labels, mut values) = (Vec::new(), Vec::new());
+        for (label, value) in options {
+            labels.push(label.to_string());
+            values.push(value);
+        }
+        values.swap_remove(self.take_label(name, &labels))
+    }
+
+    fn take_label(&mut self, name: &str, labels: &[String]) -> usize {
+        assert!(!labels.is_empty(), "the choice `{name}` has no options");
+        self.offered.extend(labels.iter().map(|label| (name.to_owned(), label.clone())));
+        let kept = labels.iter().position(|label| self.inherited.get(name) == Some(label));
+        let index = kept.unwrap_or_else(|| self.rng.random_range(0..labels.len()));
+        self.taken.insert(name.to_owned(), labels[index].clone());
+        index
     }
 
     /// Takes one of the options, which are their own labels.

@@ -48,6 +48,7 @@ const DRAWS_MAX: usize = 300;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Space {
     /// The suites to vary. Empty: the bundled store, in any configuration.
+    #[serde(with = "crate::plan::through_yaml")]
     pub(crate) suites: Vec<Suite>,
     /// The numbers of nodes. Empty: that of the suite, or 1 to 7.
     pub(crate) nodes: Vec<usize>,

@@ -1,0 +1,177 @@
+//! Tokio's tasks and the joins of `futures`, with their types erased.
+//!
+//! The originals are instantiated for every future, with about 200 functions each time. This crate compiles last
+//! and alone, and its tasks wait for servers, so an allocation for each is the better trade.
+
+use std::any::Any;
+use std::future::poll_fn;
+use std::marker::PhantomData;
+use std::pin::Pin;
+use std::task::{Context, Poll};
+
+use futures_util::future::{BoxFuture, LocalBoxFuture};
+use tokio::runtime::Runtime;
+use tokio::task::JoinError;
+
+type Erased = Box<dyn Any + Send>;
+
+fn erase(future: impl Future<Output: Any + Send> + Send + 'static) -> BoxFuture<'static, Erased> {
+    Box::pin(async { Box::new(future.await) as Erased })
+}
+
+fn restore<T: Any>(result: Result<Erased, JoinError>) -> Result<T, JoinError> {
+    Ok(*result?.downcast().expect("a handle has the type of its task"))
+}
+
+/// See [`tokio::task::JoinHandle`].
+#[derive(Debug)]
+pub(crate) struct JoinHandle<T>(tokio::task::JoinHandle<Erased>, PhantomData<fn() -> T>);
+
+pub(crate) fn spawn<T: Any + Send>(
+    future: impl Future<Output = T> + Send + 'static,
+) -> JoinHandle<T> {
+    JoinHandle(tokio::spawn(erase(future)), PhantomData)
+}
+
+pub(crate) fn spawn_blocking<T: Any + Send>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> JoinHandle<T> {
+    let work: Box<dyn FnOnce() -> Erased + Send> = Box::new(|| Box::new(work()));
+    JoinHandle(tokio::task::spawn_blocking(work), PhantomData)
+}
+
+impl<T> JoinHandle<T> {
+    pub(crate) fn is_finished(&self) -> bool {
+        self.0.is_finished()
+    }
+
+    pub(crate) fn abort(&self) {
+        self.0.abort();
+    }
+}
+
+impl<T: Any> Future for JoinHandle<T> {
+    type Output = Result<T, JoinError>;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        Pin::new(&mut self.0).poll(context).map(restore)
+    }
+}
+
+/// See [`tokio::task::JoinSet`]. Dropping it aborts its tasks.
+#[derive(Debug)]
+pub(crate) struct JoinSet<T>(tokio::task::JoinSet<Erased>, PhantomData<fn() -> T>);
+
+impl<T> Default for JoinSet<T> {
+    fn default() -> Self {
+        JoinSet(tokio::task::JoinSet::new(), PhantomData)
+    }
+}
+
+impl<T: Any + Send> JoinSet<T> {
+    pub(crate) fn spawn(&mut self, future: impl Future<Output = T> + Send + 'static) {
+        self.0.spawn(erase(future));
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn try_join_next(&mut self) -> Option<Result<T, JoinError>> {
+        self.0.try_join_next().map(restore)
+    }
+
+    pub(crate) async fn join_next(&mut self) -> Option<Result<T, JoinError>> {
+        self.0.join_next().await.map(restore)
+    }
+
+    pub(crate) async fn join_all(self) -> Vec<T> {
+        self.0.join_all().await.into_iter().flat_map(|it| restore(Ok(it))).collect()
+    }
+
+    pub(crate) async fn shutdown(&mut self) {
+        self.0.shutdown().await;
+    }
+}
+
+pub(crate) fn block_on<T>(runtime: &Runtime, future: impl Future<Output = T>) -> T {
+    let mut output = None;
+    runtime.block_on(Box::pin(async { output = Some(future.await) }) as LocalBoxFuture<'_, ()>);
+    output.expect("the future has completed")
+}
+
+/// Returns the outputs in order. Each wake-up polls all futures, so this suits about one for each node or client.
+pub(crate) fn join_all<I: IntoIterator<Item = F>, F: Future>(futures: I) -> JoinAll<F> {
+    let mut all = JoinAll { slots: Vec::new(), is_last: |_| false };
+    for future in futures {
+        all.slots.push((Some(Box::pin(future)), None));
+    }
+    all
+}
+
+/// Joins as [`join_all`] does, but returns the first error at once.
+pub(crate) fn try_join_all<F: Future<Output = anyhow::Result<T>>, T>(
+    futures: Vec<F>,
+) -> impl Future<Output = anyhow::Result<Vec<T>>> {
+    let mut all = JoinAll { is_last: Result::is_err, ..join_all(futures) };
+    poll_fn(move |context| {
+        Pin::new(&mut all).poll(context).map(|results| results.into_iter().collect())
+    })
+}
+
+pub(crate) struct JoinAll<F: Future> {
+    slots: Vec<Slot<F>>,
+    /// Whether an output ends the wait for the others.
+    is_last: fn(&F::Output) -> bool,
+}
+
+/// A future until it completes, and then its output.
+type Slot<F> = (Option<Pin<Box<F>>>, Option<<F as Future>::Output>);
+
+impl<F: Future> Unpin for JoinAll<F> {}
+
+impl<F: Future> Future for JoinAll<F> {
+    type Output = Vec<F::Output>;
+
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        let (JoinAll { slots, is_last }, mut is_pending) = (self.get_mut(), false);
+        for (future, output) in &mut *slots {
+            let Some(running) = future else { continue };
+            match running.as_mut().poll(context) {
+                Poll::Ready(last) if is_last(&last) => return Poll::Ready(vec![last]),
+                Poll::Ready(ready) => (*future, *output) = (None, Some(ready)),
+                Poll::Pending => is_pending = true,
+            }
+        }
+        if is_pending {
+            return Poll::Pending;
+        }
+        let mut outputs = Vec::new();
+        for (_, output) in slots {
+            outputs.push(output.take().expect("every future has completed"));
+        }
+        Poll::Ready(outputs)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use tokio::time::{Instant, sleep};
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_join_is_concurrent_keeps_the_order_and_ends_at_the_first_error() {
+        let wait = |seconds| async move {
+            sleep(Duration::from_secs(seconds)).await;
+            if seconds == 4 { anyhow::bail!("failed") } else { Ok(seconds) }
+        };
+        let start = Instant::now();
+        assert_eq!(try_join_all([3, 1, 2].map(wait).into()).await.unwrap(), [3, 1, 2]);
+        assert_eq!(start.elapsed().as_secs(), 3);
+        try_join_all([9, 1, 4].map(wait).into()).await.unwrap_err();
+        assert_eq!(start.elapsed().as_secs(), 7);
+    }
+}
