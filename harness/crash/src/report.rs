@@ -27,6 +27,9 @@ pub struct Report {
     pub(crate) verdict: Option<Verdict>,
     pub(crate) fault: Fault,
     pub(crate) model: Model,
+    /// What the search is doing, for its status line.
+    #[serde(skip)]
+    pub(crate) phase: String,
     pub(crate) duration_ms: u64,
     pub(crate) points: Count,
     /// The systematic states, including duplicates.
@@ -161,7 +164,7 @@ impl Cause {
         facts
     }
 
-    fn text(&self, report: &Report, style: Style) -> String {
+    pub(crate) fn text(&self, report: &Report, style: Style) -> String {
         let facts: String = self
             .facts(report)
             .iter()
@@ -203,10 +206,11 @@ impl Report {
 
     pub(crate) fn status(&self) -> String {
         format!(
-            "{} states, {} distinct, causes found: {}",
+            "{} states, {} distinct, causes: {}  {}",
             self.states,
             self.distinct_states,
-            self.causes.len()
+            self.causes.len(),
+            self.phase
         )
     }
 

@@ -3,7 +3,8 @@
 //! Requests and replies are lines of JSON on a socket, which is the worker's standard input.
 
 use std::fs;
-use std::io::{self, BufRead, BufReader, ErrorKind, Write};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
+use std::net::Shutdown;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
@@ -129,9 +130,13 @@ impl<'a> Worker<'a> {
 
 impl Drop for Worker<'_> {
     fn drop(&mut self) {
-        let _ = self.process.kill().and_then(|()| self.process.wait());
-        // The socket closes when the processes inside its sandbox have ended too.
-        let _ = self.socket.fill_buf();
+        // An idle worker exits by itself, so that its CPU time counts as ours. The socket closes with its last process.
+        let _ = self.socket.get_ref().shutdown(Shutdown::Write);
+        if !self.socket.fill_buf().is_ok_and(<[u8]>::is_empty) {
+            let _ = self.process.kill();
+            let _ = self.socket.read_to_end(&mut Vec::new());
+        }
+        let _ = self.process.wait();
         let _ = fs::remove_dir_all(&self.directory);
     }
 }

@@ -21,7 +21,7 @@ use super::terminal::Terminal;
 use crate::UsageError;
 
 /// How much of a command's output a report shows.
-const TAIL_BYTES: u64 = 2000;
+const TAIL_BYTES: u64 = 8000;
 
 /// What the commands of one worker share.
 pub(super) struct Shell {

@@ -64,7 +64,7 @@ impl CommandSubject {
             ),
         };
         let detail = self.shell.tail()?;
-        let last_line = detail.lines().last().map(|it| format!(": {}", one_line(it.trim(), 200)));
+        let last_line = error_line(&detail).map(|it| format!(": {}", one_line(it.trim(), 200)));
         Ok(Some(Symptom {
             kind,
             summary: format!("{name} {result}{}", last_line.unwrap_or_default()),
@@ -112,6 +112,18 @@ impl CommandSubject {
         );
         Ok(())
     }
+}
+
+/// Returns the message of a Rust panic, or the last line that looks like an error, or the last line.
+fn error_line(output: &str) -> Option<&str> {
+    let rust = output.lines().skip_while(|it| !it.contains(" panicked at ")).nth(1);
+    let is_error = |line: &&str| {
+        !line.starts_with([' ', '\t'])
+            && ["error", "exception", "fatal", "panic:"]
+                .iter()
+                .any(|it| line.to_lowercase().contains(it))
+    };
+    rust.or_else(|| output.lines().rfind(is_error)).or(output.lines().last())
 }
 
 /// Turns a failure without any fault into a usage error.

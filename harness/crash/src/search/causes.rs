@@ -1,15 +1,13 @@
 //! Checks states once each, and groups their failures by cause.
 //!
-//! A cause is the kind of loss and the shape of the lost operation, or the symptom if nothing was lost. A state that
-//! includes a loss which already fails in the same way at its point belongs to that loss.
+//! A cause is the kind of loss and the shape of the lost operation, or the symptom if nothing was lost.
 
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
 use results::shell_word;
-use sandbox::disk::recording::{CrashPoint, Loss, Snapshot};
+use sandbox::disk::recording::Snapshot;
 
-use super::explanation::Crash;
 use super::trial::{Run, Trial, check_files};
 use super::{Fault, lock};
 use crate::report::{Cause, Status};
@@ -22,8 +20,6 @@ const SEEN_MAX: usize = 400_000;
 /// Bounds the saved states of each status, and so the causes in the report.
 const CAUSES_MAX: usize = 20;
 const SYMPTOMS_MAX: usize = 1_000;
-/// Bounds the checks that reduce a combination to the losses that matter.
-const REDUCTIONS_MAX: usize = 40;
 
 /// What is known about a state.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -39,9 +35,9 @@ pub(super) enum Seen {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Failure {
     /// An index into the report's causes.
-    cause: usize,
+    pub(super) cause: usize,
     /// The cause that first showed its symptom.
-    symptom: usize,
+    pub(super) symptom: usize,
 }
 
 /// Indexes the report's causes.
@@ -49,15 +45,6 @@ pub(super) struct Failure {
 pub(super) struct Causes {
     by_key: BTreeMap<String, usize>,
     by_symptom: BTreeMap<String, usize>,
-}
-
-/// Why a state is checked.
-#[derive(Clone, Copy)]
-pub(super) enum Origin<'a> {
-    Systematic,
-    Random,
-    /// It was left by a second crash, during the recovery from this one.
-    Recovery(&'a Crash<'a>),
 }
 
 /// A state, and the point of the workload that it is checked against.
@@ -134,7 +121,7 @@ impl Trial<'_> {
         matches!(symptom.kind, SymptomKind::Violation | SymptomKind::Timeout)
     }
 
-    fn first_cause_of(&self, state: Candidate<'_>, symptom: &Symptom) -> Option<usize> {
+    pub(super) fn first_cause_of(&self, state: Candidate<'_>, symptom: &Symptom) -> Option<usize> {
         lock(&self.search.causes).by_symptom.get(&state.symptom_key(symptom)).copied()
     }
 
@@ -215,124 +202,15 @@ impl Trial<'_> {
         self.search.monitor.note(&format!("found cause {}: {}", cause.number, cause.heading()));
         let _ = std::fs::remove_dir_all(&cause.directory);
         files.write_to(&cause.directory.join(DATA))?;
+        std::fs::write(
+            cause.directory.join("cause.txt"),
+            cause.text(&self.search.report(), results::Style::PLAIN),
+        )?;
         SavedState::write(
             &cause.directory,
             self.subject,
             self.search.options.fault == Fault::Corruption,
         )?;
         worker.save_evidence(&cause.directory, &cause.repeat)
-    }
-}
-
-/// Checks the states of one crash point.
-pub(super) struct PointChecker<'a, 't> {
-    trial: &'a Trial<'t>,
-    run: &'a Run,
-    point: &'a CrashPoint<'a>,
-    origin: Origin<'a>,
-    /// The failures so far, each with the operation that was lost.
-    failures: Vec<(Option<usize>, Failure)>,
-}
-
-impl<'a, 't> PointChecker<'a, 't> {
-    pub(super) fn new(
-        trial: &'a Trial<'t>,
-        run: &'a Run,
-        point: &'a CrashPoint<'a>,
-        origin: Origin<'a>,
-    ) -> Self {
-        PointChecker { trial, run, point, origin, failures: Vec::new() }
-    }
-
-    fn candidate<'f>(&'f self, files: &'f Snapshot) -> Candidate<'f> {
-        let point = self.first_crash().map_or(self.point, |first| first.point).index;
-        Candidate { run: self.run, point, files }
-    }
-
-    fn first_crash(&self) -> Option<&Crash<'a>> {
-        if let Origin::Recovery(first) = self.origin { Some(first) } else { None }
-    }
-
-    pub(super) fn check(&mut self, worker: &mut Worker<'_>, losses: &[Loss]) -> Result<()> {
-        let crash = Crash { point: self.point, losses, state: self.point.apply(losses)? };
-        let state = self.candidate(&crash.state.snapshot);
-        let key = (state.files.digest(), self.run.position(state.point));
-        let seen = if let Some(seen) = self.trial.claim(key) {
-            seen
-        } else {
-            let symptom = self.trial.check(worker, state)?;
-            match self.origin {
-                Origin::Systematic => {}
-                Origin::Random => self.trial.search.report().random_states += 1,
-                Origin::Recovery(_) => self.trial.search.report().recovery_states += 1,
-            }
-            let seen = symptom.map_or(Ok(Seen::Passed), |it| {
-                self.attribute(worker, &crash, it).map(Seen::Failed)
-            })?;
-            lock(&self.trial.seen).insert(key, seen);
-            seen
-        };
-        if let (Seen::Failed(failure), [] | [_]) = (seen, losses) {
-            self.failures.push((losses.first().map(|it| it.operation), failure));
-        }
-        Ok(())
-    }
-
-    fn attribute(
-        &self,
-        worker: &mut Worker<'_>,
-        crash: &Crash<'_>,
-        symptom: Symptom,
-    ) -> Result<Failure> {
-        if let Some(first) =
-            self.trial.first_cause_of(self.candidate(&crash.state.snapshot), &symptom)
-        {
-            let included = self.failures.iter().find(|(operation, failure)| {
-                failure.symptom == first
-                    && operation.is_none_or(|it| crash.state.lost.contains_key(&it))
-            });
-            let is_combination = crash.losses.len() > 1 || matches!(self.origin, Origin::Random);
-            if let Some(cause) =
-                included.map(|(_, it)| it.cause).or(is_combination.then_some(first))
-            {
-                self.trial.search.report().causes[cause].states += 1;
-                return Ok(Failure { cause, symptom: first });
-            }
-        }
-        let losses = &self.reduce(worker, crash.losses, &symptom);
-        let crash = Crash { point: self.point, losses, state: self.point.apply(losses)? };
-        let cause = crash.explain(self.first_crash())?;
-        self.trial.add_failure(worker, self.candidate(&crash.state.snapshot), cause, symptom)
-    }
-
-    /// Drops the losses without which the state still fails in the same way. `worker` checks the result last.
-    fn reduce(&self, worker: &mut Worker<'_>, losses: &[Loss], symptom: &Symptom) -> Vec<Loss> {
-        // An error here must not discard the failure. It recurs at the next state.
-        let mut fails = |losses: &[Loss]| {
-            let Ok(state) = self.point.apply(losses) else { return false };
-            let check = self.run.check_at(
-                self.candidate(&state.snapshot).point,
-                Steps::All,
-                self.trial.quick_timeout,
-            );
-            matches!(check_files(worker, &state.snapshot, check), Ok(Some(it)) if it.signature() == symptom.signature())
-        };
-        let (mut kept, mut chunk, mut at, mut is_last_checked) =
-            (losses.to_vec(), losses.len() / 2, 0, true);
-        for _ in 0..REDUCTIONS_MAX {
-            if at >= kept.len() {
-                (chunk, at) = (chunk / 2, 0);
-            }
-            if chunk == 0 {
-                break;
-            }
-            let rest = [&kept[..at], kept.get(at + chunk..).unwrap_or_default()].concat();
-            is_last_checked = fails(&rest);
-            if is_last_checked { kept = rest } else { at += chunk }
-        }
-        if !is_last_checked {
-            fails(&kept);
-        }
-        kept
     }
 }

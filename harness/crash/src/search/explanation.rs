@@ -21,11 +21,8 @@ pub(super) struct Crash<'a> {
 impl Crash<'_> {
     /// Describes the crash, which may have interrupted the recovery from a `first` one.
     pub(super) fn explain(&self, first: Option<&Crash<'_>>) -> Result<Cause> {
-        let CrashPoint { recording, index, .. } = *self.point;
-        let survivor = self
-            .losses
-            .first()
-            .and_then(|loss| (loss.operation..index).rfind(|it| self.is_surviving_change(*it)));
+        let recording = self.point.recording;
+        let survivor = self.survivor();
         let first_crash = first.map(|it| {
             let losses =
                 it.losses.iter().take(LOSSES_MAX).map(|loss| loss.describe(it.point.recording));
@@ -48,6 +45,16 @@ impl Crash<'_> {
             trace: self.trace(),
             ..Cause::default()
         })
+    }
+
+    /// Returns a later change that has reached the disk: the next rename or removal, which may commit, or else the last.
+    fn survivor(&self) -> Option<usize> {
+        let mut later = (self.losses.first()?.operation..self.point.index)
+            .filter(|it| self.is_surviving_change(*it));
+        later
+            .clone()
+            .find(|it| self.point.recording.operations[*it].removes_name())
+            .or(later.next_back())
     }
 
     fn title(&self) -> String {

@@ -7,6 +7,7 @@ mod causes;
 mod corruption;
 mod explanation;
 mod fsync_errors;
+mod point_checker;
 mod power_loss;
 mod schedule;
 mod trial;

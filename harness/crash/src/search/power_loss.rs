@@ -12,8 +12,8 @@ use sandbox::disk::FilePattern;
 use sandbox::disk::recording::{CrashPoint, Loss, Model, Operation, Recording};
 use sandbox::seed::Seed;
 
-use super::causes::{Origin, PointChecker};
 use super::explanation::Crash;
+use super::point_checker::{Origin, PointChecker};
 use super::schedule::{Point, Schedule, depths};
 use super::trial::{Run, Task, Trial, check_files};
 use super::{Fault, lock};
@@ -22,6 +22,8 @@ use crate::worker::Worker;
 
 /// Random states at each point in a round.
 const DRAWS: usize = 8;
+/// The random states count as exhausted after this many rounds without a new one.
+const EMPTY_ROUNDS: u64 = 8;
 /// How many states with similar losses have their recovery recorded, for each level of depth.
 const SIMILAR_LOSSES: usize = 4;
 
@@ -61,11 +63,11 @@ impl Enumeration<'_, '_> {
         let options = &self.trial.search.options;
         for depth in depths(1, options.depth) {
             self.check_points(depth, false)?;
-            if depth == 1 || options.recovery_depth > 1 {
-                self.crash_recoveries(depth)?;
-            }
             if !options.accepts_first_start {
                 self.check_points(depth, true)?;
+            }
+            if depth == 1 || options.recovery_depth > 1 {
+                self.crash_recoveries(depth)?;
             }
         }
         Ok(())
@@ -78,13 +80,15 @@ impl Enumeration<'_, '_> {
             self.check_points(if options.accepts_first_start { 1 } else { depth }, true)?;
         }
         self.check_points(all, true)?;
-        let mut recovery_depths = depths(4, all);
+        let (mut recovery_depths, mut last_new) = (depths(4, all), 0);
         for round in 0.. {
             let (before, depth) =
                 (self.trial.search.report().distinct_states, recovery_depths.next());
             self.check_random(round)?;
             depth.map_or(Ok(()), |depth| self.crash_recoveries(depth))?;
-            if depth.is_none() && self.trial.search.report().distinct_states == before {
+            if depth.is_some() || self.trial.search.report().distinct_states > before {
+                last_new = round;
+            } else if round >= last_new + EMPTY_ROUNDS {
                 break;
             }
         }
@@ -140,17 +144,24 @@ impl Enumeration<'_, '_> {
     }
 
     /// Replays the recording under each model, and visits the points that are `wanted`.
-    fn sweep(&self, wanted: &(dyn Fn(&Point) -> bool + Sync), visit: Visit<'_>) -> Result<()> {
+    fn sweep(
+        &self,
+        phase: &str,
+        wanted: &(dyn Fn(&Point) -> bool + Sync),
+        visit: Visit<'_>,
+    ) -> Result<()> {
+        let points: Vec<&Point> = self.schedule.points.iter().filter(|it| wanted(it)).collect();
+        let need = if self.trial.is_past_required() { "optional" } else { "required" };
         for model in self.models() {
             let mut cursor = CrashPoint::first(&self.run.recording, model);
-            self.trial.for_each(&mut self.schedule.points.iter().filter(|it| wanted(it)).map(
-                |point| {
-                    cursor.advance_to(point.index)?;
-                    let crash = cursor.clone();
-                    Ok(Box::new(move |worker: &mut Worker<'_>| visit(worker, &crash, point))
-                        as Task<'_>)
-                },
-            ))?;
+            self.trial.for_each(&mut points.iter().zip(1..).map(|(&point, number)| {
+                self.trial.search.report().phase =
+                    format!("{phase} {number}/{} ({need})", points.len());
+                cursor.advance_to(point.index)?;
+                let crash = cursor.clone();
+                Ok(Box::new(move |worker: &mut Worker<'_>| visit(worker, &crash, point))
+                    as Task<'_>)
+            }))?;
         }
         Ok(())
     }
@@ -158,41 +169,52 @@ impl Enumeration<'_, '_> {
     fn check_points(&self, depth: usize, of_first_start: bool) -> Result<()> {
         let wanted =
             |it: &Point| it.rank < depth && self.run.is_first_start(it.index) == of_first_start;
-        self.sweep(&wanted, &|worker, crash, point| {
-            let checked = &point.checked[usize::from(crash.model.posix)];
-            if checked.load(Relaxed) == self.state_count(crash) {
-                return Ok(());
-            }
-            // The states of earlier passes are duplicates now, but their failures may explain the new ones.
-            let mut checker = PointChecker::new(self.trial, self.run, crash, Origin::Systematic);
-            for (index, losses) in self.loss_sets(crash, &self.schedule, depth).iter().enumerate() {
-                if !self.trial.has_time() {
-                    break;
+        self.sweep(
+            if of_first_start { "first start" } else { "points" },
+            &wanted,
+            &|worker, crash, point| {
+                let checked = &point.checked[usize::from(crash.model.posix)];
+                if checked.load(Relaxed) == self.state_count(crash) {
+                    return Ok(());
                 }
-                checker.check(worker, losses)?;
-                if checked.fetch_max(index + 1, Relaxed) <= index {
-                    self.trial
-                        .search
-                        .report()
-                        .count(&self.row(point), index == 0 && !crash.model.posix);
+                // The states of earlier passes are duplicates now, but their failures may explain the new ones.
+                let mut checker =
+                    PointChecker::new(self.trial, self.run, crash, Origin::Systematic);
+                for (index, losses) in
+                    self.loss_sets(crash, &self.schedule, depth).iter().enumerate()
+                {
+                    if !self.trial.has_time() {
+                        break;
+                    }
+                    checker.check(worker, losses)?;
+                    if checked.fetch_max(index + 1, Relaxed) <= index {
+                        self.trial
+                            .search
+                            .report()
+                            .count(&self.row(point), index == 0 && !crash.model.posix);
+                    }
                 }
-            }
-            Ok(())
-        })
+                Ok(())
+            },
+        )
     }
 
     fn check_random(&self, round: u64) -> Result<()> {
         let is_accepted = |it: &Point| {
             self.trial.search.options.accepts_first_start && self.run.is_first_start(it.index)
         };
-        self.sweep(&|it| !self.loses_nothing() && !is_accepted(it), &|worker, crash, point| {
-            let mut rng =
-                Seed(self.trial.seed).stream(&format!("crash-states/{round}/{}", point.index));
-            let mut checker = PointChecker::new(self.trial, self.run, crash, Origin::Random);
-            (0..DRAWS)
-                .take_while(|_| self.trial.has_time())
-                .try_for_each(|_| checker.check(worker, &crash.random(&mut rng)))
-        })
+        self.sweep(
+            "random",
+            &|it| !self.loses_nothing() && !is_accepted(it),
+            &|worker, crash, point| {
+                let mut rng =
+                    Seed(self.trial.seed).stream(&format!("crash-states/{round}/{}", point.index));
+                let mut checker = PointChecker::new(self.trial, self.run, crash, Origin::Random);
+                (0..DRAWS)
+                    .take_while(|_| self.trial.has_time())
+                    .try_for_each(|_| checker.check(worker, &crash.random(&mut rng)))
+            },
+        )
     }
 
     fn crash_recoveries(&self, depth: usize) -> Result<()> {
@@ -201,7 +223,7 @@ impl Enumeration<'_, '_> {
                 && it.rank < depth
                 && !self.run.is_first_start(it.index)
         };
-        self.sweep(&wanted, &|worker, point, _| {
+        self.sweep("recoveries", &wanted, &|worker, point, _| {
             for losses in self
                 .loss_sets(point, &self.schedule, depth)
                 .iter()
@@ -238,7 +260,7 @@ impl Enumeration<'_, '_> {
         })
     }
 
-    /// Checks the states of the `recovery` from `first`, unless `depth` recoveries like it were checked.
+    /// Checks the states of the `recovery` from `first`, unless enough similar recoveries or points were checked.
     fn crash_recovery(
         &self,
         worker: &mut Worker<'_>,
@@ -248,10 +270,15 @@ impl Enumeration<'_, '_> {
     ) -> Result<()> {
         let shapes: BTreeSet<String> =
             recovery.operations.iter().filter_map(Operation::shape).collect();
-        let kind = format!("{:?} {shapes:?}", first.point.model);
-        match lock(&self.recoveries).entry(kind).or_default() {
-            count if *count <= depth => *count += 1,
-            _ => return Ok(()),
+        let has_turn = |kind: String| {
+            let mut counts = lock(&self.recoveries);
+            let count = counts.entry(format!("{:?} {kind}", first.point.model)).or_default();
+            let has_turn = *count <= depth;
+            *count += usize::from(has_turn);
+            has_turn
+        };
+        if !has_turn(format!("{shapes:?}")) {
+            return Ok(());
         }
         let schedule = Schedule::new(
             recovery,
@@ -261,6 +288,15 @@ impl Enumeration<'_, '_> {
         )?;
         let mut second = CrashPoint::first(recovery, first.point.model);
         for point in schedule.points.iter().filter(|it| it.rank < depth) {
+            let context: Vec<_> = recovery.operations[..point.index]
+                .iter()
+                .rev()
+                .filter_map(Operation::shape)
+                .take(2)
+                .collect();
+            if !has_turn(format!("{context:?} {:?}", recovery.operations[point.index].shape())) {
+                continue;
+            }
             second.advance_to(point.index)?;
             let mut checker =
                 PointChecker::new(self.trial, self.run, &second, Origin::Recovery(first));

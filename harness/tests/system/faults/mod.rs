@@ -1,5 +1,6 @@
 //! Tests faults on real processes.
 
+mod crash_states;
 mod crashes;
 pub(crate) mod custom;
 pub(crate) mod disk;

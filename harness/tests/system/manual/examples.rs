@@ -1,7 +1,7 @@
 //! Parses the YAML in the manual, and runs its snapshot test.
 //!
 //! The label of a code block says what it holds: `yaml` a suite or a part of one, `yaml node` the
-//! configuration of a node, `yaml bench` a benchmark, and `yaml other` anything else.
+//! configuration of a node, `yaml bench` a benchmark, `yaml crash` a crash test, and `yaml other` anything else.
 
 use anyhow::{Context, Result, bail};
 use harness::plan::suite::Suite;
@@ -51,6 +51,7 @@ fn parse(label: &str, code: &str) -> Result<()> {
             example.as_mapping_mut().and_then(|it| it.remove("bench")).context("no key `bench`")?;
             parse_suite(example)
         }
+        "yaml crash" => Ok(crash::Commands::parse(code).map(drop)?),
         "yaml other" => Ok(()),
         _ => bail!("unknown label `{label}`"),
     }

@@ -140,7 +140,7 @@ impl CrashPoint<'_> {
             if rng.random_range(0..=count) >= expected {
                 continue;
             }
-            if range.is_empty() || rng.random() {
+            if range.end.div_ceil(SECTOR_BYTES) <= range.start / SECTOR_BYTES + 1 || rng.random() {
                 losses.push(single[rng.random_range(0..single.len())].clone());
                 continue;
             }

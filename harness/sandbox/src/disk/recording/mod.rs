@@ -108,6 +108,11 @@ impl Operation {
         if let Effect::Write { range, .. } = &self.effect { Some(range.clone()) } else { None }
     }
 
+    /// Whether it is a rename or a removal.
+    pub fn removes_name(&self) -> bool {
+        matches!(&self.effect, Effect::Names(change) if change.iter().any(|(_, id)| id.is_none()))
+    }
+
     /// Whether it is an fsync of one file or directory.
     pub fn is_fsync(&self) -> bool {
         matches!(self.effect, Effect::Sync { .. })

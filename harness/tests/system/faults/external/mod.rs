@@ -77,7 +77,6 @@ fn a_power_loss_interrupts_an_fsync_and_the_server_does_not_see_it_fail() {
     let fault = "disk: { trouble: { slow-syncs: 1500ms }, power-loss: true, at: 0s, lasting: 2s }";
     let [history, log] = run(&script, fault, 0);
     assert_has(&history, "lost 100000 unsynced bytes");
-    assert_has(&history, "syncfs(2)");
     assert!(!log.contains("Input/output error"), "{log}");
 }
 

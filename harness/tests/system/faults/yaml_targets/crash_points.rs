@@ -89,9 +89,10 @@ fn enumerate(directory: &str, arguments: &str, code: i32) -> (Workspace, Printed
 #[test]
 #[ignore = "slow tier"]
 fn an_enumeration_names_the_point_that_loses_a_write() {
-    let (here, printed) = enumerate("ci/calibration", "ack-before-fsync.yaml --seeds 5", 1);
+    let (here, printed) = enumerate("ci/calibration", "ack-before-fsync.yaml --live --seeds 5", 1);
     assert_has(&printed.out, "n1: power-loss");
     assert_has(&printed.out, "(lost-writes)");
+    assert_has(&printed.out, "write log (offset");
     let (_, directory) = printed.out.trim().rsplit_once(" replay ").unwrap();
     assert_has(&here.read(&format!("{directory}/plan.yaml")), "crash-point:");
 }

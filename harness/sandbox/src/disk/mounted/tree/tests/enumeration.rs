@@ -8,7 +8,9 @@ use itertools::Itertools as _;
 use rand::RngExt;
 
 use super::*;
-use crate::disk::recording::{CrashPoint, Loss, LossKind, Model, Recorder, RecorderOptions, Recording};
+use crate::disk::recording::{
+    CrashPoint, Loss, LossKind, Model, Recorder, RecorderOptions, Recording,
+};
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
 /// The length of the two files that exist at first. It lies within the last sector of a page.
@@ -20,9 +22,18 @@ type Files = BTreeMap<String, Vec<u8>>;
 #[derive(Clone, Debug)]
 enum Step {
     /// The names and their new files, and every file that had or gets one.
-    Names { change: Vec<(&'static str, Option<Id>)>, files: Vec<Id> },
-    Write { file: Id, range: Range<usize> },
-    Resize { file: Id, length: usize },
+    Names {
+        change: Vec<(&'static str, Option<Id>)>,
+        files: Vec<Id>,
+    },
+    Write {
+        file: Id,
+        range: Range<usize>,
+    },
+    Resize {
+        file: Id,
+        length: usize,
+    },
     Fsync(Id),
 }
 
@@ -47,12 +58,21 @@ fn run_script(seed: u64) -> Script {
         fs::write(path(name), [1; LENGTH]).unwrap();
     }
     let mut tree = Tree::adopt(&path("data"), path("contents"), &path("orders")).unwrap();
-    tree.record_to(Recorder::create(RecorderOptions::new(path("recording")), Box::new(|| 0)).unwrap()).unwrap();
+    tree.record_to(
+        Recorder::create(RecorderOptions::new(path("recording")), Box::new(|| 0)).unwrap(),
+    )
+    .unwrap();
     let first_names = ["a", "b"].map(|it| (it, find(&tree, it).unwrap())).into();
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let steps = (0..5).map(|index| run_step(&tree, index, &mut rng)).collect();
     tree.recorder.as_ref().unwrap().mark().unwrap();
-    Script { first_names, steps, recording: Recording::open(&path("recording")).unwrap(), tree, scratch }
+    Script {
+        first_names,
+        steps,
+        recording: Recording::open(&path("recording")).unwrap(),
+        tree,
+        scratch,
+    }
 }
 
 fn run_step(tree: &Tree, index: usize, rng: &mut ChaCha8Rng) -> Step {
@@ -66,11 +86,14 @@ fn run_step(tree: &Tree, index: usize, rng: &mut ChaCha8Rng) -> Step {
     match rng.random_range(0..12) {
         0 => tree.sync_directory(ROOT).map(|()| Step::Fsync(ROOT)),
         1 | 2 => tree.sync(&open, false).map(|()| Step::Fsync(file)),
-        3 => tree.remove(ROOT, name.as_ref()).map(|()| Step::Names { change: vec![(name, None)], files: vec![file] }),
+        3 => tree
+            .remove(ROOT, name.as_ref())
+            .map(|()| Step::Names { change: vec![(name, None)], files: vec![file] }),
         4 => {
             let files = [file].into_iter().chain(find(tree, other)).collect();
             let step = Step::Names { change: vec![(name, None), (other, Some(file))], files };
-            tree.rename((ROOT, name.as_ref()), (ROOT, other.as_ref()), RenameFlags::empty()).map(|()| step)
+            tree.rename((ROOT, name.as_ref()), (ROOT, other.as_ref()), RenameFlags::empty())
+                .map(|()| step)
         }
         5 | 6 => {
             let length = [0, 3584, 4096, 5120][rng.random_range(0..4)];
@@ -79,7 +102,8 @@ fn run_step(tree: &Tree, index: usize, rng: &mut ChaCha8Rng) -> Step {
         _ => {
             let first = rng.random_range(0..5);
             let range = OFFSETS[first]..OFFSETS[rng.random_range(first + 1..6.min(first + 4))];
-            tree.write(&open, range.start as u64, &vec![byte(index); range.len()], false).map(|_| Step::Write { file, range })
+            tree.write(&open, range.start as u64, &vec![byte(index); range.len()], false)
+                .map(|_| Step::Write { file, range })
         }
     }
     .unwrap()
@@ -120,7 +144,11 @@ impl Script {
     }
 
     fn allowed_states(&self, model: Model) -> BTreeSet<Files> {
-        let metadata = self.steps.iter().positions(|it| matches!(it, Step::Names { .. } | Step::Resize { .. })).collect_vec();
+        let metadata = self
+            .steps
+            .iter()
+            .positions(|it| matches!(it, Step::Names { .. } | Step::Resize { .. }))
+            .collect_vec();
         let mut states = BTreeSet::new();
         for lost in metadata.iter().copied().powerset() {
             let is_overtaken = |step: usize| {
@@ -130,14 +158,20 @@ impl Script {
             if lost.iter().any(|it| self.is_metadata_durable(*it, model) || is_overtaken(*it)) {
                 continue;
             }
-            let mut names: BTreeMap<_, _> = self.first_names.iter().map(|(name, id)| (*name, Some(*id))).collect();
+            let mut names: BTreeMap<_, _> =
+                self.first_names.iter().map(|(name, id)| (*name, Some(*id))).collect();
             for step in metadata.iter().filter(|it| !lost.contains(it)) {
                 if let Step::Names { change, .. } = &self.steps[*step] {
                     names.extend(change.clone());
                 }
             }
             let versions = names.iter().filter_map(|(name, file)| {
-                Some(self.allowed_contents((*file)?, &lost, model).into_iter().map(|it| ((*name).to_owned(), it)).collect_vec())
+                Some(
+                    self.allowed_contents((*file)?, &lost, model)
+                        .into_iter()
+                        .map(|it| ((*name).to_owned(), it))
+                        .collect_vec(),
+                )
             });
             states.extend(versions.multi_cartesian_product().map(Files::from_iter));
         }
@@ -146,7 +180,8 @@ impl Script {
 
     /// Returns all contents of `file` when the changes of names and lengths in `lost` are undone.
     fn allowed_contents(&self, file: Id, lost: &[usize], model: Model) -> BTreeSet<Vec<u8>> {
-        let first = if self.first_names.values().contains(&file) { vec![1; LENGTH] } else { Vec::new() };
+        let first =
+            if self.first_names.values().contains(&file) { vec![1; LENGTH] } else { Vec::new() };
         // Each length with the number of steps that it covers, and each part of a write with whether it appends.
         let (mut lengths, mut parts) = (vec![(0, first.len())], Vec::new());
         let (mut cached, mut is_journaled, mut is_hidden) = (first.len(), true, false);
@@ -162,10 +197,19 @@ impl Script {
                     }
                 }
                 Step::Write { range, .. } if step.changes(file) && !is_hidden => {
-                    let sectors = (range.start / 512..range.end.div_ceil(512)).map(|it| range.start.max(it * 512)..range.end.min(it * 512 + 512));
-                    parts.extend(sectors.map(|bytes| Part { step: index, is_append: bytes.end > cached, bytes }));
+                    let sectors = (range.start / 512..range.end.div_ceil(512))
+                        .map(|it| range.start.max(it * 512)..range.end.min(it * 512 + 512));
+                    parts.extend(sectors.map(|bytes| Part {
+                        step: index,
+                        is_append: bytes.end > cached,
+                        bytes,
+                    }));
                     if range.end > cached && is_journaled {
-                        lengths.extend((cached.max(range.start) + 1..range.end).contains(&4096).then_some((index + 1, 4096)));
+                        lengths.extend(
+                            (cached.max(range.start) + 1..range.end)
+                                .contains(&4096)
+                                .then_some((index + 1, 4096)),
+                        );
                         lengths.retain(|_| !self.is_synced(index, file));
                         lengths.push((index + 1, range.end));
                     }
@@ -175,12 +219,19 @@ impl Script {
             }
         }
         let sectors = parts.iter().into_group_map_by(|it| it.bytes.start / 512);
-        let prefixes = sectors.values().map(|writes| (0..=writes.len()).map(|count| writes.split_at(count)));
+        let prefixes =
+            sectors.values().map(|writes| (0..=writes.len()).map(|count| writes.split_at(count)));
         let mut contents = BTreeSet::new();
-        for (choice, &(covered, length)) in prefixes.multi_cartesian_product().cartesian_product(&lengths) {
-            let is_required = |it: &&Part| self.is_synced(it.step, file) || !model.append_holes && it.is_append && it.step < covered;
+        for (choice, &(covered, length)) in
+            prefixes.multi_cartesian_product().cartesian_product(&lengths)
+        {
+            let is_required = |it: &&Part| {
+                self.is_synced(it.step, file)
+                    || !model.append_holes && it.is_append && it.step < covered
+            };
             if !choice.iter().flat_map(|(_, missing)| *missing).any(is_required) {
-                let written = choice.iter().flat_map(|(written, _)| written.iter().copied()).collect_vec();
+                let written =
+                    choice.iter().flat_map(|(written, _)| written.iter().copied()).collect_vec();
                 contents.insert(self.build(first.clone(), file, &written, lost)[..length].to_vec());
             }
         }
@@ -190,7 +241,12 @@ impl Script {
     fn build(&self, mut content: Vec<u8>, file: Id, written: &[&Part], lost: &[usize]) -> Vec<u8> {
         static ZEROS: [u8; 5120] = [0; _];
         content.extend_from_slice(&ZEROS[content.len()..]);
-        for (index, step) in self.steps.iter().enumerate().filter(|(index, it)| it.changes(file) && !lost.contains(index)) {
+        for (index, step) in self
+            .steps
+            .iter()
+            .enumerate()
+            .filter(|(index, it)| it.changes(file) && !lost.contains(index))
+        {
             if let Step::Resize { length, .. } = *step {
                 content[length..].copy_from_slice(&ZEROS[length..]);
             }
@@ -202,13 +258,20 @@ impl Script {
     }
 
     /// Writes out the distinct states with these sets of losses, and reads them back.
-    fn built_states(&self, point: &CrashPoint<'_>, sets: impl IntoIterator<Item = Vec<Loss>>) -> BTreeSet<Files> {
+    fn built_states(
+        &self,
+        point: &CrashPoint<'_>,
+        sets: impl IntoIterator<Item = Vec<Loss>>,
+    ) -> BTreeSet<Files> {
         let directory = self.scratch.path().join("state");
         let snapshots = sets.into_iter().map(|it| point.apply(&it).unwrap().snapshot);
         let read = snapshots.unique_by(crate::disk::recording::Snapshot::digest).map(|snapshot| {
             let _ = fs::remove_dir_all(&directory);
             snapshot.write_to(&directory).unwrap();
-            NAMES.iter().filter_map(|it| Some(((*it).to_owned(), fs::read(directory.join(it)).ok()?))).collect()
+            NAMES
+                .iter()
+                .filter_map(|it| Some(((*it).to_owned(), fs::read(directory.join(it)).ok()?)))
+                .collect()
         });
         read.collect()
     }
@@ -216,12 +279,22 @@ impl Script {
     /// Lists the smallest losses: each change, each sector of a write, and its part beyond each possible length.
     fn smallest_losses(&self) -> Vec<Loss> {
         let mut losses = Vec::new();
-        for (operation, recorded) in self.recording.operations.iter().enumerate().filter(|(_, it)| it.shape().is_some()) {
+        for (operation, recorded) in
+            self.recording.operations.iter().enumerate().filter(|(_, it)| it.shape().is_some())
+        {
             losses.push(Loss::whole(operation));
             let Some(range) = recorded.written() else { continue };
-            let edges = OFFSETS.iter().chain(&[3584, 4096, 4608]).map(|it| *it as u64).filter(|it| range.contains(it));
+            let edges = OFFSETS
+                .iter()
+                .chain(&[3584, 4096, 4608])
+                .map(|it| *it as u64)
+                .filter(|it| range.contains(it));
             let kinds = edges.cartesian_product([LossKind::Torn, LossKind::Hole]);
-            losses.extend(kinds.map(|(start, kind)| Loss { operation, kind, bytes: start..start + 1 }));
+            losses.extend(kinds.map(|(start, kind)| Loss {
+                operation,
+                kind,
+                bytes: start..start + 1,
+            }));
         }
         losses
     }
@@ -240,14 +313,22 @@ fn combinations(point: &CrashPoint<'_>, smallest: &[Loss]) -> Vec<Vec<Loss>> {
         for index in 0..sets.len() {
             let set = [&sets[index][..], std::slice::from_ref(loss)].concat();
             let state = point.apply(&set).unwrap();
-            sets.extend(seen.insert((state.snapshot.digest(), state.lost)).then_some(set));
+            // A later change may hide a difference that shows once it is lost too.
+            let later = (loss.operation + 1..point.index).map(Loss::whole);
+            let uncovered = point.apply(&set.iter().cloned().chain(later).collect_vec()).unwrap();
+            sets.extend(
+                seen.insert((state.snapshot.digest(), uncovered.snapshot.digest(), state.lost))
+                    .then_some(set),
+            );
         }
     }
     sets
 }
 
 fn show<'a>(states: impl Iterator<Item = &'a Files>) -> Vec<String> {
-    let file = |(name, bytes): (&String, &Vec<u8>)| format!("{name}: {:?}", bytes.iter().dedup_with_count().collect_vec());
+    let file = |(name, bytes): (&String, &Vec<u8>)| {
+        format!("{name}: {:?}", bytes.iter().dedup_with_count().collect_vec())
+    };
     states.take(3).map(|files| files.iter().map(file).join(" ")).collect()
 }
 
@@ -255,8 +336,10 @@ fn compare_with_the_model(seeds: Range<u64>) {
     for seed in seeds {
         let (script, mut rng) = (run_script(seed), ChaCha8Rng::seed_from_u64(seed));
         let model = Model { posix: seed % 2 == 1, append_holes: seed % 4 > 1 };
-        let point = CrashPoint::at(&script.recording, model, script.recording.operations.len()).unwrap();
-        let (allowed, context) = (script.allowed_states(model), format!("seed {seed}, {model:?}, {:?}", script.steps));
+        let point =
+            CrashPoint::at(&script.recording, model, script.recording.operations.len()).unwrap();
+        let (allowed, context) =
+            (script.allowed_states(model), format!("seed {seed}, {model:?}, {:?}", script.steps));
         let mut sets = point.systematic(0..usize::MAX, &script.recording.classes());
         assert_eq!(sets.len(), point.systematic_count(), "{context}");
         sets.extend((0..20).map(|_| point.random(&mut rng)));
@@ -265,9 +348,20 @@ fn compare_with_the_model(seeds: Range<u64>) {
         assert_eq!(show(built.difference(&allowed)), [""; 0], "forbidden states: {context}");
         assert_eq!(show(allowed.difference(&built)), [""; 0], "missing states: {context}");
 
-        script.tree.lose_power(if model.append_holes { Remains::Some } else { Remains::Ordered }, &mut rng).unwrap();
-        let read = |name: &str| Some((name.to_owned(), fs::read(script.tree.content(find(&script.tree, name)?)).unwrap()));
-        assert!(allowed.contains(&NAMES.into_iter().filter_map(read).collect()), "a live power loss: {context}");
+        script
+            .tree
+            .lose_power(if model.append_holes { Remains::Some } else { Remains::Ordered }, &mut rng)
+            .unwrap();
+        let read = |name: &str| {
+            Some((
+                name.to_owned(),
+                fs::read(script.tree.content(find(&script.tree, name)?)).unwrap(),
+            ))
+        };
+        assert!(
+            allowed.contains(&NAMES.into_iter().filter_map(read).collect()),
+            "a live power loss: {context}"
+        );
     }
 }
 
@@ -288,11 +382,19 @@ fn a_write_is_torn_between_the_sectors_that_it_changes() {
     let directory = scratch.path().join("recording");
     let (file, mut page) = (create(&tree, ROOT, "f"), [1; 8192]);
     tree.write(&file, 0, &page, false).unwrap();
-    tree.record_to(Recorder::create(RecorderOptions::new(directory.clone()), Box::new(|| 0)).unwrap()).unwrap();
+    tree.record_to(
+        Recorder::create(RecorderOptions::new(directory.clone()), Box::new(|| 0)).unwrap(),
+    )
+    .unwrap();
     (page[1500], page[2600]) = (2, 2);
     tree.write(&file, 0, &page, false).unwrap();
     let end = tree.recorder.as_ref().unwrap().mark().unwrap();
     let recording = Recording::open(&directory).unwrap();
-    let sets = CrashPoint::at(&recording, Model::default(), end).unwrap().systematic(0..1, &recording.classes());
-    assert_eq!(sets.concat().into_iter().map(|it| it.bytes).collect_vec(), [0..u64::MAX, 2560..8192, 0..2560]);
+    let sets = CrashPoint::at(&recording, Model::default(), end)
+        .unwrap()
+        .systematic(0..1, &recording.classes());
+    assert_eq!(
+        sets.concat().into_iter().map(|it| it.bytes).collect_vec(),
+        [0..u64::MAX, 2560..8192, 0..2560]
+    );
 }

@@ -1,0 +1,160 @@
+//! Checks the states of one crash point, and finds the loss that explains each failure.
+//!
+//! A state that includes a loss which already fails in the same way belongs to that loss.
+
+use anyhow::Result;
+use sandbox::disk::recording::{CrashPoint, Loss, Snapshot};
+
+use super::causes::{Candidate, Failure, Seen};
+use super::explanation::Crash;
+use super::lock;
+use super::trial::{Run, Trial, check_files};
+use crate::worker::Worker;
+use crate::{Steps, Symptom};
+
+/// Bounds the checks that reduce a combination to the losses that matter.
+const REDUCTIONS_MAX: usize = 40;
+
+/// Why a state is checked.
+#[derive(Clone, Copy)]
+pub(super) enum Origin<'a> {
+    Systematic,
+    Random,
+    /// It was left by a second crash, during the recovery from this one.
+    Recovery(&'a Crash<'a>),
+}
+
+/// Checks the states of one crash point.
+pub(super) struct PointChecker<'a, 't> {
+    trial: &'a Trial<'t>,
+    run: &'a Run,
+    point: &'a CrashPoint<'a>,
+    origin: Origin<'a>,
+    /// The failures so far, each with the operation that was lost.
+    failures: Vec<(Option<usize>, Failure)>,
+}
+
+impl<'a, 't> PointChecker<'a, 't> {
+    pub(super) fn new(
+        trial: &'a Trial<'t>,
+        run: &'a Run,
+        point: &'a CrashPoint<'a>,
+        origin: Origin<'a>,
+    ) -> Self {
+        PointChecker { trial, run, point, origin, failures: Vec::new() }
+    }
+
+    fn candidate<'f>(&'f self, files: &'f Snapshot) -> Candidate<'f> {
+        let point = self.first_crash().map_or(self.point, |first| first.point).index;
+        Candidate { run: self.run, point, files }
+    }
+
+    fn first_crash(&self) -> Option<&Crash<'a>> {
+        if let Origin::Recovery(first) = self.origin { Some(first) } else { None }
+    }
+
+    pub(super) fn check(&mut self, worker: &mut Worker<'_>, losses: &[Loss]) -> Result<()> {
+        let crash = Crash { point: self.point, losses, state: self.point.apply(losses)? };
+        let state = self.candidate(&crash.state.snapshot);
+        let key = (state.files.digest(), self.run.position(state.point));
+        let seen = if let Some(seen) = self.trial.claim(key) {
+            seen
+        } else {
+            let symptom = self.trial.check(worker, state)?;
+            match self.origin {
+                Origin::Systematic => {}
+                Origin::Random => self.trial.search.report().random_states += 1,
+                Origin::Recovery(_) => self.trial.search.report().recovery_states += 1,
+            }
+            let seen = symptom.map_or(Ok(Seen::Passed), |it| {
+                self.attribute(worker, &crash, it).map(Seen::Failed)
+            })?;
+            lock(&self.trial.seen).insert(key, seen);
+            seen
+        };
+        if let (Seen::Failed(failure), [] | [_]) = (seen, losses) {
+            self.failures.push((losses.first().map(|it| it.operation), failure));
+        }
+        Ok(())
+    }
+
+    fn attribute(
+        &mut self,
+        worker: &mut Worker<'_>,
+        crash: &Crash<'_>,
+        symptom: Symptom,
+    ) -> Result<Failure> {
+        if let Some(first) =
+            self.trial.first_cause_of(self.candidate(&crash.state.snapshot), &symptom)
+        {
+            let included = self.failures.iter().find(|(operation, failure)| {
+                failure.symptom == first
+                    && operation.is_none_or(|it| crash.state.lost.contains_key(&it))
+            });
+            let is_combination = crash.losses.len() > 1 || matches!(self.origin, Origin::Random);
+            if let Some(cause) =
+                included.map(|(_, it)| it.cause).or(is_combination.then_some(first))
+            {
+                self.trial.search.report().causes[cause].states += 1;
+                return Ok(Failure { cause, symptom: first });
+            }
+        }
+        let losses = &self.reduce(worker, crash, &symptom);
+        let crash = Crash { point: self.point, losses, state: self.point.apply(losses)? };
+        let cause = crash.explain(self.first_crash())?;
+        let failure = self.trial.add_failure(
+            worker,
+            self.candidate(&crash.state.snapshot),
+            cause,
+            symptom,
+        )?;
+        if let [loss] = &losses[..] {
+            self.failures.push((Some(loss.operation), failure));
+        }
+        Ok(failure)
+    }
+
+    /// Drops the losses without which the state still fails in the same way. `worker` checks the result last.
+    fn reduce(&self, worker: &mut Worker<'_>, crash: &Crash<'_>, symptom: &Symptom) -> Vec<Loss> {
+        // An error here must not discard the failure. It recurs at the next state.
+        let mut fails = |losses: &[Loss]| {
+            let Ok(state) = self.point.apply(losses) else { return false };
+            let check = self.run.check_at(
+                self.candidate(&state.snapshot).point,
+                Steps::All,
+                self.trial.quick_timeout,
+            );
+            matches!(check_files(worker, &state.snapshot, check), Ok(Some(it)) if it.signature() == symptom.signature())
+        };
+        let (mut kept, mut chunk, mut at, mut is_last_checked) =
+            (crash.losses.to_vec(), crash.losses.len() / 2, 0, true);
+        for _ in 0..REDUCTIONS_MAX {
+            if at >= kept.len() {
+                (chunk, at) = (chunk / 2, 0);
+            }
+            if chunk == 0 {
+                break;
+            }
+            let rest = [&kept[..at], kept.get(at + chunk..).unwrap_or_default()].concat();
+            is_last_checked = fails(&rest);
+            if is_last_checked { kept = rest } else { at += chunk }
+        }
+        // A change of the journal takes all later ones along, and one of those may be what matters.
+        if let [loss] = &kept[..]
+            && self.point.recording.operations[loss.operation].written().is_none()
+        {
+            let later =
+                crash.state.lost.range(loss.operation + 1..).map(|(it, _)| Loss::whole(*it));
+            for dependent in later.rev().take(REDUCTIONS_MAX) {
+                is_last_checked = false;
+                if fails(std::slice::from_ref(&dependent)) {
+                    return vec![dependent];
+                }
+            }
+        }
+        if !is_last_checked {
+            fails(&kept);
+        }
+        kept
+    }
+}
