@@ -256,7 +256,7 @@ impl Report {
         let mut violations =
             self.causes.iter().filter(|it| it.status == Status::Violation).peekable();
         if violations.peek().is_some() && violations.all(|it| it.before_first_acknowledgement) {
-            text += "Nothing acknowledged was lost. To allow these causes, use --accept-first-start-failures.\n";
+            text += "To allow failures before the first acknowledgement, use --accept-first-start-failures.\n";
         }
         text.extend(self.not_checked.iter().map(|it| style.wrap("Not checked: ", it)));
         text.extend(self.unknown.iter().map(|it| style.wrap("Unknown: ", it)));

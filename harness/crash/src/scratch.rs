@@ -20,6 +20,11 @@ pub(crate) struct Scratch {
     count: AtomicUsize,
 }
 
+/// Returns the directory of all searches, given a path within the directory of a subject.
+pub(crate) fn runs_above(path: &Path) -> Option<&Path> {
+    path.ancestors().find(|it| it.ends_with("scratch/work"))?.ancestors().nth(3)
+}
+
 impl Scratch {
     /// *Requires* a sandbox, with which its mounts end.
     pub(crate) fn create(home: &Path) -> Result<Scratch> {

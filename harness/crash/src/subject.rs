@@ -49,6 +49,7 @@ pub struct NeedsLiveRuns(pub(crate) String);
 
 /// What a subject knows about its recording.
 #[derive(Debug, Default, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Recorded {
     /// The first crash point to check.
     pub first: usize,
@@ -64,6 +65,8 @@ pub struct Recorded {
     pub after_restart: Outcome,
     /// Whether the recovery of a state may be crashed too.
     pub can_crash_recovery: bool,
+    /// Whether a whole check passes again on the files that it has left.
+    pub is_repeatable: bool,
     /// Whether sync(2) and syncfs(2) were observable.
     pub sees_syncs: bool,
     /// Whether the program wrote through a memory map.

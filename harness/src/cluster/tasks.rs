@@ -166,7 +166,8 @@ mod tests {
     async fn a_join_is_concurrent_keeps_the_order_and_ends_at_the_first_error() {
         let wait = |seconds| async move {
             sleep(Duration::from_secs(seconds)).await;
-            if seconds == 4 { anyhow::bail!("failed") } else { Ok(seconds) }
+            anyhow::ensure!(seconds != 4);
+            Ok(seconds)
         };
         let start = Instant::now();
         assert_eq!(try_join_all([3, 1, 2].map(wait).into()).await.unwrap(), [3, 1, 2]);

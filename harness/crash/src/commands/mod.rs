@@ -1,5 +1,6 @@
 //! A test without a server: one command makes changes and prints what is durable, and another checks a directory.
 
+mod outside;
 mod process;
 mod subject;
 mod terminal;

@@ -4,13 +4,14 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result};
 use results::printable::one_line;
 use sandbox::disk::recording::RecorderOptions;
 use sandbox::disk::{DataDirectory, MountedDisk};
 
+use super::outside;
 use super::process::{Prints, Shell};
 use super::terminal::Terminal;
 use super::{CommandLine, Commands};
@@ -96,10 +97,34 @@ impl CommandSubject {
         self.shell.data.mounted().expect("a recording mounts the disk")
     }
 
+    fn note_outside_files(&self, recorded: &mut Recorded, start: SystemTime) -> Result<()> {
+        let data = self.shell.data.path();
+        let runs = crate::scratch::runs_above(data);
+        recorded.unknown = outside::changed_behind_link(data, runs, start).map(|it| {
+            format!(
+                "the workload changed {} through a link out of $DATA, where no crash reaches it",
+                it.display()
+            )
+        });
+        let nearby = outside::changed_below(&std::env::current_dir()?, runs, start);
+        recorded.not_checked.extend(nearby.map(|it| {
+            format!(
+                "files outside $DATA, such as {}, which changed during the workload",
+                it.display()
+            )
+        }));
+        Ok(())
+    }
+
     fn note_limits(&self, recorded: &mut Recorded) -> Result<()> {
         recorded.can_crash_recovery =
             self.commands.crash_recovery != Some(false) && self.read("")?.is_none();
+        recorded.is_repeatable = self.commands.write.is_none() || self.read_write_read()?.is_none();
         let limits = [
+            (
+                !recorded.is_repeatable,
+                "crashes during and after `write`, because it fails when it is repeated",
+            ),
             (self.position == 0, "durability, because the workload printed no acknowledgement"),
             (self.commands.write.is_none(), "writes after a recovery; add a `write` command"),
             (
@@ -123,7 +148,8 @@ fn error_line(output: &str) -> Option<&str> {
                 .iter()
                 .any(|it| line.to_lowercase().contains(it))
     };
-    rust.or_else(|| output.lines().rfind(is_error)).or(output.lines().last())
+    rust.or_else(|| output.lines().rfind(is_error))
+        .or(output.lines().rfind(|it| it.contains(char::is_alphabetic)))
 }
 
 /// Turns a failure without any fault into a usage error.
@@ -141,7 +167,9 @@ impl Subject for CommandSubject {
         let (has_fault, acknowledged) =
             (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
         self.mount(options)?;
-        let first = self.disk().mark()?;
+        // The times of files lag behind the system's clock.
+        let (first, start) =
+            (self.disk().mark()?, File::create(&self.shell.output)?.metadata()?.modified()?);
         let mut recorded = Recorded { first, ready: first, ..Recorded::default() };
         let workload =
             self.run("the workload", &self.commands.workload, Prints::Acknowledgements, None)?;
@@ -152,13 +180,19 @@ impl Subject for CommandSubject {
             u64::from(self.commands.setup.is_none() && (self.position > 0 || has_fault));
         if has_fault {
             recorded.after_restart = self.read_write_read()?;
+            recorded.last = self.disk().mark()?;
         } else {
             require_success(workload)?;
+            self.note_outside_files(&mut recorded, start)?;
             require_success(self.read_write_read()?)?;
+            let after_write = self.disk().mark()?;
             self.note_limits(&mut recorded)?;
+            let crashes_write = self.commands.write.is_some()
+                && recorded.is_repeatable
+                && recorded.can_crash_recovery;
+            recorded.last = if crashes_write { after_write } else { recorded.restart };
+            self.disk().mark()?;
         }
-        let end = self.disk().mark()?;
-        recorded.last = if has_fault { end } else { recorded.restart };
         fs::write(acknowledged, &*self.shell.terminal.output())?;
         Ok(recorded)
     }

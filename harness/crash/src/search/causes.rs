@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use results::shell_word;
 use sandbox::disk::recording::Snapshot;
 
-use super::trial::{Run, Trial, check_files};
+use super::trial::{Run, Trial, check_alone, check_files};
 use super::{Fault, lock};
 use crate::report::{Cause, Status};
 use crate::saved::DATA;
@@ -103,6 +103,17 @@ impl Trial<'_> {
             it.kind == SymptomKind::Timeout && self.first_cause_of(state, it).is_none()
         }) {
             outcome = attempt(None)?;
+        }
+        let may_share_files = matches!(self.subject, crate::SubjectSpec::Commands(..))
+            && self.search.options.jobs > 1;
+        if let Some(symptom) =
+            outcome.as_mut().filter(|it| may_share_files && it.kind == SymptomKind::Violation)
+            && self.first_cause_of(state, symptom).is_none()
+            && check_alone(worker, state.files, state.run.check_at(state.point, steps, None))?
+                .is_none()
+        {
+            symptom.kind = SymptomKind::Undecided;
+            symptom.summary += ", but it passed when it ran alone. If checks share a file or are not deterministic, use --jobs 1";
         }
         self.search.report().distinct_states += 1;
         Ok(outcome.filter(|it| self.is_violation(it)))

@@ -22,6 +22,12 @@ const STATES: usize = 4;
 
 impl Trial<'_> {
     pub(super) fn fail_each_fsync(&self, run: &Run) -> Result<()> {
+        anyhow::ensure!(
+            run.facts.is_repeatable,
+            crate::UsageError(
+                "--by fsync-error needs a `write` command that also works a second time".into()
+            )
+        );
         let (options, operations) = (&self.search.options, &run.recording.operations);
         let schedule = Schedule::new(
             &run.recording,
@@ -89,12 +95,25 @@ impl Trial<'_> {
             .collect::<BTreeSet<_>>()
         {
             point.advance_to(index)?;
-            let state = point.apply(&[])?;
-            let losses: Vec<Loss> = state.lost.keys().copied().map(Loss::whole).collect();
-            let crash = Crash { point: &point, losses: &losses, state };
+            let mut lost = point.apply(&[])?.lost;
+            // The fsync of a directory has no pages to evict, but a power loss undoes what it should have covered.
+            let is_eviction = !lost.is_empty();
+            if !is_eviction {
+                let covered =
+                    (0..failed).rev().find(|it| run.recording.operations[*it].changes_names());
+                lost = point.apply(covered.map(Loss::whole).as_slice())?.lost;
+            }
+            let losses: Vec<Loss> = lost.into_keys().map(Loss::whole).collect();
+            let crash = Crash {
+                point: &point,
+                losses: &losses,
+                state: point.apply(if is_eviction { &[] } else { &losses })?,
+            };
             let state = Candidate { run, point: index, files: &crash.state.snapshot };
             if let Some(symptom) = self.check(worker, state)? {
-                let then = if index > run.facts.restart {
+                let then = if !is_eviction {
+                    "and a power loss"
+                } else if index > run.facts.restart {
                     "a restart, and then the eviction of its pages"
                 } else {
                     "and the eviction of its pages"

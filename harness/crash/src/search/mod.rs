@@ -134,7 +134,7 @@ impl<'a> Search<'a> {
             }
             // A violation counts, whatever goes wrong later.
             Err(error) if self.has_violation() => {
-                self.monitor.note(&format!("stopped early: {error:#}"))
+                self.monitor.note(&format!("stopped early: {error:#}"));
             }
             result => result?,
         }

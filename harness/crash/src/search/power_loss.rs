@@ -61,6 +61,10 @@ impl Trial<'_> {
 impl Enumeration<'_, '_> {
     fn check_required(&self) -> Result<()> {
         let options = &self.trial.search.options;
+        self.survey(false)?;
+        if !options.accepts_first_start {
+            self.survey(true)?;
+        }
         for depth in depths(1, options.depth) {
             self.check_points(depth, false)?;
             if !options.accepts_first_start {
@@ -79,7 +83,7 @@ impl Enumeration<'_, '_> {
             self.check_points(depth, false)?;
             self.check_points(if options.accepts_first_start { 1 } else { depth }, true)?;
         }
-        self.check_points(all, true)?;
+
         let (mut recovery_depths, mut last_new) = (depths(4, all), 0);
         for round in 0.. {
             let (before, depth) =
@@ -123,6 +127,11 @@ impl Enumeration<'_, '_> {
         }
     }
 
+    /// Whether no failure at `point` can change the verdict, so that it does not count as coverage.
+    fn is_accepted(&self, point: &Point) -> bool {
+        self.trial.search.options.accepts_first_start && self.run.is_first_start(point.index)
+    }
+
     fn row(&self, point: &Point) -> String {
         self.run.recording.operations[point.index].shape().unwrap_or("(the end)".to_owned())
     }
@@ -131,7 +140,7 @@ impl Enumeration<'_, '_> {
     fn count_all(&self) -> Result<()> {
         for model in self.models() {
             let mut crash = CrashPoint::first(&self.run.recording, model);
-            for point in &self.schedule.points {
+            for point in self.schedule.points.iter().filter(|it| !self.is_accepted(it)) {
                 crash.advance_to(point.index)?;
                 self.trial.search.report().plan(
                     self.row(point),
@@ -166,6 +175,32 @@ impl Enumeration<'_, '_> {
         Ok(())
     }
 
+    /// Visits each kind of point briefly, so that a slow check reaches the end of the recording early.
+    fn survey(&self, of_first_start: bool) -> Result<()> {
+        let wanted = |it: &Point| {
+            !self.loses_nothing()
+                && it.rank == 0
+                && self.run.is_first_start(it.index) == of_first_start
+        };
+        self.sweep("survey", &wanted, &|worker, crash, point| {
+            let mut checker = PointChecker::new(self.trial, self.run, crash, Origin::Systematic);
+            for losses in crash.most_telling().iter().take_while(|_| self.trial.has_time()) {
+                checker.check(worker, losses)?;
+                self.count(crash, point, 0);
+            }
+            Ok(())
+        })
+    }
+
+    /// Counts the systematic state of `point` with this `index`, unless an earlier pass has.
+    fn count(&self, crash: &CrashPoint<'_>, point: &Point, index: usize) {
+        if point.checked[usize::from(crash.model.posix)].fetch_max(index + 1, Relaxed) <= index
+            && !self.is_accepted(point)
+        {
+            self.trial.search.report().count(&self.row(point), index == 0 && !crash.model.posix);
+        }
+    }
+
     fn check_points(&self, depth: usize, of_first_start: bool) -> Result<()> {
         let wanted =
             |it: &Point| it.rank < depth && self.run.is_first_start(it.index) == of_first_start;
@@ -173,8 +208,9 @@ impl Enumeration<'_, '_> {
             if of_first_start { "first start" } else { "points" },
             &wanted,
             &|worker, crash, point| {
-                let checked = &point.checked[usize::from(crash.model.posix)];
-                if checked.load(Relaxed) == self.state_count(crash) {
+                if point.checked[usize::from(crash.model.posix)].load(Relaxed)
+                    == self.state_count(crash)
+                {
                     return Ok(());
                 }
                 // The states of earlier passes are duplicates now, but their failures may explain the new ones.
@@ -187,12 +223,7 @@ impl Enumeration<'_, '_> {
                         break;
                     }
                     checker.check(worker, losses)?;
-                    if checked.fetch_max(index + 1, Relaxed) <= index {
-                        self.trial
-                            .search
-                            .report()
-                            .count(&self.row(point), index == 0 && !crash.model.posix);
-                    }
+                    self.count(crash, point, index);
                 }
                 Ok(())
             },
@@ -200,12 +231,9 @@ impl Enumeration<'_, '_> {
     }
 
     fn check_random(&self, round: u64) -> Result<()> {
-        let is_accepted = |it: &Point| {
-            self.trial.search.options.accepts_first_start && self.run.is_first_start(it.index)
-        };
         self.sweep(
             "random",
-            &|it| !self.loses_nothing() && !is_accepted(it),
+            &|it| !self.loses_nothing() && !self.is_accepted(it),
             &|worker, crash, point| {
                 let mut rng =
                     Seed(self.trial.seed).stream(&format!("crash-states/{round}/{}", point.index));

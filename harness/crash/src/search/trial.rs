@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 use std::path::PathBuf;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Mutex, RwLock};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
@@ -18,6 +18,8 @@ use crate::worker::{Poll, Worker};
 use crate::{ACKNOWLEDGED, Check, Outcome, Recorded, Steps, SubjectSpec, SymptomKind, UsageError};
 
 const QUICK_TIMEOUT_MIN: Duration = Duration::from_millis(500);
+
+static RUNNING_CHECKS: RwLock<()> = RwLock::new(());
 
 /// Work for any one worker.
 pub(super) type Task<'t> = Box<dyn FnOnce(&mut Worker<'_>) -> Result<()> + Send + 't>;
@@ -81,6 +83,18 @@ pub(super) fn check_files(
     check: Check,
 ) -> Result<Outcome> {
     files.write_to(&worker.state()).context("failed to write a crash state")?;
+    let _shared = RUNNING_CHECKS.read();
+    worker.check(check)
+}
+
+/// Checks `files` while no other check runs.
+pub(super) fn check_alone(
+    worker: &mut Worker<'_>,
+    files: &Snapshot,
+    check: Check,
+) -> Result<Outcome> {
+    files.write_to(&worker.state()).context("failed to write a crash state")?;
+    let _exclusive = RUNNING_CHECKS.write();
     worker.check(check)
 }
 
@@ -92,13 +106,13 @@ impl<'a> Trial<'a> {
         budget: Option<Duration>,
         poll: Poll<'a>,
     ) -> Trial<'a> {
-        let (quick_timeout, seen, is_past_required, idle) = Default::default();
+        let (quick_timeout, is_past_required, idle) = Default::default();
         Trial {
             search,
             subject,
             seed,
             quick_timeout,
-            seen,
+            seen: Mutex::default(),
             start: Instant::now(),
             budget,
             is_past_required,
@@ -168,6 +182,9 @@ impl<'a> Trial<'a> {
             }
             bail!(UsageError(format!("{why}. The commands must keep all their state in $DATA")));
         }
+        if let Some(why) = self.late_output(run)? {
+            return Ok(Some(why));
+        }
         self.quick_timeout = Some(QUICK_TIMEOUT_MIN.max(start.elapsed() * 3));
         let mut passes = |files: &Snapshot| {
             let outcome = check_files(
@@ -193,14 +210,35 @@ impl<'a> Trial<'a> {
         Ok(None)
     }
 
+    /// Notes acknowledgements that all follow the last file operation. Returns why that leaves nothing to check, if so.
+    fn late_output(&self, run: &Run) -> Result<Option<String>> {
+        let Recorded { first, restart, .. } = run.facts;
+        let last = (first..restart).rfind(|it| !run.recording.operations[*it].path().is_empty());
+        let Some(last) = last.filter(|it| run.position(*it) == 0) else { return Ok(None) };
+        let fact = "all output came after the last file operation; if the workload buffers it, flush each line";
+        if self.search.options.accepts_first_start && run.is_first_start(last) {
+            return Ok(Some(format!(
+                "every crash counts as one of the first start, because {fact}"
+            )));
+        }
+        let output = std::fs::read(run.directory.join(ACKNOWLEDGED))?;
+        if output[..run.position(restart) as usize].trim_ascii_end().contains(&b'\n') {
+            self.search
+                .report()
+                .not_checked
+                .insert(format!("durability before the workload's end, because {fact}"));
+        }
+        Ok(None)
+    }
+
     fn new_worker(&self) -> Result<Worker<'a>> {
         Worker::start(self.subject, &self.search.scratch, self.poll)
     }
 
     /// Does the tasks in order on all workers, until one fails or the time is up.
-    pub(super) fn for_each<'t>(
+    pub(super) fn for_each(
         &self,
-        tasks: &mut (dyn Iterator<Item = Result<Task<'t>>> + Send),
+        tasks: &mut (dyn Iterator<Item = Result<Task<'_>>> + Send),
     ) -> Result<()> {
         let (tasks, error) = (Mutex::new(tasks), Mutex::new(None));
         let work = || -> Result<()> {
@@ -251,9 +289,8 @@ impl<'a> Trial<'a> {
 
     /// Makes the verdict unknown, because there is nothing to enumerate.
     pub(super) fn report_no(&self, what: &str) {
-        let why = format!(
-            "the program made no matching {what}; check that it writes to {{{{data}}}}, or raise --window"
-        );
+        let why =
+            format!("the program made no matching {what}; check that it writes to {{{{data}}}}");
         self.search.report().unknown.insert(why);
     }
 }

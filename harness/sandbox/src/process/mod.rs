@@ -128,7 +128,7 @@ impl NodeProcess {
         command.stdin(Stdio::null()).stdout(said).stderr(complained);
         let namespace = namespace.map(|it| it.try_clone_to_owned()).transpose();
         fork_setup::prepare(&mut command, namespace.map_err(failed)?);
-        let spawner = spawner.map_or_else(|| Spawner::shared(), Ok).map_err(failed)?;
+        let spawner = spawner.unwrap_or(Spawner::shared().map_err(failed)?);
         let child = spawner.spawn(command).await.map_err(failed)?;
         let id = child.id().expect("a child that was not reaped has an id");
         let pid = Pid::from_raw(i32::try_from(id).expect("Linux keeps process ids below 2^22"));

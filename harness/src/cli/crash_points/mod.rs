@@ -58,6 +58,7 @@ enum By {
 #[derive(Debug, Args)]
 #[command(after_help = HOW, mut_arg("jobs", |it| it.default_value("auto")))]
 #[command(mut_arg("seeds", |it| it.default_value("1")))]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(crate) struct CrashPointsArguments {
     /// A file with `workload` and `check` commands, or a suite with an external target
     #[arg(required_unless_present_any = ["workload", "check"], conflicts_with_all = ["workload", "check"])]

@@ -34,20 +34,21 @@ impl Server {
         let (has_fault, acknowledged) =
             (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
         let recorder = self.mount(options)?;
-        let mut recorded = Recorded {
+        let mut facts = Recorded {
             first: self.mounted()?.mark()?,
             can_crash_recovery: true,
+            is_repeatable: true,
             ..Recorded::default()
         };
         self.cluster.launch().await?;
         self.cluster.ready().await?;
         if self.plan.suite.cluster.settle == Some(true) {
             self.mounted()?.settle()?;
-            recorded.first = self.mounted()?.mark()?;
+            facts.first = self.mounted()?.mark()?;
         }
         self.set_up_workloads().await?;
-        recorded.ready = self.mounted()?.mark()?;
-        self.run_workload(&recorder, &mut recorded).await?;
+        facts.ready = self.mounted()?.mark()?;
+        self.run_workload(&recorder, &mut facts).await?;
         // A server may exit when an fsync fails.
         let crash = self
             .require_no_crash()
@@ -57,14 +58,14 @@ impl Server {
             .transpose()?;
         self.cluster.disk(NODE)?.survey_files()?;
         self.kill().await?;
-        (recorded.restart, self.position) = (self.mounted()?.mark()?, self.session.events.len());
-        recorded.after_restart = self.verify(&Steps::All).await?.or(crash);
-        self.note_evidence(&mut recorded)?;
+        (facts.restart, self.position) = (self.mounted()?.mark()?, self.session.events.len());
+        facts.after_restart = self.verify(&Steps::All).await?.or(crash);
+        self.note_evidence(&mut facts)?;
         self.session.disconnect();
         self.cluster.node(NODE)?.terminate().await?;
-        recorded.last = recorded.finish(self.mounted()?)?;
+        facts.last = facts.finish(self.mounted()?)?;
         write_events(&acknowledged, &self.session.events)?;
-        Ok(recorded)
+        Ok(facts)
     }
 
     /// Starts the recording, whose positions count the events of the session and of the returned recorder.
@@ -83,7 +84,7 @@ impl Server {
     }
 
     /// Runs the clients for the warm-up, and then for the window or during the fault's command.
-    async fn run_workload(&mut self, recorder: &Recorder, recorded: &mut Recorded) -> Result<()> {
+    async fn run_workload(&mut self, recorder: &Recorder, facts: &mut Recorded) -> Result<()> {
         let (plan, (stop, stopped), start) =
             (Arc::clone(&self.plan), watch::channel(false), Instant::now());
         let Some(FaultSpec::CrashPoint(spec)) = plan.suite.faults.first() else {
@@ -102,12 +103,12 @@ impl Server {
         } else {
             let node = Arc::clone(&self.cluster.node(NODE)?.probe.node);
             let command = Templates::of(&node).command("run", &spec.run)?;
-            recorded.first = self.mounted()?.mark()?;
-            recorded.ready = recorded.first;
+            facts.first = self.mounted()?.mark()?;
+            facts.ready = facts.first;
             let result = node.machine.run(&command, spec.lasting).await;
-            recorded.unknown =
+            facts.unknown =
                 result.err().map(|it| format!("the command failed, or outlasted --window: {it:#}"));
-            recorded.not_checked.push(
+            facts.not_checked.push(
                 "file operations long after the command's exit, such as background work".to_owned(),
             );
         }
@@ -157,7 +158,7 @@ impl Server {
     }
 
     /// Notes whether there was something to lose, and whether it was on the recorded disk.
-    fn note_evidence(&mut self, recorded: &mut Recorded) -> Result<()> {
+    fn note_evidence(&mut self, facts: &mut Recorded) -> Result<()> {
         let events = &self.session.events;
         let is_update = |event: &Event| {
             let load = self
@@ -169,20 +170,20 @@ impl Server {
             event.kind == Kind::Ok && kind == Some(OperationKind::Update)
         };
         let first = events.iter().position(is_update).unwrap_or(events.len());
-        recorded.first_acknowledgement = first as u64 + 1;
+        facts.first_acknowledgement = first as u64 + 1;
         if first >= self.position {
             let error =
                 events.iter().rev().find_map(|it| it.error.as_deref()).unwrap_or("none was sent");
-            recorded.unknown =
+            facts.unknown =
                 Some(format!("no update succeeded, so there was nothing to lose ({error})"));
         }
         let location = self.cluster.disk(NODE)?.locate_data()?;
         if let Some(file) = location.recovered_from.or(location.written_instead) {
-            recorded.unknown.get_or_insert(format!(
+            facts.unknown.get_or_insert(format!(
                 "the server keeps data in {file}, which is not recorded; move it to {{{{data}}}}, or list it in the target's `files` if it holds none"
             ));
         }
-        recorded.not_checked.extend(
+        facts.not_checked.extend(
             location
                 .written_elsewhere
                 .map(|it| format!("files outside {{{{data}}}}, such as {it}")),

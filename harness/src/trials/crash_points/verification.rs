@@ -208,7 +208,7 @@ impl Server {
                 Completion::Ok(..) if updates + 1 == UPDATES => break,
                 Completion::Ok(..) => (updates, start) = (updates + 1, Instant::now()),
                 Completion::Fail(error) | Completion::Info(error) => {
-                    self.retry(start, &format!("every update failed: {error}")).await?
+                    self.retry(start, &format!("every update failed: {error}")).await?;
                 }
             }
         }

@@ -195,10 +195,10 @@ impl<'r> CrashPoint<'r> {
         {
             match *self.effect(&change) {
                 Effect::Names(ref names) if *is_selected => {
-                    unlinked.extend(self.durable.rename(names))
+                    unlinked.extend(self.durable.rename(names));
                 }
                 Effect::Resize { file, length } if *is_selected => {
-                    self.durable.content(file).resize(length)
+                    self.durable.content(file).resize(length);
                 }
                 Effect::Write { file, .. } if *is_selected => {
                     let data = self.recording.data(change.operation, &change.range)?;

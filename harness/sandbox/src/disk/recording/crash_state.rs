@@ -66,7 +66,7 @@ impl CrashPoint<'_> {
                 change.file.and_then(|it| last_resizes.get(&it)) >= Some(&change.operation);
             match change.file {
                 Some(file) if !change.range.is_empty() => {
-                    builder.write(file, change, own, is_length_durable)?
+                    builder.write(file, change, own, is_length_durable)?;
                 }
                 _ => builder.change_metadata(change, !own.is_empty() && !is_length_durable),
             }

@@ -12,7 +12,7 @@ use super::{CrashPoint, Model, Recording};
 use crate::disk::survival::{PAGE_BYTES, SECTOR_BYTES};
 
 /// What happens to a change.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum LossKind {
     /// None of it reaches the disk.
     Whole,
@@ -128,6 +128,21 @@ impl CrashPoint<'_> {
         if ranks.contains(&0) && self.losable().nth(1).is_some() {
             sets.push(self.losable().map(|it| Loss::whole(it.operation)).collect());
         }
+        sets
+    }
+
+    /// Lists the few sets that find most bugs: none, those of the newest change, all changes, and all writes.
+    pub fn most_telling(&self) -> Vec<Vec<Loss>> {
+        let newest = self.losable().next_back().map(|it| &*it.losses).unwrap_or_default();
+        let all = |with_metadata: bool| {
+            self.losable()
+                .filter(|it| with_metadata || !it.range.is_empty())
+                .map(|it| Loss::whole(it.operation))
+                .collect()
+        };
+        let mut sets = vec![Vec::new()];
+        sets.extend(newest.iter().map(|it| vec![it.clone()]));
+        sets.extend([all(true), all(false)]);
         sets
     }
 

@@ -108,6 +108,11 @@ impl Operation {
         if let Effect::Write { range, .. } = &self.effect { Some(range.clone()) } else { None }
     }
 
+    /// Whether it creates, renames or removes a name.
+    pub fn changes_names(&self) -> bool {
+        matches!(self.effect, Effect::Names(_))
+    }
+
     /// Whether it is a rename or a removal.
     pub fn removes_name(&self) -> bool {
         matches!(&self.effect, Effect::Names(change) if change.iter().any(|(_, id)| id.is_none()))

@@ -121,7 +121,8 @@ fn the_repair_of_a_torn_state_is_crashed_and_followed_by_a_write() {
         "for n in 1 2; do printf $n >> log; echo >> log; sync log; echo $n; done",
     );
     let check = format!("if [ $(tail -c1 log) ]; then sed '$d' log > new; {safe}; fi; {HAS_ALL}");
-    let test = json!({"setup": ": > log", "workload": workload, "check": check, "write": "echo 3 >> log; echo 3"});
+    let test = json!({"setup": ": > log", "workload": workload, "check": check, "write": "echo 3 >> log; sync log; echo 3"});
+    cause(&find(&test, "", "sync log; echo 3", "echo 3"), "lost `write log`");
     assert!(
         find(&test, "", safe, "cat new > log; sync log")["causes"][0]["first_crash"].is_string()
     );
@@ -154,6 +155,11 @@ fn a_failed_fsync_must_be_neither_retried_nor_trusted_after_a_restart() {
         "failed `fsync log`, and the eviction",
     );
     cause(&find(&test, "--by fsync-error", rewrite, ""), "failed `fsync log`, a restart, and then");
+    let test = json!({"workload": format!("{REPLACE}; echo 1"), "check": HAS_ALL});
+    cause(
+        &find(&test, "--by fsync-error", "sync .", "sync . || :"),
+        "failed `fsync .`, and a power loss",
+    );
 }
 
 #[test]
@@ -176,11 +182,25 @@ fn a_check_that_hangs_fails_and_one_that_is_only_slow_does_not() {
 
 #[test]
 #[ignore = "slow tier"]
+fn checks_that_disturb_each_other_accuse_no_program() {
+    let check = format!("flock -n \"$OLDPWD\" sleep 1; {HAS_ALL}");
+    let report =
+        run(json!({"workload": APPEND, "check": check, "crash-recovery": false}), "--jobs 4", 2);
+    assert_has(&report["unknown"].to_string(), "passed when it ran alone");
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn a_test_that_shows_nothing_is_not_valid() {
     assert_has(
         &run(json!({"workload": APPEND, "check": ":"}), "", 2)["unknown"].to_string(),
         "data is destroyed",
     );
+    let linked = json!({"workload": format!("ln -s \"$OLDPWD/outside\" log; sync .; {APPEND}"), "check": HAS_ALL});
+    assert_has(&run(linked, "", 2)["unknown"].to_string(), "through a link");
+    let buffered = json!({"workload": format!("{APPEND} | sort"), "check": HAS_ALL});
+    assert_has(&run(buffered.clone(), "", 0)["not_checked"].to_string(), "flush each line");
+    run(buffered, "--accept-first-start-failures", 2);
     let unchanged = json!({"setup": REPLACE, "workload": "echo 1", "check": HAS_ALL});
     assert_has(&run(unchanged, "", 2)["unknown"].to_string(), "no matching file operation");
     let slow = json!({"workload": APPEND, "check": format!("sleep 1; {HAS_ALL}")});

@@ -83,7 +83,7 @@ impl Tree {
         let (end, number) = (offset + length, self.shared.ledger.next());
         if mode.intersects(clears) {
             file.clear(offset..end, |offset, zeros| {
-                self.record_write(number, file.id(), offset, zeros)
+                self.record_write(number, file.id(), offset, zeros);
             })?;
         }
         if !mode.contains(FallocateFlags::FALLOC_FL_KEEP_SIZE) && end > file.length() {

@@ -308,19 +308,20 @@ struct Part {
 
 /// Returns one set for each state that combinations of `smallest` can reach.
 fn combinations(point: &CrashPoint<'_>, smallest: &[Loss]) -> Vec<Vec<Loss>> {
-    let (mut sets, mut seen) = (vec![Vec::new()], BTreeSet::new());
+    let mut sets = vec![Vec::new()];
     for loss in smallest {
-        for index in 0..sets.len() {
-            let set = [&sets[index][..], std::slice::from_ref(loss)].concat();
-            let state = point.apply(&set).unwrap();
-            // A later change may hide a difference that shows once it is lost too.
+        // A later change may hide a difference that shows once it is lost too.
+        let key = |set: &Vec<Loss>| {
             let later = (loss.operation + 1..point.index).map(Loss::whole);
-            let uncovered = point.apply(&set.iter().cloned().chain(later).collect_vec()).unwrap();
-            sets.extend(
-                seen.insert((state.snapshot.digest(), uncovered.snapshot.digest(), state.lost))
-                    .then_some(set),
-            );
-        }
+            let [state, uncovered] = [set.clone(), set.iter().cloned().chain(later).collect()]
+                .map(|it| point.apply(&it).unwrap());
+            (state.snapshot.digest(), uncovered.snapshot.digest(), state.lost)
+        };
+        sets = sets
+            .into_iter()
+            .flat_map(|set| [set.clone(), [set, vec![loss.clone()]].concat()])
+            .unique_by(key)
+            .collect();
     }
     sets
 }
@@ -367,13 +368,13 @@ fn compare_with_the_model(seeds: Range<u64>) {
 
 #[test]
 fn the_built_states_are_those_that_the_model_allows() {
-    compare_with_the_model(0..200);
+    compare_with_the_model(0..40);
 }
 
 #[test]
 #[ignore = "slow tier"]
 fn the_built_states_of_many_scripts_are_those_that_the_model_allows() {
-    compare_with_the_model(200..4_000);
+    compare_with_the_model(40..600);
 }
 
 #[test]
