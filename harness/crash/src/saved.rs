@@ -26,13 +26,21 @@ pub struct SavedState {
     pub subject: SubjectSpec,
     /// Where its commands ran.
     pub working_directory: PathBuf,
+    /// Where it was saved.
+    pub directory: PathBuf,
     is_corrupted: bool,
 }
 
 impl SavedState {
     pub(crate) fn write(directory: &Path, subject: &SubjectSpec, is_corrupted: bool) -> Result<()> {
         let (subject, working_directory) = (subject.clone(), std::env::current_dir()?);
-        let saved = SavedState { version: VERSION, subject, working_directory, is_corrupted };
+        let saved = SavedState {
+            version: VERSION,
+            subject,
+            working_directory,
+            directory: directory.canonicalize()?,
+            is_corrupted,
+        };
         Ok(fs::write(directory.join(FILE), serde_json::to_string(&saved)?)?)
     }
 

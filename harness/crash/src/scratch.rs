@@ -5,6 +5,8 @@
 //! HOME/scratch/workers/N/    in memory, so that an fsync costs nothing
 //! HOME/scratch/work/         each worker mounts its own directory here, because programs store absolute paths
 //! ```
+//!
+//! `scratch` is itself a mount point, so that replays can use the same paths at any time.
 
 use std::fs::{self, File};
 use std::os::unix::fs::OpenOptionsExt;
@@ -17,6 +19,9 @@ use nix::mount::{MntFlags, MsFlags, mount, umount2};
 /// Removed when dropped.
 pub(crate) struct Scratch {
     root: PathBuf,
+    /// The directory that is mounted at `root`.
+    source: PathBuf,
+    has_created_root: bool,
     count: AtomicUsize,
 }
 
@@ -33,10 +38,17 @@ impl Scratch {
             format!("failed to create directories in {}", home.display())
         });
         fs::create_dir_all(home).with_context(failed)?;
-        fs::create_dir(&root).with_context(|| {
-            format!("failed to create {}; remove it unless another schism uses it", root.display())
-        })?;
-        let scratch = Scratch { root: root.canonicalize()?, count: AtomicUsize::new(0) };
+        let source = home.join(format!("scratch-{}", jiff::Timestamp::now().as_nanosecond()));
+        fs::create_dir(&source).with_context(failed)?;
+        let has_created_root = fs::create_dir(&root).is_ok();
+        let scratch = Scratch {
+            root: root.canonicalize()?,
+            source,
+            has_created_root,
+            count: AtomicUsize::new(0),
+        };
+        mount(Some(&scratch.source), &root, None::<&str>, MsFlags::MS_BIND, None::<&str>)
+            .with_context(failed)?;
         let workers = scratch.root.join("workers");
         fs::create_dir(&workers)
             .and_then(|()| fs::create_dir(scratch.work()))
@@ -72,7 +84,10 @@ impl Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        let _ = umount2(&self.root.join("workers"), MntFlags::MNT_DETACH);
-        let _ = fs::remove_dir_all(&self.root);
+        let _ = umount2(&self.root, MntFlags::MNT_DETACH);
+        let _ = fs::remove_dir_all(&self.source);
+        if self.has_created_root {
+            let _ = fs::remove_dir(&self.root);
+        }
     }
 }

@@ -67,6 +67,8 @@ pub struct Recorded {
     pub can_crash_recovery: bool,
     /// Whether a whole check passes again on the files that it has left.
     pub is_repeatable: bool,
+    /// Whether the check is known to notice lost updates, and not only inconsistencies.
+    pub checks_durability: bool,
     /// Whether sync(2) and syncfs(2) were observable.
     pub sees_syncs: bool,
     /// Whether the program wrote through a memory map.

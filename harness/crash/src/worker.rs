@@ -65,7 +65,12 @@ impl<'a> Worker<'a> {
         let ((ours, theirs), directory) = (UnixStream::pair()?, scratch.new_worker());
         fs::create_dir(&directory)?;
         ours.set_read_timeout(Some(POLL_INTERVAL))?;
-        let process = Command::new(std::env::current_exe()?)
+        // A rebuild deletes the file, but the kernel's link still leads to it.
+        let program = std::env::current_exe()
+            .ok()
+            .filter(|it| it.exists())
+            .unwrap_or("/proc/self/exe".into());
+        let process = Command::new(program)
             .arg(WORKER_COMMAND)
             .stdin(OwnedFd::from(theirs))
             .stdout(Stdio::null())

@@ -102,6 +102,7 @@ impl Trial<'_> {
         if outcome.as_ref().is_some_and(|it| {
             it.kind == SymptomKind::Timeout && self.first_cause_of(state, it).is_none()
         }) {
+            "repeating a check with its full timeout".clone_into(&mut self.search.report().phase);
             outcome = attempt(None)?;
         }
         let may_share_files = matches!(self.subject, crate::SubjectSpec::Commands(..))

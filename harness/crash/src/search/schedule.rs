@@ -1,7 +1,7 @@
 //! Ranks the crash points of a recording, so that rare situations come before the repetitions of common ones.
 //!
-//! Two points are of one kind if the two operations before them and the one after them are alike, and if both follow
-//! an acknowledgement or neither does. Of each kind, the last point has rank 0, the first has rank 1, and the others
+//! Two points are of one kind if the two operations before them and the one after them are alike, and the workload
+//! has made similar progress just before them. Of each kind, the last point has rank 0, the first has rank 1, and the others
 //! follow in random order.
 
 use std::collections::BTreeMap;
@@ -41,10 +41,13 @@ impl Schedule {
         for index in range.filter(|it| !recording.operations[*it].path().is_empty() || *it == last)
         {
             context = [context[1], context[2], classes[index]];
-            let follows_progress =
-                std::mem::replace(&mut position, recording.operations[index].position) < position;
+            let operation = &recording.operations[index];
+            // A whole request within an fsync may have read what is not durable yet.
+            let progress =
+                (operation.position - position).min(if operation.is_fsync() { 4 } else { 1 });
+            position = operation.position;
             if matches[index] || index == last {
-                kinds.entry((context, follows_progress, position > 0)).or_default().push(index);
+                kinds.entry((context, progress, position > 0)).or_default().push(index);
             }
         }
         let (mut ranks, mut rng) = (BTreeMap::new(), Seed(seed).stream("crash-points"));

@@ -18,6 +18,8 @@ use crate::worker::{Poll, Worker};
 use crate::{ACKNOWLEDGED, Check, Outcome, Recorded, Steps, SubjectSpec, SymptomKind, UsageError};
 
 const QUICK_TIMEOUT_MIN: Duration = Duration::from_millis(500);
+const PASSES_ANYTHING: &str = "the check also passes when the data is destroyed. Does the program keep its \
+    data in {{data}}, and does the check read it?";
 
 static RUNNING_CHECKS: RwLock<()> = RwLock::new(());
 
@@ -170,7 +172,7 @@ impl<'a> Trial<'a> {
     /// Verifies that the check passes on intact files, and fails on destroyed ones. Otherwise returns why it does not.
     fn control(&mut self, run: &Run) -> Result<Option<String>> {
         let (mut worker, point) = (self.new_worker()?, run.facts.restart);
-        let (mut files, start) = (run.files_at(point)?, Instant::now());
+        let (files, start) = (run.files_at(point)?, Instant::now());
         let is_server = matches!(self.subject, SubjectSpec::Server(_));
         if run.facts.after_restart.is_none()
             && let Some(symptom) =
@@ -186,27 +188,46 @@ impl<'a> Trial<'a> {
             return Ok(Some(why));
         }
         self.quick_timeout = Some(QUICK_TIMEOUT_MIN.max(start.elapsed() * 3));
+        let why = self.check_destroyed(&mut worker, run, files)?;
+        lock(&self.idle).push(worker);
+        Ok(why)
+    }
+
+    /// Reports what the check cannot notice. Returns a reason if that makes a search pointless.
+    fn check_destroyed(
+        &self,
+        worker: &mut Worker<'_>,
+        run: &Run,
+        mut files: Snapshot,
+    ) -> Result<Option<String>> {
         let mut passes = |files: &Snapshot| {
             let outcome = check_files(
-                &mut worker,
+                worker,
                 files,
-                run.check_at(point, Steps::All, self.quick_timeout),
+                run.check_at(run.facts.restart, Steps::All, self.quick_timeout),
             );
             outcome.map(|it| it.is_none_or(|symptom| symptom.kind == SymptomKind::Undecided))
         };
-        if passes(&run.files_at(run.facts.first)?)? {
-            for block in files.blocks(&FilePattern::default())? {
-                files.corrupt(&block, Corruption::Zeros);
+        if !passes(&run.files_at(run.facts.first)?)? {
+            return Ok(None);
+        }
+        if !run.facts.checks_durability {
+            let limit = "durability, because the check also passes when all changes of the workload are lost";
+            self.search.report().not_checked.insert(limit.to_owned());
+        } else if run.is_first_start(run.facts.first) {
+            return Ok(Some(PASSES_ANYTHING.to_owned()));
+        }
+        // A check may only compare files with each other, so they are destroyed in two steps.
+        let blocks = files.blocks(&FilePattern::default())?;
+        for half in blocks.chunks(blocks.len().div_ceil(2).max(1)) {
+            for block in half {
+                files.corrupt(block, Corruption::Zeros);
             }
-            if is_server && run.is_first_start(run.facts.first) || passes(&files)? {
-                return Ok(Some("the check also passes when the data is destroyed, so it shows nothing. Does the program keep its data in {{data}}, and does the check read it?".into()));
-            }
-            if !is_server {
-                let limit = "durability, because the check also passes when all changes of the workload are lost";
-                self.search.report().not_checked.insert(limit.to_owned());
+            if !passes(&files)? {
+                return Ok(None);
             }
         }
-        lock(&self.idle).push(worker);
+        self.search.report().unknown.insert(PASSES_ANYTHING.to_owned());
         Ok(None)
     }
 

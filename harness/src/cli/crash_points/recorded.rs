@@ -87,8 +87,12 @@ pub(in crate::cli) fn replay(directory: &Path, times: u16) -> Result<u8, Failure
     let saved = SavedState::read(directory).map_err(Failure::usage)?;
     let directory =
         directory.canonicalize().context("failed to find the state").map_err(Failure::usage)?;
-    // On another machine, the commands run where the user is.
-    let _ = std::env::set_current_dir(&saved.working_directory);
+    if directory != saved.directory || std::env::set_current_dir(&saved.working_directory).is_err()
+    {
+        print_error(
+            "note: the state was moved, so its commands run in the current directory, and its data has another path",
+        );
+    }
     let plan = match &saved.subject {
         SubjectSpec::Server(plan) => {
             Some(Plan::parse("the saved plan", plan).map_err(Failure::usage)?)

@@ -5,13 +5,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use checker::{Event, Kind};
+use checker::{Budget, Event, Kind};
 use crash::{ACKNOWLEDGED, Recorded, Steps};
 use sandbox::disk::MountedDisk;
 use sandbox::disk::recording::RecorderOptions;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
-use workloads::OperationKind;
+use workloads::{Datatype, OperationKind};
 
 use super::server::{NODE, Server, write_events};
 use crate::cluster::tasks::JoinSet;
@@ -159,6 +159,15 @@ impl Server {
 
     /// Notes whether there was something to lose, and whether it was on the recorded disk.
     fn note_evidence(&mut self, facts: &mut Recorded) -> Result<()> {
+        // An empty bank is as consistent as a used one.
+        facts.checks_durability = self.session.loads.iter().any(|load| {
+            load.workload.datatype() != Datatype::Transactional
+                || load
+                    .workload
+                    .checkers(1, &Budget::default())
+                    .iter()
+                    .any(|it| it.awaited_data().is_some())
+        });
         let events = &self.session.events;
         let is_update = |event: &Event| {
             let load = self

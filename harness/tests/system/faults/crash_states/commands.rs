@@ -74,6 +74,14 @@ fn the_overwrite_of_an_only_copy_is_torn() {
     let safe = "cp b new; sync new; mv new page";
     let test = json!({"setup": "seq 1000 1999 | tee a > page; seq 2000 2999 > b", "workload": safe, "check": "grep -q 1000 a; cmp -s a page || cmp b page"});
     cause(&find(&test, "", safe, "dd if=b of=page bs=8k conv=notrunc,fsync"), "torn `write page`");
+    cause(
+        &run(
+            json!({"setup": ": > a; : > b", "workload": "echo 1 >> a; echo 1 >> b", "check": "cmp a b"}),
+            "",
+            1,
+        ),
+        "crash after `write a`",
+    );
 }
 
 #[test]
@@ -244,7 +252,10 @@ fn a_saved_state_of_version_1_is_checked_again() {
     std::fs::create_dir_all(here.path("state/data")).unwrap();
     here.write("state/acknowledged", "1\n");
     here.write("state/crash-state.json", include_str!("crash-state-1.json"));
-    here.schism("replay state", 1);
+    std::fs::create_dir(here.path("scratch")).unwrap();
+    here.write("scratch/own", "kept");
+    assert_has(&here.schism("replay state", 1).err, "was moved");
+    assert_eq!((here.list(".").len(), here.read("scratch/own")), (2, "kept".to_owned()));
     here.write("state/data/log", "1\n");
     here.schism("replay state", 0);
 }

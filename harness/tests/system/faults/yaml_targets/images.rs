@@ -73,6 +73,23 @@ fn a_server_in_an_image_has_the_clock_and_the_disk_of_its_node() {
 
 #[test]
 #[ignore = "slow tier"]
+fn a_server_in_an_image_is_checked_on_its_crash_states() {
+    require::target(&["redis-server", "redis-cli"]);
+    require::fuse();
+    let here = Workspace::new();
+    expect(here.program("sh").args(["-ec", ASSEMBLE]), 0);
+    for (fsync, code, text) in [("always", 0, "systematic states"), ("no", 1, "lost `write")] {
+        here.write(
+            "suite.yaml",
+            &SUITE.replace("port:", &format!("start: ['{{{{entrypoint}}}}', '{fsync}'], port:")),
+        );
+        let mut command = here.command("crash-points suite.yaml --depth 1 --window 100ms --jobs 2 --accept-first-start-failures");
+        assert_has(&expect(command.env("XDG_CACHE_HOME", here.path("cache")), code).out, text);
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn all_volumes_get_the_files_of_the_image_again_after_a_wipe() {
     require::target(&["redis-server", "redis-cli"]);
     let mut suite = suite(2, "", "wipe: { nodes: [n1], at: 0s, lasting: 500ms }");
