@@ -67,7 +67,7 @@ impl FaultSpec {
         let mut entry = json!(self);
         let keys = &mut entry[self.kind()];
         dispatch!(self, |spec| F::aim(spec, keys, nodes));
-        crate::plan::through_yaml::parse_fault(&entry).expect("every fault has the key `nodes`")
+        crate::plan::through_yaml::parse_entry(&entry).expect("every fault has the key `nodes`")
     }
 }
 

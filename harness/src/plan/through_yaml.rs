@@ -7,9 +7,8 @@ use serde::ser::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
-use super::fault::FaultSpec;
-
-fn convert<T: DeserializeOwned>(value: &impl Serialize) -> Result<T, String> {
+/// Parses a value whose type spells its enums itself, as a whole suite does.
+pub(crate) fn convert<T: DeserializeOwned>(value: &impl Serialize) -> Result<T, String> {
     let result = serde_yaml::to_string(value).and_then(|text| serde_yaml::from_str(&text));
     // The position is one in a text that the user has never seen.
     result.map_err(|error| {
@@ -31,10 +30,10 @@ pub(crate) fn deserialize<'de, D: Deserializer<'de>, T: DeserializeOwned>(
     convert(&Value::deserialize(deserializer)?).map_err(D::Error::custom)
 }
 
-/// Parses an entry of `faults`, such as `{"kill": {…}}`.
-pub(crate) fn parse_fault(entry: &Value) -> Result<FaultSpec, String> {
+/// Parses a part of a suite, such as the fault `{"kill": {…}}`.
+pub(crate) fn parse_entry<T: DeserializeOwned>(entry: &Value) -> Result<T, String> {
     #[derive(Deserialize)]
-    #[serde(transparent)]
-    struct Entry(#[serde(with = "serde_yaml::with::singleton_map_recursive")] FaultSpec);
-    convert(entry).map(|Entry(spec)| spec)
+    #[serde(transparent, bound = "T: DeserializeOwned")]
+    struct Entry<T>(#[serde(with = "serde_yaml::with::singleton_map_recursive")] T);
+    convert(entry).map(|Entry(parsed)| parsed)
 }

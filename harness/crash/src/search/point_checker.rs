@@ -84,12 +84,18 @@ impl<'a, 't> PointChecker<'a, 't> {
         crash: &Crash<'_>,
         symptom: Symptom,
     ) -> Result<Failure> {
+        // No loss is to blame at a point that fails without any.
+        if let Some((_, failure)) = self.failures.iter().find(|(operation, _)| operation.is_none())
+        {
+            self.trial.search.report().causes[failure.cause].states += 1;
+            return Ok(*failure);
+        }
         if let Some(first) =
             self.trial.first_cause_of(self.candidate(&crash.state.snapshot), &symptom)
         {
             let included = self.failures.iter().find(|(operation, failure)| {
                 failure.symptom == first
-                    && operation.is_none_or(|it| crash.state.lost.contains_key(&it))
+                    && operation.is_some_and(|it| crash.state.lost.contains_key(&it))
             });
             let is_combination = crash.losses.len() > 1 || matches!(self.origin, Origin::Random);
             if let Some(cause) =

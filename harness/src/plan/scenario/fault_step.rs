@@ -50,7 +50,7 @@ impl TryFrom<Written> for FaultStep {
         let has_duration = keys.contains_key("lasting");
         keys.insert("at".to_owned(), json!("0s"));
         keys.entry("lasting".to_owned()).or_insert(json!(NOMINAL_DURATION));
-        let spec = Box::new(crate::plan::through_yaml::parse_fault(&json!({ &kind: keys }))?);
+        let spec = Box::new(crate::plan::through_yaml::parse_entry(&json!({ &kind: keys }))?);
         Ok(FaultStep { spec, label, is_optional, has_duration, written })
     }
 }

@@ -102,7 +102,7 @@ pub struct Suite {
     pub workloads: Vec<Load>,
     /// Workloads that only `schism explore` uses, one at a time and in place of `workloads`.
     #[serde(default, with = "singleton_map_recursive", skip_serializing_if = "Vec::is_empty")]
-    #[schemars(with = "Vec<Load>")]
+    #[schemars(with = "Option<Vec<Load>>", !default)]
     pub explore_workloads: Vec<Load>,
     /// Duration of each phase of the run.
     pub phases: Phases,
@@ -124,7 +124,7 @@ pub struct Suite {
     pub swarm: bool,
     /// Faults injected while clients work.
     #[serde(default, with = "singleton_map_recursive")]
-    #[schemars(with = "Option<Vec<FaultSpec>>")]
+    #[schemars(with = "Option<Vec<FaultSpec>>", !default, extend("default" = []))]
     pub faults: Vec<FaultSpec>,
 }
 

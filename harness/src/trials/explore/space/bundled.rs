@@ -153,7 +153,7 @@ fn survivable_scenarios(suite: &Suite, quorums: Quorums) -> Vec<Offer> {
 fn idle_cluster(nodes: usize, choices: &mut Choices) -> Suite {
     let memtables =
         [("2 kB", Some(2_000)), ("8 kB", Some(8_000)), ("64 kB", Some(64_000)), ("64 MiB", None)];
-    parsed(json!({
+    crate::plan::through_yaml::convert(&json!({
         // Replays go to `runs/SUITE`. Under the name `explore` they would take over the link to the latest exploration.
         "suite": "drawn",
         "cluster": {
@@ -170,7 +170,7 @@ fn idle_cluster(nodes: usize, choices: &mut Choices) -> Suite {
             "quiesce": format!("{QUIESCE:?}"),
         },
         "must-recover": true,
-    }))
+    })).expect("tests draw every option")
 }
 
 impl Quorums {

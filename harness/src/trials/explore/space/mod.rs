@@ -174,6 +174,7 @@ impl Space {
 }
 
 /// Reads a part of a suite that is written as in a file.
+#[expect(clippy::needless_pass_by_value, reason = "callers build the value in place")]
 fn parsed<T: DeserializeOwned>(value: serde_json::Value) -> T {
-    serde_json::from_value(value).expect("tests draw every option")
+    crate::plan::through_yaml::parse_entry(&value).expect("tests draw every option")
 }
