@@ -110,7 +110,7 @@ async fn conduct(
         cluster,
         recorder,
         generators: Vec::new(),
-        clients_stopped: Instant::now(),
+        recovery_start: Instant::now(),
         slowest_answer: Duration::ZERO,
         stalls: StallWatch::start(),
         is_complete: false,
@@ -188,8 +188,8 @@ struct Conductor<'p> {
     recorder: Recorder,
     /// The source of each workload's operations, once the workers have started.
     generators: Vec<SharedGenerator>,
-    /// When the workers ended, once they have.
-    clients_stopped: Instant,
+    /// When the workers and the last fault ended, once they have.
+    recovery_start: Instant,
     /// The longest latency with which a server began to answer again after that.
     slowest_answer: Duration,
     stalls: StallWatch,

@@ -25,10 +25,13 @@ const EXTENSIONS_MAX: u32 = 3;
 impl Conductor<'_> {
     /// Waits for the replicas to agree, and returns whether they do. If not, the reason is recorded and judged later.
     pub(super) async fn quiesce(&mut self) -> Result<bool> {
+        let before_changes = Instant::now();
         if let Some(why) = self.within_phase(Self::await_changes).await? {
             self.progress.note(&why);
         }
         self.nemesis.abandon_changes(&mut self.cluster).await?;
+        // A membership change is a fault, so the time for the recovery begins after it.
+        self.recovery_start += before_changes.elapsed();
         let start = Instant::now();
         let has_compared = AtomicBool::new(self.plan.suite.cluster.supports(Capability::Digests));
         let wait = async |this: &mut Self, limit| this.await_rest(limit, &has_compared).await;
@@ -113,7 +116,7 @@ impl Conductor<'_> {
 
 /// Returns the time to add to `phase` after a node has `waited` for a processor, if it is worth it.
 /// `granted` was added before.
-fn extension(phase: Duration, granted: Duration, waited: Duration) -> Option<Duration> {
+pub(super) fn extension(phase: Duration, granted: Duration, waited: Duration) -> Option<Duration> {
     let more = waited.min((phase * EXTENSIONS_MAX).saturating_sub(granted));
     (more >= (phase / 10).max(SETTLE * 2)).then_some(more)
 }

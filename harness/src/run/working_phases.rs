@@ -65,7 +65,7 @@ impl<'p> Conductor<'p> {
         while let Some(ended) = work.workers.join_next().await {
             ended.context("a worker panicked")??;
         }
-        self.clients_stopped = Instant::now();
+        self.recovery_start = Instant::now();
         self.nemesis.arrivals(open.finish(self.plan, end).await)?;
         self.starvation.delays = delays.finish().await?;
         self.starvation.stall = Some(self.stalls.longest());

@@ -8,8 +8,10 @@ use anyhow::Result;
 use tokio::time::{Instant, sleep};
 use workloads::{BrokenClient, Client, Completion, Connector, Invocation};
 
+use crate::cluster::starvation::{Counts, longest_wait};
 use crate::run::Conductor;
 use crate::run::recorder::Recorder;
+use crate::run::rest::extension;
 use crate::run::seat::Node;
 use crate::run::worker::{complete, invoked};
 
@@ -87,6 +89,9 @@ pub(in crate::run) struct Retries {
     start: Instant,
     deadline: Instant,
     was_announced: bool,
+    /// How long the nodes had waited for a CPU when the deadline was set.
+    waits: Counts,
+    extended_by: Duration,
 }
 
 impl Conductor<'_> {
@@ -103,12 +108,18 @@ impl Conductor<'_> {
         }
     }
 
-    /// Begins a wait. All waits share `timeouts.recovery`, which counts from when the clients stopped.
+    /// Begins a wait. All waits share `timeouts.recovery`, which counts from the end of clients and faults.
     /// Other steps may have used that up, so each wait gets at least a tenth.
     pub(in crate::run) fn retries(&self) -> Retries {
         let (start, timeout) = (Instant::now(), self.plan.suite.recovery_timeout());
-        let deadline = (self.clients_stopped + timeout).max(start + timeout / 10);
-        Retries { start, deadline, was_announced: false }
+        let deadline = (self.recovery_start + timeout).max(start + timeout / 10);
+        Retries {
+            start,
+            deadline,
+            was_announced: false,
+            waits: self.cluster.waits(),
+            extended_by: Duration::ZERO,
+        }
     }
 
     /// Pauses after `error`, and returns whether to try again. A crash has decided the verdict, and
@@ -119,6 +130,15 @@ impl Conductor<'_> {
         error: &str,
     ) -> Result<bool> {
         self.record_crashes()?;
+        if Instant::now() >= retries.deadline {
+            // As in the phase `quiesce`, the nodes get back the time that they have waited for a CPU.
+            let before = std::mem::replace(&mut retries.waits, self.cluster.waits());
+            let waited = longest_wait(&before, &retries.waits);
+            let more = extension(self.plan.suite.recovery_timeout(), retries.extended_by, waited)
+                .unwrap_or_default();
+            (retries.deadline, retries.extended_by) =
+                (Instant::now() + more, retries.extended_by + more);
+        }
         let left = retries.deadline.saturating_duration_since(Instant::now());
         if left.is_zero() || self.nemesis.has_seen_crash() {
             return Ok(false);
