@@ -1,6 +1,6 @@
 //! Chooses the states to check, and collects the results.
 //!
-//! The *required* states are those up to the depth; a search that does not finish them is never valid. The remaining
+//! The *required* states are those of a survey, and up to a depth that the user sets; a search that does not finish them is never valid. The remaining
 //! time goes to deeper ones, and then to random combinations.
 
 mod causes;
@@ -55,6 +55,8 @@ pub struct Options {
     pub pattern: FilePattern,
     /// How many crash points of each kind are required.
     pub depth: usize,
+    /// Whether the user has set the depth. Otherwise a slow program is only surveyed.
+    pub is_depth_required: bool,
     /// How many of those must have their recovery crashed too.
     pub recovery_depth: usize,
     /// Whether failures before the first acknowledgement leave the verdict valid.

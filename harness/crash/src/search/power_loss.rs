@@ -15,7 +15,7 @@ use sandbox::seed::Seed;
 use super::explanation::Crash;
 use super::point_checker::{Origin, PointChecker};
 use super::schedule::{Point, Schedule, depths};
-use super::trial::{Run, Task, Trial, check_files};
+use super::trial::{Run, Stage, Task, Trial, check_files};
 use super::{Fault, lock};
 use crate::Steps;
 use crate::worker::Worker;
@@ -52,19 +52,28 @@ impl Trial<'_> {
         }
         let enumeration = Enumeration { trial: self, run, schedule, recoveries: Mutex::default() };
         enumeration.count_all()?;
-        enumeration.check_required()?;
+        enumeration.survey(false)?;
+        if !options.accepts_first_start {
+            enumeration.survey(true)?;
+        }
+        if !options.is_depth_required && options.fault != Fault::Kill {
+            self.enter(Stage::DefaultDepth);
+        }
+        let result = enumeration.check_to_depth();
+        if !self.has_time() {
+            let limit = "some kinds of single losses and of crashes during recovery, for lack of time; --depth alone checks them";
+            self.search.report().not_checked.insert(limit.to_owned());
+        }
+        result?;
         self.end_required();
         enumeration.check_optional()
     }
 }
 
 impl Enumeration<'_, '_> {
-    fn check_required(&self) -> Result<()> {
+    fn check_to_depth(&self) -> Result<()> {
         let options = &self.trial.search.options;
-        self.survey(false)?;
-        if !options.accepts_first_start {
-            self.survey(true)?;
-        }
+
         for depth in depths(1, options.depth) {
             self.check_points(depth, false)?;
             if !options.accepts_first_start {

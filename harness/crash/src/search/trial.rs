@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Mutex, RwLock};
 use std::time::{Duration, Instant};
 
@@ -23,6 +22,19 @@ const PASSES_ANYTHING: &str = "the check also passes when the data is destroyed.
 
 static RUNNING_CHECKS: RwLock<()> = RwLock::new(());
 
+/// A large server would take hours for the default depth.
+const DEFAULT_DEPTH_TIME: Duration = Duration::from_mins(5);
+
+/// How much the states that are being checked matter.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Stage {
+    #[default]
+    Required,
+    /// They may exceed the budget, up to [`DEFAULT_DEPTH_TIME`].
+    DefaultDepth,
+    Optional,
+}
+
 /// Work for any one worker.
 pub(super) type Task<'t> = Box<dyn FnOnce(&mut Worker<'_>) -> Result<()> + Send + 't>;
 
@@ -36,7 +48,7 @@ pub(super) struct Trial<'a> {
     pub(super) seen: Mutex<HashMap<(u64, u64), Seen>>,
     start: Instant,
     budget: Option<Duration>,
-    is_past_required: AtomicBool,
+    stage: Mutex<Stage>,
     idle: Mutex<Vec<Worker<'a>>>,
     poll: Poll<'a>,
 }
@@ -108,7 +120,7 @@ impl<'a> Trial<'a> {
         budget: Option<Duration>,
         poll: Poll<'a>,
     ) -> Trial<'a> {
-        let (quick_timeout, is_past_required, idle) = Default::default();
+        let (quick_timeout, stage, idle) = Default::default();
         Trial {
             search,
             subject,
@@ -117,7 +129,7 @@ impl<'a> Trial<'a> {
             seen: Mutex::default(),
             start: Instant::now(),
             budget,
-            is_past_required,
+            stage,
             idle,
             poll,
         }
@@ -289,23 +301,26 @@ impl<'a> Trial<'a> {
 
     /// Notes that all further states are optional.
     pub(super) fn end_required(&self) {
-        self.is_past_required.store(true, Relaxed);
+        self.enter(Stage::Optional);
+    }
+
+    pub(super) fn enter(&self, stage: Stage) {
+        *lock(&self.stage) = stage;
     }
 
     pub(super) fn is_past_required(&self) -> bool {
-        self.is_past_required.load(Relaxed)
+        *lock(&self.stage) != Stage::Required
     }
 
     /// Whether to check another state. Required ones are given up only once the verdict is invalid.
     pub(super) fn has_time(&self) -> bool {
+        let (elapsed, stage) = (self.start.elapsed(), *lock(&self.stage));
+        let is_needed = stage == Stage::Required
+            || stage == Stage::DefaultDepth && elapsed < DEFAULT_DEPTH_TIME;
         (self.poll)()
-            && match self.budget {
-                None => !self.is_past_required(),
-                Some(budget) => {
-                    self.start.elapsed() < budget
-                        || !(self.is_past_required() || self.search.has_violation())
-                }
-            }
+            && self.budget.map_or(is_needed, |budget| {
+                elapsed < budget || is_needed && !self.search.has_violation()
+            })
     }
 
     /// Makes the verdict unknown, because there is nothing to enumerate.

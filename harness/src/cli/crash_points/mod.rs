@@ -26,7 +26,7 @@ use crate::trials::home;
 
 const HOW: &str = "\
 Commands and single servers are recorded once, and checked on the states that a crash can leave.
-The states up to --depth are required. Others follow until --time-limit; with neither, for 30s.
+The states up to --depth come first. Others follow until --time-limit; with neither, for 30s.
 A cluster gets a live run for each state, until one fails.
 A suite's first `crash-point` supplies the nodes, files and defaults. Other faults are left out.
 
@@ -93,7 +93,7 @@ pub(crate) struct CrashPointsArguments {
     /// Largest size of a recording
     #[arg(long, value_name = "MIB", default_value_t = 1024, value_parser = clap::value_parser!(u64).range(1..1 << 40))]
     recording_limit: u64,
-    /// Required points of each kind [default: 2; in live runs 5; with a command 100]
+    /// Points to check of each kind [default: 2; in live runs 5; with a command 100]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
     depth: Option<u64>,
     /// Length of a server's workload after the warm-up [default: the suite's `lasting`, else 2s]
@@ -121,6 +121,7 @@ impl CrashPointsArguments {
             model: Model { posix: self.model == "posix", append_holes: self.append_holes },
             pattern: FilePattern::new(spec.operations.clone(), spec.files.clone()),
             depth,
+            is_depth_required: self.depth.is_some() || self.recovery,
             recovery_depth: if self.recovery || spec.recovery { depth } else { 1 },
             accepts_first_start: self.accept_first_start_failures,
             jobs: std::thread::available_parallelism().map_or(1, usize::from),
