@@ -2,7 +2,7 @@
 //! Also sets how many tests run at once.
 
 /// Tests of clusters mostly wait, so even a small machine runs this many at once.
-const MIN_TEST_THREADS: usize = 4;
+const MIN_TEST_THREADS: usize = 6;
 
 fn main() {
     // Cargo passes this to the tests of this package only. `--test-threads` overrides it.

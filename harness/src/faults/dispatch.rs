@@ -62,6 +62,10 @@ impl FaultSpec {
         dispatch!(self, |spec| F::is_outage(spec))
     }
 
+    pub(crate) fn set_pace(&mut self, pace: Pace) {
+        dispatch!(self, |spec| spec.set_pace(pace));
+    }
+
     /// Returns this fault for the first of `nodes`. Faults of all nodes or of random links stay as they are.
     pub(crate) fn aimed(&self, nodes: impl FnOnce() -> Vec<String>) -> FaultSpec {
         let mut entry = json!(self);

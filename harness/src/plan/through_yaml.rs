@@ -8,8 +8,15 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
 /// Parses a value whose type spells its enums itself, as a whole suite does.
-pub(crate) fn convert<T: DeserializeOwned>(value: &impl Serialize) -> Result<T, String> {
-    let result = serde_yaml::to_string(value).and_then(|text| serde_yaml::from_str(&text));
+pub(crate) fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
+    // JSON in printable ASCII is YAML already, and is much faster to write.
+    let json = value.to_string();
+    let text = if json.is_ascii() && !json.contains('\x7f') {
+        Ok(json)
+    } else {
+        serde_yaml::to_string(value)
+    };
+    let result = text.and_then(|text| serde_yaml::from_str(&text));
     // The position is one in a text that the user has never seen.
     result.map_err(|error| {
         let message = error.to_string();
@@ -21,7 +28,10 @@ pub(crate) fn serialize<S: Serializer>(
     value: &impl Serialize,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
-    convert::<Value>(value).map_err(S::Error::custom)?.serialize(serializer)
+    serde_yaml::to_string(value)
+        .and_then(|text| serde_yaml::from_str::<Value>(&text))
+        .map_err(S::Error::custom)?
+        .serialize(serializer)
 }
 
 pub(crate) fn deserialize<'de, D: Deserializer<'de>, T: DeserializeOwned>(

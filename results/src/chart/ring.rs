@@ -167,6 +167,7 @@ mod tests {
         for (shape, boxes) in itertools::iproduct!([Shape::Ring, Shape::Column], 1..=24) {
             let ring = Ring::new(shape, [56.0, 160.0, 74.0].repeat(8)[..boxes].to_vec());
             let picture = Rect { x: 0.0, y: 0.0, width: ring.width(), height: ring.height() };
+            let places: Vec<Rect> = (0..boxes).map(|it| ring.place(it)).collect();
             for at in 0..boxes {
                 let (points, case) = (ring.route(at).points, format!("{shape:?}, {at} of {boxes}"));
                 assert!(is_within(ring.place(at), 0.1, points[0]), "{case}");
@@ -176,7 +177,7 @@ mod tests {
                     let along = |from: f64, to: f64| from + (to - from) * f64::from(step) / 100.0;
                     let point = (along(two[0].0, two[1].0), along(two[0].1, two[1].1));
                     assert!(is_within(picture, 0.0, point), "{case}");
-                    assert!((0..boxes).all(|it| !is_within(ring.place(it), -0.1, point)), "{case}");
+                    assert!(places.iter().all(|it| !is_within(*it, -0.1, point)), "{case}");
                 }
             }
         }

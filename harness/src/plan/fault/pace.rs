@@ -68,6 +68,10 @@ macro_rules! fault_options {
                 &mut self.nodes
             }
 
+            fn set_pace(&mut self, pace: $crate::plan::fault::Pace) {
+                (self.every, self.at, self.lasting) = (pace.every, pace.at, pace.lasting);
+            }
+
             fn process(&self) -> $crate::plan::fault::ProcessSpec {
                 $crate::plan::fault::ProcessSpec::at(self.pace(), self.nodes.clone(), self.at_once)
             }
@@ -84,6 +88,9 @@ pub(crate) use fault_options;
 /// The keys that every fault has.
 pub(crate) trait CommonOptions {
     fn pace(&self) -> Pace;
+
+    /// Sets the times, and keeps `after-operations`.
+    fn set_pace(&mut self, pace: Pace);
 
     fn nodes_mut(&mut self) -> &mut Vec<String>;
 

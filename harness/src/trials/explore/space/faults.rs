@@ -7,7 +7,6 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use itertools::Itertools as _;
-use serde_json::json;
 
 use super::{Choices, parsed};
 use crate::faults::registry;
@@ -127,12 +126,15 @@ pub(super) fn once(at: Duration, lasting: Duration) -> Pace {
     Pace { every: None, at: Some(at), after_operations: None, lasting }
 }
 
-/// Returns `fault` at another pace. The keys of a pace are the same for all kinds.
+/// Returns `fault` at another pace, in whole microseconds.
 pub(super) fn at_pace(fault: &FaultSpec, pace: Pace) -> FaultSpec {
-    let mut entry = json!(fault);
-    let text = |time: Duration| format!("{}us", time.as_micros());
-    for (key, time) in [("every", pace.every), ("at", pace.at), ("lasting", Some(pace.lasting))] {
-        entry[fault.kind()][key] = json!(time.map(text));
-    }
-    parsed(entry)
+    let (mut fault, round) =
+        (fault.clone(), |time: Duration| Duration::from_micros(time.as_micros() as u64));
+    fault.set_pace(Pace {
+        every: pace.every.map(round),
+        at: pace.at.map(round),
+        lasting: round(pace.lasting),
+        ..pace
+    });
+    fault
 }
