@@ -13,7 +13,9 @@ use crate::workspace::Workspace;
 fn search(here: &Workspace, arguments: &str, code: i32) -> Value {
     require::namespaces();
     require::fuse();
-    let output = here.schism(&format!("crash-points {arguments}"), code).out;
+    // A state that two points share is described by the worker that reaches it first.
+    let jobs = if arguments.contains("--jobs") { "" } else { "--jobs 1" };
+    let output = here.schism(&format!("crash-points {arguments} {jobs}"), code).out;
     let (_, report) = output.trim().rsplit_once("Report  ").unwrap();
     let _ = std::fs::remove_file(here.path("result"));
     std::os::unix::fs::symlink(here.path(report).parent().unwrap(), here.path("result")).unwrap();

@@ -6,7 +6,7 @@ use super::{cause, search};
 use crate::require;
 use crate::workspace::{Workspace, assert_has, project};
 
-const OPTIONS: &str = "suite.yaml --depth 1 --window 500ms --jobs 2";
+const OPTIONS: &str = "suite.yaml --depth 1 --window 500ms";
 
 fn prepare(start: &str, workload: &Value, fault: &Value) -> Workspace {
     require::target(&["python3"]);
