@@ -1,9 +1,9 @@
-//! The temporary directories of a search.
+//! The temporary directories of a search, below `scratch` in its result directory.
 //!
 //! ```text
-//! HOME/scratch/recordings/   on disk
-//! HOME/scratch/workers/N/    in memory, so that an fsync costs nothing
-//! HOME/scratch/work/         each worker mounts its own directory here, because programs store absolute paths
+//! recordings/   on disk
+//! workers/N/    in memory, so that an fsync costs nothing
+//! work/         each worker mounts its own directory here, because programs store absolute paths
 //! ```
 //!
 //! `scratch` is itself a mount point, so that replays can use the same paths at any time.

@@ -21,7 +21,7 @@ const SEEN_MAX: usize = 400_000;
 const CAUSES_MAX: usize = 20;
 const SYMPTOMS_MAX: usize = 1_000;
 
-/// What is known about a state.
+/// The cached result of a crash state, by which duplicates are skipped.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Seen {
     /// Its check runs, or could not decide.
@@ -62,7 +62,7 @@ impl Candidate<'_> {
 }
 
 impl Trial<'_> {
-    /// Returns what is known about a state. If that is nothing, the caller must check it.
+    /// Returns the cached result of a state. If there is none, the caller must check the state.
     pub(super) fn claim(&self, key: (u64, u64)) -> Option<Seen> {
         let mut seen = lock(&self.seen);
         if seen.len() >= SEEN_MAX {
