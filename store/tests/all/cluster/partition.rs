@@ -44,6 +44,8 @@ async fn who_is_silent_when_a_write_is_acknowledged_has_a_hint() {
         assert_eq!(fleet.ask(1, &["SET", key, "before"]).await, Reply::OK);
     }
     fleet.until_equal(&[1, 2, 3]).await;
+    // An acknowledgement that is still on its way would be lost, and cause a third hint.
+    fleet.until_info(1, "late_tasks", "0").await;
     fleet.cut_off(3, true);
     for key in keys {
         assert_eq!(fleet.ask(1, &["SET", key, "after"]).await, Reply::OK);
