@@ -35,6 +35,7 @@ pub(crate) const BUILT_IN: &[BuiltIn] = &[
         "Debian: apt-get install zookeeper, and add /usr/share/zookeeper/bin to PATH"
     )
     .with_driver("kazoo"),
+    yaml!("consul", "Conda: conda install -c conda-forge consul"),
 ];
 
 /// The targets that are written in Rust.
@@ -79,7 +80,7 @@ static REGISTERED: LazyLock<RwLock<Vec<Arc<dyn Target>>>> =
 /// ```
 pub fn register(target: impl Target + 'static) {
     let name = target.name();
-    let replaces = built_in(name).is_some_and(|it| it.driver.is_some());
+    let replaces = built_in(name).is_some_and(|it| it.text.contains("{{clients}}"));
     assert!(replaces || !names().iter().any(|it| it == name), "there is a target `{name}` already");
     assert!(!target.ports().is_empty(), "the target `{name}` must have a port for clients");
     REGISTERED.write().unwrap_or_else(PoisonError::into_inner).push(Arc::new(target));

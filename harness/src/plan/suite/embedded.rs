@@ -98,6 +98,8 @@ pub const OF_TARGETS: &[Embedded] = embedded!("targets/":
     "rabbitmq-quorum"
     "zookeeper"
     "zookeeper-local-reads"
+    "consul"
+    "consul-deposed-leader"
 );
 
 /// Benchmarks, which only `schism bench` takes.

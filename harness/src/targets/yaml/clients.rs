@@ -19,7 +19,7 @@ macro_rules! files {
 }
 
 /// The name and text of each file.
-pub(crate) const FILES: &[(&str, &str)] = files!("adapter.py" "mongodb_admin.py" "mongodb_client.py" "mysql_client.py" "rabbitmq_client.py" "zookeeper_client.py");
+pub(crate) const FILES: &[(&str, &str)] = files!("adapter.py" "consul_client.py" "mongodb_admin.py" "mongodb_client.py" "mysql_client.py" "rabbitmq_client.py" "zookeeper_client.py");
 
 static REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"\{\{\s*clients\s*(\|\s*quote\s*)?\}\}").expect("the pattern is valid")

@@ -1,4 +1,4 @@
-//! Tests how runs find the ready-made clients. `.ci/old-releases` runs those against their servers.
+//! Tests how runs find the ready-made clients, and runs Consul's. `.ci/old-releases` runs the others.
 
 use serde_json::json;
 
@@ -37,6 +37,34 @@ fn clients_and_commands_find_the_shared_protocol_loop() {
     let history = here.read("my runs/test/latest/history.jsonl");
     assert_has(&history, "write 3 is refused");
     assert!(!history.contains("write 4 is refused"), "a lost connection must be replaced");
+}
+
+/// Isolates a follower, so that the others acknowledge writes without waiting for an election.
+const CONSUL_SUITE: &str = "
+suite: test
+cluster:
+  nodes: 3
+  target: { like: consul, client: { command: [python3, '{{clients}}/consul_client.py', --reads=MODE] } }
+workloads:
+  - { workload: { register: { keys: 1, read-ratio: 0.8, delete-ratio: 0.1 } }, clients: 9, placement: per-node, rate: 90 }
+  - { workload: { cas-register: {} }, clients: 2, rate: 10 }
+  - { workload: { set: {} }, clients: 2, rate: 10 }
+  - { workload: { counter: {} }, clients: 2, rate: 10 }
+phases: { warm-up: 1s, faults: 8s, recovery: 1s, quiesce: 1m }
+timeouts: { startup: 2m }
+faults:
+  - partition: { groups: [[follower], [leader, others]], at: 0s, lasting: 8s }
+";
+
+#[test]
+#[ignore = "slow tier"]
+fn an_isolated_consul_follower_serves_old_values_only_in_stale_mode() {
+    require::target(&["python3", "bash", "consul"]);
+    let here = Workspace::new();
+    here.write("consistent.yaml", &CONSUL_SUITE.replace("MODE", "consistent"));
+    here.schism("run consistent.yaml --seed 1", 0);
+    here.write("stale.yaml", &CONSUL_SUITE.replace("MODE", "stale"));
+    assert_has(&here.schism("run stale.yaml --seed 1", 1).out, "stale read");
 }
 
 #[test]
