@@ -17,6 +17,8 @@ files:
     disable_update_check = true
     # Recommended for production. By default, elections take five times as long.
     performance { raft_multiplier = 1 }
+    # Gossip marks a server as failed after 30 s instead of 4 s, because it then retries only every 30 s.
+    gossip_lan { suspicion_mult = 30 }
     # All clients have the same address.
     limits { http_max_conns_per_client = 10000 }
   leader.sh: |

@@ -50,10 +50,10 @@ workloads:
   - { workload: { cas-register: {} }, clients: 2, rate: 10 }
   - { workload: { set: {} }, clients: 2, rate: 10 }
   - { workload: { counter: {} }, clients: 2, rate: 10 }
-phases: { warm-up: 1s, faults: 8s, recovery: 1s, quiesce: 1m }
+phases: { warm-up: 1s, faults: 5s, recovery: 1s, quiesce: 1m }
 timeouts: { startup: 2m }
 faults:
-  - partition: { groups: [[follower], [leader, others]], at: 0s, lasting: 8s }
+  - partition: { groups: [[follower], [leader, others]], at: 0s, lasting: 5s }
 ";
 
 #[test]
