@@ -16,6 +16,7 @@ macro_rules! template {
     };
 }
 
+const PYTHON_ADAPTER: &str = include_str!("../targets/yaml/built-in/clients/adapter.py");
 const WORKFLOW: &str = include_str!("../../../ci/examples/own-server/.github/workflows/schism.yml");
 const WORKFLOW_PATH: &str = ".github/workflows/schism.yml";
 
@@ -54,7 +55,7 @@ enum Language {
 }
 
 struct ClientTemplate {
-    /// Paths and contents. Users edit the first file.
+    /// Paths and contents. Users edit the first file, and the second has the protocol loop.
     files: &'static [(&'static str, &'static str)],
     /// The lines of the suite that build and start the client.
     suite: &'static str,
@@ -64,12 +65,13 @@ impl Language {
     fn template(self) -> ClientTemplate {
         match self {
             Language::Python => ClientTemplate {
-                files: &[("client.py", template!("client.py"))],
+                files: &[("client.py", template!("client.py")), ("adapter.py", PYTHON_ADAPTER)],
                 suite: "client: { command: [python3, client.py] }",
             },
             Language::Go => ClientTemplate {
                 files: &[
                     ("client/main.go", template!("client.go")),
+                    ("client/adapter.go", template!("adapter.go")),
                     ("client/go.mod", "module client\n\ngo 1.18\n"),
                     ("client/.gitignore", "/client\n"),
                 ],
@@ -79,6 +81,7 @@ impl Language {
             Language::Rust => ClientTemplate {
                 files: &[
                     ("client/src/main.rs", template!("client.rs")),
+                    ("client/src/adapter.rs", template!("adapter.rs")),
                     ("client/Cargo.toml", template!("client.toml")),
                     ("client/.gitignore", "/target\n"),
                 ],
@@ -96,13 +99,15 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
     let mut server = template!("server.py").to_owned();
     if arguments.tutorial {
         suite.truncate(suite.find("\nfaults:").expect("the template ends with its faults") + 1);
+        // With one workload, the tutorial's reports and its shrunk plan stay short.
+        suite = suite.split_inclusive('\n').filter(|line| !line.contains("cas-register")).collect();
         server = server.replace(CORRECT_READ, STALE_READ);
     }
     let mut files =
         vec![("suite.yaml", &*suite), ("server.py", &server), (WORKFLOW_PATH, WORKFLOW)];
     files.extend(client.files);
     if !exists(&directory.join(".gitignore")) {
-        files.push((".gitignore", "/results\n/runs\n"));
+        files.push((".gitignore", "/results\n/runs\n__pycache__\n"));
     }
     write_files(directory, &files).map_err(Failure::usage)?;
     let enter = if directory == Path::new(".") {
@@ -113,12 +118,14 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
     say(&format!(
         "Created in {}:\n  \
          suite.yaml                    cluster, workload and faults; `start` runs your server\n  \
-         {:30}reads and writes; call your driver here\n  \
+         {:30}read, write and compare-and-set; call your driver here\n  \
+         {:30}the protocol loop, which needs no changes\n  \
          server.py                     an example server, until you use yours\n  \
          {WORKFLOW_PATH:30}CI; set OWNER to where schism is hosted\n\n\
          Run it: {enter}schism run suite.yaml",
         directory.display(),
         client.files[0].0,
+        client.files[1].0,
     ))?;
     Ok(0)
 }

@@ -1,25 +1,17 @@
-// Connects schism to your server. Edit the type client.
+// Connects schism to your server. Edit the type client; adapter.go needs no changes.
 //
-// Schism starts one process per connection, and exchanges JSON lines with it on standard input and
-// output. Print anything else to standard error.
+// Return errRejected if an operation certainly had no effect. After any other error, it may have had
+// one. Standard output carries the replies to schism, so print to standard error.
 package main
 
 import (
 	"bufio"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"log"
 	"net"
-	"os"
 	"strconv"
 	"strings"
 	"time"
 )
-
-// errRejected means that the operation certainly had no effect. After any other error, it may have had one.
-var errRejected = errors.New("rejected")
 
 // client is one connection to one node. Turn off your driver's retries: they can apply a write twice.
 type client struct {
@@ -53,6 +45,19 @@ func (c *client) write(key string, value int64) error {
 	return err
 }
 
+// compareAndSet writes to if the value is from. It returns errMismatch if the key has another value or none.
+func (c *client) compareAndSet(key string, from, to int64) error {
+	reply, err := c.call(fmt.Sprintf("CAS %s %d %d", key, from, to))
+	switch {
+	case err != nil || reply == "OK":
+		return err
+	case reply == "MISMATCH":
+		return errMismatch
+	default:
+		return fmt.Errorf("unexpected reply %q", reply)
+	}
+}
+
 // call uses a socket per request, so that a late reply cannot answer the next request.
 func (c *client) call(request string) (string, error) {
 	connection, err := net.DialTimeout("tcp", c.address, c.timeout)
@@ -81,57 +86,6 @@ func parseValue(reply string, err error) (*int64, error) {
 	return &value, err
 }
 
-var errNotSupported = errors.New("not implemented")
-
-// errorCode returns Maelstrom's code for err. Only 13 is recorded as "may have happened".
-func errorCode(err error) int {
-	switch {
-	case errors.Is(err, errNotSupported):
-		return 10
-	case errors.Is(err, errRejected):
-		return 11
-	default:
-		return 13
-	}
-}
-
-type request struct {
-	Type, Node, Key string
-	Value           int64
-	ID              int64 `json:"msg_id"`
-	TimeoutMS       int64 `json:"timeout_ms"`
-}
-
 func main() {
-	input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
-	var c *client
-	for {
-		var r request
-		err := input.Decode(&r)
-		if err == io.EOF {
-			return
-		} else if err != nil {
-			log.Fatal(err)
-		}
-		reply := map[string]any{"type": r.Type + "_ok"}
-		switch r.Type {
-		case "init":
-			c, err = connect(r.Node, time.Duration(r.TimeoutMS)*time.Millisecond)
-		case "read":
-			reply["value"], err = c.read(r.Key)
-		case "read_replica":
-			reply["value"], err = c.readReplica(r.Key)
-		case "write":
-			err = c.write(r.Key, r.Value)
-		default:
-			err = fmt.Errorf("%s is %w", r.Type, errNotSupported)
-		}
-		if err != nil {
-			reply = map[string]any{"type": "error", "code": errorCode(err), "text": err.Error()}
-		}
-		reply["in_reply_to"] = r.ID
-		if err := output.Encode(reply); err != nil {
-			log.Fatal(err)
-		}
-	}
+	serve()
 }

@@ -1,27 +1,15 @@
-//! Connects schism to your server. Edit `Client`.
+//! Connects schism to your server. Edit `Client`; adapter.rs needs no changes.
 //!
-//! Schism starts one process per connection, and exchanges JSON lines with it on standard input and
-//! output. Print anything else to standard error.
+//! Return `Error::Rejected` if an operation certainly had no effect. After an error from `?`, it may
+//! have had one. Standard output carries the replies to schism, so print to standard error.
+
+mod adapter;
 
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-use serde_json::{Value, from_value, json};
-
-enum Error {
-    NotSupported,
-    /// The operation certainly had no effect.
-    Rejected(String),
-    /// The operation may have had an effect. `?` turns every error into this.
-    Indefinite(String),
-}
-
-impl<E: std::error::Error> From<E> for Error {
-    fn from(error: E) -> Error {
-        Error::Indefinite(error.to_string())
-    }
-}
+use adapter::{Connection, Error};
 
 /// One connection to one node. Turn off your driver's retries: they can apply a write twice.
 struct Client {
@@ -29,7 +17,7 @@ struct Client {
     timeout: Duration,
 }
 
-impl Client {
+impl Connection for Client {
     fn connect(address: SocketAddr, timeout: Duration) -> Result<Client, Error> {
         TcpStream::connect_timeout(&address, timeout)?;
         Ok(Client { address, timeout })
@@ -52,6 +40,17 @@ impl Client {
         }
     }
 
+    /// Writes `to` if the value is `from`. Returns `Mismatch` if the key has another value or none.
+    fn compare_and_set(&mut self, key: &str, from: i64, to: i64) -> Result<(), Error> {
+        match self.call(&format!("CAS {key} {from} {to}\n"))?.as_str() {
+            "OK" => Ok(()),
+            "MISMATCH" => Err(Error::Mismatch),
+            reply => Err(Error::Indefinite(format!("unexpected reply {reply:?}"))),
+        }
+    }
+}
+
+impl Client {
     /// Uses a socket per request, so that a late reply cannot answer the next request.
     fn call(&self, request: &str) -> Result<String, Error> {
         let mut stream = TcpStream::connect_timeout(&self.address, self.timeout)?;
@@ -64,43 +63,6 @@ impl Client {
     }
 }
 
-fn invoke(client: &mut Option<Client>, request: &Value) -> Result<Value, Error> {
-    let key = request["key"].as_str().unwrap_or_default();
-    match (request["type"].as_str(), client) {
-        (Some("init"), client) => {
-            let timeout = Duration::from_millis(from_value(request["timeout_ms"].clone())?);
-            *client = Some(Client::connect(from_value(request["node"].clone())?, timeout)?);
-            Ok(json!({ "type": "init_ok" }))
-        }
-        (Some("read"), Some(client)) => {
-            Ok(json!({ "type": "read_ok", "value": client.read(key)? }))
-        }
-        (Some("read_replica"), Some(client)) => {
-            Ok(json!({ "type": "read_replica_ok", "value": client.read_replica(key)? }))
-        }
-        (Some("write"), Some(client)) => {
-            client.write(key, from_value(request["value"].clone())?)?;
-            Ok(json!({ "type": "write_ok" }))
-        }
-        _ => Err(Error::NotSupported),
-    }
-}
-
 fn main() -> io::Result<()> {
-    let mut client = None;
-    for line in io::stdin().lines() {
-        let request: Value = serde_json::from_str(&line?)?;
-        let mut reply = invoke(&mut client, &request).unwrap_or_else(|error| {
-            // Maelstrom's error codes.
-            let (code, text) = match error {
-                Error::NotSupported => (10, format!("{} is not implemented", request["type"])),
-                Error::Rejected(text) => (11, text),
-                Error::Indefinite(text) => (13, text),
-            };
-            json!({ "type": "error", "code": code, "text": text })
-        });
-        reply["in_reply_to"] = request["msg_id"].clone();
-        writeln!(io::stdout(), "{reply}")?;
-    }
-    Ok(())
+    adapter::serve::<Client>()
 }

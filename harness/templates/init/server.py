@@ -5,9 +5,11 @@ Usage: server.py ADDRESS PRIMARY_ADDRESS
 Backups forward requests to the primary, and copy its data twice a second.
 Requests and replies are lines of text:
 
-    SET key value   OK
-    GET key         the value, or null
-    LOCAL key       this node's own copy of the value
+    SET key value     OK
+    CAS key old new   OK, or MISMATCH if the value is not old
+    GET key           the value, or null
+    LOCAL key         this node's own copy of the value
+    ROLE              primary or backup
 
 The reply UNAVAILABLE means that a request had no effect, and UNKNOWN that it may have had one.
 """
@@ -22,13 +24,19 @@ import time
 
 ADDRESS, PRIMARY = [(ip, int(port)) for ip, port in (it.split(":") for it in sys.argv[1:])]
 data: dict[str, int] = {}
+update_lock = threading.Lock()
 
 
 def execute(request: str) -> str:
     """Executes a request on this node's copy."""
     command, *arguments = request.split()
-    if command == "SET":
-        data[arguments[0]] = int(arguments[1])
+    if command == "ROLE":
+        return "primary" if ADDRESS == PRIMARY else "backup"
+    if command in ("SET", "CAS"):
+        with update_lock:
+            if command == "CAS" and data.get(arguments[0]) != int(arguments[1]):
+                return "MISMATCH"
+            data[arguments[0]] = int(arguments[-1])
         return "OK"
     return json.dumps(data.copy() if command == "DUMP" else data.get(arguments[0]))
 
@@ -48,7 +56,7 @@ def forward(request: str) -> str:
 
 
 def serve(request: str) -> str:
-    if ADDRESS == PRIMARY or request.startswith("LOCAL"):
+    if ADDRESS == PRIMARY or request.startswith(("LOCAL", "ROLE")):
         return execute(request)
     return forward(request)
 

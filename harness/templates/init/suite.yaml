@@ -24,6 +24,7 @@ workloads:
     placement: per-node # clients stay with their node, so both sides of a partition get requests
     rate: 100 # operations per second, of all clients together
     timeout: 2s
+  - { workload: { cas-register: {} }, clients: 3, placement: per-node, rate: 30, timeout: 2s } # compare-and-set
 
 # `quiesce` is the longest time that replicas may take to converge at the end.
 phases: { warm-up: 1s, faults: 6s, recovery: 1s, quiesce: 30s }

@@ -47,6 +47,7 @@ fn assert_project_works(language: &str, compiler: &str) {
     here.schism(&format!("init --client {language}"), 0);
     let run = |code| expect(here.command("run suite.yaml --seed 1").envs(CARGO_ENVIRONMENT), code);
     assert_has(&run(0).out, "2 faults, 2 with evidence");
+    assert_has(&here.read("runs/my-server/latest/history.jsonl"), r#""type":"ok","f":"cas""#);
     here.schism("init buggy --tutorial", 0);
     here.write("server.py", &here.read("buggy/server.py"));
     assert_has(&run(1).out, "stale read");
@@ -85,6 +86,7 @@ fn the_commands_of_the_tutorial_end_as_it_says() {
     let path = format!("{}:{}", directory.display(), env::var("PATH").unwrap());
     let printed = expect(here.program("sh").args(["-exc", &lines.join("\n")]).env("PATH", path), 0);
     assert_has(&printed.out, "stale read (linearizability): ");
+    assert_has(&printed.out, "lost acknowledged write of");
     assert_eq!(here.totals("tutorial/results"), "3 valid");
 }
 
@@ -101,7 +103,7 @@ fn a_client_that_never_reads_a_value_or_never_reaches_a_node_is_not_valid() {
     let client = here.read("client.py");
     for (correct, mistake, message) in [
         ("int(reply)", "itn(reply)", "NameError"),
-        ("int(port)", "int(port) + ip.endswith('.3')", "n3 was not tested"),
+        ("(ip, port)", "(ip, port + ip.endswith('.3'))", "n3 was not tested"),
     ] {
         here.write("client.py", &client.replacen(correct, mistake, 1));
         assert_has(&here.schism("run suite.yaml --seed 1", 2).out, message);

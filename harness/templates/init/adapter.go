@@ -1,0 +1,79 @@
+// Serves schism's client protocol: JSON lines on standard input and output, one process per connection.
+
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"time"
+)
+
+var (
+	// errRejected means that the operation certainly had no effect.
+	errRejected = errors.New("rejected")
+	// errMismatch means that a compare-and-set found another value or none. It is checked like a read.
+	errMismatch     = errors.New("another value")
+	errNotSupported = errors.New("not implemented")
+)
+
+// errorCode returns Maelstrom's code for err. Only 13 is recorded as "may have happened".
+func errorCode(err error) int {
+	switch {
+	case errors.Is(err, errNotSupported):
+		return 10
+	case errors.Is(err, errRejected):
+		return 11
+	case errors.Is(err, errMismatch):
+		return 22
+	default:
+		return 13
+	}
+}
+
+type request struct {
+	Type, Node, Key string
+	Value, From, To int64
+	ID              int64 `json:"msg_id"`
+	TimeoutMS       int64 `json:"timeout_ms"`
+}
+
+// serve answers requests until standard input ends.
+func serve() {
+	input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
+	var c *client
+	for {
+		var r request
+		err := input.Decode(&r)
+		if err == io.EOF {
+			return
+		} else if err != nil {
+			log.Fatal(err)
+		}
+		reply := map[string]any{"type": r.Type + "_ok"}
+		switch r.Type {
+		case "init":
+			c, err = connect(r.Node, time.Duration(r.TimeoutMS)*time.Millisecond)
+		case "read":
+			reply["value"], err = c.read(r.Key)
+		case "read_replica":
+			reply["value"], err = c.readReplica(r.Key)
+		case "write":
+			err = c.write(r.Key, r.Value)
+		case "cas":
+			err = c.compareAndSet(r.Key, r.From, r.To)
+		default:
+			err = fmt.Errorf("%s is %w", r.Type, errNotSupported)
+		}
+		if err != nil {
+			reply = map[string]any{"type": "error", "code": errorCode(err), "text": err.Error()}
+		}
+		reply["in_reply_to"] = r.ID
+		if err := output.Encode(reply); err != nil {
+			log.Fatal(err)
+		}
+	}
+}
