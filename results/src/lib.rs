@@ -21,9 +21,11 @@
 pub mod batch;
 pub mod bench;
 pub mod browse;
+mod bundle;
 mod chart;
 mod compat;
 mod counterexample;
+pub mod events;
 pub mod explore;
 mod latency;
 pub mod marks;
@@ -33,6 +35,7 @@ pub mod sweep;
 mod text;
 mod timeline;
 
+pub use bundle::Bundle;
 pub use compat::*;
 pub use latency::percentiles::{Latencies, Percentile, Percentiles};
 pub use latency::quantiles::{Quantiles, median, quantile};

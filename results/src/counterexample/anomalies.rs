@@ -13,6 +13,8 @@ use std::collections::BTreeMap;
 
 use checker::{Anomaly, FaultWindow, Finding};
 
+use crate::run::windows::true_end;
+
 /// Largest number of anomalies that a Markdown or HTML report shows in full.
 pub(crate) const ON_A_PAGE: usize = 8;
 
@@ -68,7 +70,7 @@ pub(crate) fn in_force<'w>(
     let shown = shown.map(|operation| operation.began).max();
     faults.iter().filter(move |fault| {
         let (Some(shown), Some(begin)) = (shown, fault.begin) else { return false };
-        fault.bit && begin <= shown && fault.end.is_none_or(|end| shown < end)
+        fault.bit && begin <= shown && true_end(fault).is_none_or(|end| shown < end)
     })
 }
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod anomalies;
 pub(crate) mod cycle;
+pub(crate) mod lanes;
 pub(crate) mod levels;
 pub(crate) mod transaction;
 pub(crate) mod witness;

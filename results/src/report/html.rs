@@ -9,12 +9,16 @@ use askama::Template;
 use checker::{FaultWindow, Finding, History, Outcome, Verdict};
 use itertools::Itertools as _;
 
+use crate::RunDirectory;
 use crate::chart::{self, Run, Shape, kind_class};
 use crate::counterexample::anomalies::{Found, ON_A_PAGE, Selection};
 use crate::counterexample::cycle::{self, Cycle};
+use crate::counterexample::lanes::Lanes;
 use crate::counterexample::levels::LevelTable;
 use crate::counterexample::witness::{Layout, Row};
+use crate::events::RunEvents;
 use crate::marks::Coverage;
+use crate::report::diagnostics::Diagnostics;
 use crate::report::evidence::Evidence;
 use crate::report::operation_row::{OperationRow, fault_rows, operation_rows};
 use crate::run::series::Series;
@@ -39,6 +43,7 @@ struct Page {
     levels: Vec<LevelTable>,
     anomalies: Vec<AnomalyView>,
     more_anomalies: String,
+    diagnostics: String,
     kinds: Vec<(&'static str, String)>,
     faults: Vec<FaultView>,
     toothless: bool,
@@ -84,7 +89,8 @@ struct AnomalyView {
     because: String,
     cycle: Option<CycleView>,
     has_transactions: bool,
-    /// The operations in real time; empty for a cycle that does not depend on it.
+    lanes: Option<Lanes>,
+    /// The operations by process; empty if there are lanes, or for a cycle that does not depend on real time.
     diagram: String,
     may: bool,
     never: bool,
@@ -126,6 +132,7 @@ struct PhaseView {
 
 /// Renders the page of a run.
 pub(crate) fn html(
+    directory: &RunDirectory,
     summary: &Summary,
     history: &History,
     findings: &[Finding],
@@ -133,6 +140,12 @@ pub(crate) fn html(
     let phases = windows::phases(history);
     let run = Run { last: windows::last_moment(history), faults: &summary.faults, phases: &phases };
     let Selection { shown, more } = Selection::of(findings, &summary.faults, ON_A_PAGE);
+    // An unreadable journal must not cost the report. `schism logs` shows the error.
+    let events =
+        RunEvents::load(directory, history).unwrap_or_else(|_| RunEvents::without_journal(history));
+    let view = |(found, number): (&Found<'_>, usize)| {
+        anomaly_view(found, run, Lanes::of(found.anomaly, number, &events))
+    };
     let page = Page {
         suite: summary.run.suite.clone(),
         seed: summary.run.seed,
@@ -145,7 +158,8 @@ pub(crate) fn html(
         findings: findings.iter().map(finding_view).collect(),
         not_checked: summary.not_checked.clone(),
         levels: LevelTable::all(findings),
-        anomalies: shown.iter().map(|found| anomaly_view(found, run)).collect(),
+        anomalies: shown.iter().zip(1..).map(view).collect(),
+        diagnostics: Diagnostics::new(directory, history, &events.servers).render()?,
         more_anomalies: wording::more_anomalies(&more, "findings.json"),
         kinds: kinds(&summary.faults),
         faults: summary.faults.iter().map(fault_view).collect(),
@@ -190,7 +204,7 @@ fn facts(summary: &Summary) -> Vec<(&'static str, String)> {
         ("Operations", quantity::count(summary.operations.total())),
         ("Throughput", format!("{} ok/s", quantity::rate(summary.ok_per_second))),
         ("Duration", wording::lasted(summary)),
-        ("Started", run.started.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()),
+        ("Started", run.started.strftime("%Y-%m-%d %H:%M:%S%.3f UTC").to_string()),
     ]
 }
 
@@ -202,7 +216,7 @@ fn finding_view(finding: &Finding) -> FindingView {
     }
 }
 
-fn anomaly_view(found: &Found<'_>, run: Run<'_>) -> AnomalyView {
+fn anomaly_view(found: &Found<'_>, run: Run<'_>, lanes: Option<Lanes>) -> AnomalyView {
     let anomaly = found.anomaly;
     let layout = Layout::of(anomaly);
     let left_out = match layout.left_out {
@@ -211,7 +225,7 @@ fn anomaly_view(found: &Found<'_>, run: Run<'_>) -> AnomalyView {
     };
     let cycle = Cycle::of(anomaly);
     let because = if cycle.is_some() { cycle::conclusion } else { wording::because };
-    let shows_time = cycle.as_ref().is_none_or(Cycle::has_real_time_edge);
+    let shows_time = lanes.is_none() && cycle.as_ref().is_none_or(Cycle::has_real_time_edge);
     AnomalyView {
         title: wording::anomaly(anomaly),
         checker: wording::checkers(&found.by),
@@ -221,6 +235,7 @@ fn anomaly_view(found: &Found<'_>, run: Run<'_>) -> AnomalyView {
         may: layout.rows.iter().any(|row| row.operation.outcome == Outcome::Info),
         never: layout.rows.iter().any(|row| row.operation.outcome == Outcome::Fail),
         diagram: if shows_time { chart::interval_diagram(&layout, run) } else { String::new() },
+        lanes,
         unit: layout.unit(),
         rows: layout.rows.iter().map(cells).collect(),
         left_out,
@@ -266,7 +281,7 @@ fn fault_view(fault: &FaultWindow) -> FaultView {
         description: wording::description(fault),
         nodes: fault.nodes.join(" "),
         begin: moment(fault.begin),
-        end: moment(fault.end),
+        end: moment(windows::true_end(fault)),
         evidence: Evidence::of(&fault.evidence),
         bit: fault.bit,
     }

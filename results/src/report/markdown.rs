@@ -13,8 +13,8 @@ use crate::counterexample::levels::{self, LevelTable};
 use crate::counterexample::witness::Layout;
 use crate::report::evidence::Evidence;
 use crate::report::operation_row::{OperationRow, fault_rows, operation_rows};
-use crate::run::load;
 use crate::run::summary::Summary;
+use crate::run::{load, windows};
 use crate::text::display_name;
 use crate::text::{printable, quantity, wording};
 
@@ -71,7 +71,7 @@ fn levels_section(table: &LevelTable) -> String {
     format!("\n### Isolation levels\n\nChecked by {by}. {legend}\n\n{table}")
 }
 
-fn anomaly_section(found: &Found<'_>, faults: &[FaultWindow]) -> String {
+pub(crate) fn anomaly_section(found: &Found<'_>, faults: &[FaultWindow]) -> String {
     let anomaly = found.anomaly;
     let (name, by) = (escape(&wording::anomaly(anomaly)), escape(&wording::checkers(&found.by)));
     let (head, table) = (format!("\n### {name}\n\nFound by {by}.\n"), witness_table(anomaly));
@@ -134,7 +134,7 @@ fn faults(faults: &[FaultWindow]) -> String {
             )),
             escape(&fault.nodes.join(" ")),
             moment(fault.begin),
-            moment(fault.end),
+            moment(windows::true_end(fault)),
             evidence(fault),
             if fault.bit { "yes" } else { "**no**" }.to_owned(),
         ];

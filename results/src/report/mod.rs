@@ -1,6 +1,7 @@
 //! The report formats of a single run.
 
 pub(crate) mod annotation;
+mod diagnostics;
 pub(crate) mod evidence;
 mod evidence_phrases;
 pub(crate) mod html;

@@ -72,7 +72,7 @@ pub fn render_all(
     write_atomically(&dir.latency_log(), &log)?;
     let latencies = history.operations().iter().filter_map(latency).collect();
     write_atomically(&dir.latency_distribution(), percentile_distribution(&latencies).as_bytes())?;
-    write_atomically(&dir.report_html(), html(&summary, history, findings)?.as_bytes())?;
+    write_atomically(&dir.report_html(), html(dir, &summary, history, findings)?.as_bytes())?;
     let name = format!("{}, seed {}", info.suite, info.seed);
     write_atomically(&dir.timeline(), timeline(&name, history, findings, None)?.as_bytes())?;
     Ok(summary)
@@ -98,7 +98,7 @@ pub fn load_history(path: &Path) -> Result<History, RenderError> {
         .map_err(|source| RenderError::History { path: path.display().to_string(), source })
 }
 
-fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, RenderError> {
+pub(crate) fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, RenderError> {
     serde_json::from_slice(&read(path)?)
         .map_err(|source| RenderError::Json { path: path.display().to_string(), source })
 }

@@ -4,6 +4,7 @@
 //! runs/<suite>/<utc>-<seed>/          20261122T130501Z-7
 //!   plan.yaml                         every random choice, made before any process starts
 //!   history.jsonl                     events of clients and nemesis, appended as they happen
+//!   events.jsonl                      processes, leaders, and the times of log lines
 //!   nodes/<id>/                       log, data, exit status
 //!   findings.json                     a finding for each checker
 //!   summary.json  report.html  timeline.html  report.md  junit.xml  latency.hlog  latency.hgrm
@@ -104,6 +105,25 @@ impl RunDirectory {
         self.path.join("nodes").join(file_name(id))
     }
 
+    pub(crate) fn log(&self, id: &str) -> PathBuf {
+        self.node(id).join("node.log")
+    }
+
+    /// Returns the path of the journal of processes, leaders and log times.
+    pub fn events(&self) -> PathBuf {
+        self.path.join("events.jsonl")
+    }
+
+    /// Returns the directory for the output of failed test programs.
+    pub fn outputs(&self) -> PathBuf {
+        self.path.join("outputs")
+    }
+
+    /// Returns the directory for packet captures.
+    pub fn captures(&self) -> PathBuf {
+        self.path.join("pcap")
+    }
+
     /// Returns the path of the findings of the checkers.
     pub fn findings(&self) -> PathBuf {
         self.path.join("findings.json")
@@ -199,7 +219,7 @@ fn beside(path: &Path) -> PathBuf {
     path.with_file_name(format!(".{name}.{}", std::process::id()))
 }
 
-fn refused(action: &'static str, path: &Path, source: io::Error) -> DirectoryError {
+pub(crate) fn refused(action: &'static str, path: &Path, source: io::Error) -> DirectoryError {
     DirectoryError::Io { action, path: path.to_owned(), source }
 }
 

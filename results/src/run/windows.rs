@@ -30,3 +30,12 @@ pub(crate) fn in_force(fault: &FaultWindow, last: u64) -> Option<(u64, u64)> {
     let begin = fault.begin?;
     Some((begin, fault.end.unwrap_or(last).max(begin)))
 }
+
+/// Returns when a fault stopped acting. A pause or a network fault stops as soon as it is healed, but its `end` is
+/// recorded only after its evidence has been collected.
+pub(crate) fn true_end(fault: &FaultWindow) -> Option<u64> {
+    let ends_at_once =
+        ["pause", "partition", "client-partition", "port-partition", "impair", "hold"]
+            .contains(&&*fault.kind);
+    fault.recalled.filter(|_| ends_at_once).or(fault.end)
+}

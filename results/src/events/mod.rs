@@ -1,0 +1,233 @@
+//! Everything that happened in a run, on the clock of its history.
+//!
+//! ```text
+//! events.jsonl + nodes/*/node.log + history ─► RunEvents ─► text, JSON, a trace, the lanes of a report
+//! ```
+
+mod format;
+mod journal;
+mod log;
+mod output;
+mod selection;
+mod spans;
+
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader};
+use std::path::PathBuf;
+
+use checker::{FaultWindow, History};
+use serde::Serialize;
+
+pub use self::format::EventKind;
+use self::format::{Record, VERSION};
+pub use self::journal::Journal;
+pub use self::log::message_shape;
+use self::log::{NodeLog, Stamp};
+pub use self::output::OutputFormat;
+pub use self::selection::Filter;
+pub(crate) use self::selection::moments;
+pub(crate) use self::spans::{Span, Track};
+use crate::RunDirectory;
+use crate::report::evidence::Evidence;
+use crate::run::windows::true_end;
+use crate::text::{display_name, quantity};
+
+const SECOND: i64 = 1_000_000_000;
+/// How much of all logs is read to learn which lines are usual, and for the excerpt of a counterexample.
+const SAMPLE_BYTES: u64 = 2 << 20;
+/// An unusual line appears in at most this many different seconds.
+const UNUSUAL_SECONDS_MAX: usize = 2;
+
+/// One event. Its time is in nanoseconds since the history began, and negative while the cluster starts.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Event {
+    pub(crate) time: i64,
+    /// Several nodes of a fault are separated by commas.
+    pub(crate) node: String,
+    pub(crate) kind: EventKind,
+    pub(crate) text: String,
+    #[serde(rename = "unusual")]
+    pub(crate) is_unusual: bool,
+}
+
+impl Event {
+    fn new(time: i64, node: &str, kind: EventKind, text: String) -> Event {
+        Event { time, node: node.to_owned(), kind, text, is_unusual: false }
+    }
+}
+
+/// A period of a run, with both ends.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Window {
+    pub(crate) from: i64,
+    pub(crate) to: i64,
+}
+
+impl Window {
+    const ALL: Window = Window { from: i64::MIN, to: i64::MAX };
+
+    pub(crate) fn contains(self, time: i64) -> bool {
+        self.from <= time && time <= self.to
+    }
+}
+
+/// The events of a run. One of an earlier release has only those of its history.
+pub struct RunEvents<'h> {
+    history: &'h History,
+    faults: Vec<FaultWindow>,
+    /// Changes of processes, leaders, faults and phases, by time.
+    changes: Vec<Event>,
+    logs: Vec<NodeLog>,
+    /// The version and checksums of each different server.
+    pub(crate) servers: Vec<String>,
+    pub(crate) working_directory: Option<PathBuf>,
+    /// For each shape of log line, the first few seconds in which it appears.
+    shapes: OnceCell<BTreeMap<String, Vec<i64>>>,
+}
+
+impl<'h> RunEvents<'h> {
+    /// Reads the journal of `run`, if it has one. Damaged lines are skipped, because a killed run may leave one.
+    pub fn load(run: &RunDirectory, history: &'h History) -> io::Result<RunEvents<'h>> {
+        let mut events = RunEvents::without_journal(history);
+        let file = match File::open(run.events()) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(events),
+            file => file?,
+        };
+        let mut records: Vec<Record> = Vec::new();
+        for line in BufReader::new(file).split(b'\n') {
+            records.extend(serde_json::from_slice(&line?).ok());
+        }
+        let header = records.first().filter(|it| it.kind == EventKind::Header);
+        if let Some(version) = header.and_then(|it| it.number).filter(|it| *it != VERSION) {
+            return Err(io::Error::other(format!(
+                "it has version {version}, and this release reads {VERSION}"
+            )));
+        }
+        let origin = records.iter().find(|it| it.kind == EventKind::Origin).map_or(0, |it| it.time);
+        for record in records {
+            events.add(run, Record { time: record.time.saturating_sub(origin), ..record });
+        }
+        sort(&mut events.changes);
+        Ok(events)
+    }
+
+    pub(crate) fn without_journal(history: &'h History) -> RunEvents<'h> {
+        let (faults, mut changes) = (history.faults(), Vec::new());
+        for (name, time, _) in history.phases() {
+            changes.push(Event::new(
+                time.cast_signed(),
+                "",
+                EventKind::Phase,
+                format!("phase {name}"),
+            ));
+        }
+        for fault in &faults {
+            let Some(begin) = fault.begin else { continue };
+            let (nodes, name) = (fault.nodes.join(","), fault_name(fault));
+            let mut add = |time: u64, text| {
+                changes.push(Event::new(time.cast_signed(), &nodes, EventKind::Fault, text))
+            };
+            add(begin, format!("fault {} begins: {name}", fault.fault));
+            if let Some(end) = true_end(fault) {
+                add(
+                    end,
+                    format!(
+                        "fault {} ends: {name}; {}",
+                        fault.fault,
+                        Evidence::of(&fault.evidence).head
+                    ),
+                );
+            }
+        }
+        sort(&mut changes);
+        let (logs, servers, working_directory, shapes) = Default::default();
+        RunEvents { history, faults, changes, logs, servers, working_directory, shapes }
+    }
+
+    /// Whether the run has recorded its processes and the times of its logs.
+    pub fn has_journal(&self) -> bool {
+        !self.logs.is_empty()
+    }
+
+    /// Returns the nodes that were started.
+    pub fn nodes(&self) -> Vec<&str> {
+        self.logs.iter().map(|it| it.node.as_str()).collect()
+    }
+
+    fn add(&mut self, run: &RunDirectory, Record { time, kind, node, text, number }: Record) {
+        let text = match kind {
+            EventKind::Header => return self.working_directory = Some(text.into()),
+            EventKind::Server if !self.servers.contains(&text) => return self.servers.push(text),
+            EventKind::Output => {
+                return self.log_of(run, &node).push(Stamp { time, bytes: number.unwrap_or(0) });
+            }
+            EventKind::Start => {
+                self.log_of(run, &node);
+                "is started".to_owned()
+            }
+            EventKind::Exit => text,
+            EventKind::Pause => "is paused".to_owned(),
+            EventKind::Resume => "is resumed".to_owned(),
+            EventKind::Leader => "reports that it is the leader".to_owned(),
+            EventKind::Follower => "reports that it is no longer the leader".to_owned(),
+            _ => return,
+        };
+        self.changes.push(Event::new(time, &node, kind, text));
+    }
+
+    fn log_of(&mut self, run: &RunDirectory, node: &str) -> &mut NodeLog {
+        let index = self.logs.iter().position(|it| it.node == node).unwrap_or_else(|| {
+            self.logs.push(NodeLog {
+                node: node.to_owned(),
+                path: run.log(node),
+                stamps: Vec::new(),
+            });
+            self.logs.len() - 1
+        });
+        &mut self.logs[index]
+    }
+
+    /// Returns the log lines within `window`, node by node. Of a flood, it returns a sample.
+    fn sample_logs(&self, window: Window) -> impl Iterator<Item = Event> {
+        self.logs
+            .iter()
+            .filter_map(move |it| it.lines(window, SAMPLE_BYTES / self.logs.len() as u64))
+            .flatten()
+    }
+
+    /// Whether lines of this shape are rare in the run, and were not written while the cluster started.
+    fn is_unusual(&self, shape: &str) -> bool {
+        let shapes = self.shapes.get_or_init(|| {
+            let mut shapes = BTreeMap::<String, Vec<i64>>::new();
+            for line in self.sample_logs(Window::ALL) {
+                let (seconds, second) = (
+                    shapes.entry(message_shape(&line.text)).or_default(),
+                    line.time.div_euclid(SECOND),
+                );
+                if seconds.len() <= UNUSUAL_SECONDS_MAX && !seconds.contains(&second) {
+                    seconds.push(second);
+                }
+            }
+            shapes
+        });
+        let is_rare = |seconds: &Vec<i64>| {
+            seconds.len() <= UNUSUAL_SECONDS_MAX && seconds.iter().all(|it| *it >= 0)
+        };
+        !shape.is_empty() && shapes.get(shape).is_none_or(is_rare)
+    }
+}
+
+fn sort(events: &mut [Event]) {
+    events.sort_by_key(|it| it.time);
+}
+
+fn fault_name(fault: &FaultWindow) -> String {
+    format!("{} {}", display_name::fault(&fault.kind), fault.description)
+}
+
+/// Formats a time as seconds.
+pub(crate) fn seconds(time: i64) -> String {
+    format!("{}{}", if time < 0 { "-" } else { "" }, quantity::seconds(time.unsigned_abs()))
+}

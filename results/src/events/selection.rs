@@ -1,0 +1,189 @@
+//! Selects the events that a user asks for, and those that explain a counterexample.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use checker::{Anomaly, Finding, Operation, Value};
+use itertools::Itertools as _;
+
+use super::{Event, EventKind, RunEvents, SECOND, Window, message_shape, sort};
+use crate::counterexample::anomalies::Selection;
+use crate::counterexample::witness::{SHOWN, named};
+use crate::text::wording;
+
+/// An excerpt prefers the first few lines of each shape and node.
+const REPEATS_MAX: usize = 3;
+
+/// Which events to show. The default is all but the operations of clients.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Filter {
+    /// The earliest time since the history began.
+    pub from: Option<Duration>,
+    /// The latest time.
+    pub to: Option<Duration>,
+    /// Empty: all nodes.
+    pub nodes: Vec<String>,
+    /// Adds the operations on this key, and selects their time.
+    pub key: Option<String>,
+    /// Adds the operations of this counterexample, and selects their time.
+    pub counterexample: Option<Anomaly>,
+    /// Adds all operations.
+    pub all_operations: bool,
+}
+
+/// The most relevant events around a counterexample.
+pub(crate) struct Excerpt {
+    pub(crate) events: Vec<Event>,
+    pub(crate) is_complete: bool,
+}
+
+impl RunEvents<'_> {
+    /// Returns the counterexamples in the order of the report.
+    pub fn counterexamples<'f>(&self, findings: &'f [Finding]) -> Vec<&'f Anomaly> {
+        Selection::of(findings, &self.faults, usize::MAX)
+            .shown
+            .iter()
+            .map(|it| it.anomaly)
+            .collect()
+    }
+
+    /// Returns the time around a counterexample or crash, or `None` if the anomaly has no time.
+    pub(crate) fn window_of(&self, anomaly: &Anomaly) -> Option<Window> {
+        let times = moments(anomaly);
+        let (first, last) = match times[..] {
+            [] => self.crash_time(anomaly).map(|time| (time - SECOND, time))?,
+            _ => (times[0], times[times.len() - 1]),
+        };
+        Some(Window { from: first - SECOND / 2, to: last + SECOND / 4 })
+    }
+
+    fn crash_time(&self, anomaly: &Anomaly) -> Option<i64> {
+        let crash = self.history.nemesis().iter().find(|event| {
+            let is_crash = event.f.name() == "crash" && matches!(event.value, Value::Note(_));
+            is_crash
+                && anomaly.because.contains(&format!(": {:.3} s into", event.time as f64 / 1e9))
+        });
+        Some(crash?.time.cast_signed())
+    }
+
+    /// Returns the operations of `anomaly` with at most `count` other events of its `window`.
+    pub(crate) fn excerpt(&self, anomaly: &Anomaly, window: Window, count: usize) -> Excerpt {
+        let mut anchors = moments(anomaly);
+        anchors.extend(self.crash_time(anomaly));
+        // The lines of one burst have the same distance, so a stack trace keeps its first lines.
+        let distance =
+            |it: &Event| anchors.iter().map(|at| at.abs_diff(it.time) / 250_000_000).min();
+        let mut ranked = BTreeMap::new();
+        for change in self.changes.iter().filter(|it| window.contains(it.time)) {
+            ranked.insert((0, distance(change), ranked.len()), change.clone());
+        }
+        let mut repeats = BTreeMap::<String, usize>::new();
+        for mut line in self.sample_logs(window).filter(|it| !it.text.trim().is_empty()) {
+            let shape = message_shape(&line.text);
+            line.is_unusual = self.is_unusual(&shape);
+            let seen = repeats.entry(shape + &line.node).or_default();
+            *seen += 1;
+            let rank = if *seen > REPEATS_MAX { 2 } else { u8::from(!line.is_unusual) };
+            ranked.insert((rank, distance(&line), ranked.len()), line);
+        }
+        let (is_complete, mut in_file_order) = (ranked.len() <= count, vec![None; ranked.len()]);
+        for ((_, _, index), event) in ranked.into_iter().take(count) {
+            in_file_order[index] = Some(event);
+        }
+        let mut events: Vec<Event> = in_file_order.into_iter().flatten().collect();
+        for (name, operation) in named(anomaly).into_iter().take(SHOWN) {
+            add_operation(&mut events, name, operation);
+        }
+        sort(&mut events);
+        Excerpt { events, is_complete }
+    }
+
+    /// Returns the time and the operations that `filter` selects, each with its name in the counterexample.
+    pub(super) fn select<'a>(
+        &'a self,
+        filter: &'a Filter,
+    ) -> (Window, Vec<(&'a str, &'a Operation)>) {
+        let mut window = filter.counterexample.as_ref().and_then(|it| self.window_of(it));
+        let witness = filter.counterexample.as_ref().map(named).unwrap_or_default();
+        let mut operations = Vec::new();
+        for operation in self.history.operations() {
+            let name = witness
+                .iter()
+                .find(|(_, it)| it.invoked == operation.invoked)
+                .map(|(name, _)| *name);
+            let is_selected = if filter.key.is_some() {
+                operation.key == filter.key
+            } else {
+                filter.all_operations
+            };
+            operations.extend(name.or(is_selected.then_some("")).map(|name| (name, operation)));
+        }
+        if let (None, Some(_), Some((_, first))) = (window, &filter.key, operations.first()) {
+            let last =
+                operations.iter().map(|(_, it)| it.ended.unwrap_or(it.began)).max().unwrap_or(0);
+            window = Some(Window { from: first.began.cast_signed(), to: last.cast_signed() });
+        }
+        let Window { from, to } = window.unwrap_or(Window::ALL);
+        let nanos = |time: Duration| i64::try_from(time.as_nanos()).unwrap_or(i64::MAX);
+        (
+            Window { from: filter.from.map_or(from, nanos), to: filter.to.map_or(to, nanos) },
+            operations,
+        )
+    }
+
+    /// Returns all events of `window` by time. Logs are read as the result is consumed.
+    pub(super) fn merged(
+        &self,
+        filter: &Filter,
+        window: Window,
+        operations: &[(&str, &Operation)],
+    ) -> impl Iterator<Item = Event> {
+        let mut events = self.changes.clone();
+        for (name, operation) in operations {
+            add_operation(&mut events, name, operation);
+        }
+        events.retain(|it| window.contains(it.time) && filter.has_node(&it.node));
+        sort(&mut events);
+        let logs = self.logs.iter().filter(|it| filter.has_node(&it.node));
+        let lines =
+            logs.filter_map(move |it| it.lines(window, u64::MAX)).kmerge_by(|a, b| a.time < b.time);
+        let lines =
+            lines.map(|it| Event { is_unusual: self.is_unusual(&message_shape(&it.text)), ..it });
+        lines.merge_by(events, |a, b| a.time <= b.time)
+    }
+}
+
+impl Filter {
+    pub(super) fn has_node(&self, nodes: &str) -> bool {
+        self.nodes.is_empty()
+            || nodes.is_empty()
+            || nodes.split(',').any(|node| self.nodes.iter().any(|it| it == node))
+    }
+}
+
+/// Returns when the operations of a counterexample began and ended, in order.
+pub(crate) fn moments(anomaly: &Anomaly) -> Vec<i64> {
+    let mut times = Vec::new();
+    for operation in anomaly.witness.iter().filter(|it| !it.untimed) {
+        times.extend(
+            [operation.began, operation.ended.unwrap_or(operation.began)].map(u64::cast_signed),
+        );
+    }
+    times.sort_unstable();
+    times
+}
+
+fn add_operation(events: &mut Vec<Event>, name: &str, operation: &Operation) {
+    let name =
+        if name.is_empty() { format!("process {}", operation.process) } else { name.to_owned() };
+    let [node, key] = [&operation.node, &operation.key].map(|it| it.as_deref().unwrap_or_default());
+    let mut add = |time: u64, text| {
+        events.push(Event::new(time.cast_signed(), node, EventKind::Operation, text))
+    };
+    add(operation.began, format!("{name} begins: {key} {}", wording::request(operation)));
+    if let Some(ended) = operation.ended {
+        let error = operation.error.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
+        add(ended, format!("{name} ends: {key} {}{error}", wording::operation(operation)));
+    }
+}
