@@ -65,6 +65,8 @@ pub trait Workload: Send + Sync {
     fn choose_first(&self, _rng: ChaCha8Rng) -> Vec<Invocation> {
         self.first()
     }
+    /// Names a directory of the run, not yet created, for the output of programs that fail.
+    fn keep_output_in(&self, _directory: &std::path::Path) {}
     /// Returns the assertions that its clients have reported so far.
     fn assertions(&self) -> Assertions {
         Assertions::default()

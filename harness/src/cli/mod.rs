@@ -12,6 +12,7 @@ mod batch;
 mod bench;
 mod bisect;
 mod bugs;
+mod bundle;
 mod check;
 mod compare;
 mod console;
@@ -29,6 +30,7 @@ mod init;
 mod input;
 mod invocation;
 mod keyspace;
+mod logs;
 mod manual;
 mod marks;
 mod matrix;
@@ -100,6 +102,10 @@ enum Command {
     Replay(replay::ReplayArguments),
     /// Minimize the operations and faults of a failing run
     Shrink(shrink::ShrinkArguments),
+    /// Print a run's logs, faults and leaders on one clock
+    Logs(logs::LogsArguments),
+    /// Pack a run into a bug report that others can replay
+    Bundle(bundle::BundleArguments),
     /// Find the first build of a server that fails a suite
     Bisect(bisect::BisectArguments),
     /// Measure latency and throughput, up to saturation
@@ -217,6 +223,8 @@ fn run_command_line() -> u8 {
             replay::replay(&arguments).inspect_err(github::publish_failure)
         }
         Some(Command::Shrink(arguments)) => shrink::shrink(&arguments),
+        Some(Command::Logs(arguments)) => logs::logs(&arguments),
+        Some(Command::Bundle(arguments)) => bundle::bundle(&arguments),
         Some(Command::Bisect(arguments)) => bisect::bisect(&arguments),
         Some(Command::Bench(arguments)) => bench::bench(&arguments),
         Some(Command::Sweep(arguments)) => sweep::sweep(&arguments),

@@ -30,6 +30,9 @@ pub(crate) struct ReplayArguments {
     /// Directory for the new runs
     #[arg(long, value_name = "DIR", default_value = "runs")]
     runs: PathBuf,
+    /// Capture the traffic of each node, in pcap/ of the run directory
+    #[arg(long)]
+    pcap: bool,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(
         long = "network-mode",
@@ -53,12 +56,14 @@ pub(crate) struct ReplayArguments {
 
 /// Runs the plan of an earlier run again.
 pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
-    let ReplayArguments { plan: source, runs, tier, times, execution, judge, repeat } = arguments;
+    let ReplayArguments { plan: source, runs, tier, times, execution, judge, repeat, pcap } =
+        arguments;
     if crash::SavedState::is_in(source) {
         return super::crash_points::replay(source, *times);
     }
     let path = RunDirectory::open(source).map_or_else(|_| source.clone(), |run| run.plan());
-    let plan = read_plan(&path)?;
+    let mut plan = read_plan(&path)?;
+    plan.suite.pcap |= pcap;
     ground::check(&plan.suite, *tier)?;
     // The link `latest` will name the new run; the resolved path still names this plan.
     let path = path.canonicalize().unwrap_or(path);

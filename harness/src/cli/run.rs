@@ -76,8 +76,9 @@ fn run_one(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
     let (command, kept) = (command_name(), runs_option(&arguments.runs));
     let (tier, judged) = (arguments.tier.words(), arguments.judge.words());
     let healthy = if arguments.healthy { " --control" } else { "" };
+    let pcap = if arguments.pcap { " --pcap" } else { "" };
     let suite = shell_word(source);
-    let repeat = format!("{command} run {suite} --seed {seed}{healthy}{kept}{tier}{judged}");
+    let repeat = format!("{command} run {suite} --seed {seed}{healthy}{pcap}{kept}{tier}{judged}");
     let (directory, started) = create_directory(&plan, &arguments.runs)?;
     let done = carry_out(&plan, &directory, started, arguments.tier, &repeat, arguments.judge);
     github::publish_run(directory.path(), source);
@@ -171,7 +172,8 @@ fn record_and_judge(
         }
         done => done.map(|()| None).map_err(incomplete)?,
     };
-    let info = RunInfo { interrupted: interrupted.is_some(), ..info };
+    let started = progress.origin().unwrap_or(info.started);
+    let info = RunInfo { started, interrupted: interrupted.is_some(), ..info };
     let judge = {
         let (plan, directory, progress) = (plan.clone(), directory.clone(), progress.clone());
         move || {

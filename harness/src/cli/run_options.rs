@@ -27,6 +27,9 @@ pub(crate) struct RunOptions {
     /// Print the plan, and start nothing
     #[arg(long)]
     pub(super) plan_only: bool,
+    /// Capture the traffic of each node, in pcap/ of the run directory
+    #[arg(long)]
+    pub(super) pcap: bool,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(
         long = "network-mode",
@@ -43,7 +46,8 @@ pub(crate) struct RunOptions {
 impl RunOptions {
     /// Loads the suite `source`, without its bug if that is asked for.
     pub(super) fn load(&self, source: &str) -> Result<Suite, Failure> {
-        let suite = load_suite(source)?;
+        let mut suite = load_suite(source)?;
+        suite.pcap |= self.pcap;
         if self.healthy && suite.bug.is_none() {
             let message =
                 anyhow::anyhow!("--control disables a planted bug, but {} has none", suite.suite);
@@ -61,6 +65,7 @@ impl Default for RunOptions {
             runs: default_runs(),
             healthy: false,
             plan_only: false,
+            pcap: false,
             tier: Tier::default(),
             judge: JudgeArguments::default(),
         }

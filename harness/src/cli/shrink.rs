@@ -69,12 +69,12 @@ pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
     };
     let wanted = Wanted { checker: arguments.checker.as_deref(), anomaly: None };
     let smallest = how.carry_out(&directory, wanted, &print_error);
-    let Smallest { plan, kind } = smallest.map_err(|error| {
+    let Smallest { plan, kind, rate } = smallest.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;
-    trials::write_yaml(&plan, &out).map_err(Failure::usage)?;
     let (told, faults) = (told(&plan), faults_of(&plan));
     say(&format!("{kind}: {told}, {faults}, in {:.0?}", begun.elapsed()))?;
+    say(&format!("Fails   in {rate}"))?;
     say(&format!("Plan    {}", out.display()))?;
     let (command, tier) = (command_name(), arguments.tier.words());
     say(&format!("Repeat  {command} replay {}{tier}", results::shell_word(&out)))?;

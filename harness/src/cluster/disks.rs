@@ -5,7 +5,7 @@ use std::sync::Arc;
 use anyhow::Result;
 use rand::RngExt;
 use sandbox::disk::recording::Model;
-use sandbox::disk::{Erased, Hits, Lost, Orders, RestoredState, Trace};
+use sandbox::disk::{Erased, Hits, LossReport, Orders, RestoredState, Trace};
 use sandbox::process::ExitEvidence;
 
 use crate::cluster::instance::{DataLocation, Request};
@@ -64,7 +64,7 @@ impl Disk<'_> {
 
     /// Discards what a killed node had not synced, except for a part drawn from the run's seed. Also
     /// returns the limits of the simulation that bear on the result.
-    pub(crate) fn lose_power(&mut self, fault: u64) -> Result<(Lost, Vec<String>)> {
+    pub(crate) fn lose_power(&mut self, fault: u64) -> Result<(LossReport, Vec<String>)> {
         let (seed, stream) =
             (Seed(self.plan.seed), format!("power/{fault}/{}", self.node.probe.node.name));
         let request =

@@ -11,6 +11,8 @@ use workloads::Standing;
 use super::Cluster;
 use crate::cluster::probe::Probe;
 use crate::cluster::tasks::{JoinSet, join_all};
+use crate::plan::fault::{AnyFault, Tag};
+use crate::plan::targets::Capability;
 
 /// How long a node may take to say whether it leads. It is short, because a paused node uses all of it.
 const ANSWER: Duration = Duration::from_millis(100);
@@ -79,7 +81,38 @@ impl LeaderQuery {
 const NO_ANSWER: &str = "nodes have not reported yet whether they are the leader; the target's `leader` check may be \
                          slow, or a `client-partition` blocks the query";
 
+/// Asks a node again and again whether it leads, for the journal. The pauses grow with the cost of a query.
+async fn watch_role(probe: Probe, nodes: u32) {
+    const TICK: Duration = Duration::from_millis(100);
+    /// All queries together take at most one part in this many of one CPU's time.
+    const COST_FACTOR: u32 = 40;
+    let (mut cost, mut due, mut epoch) = (Duration::MAX, Instant::now(), probe.journal.epoch());
+    loop {
+        let (name, asked) = (&probe.node.name, Instant::now());
+        let may_be_deposed = probe.journal.leads(name) && epoch != probe.journal.epoch();
+        if (asked >= due || may_be_deposed) && probe.journal.running_since(name).is_some() {
+            epoch = probe.journal.epoch();
+            if probe.role(probe.request_timeout()).await.is_ok() {
+                cost = cost.min(asked.elapsed());
+                due = asked + cost * nodes * COST_FACTOR;
+            }
+        }
+        sleep(TICK).await;
+    }
+}
+
 impl Cluster {
+    /// Records leader changes until the result is dropped.
+    pub(crate) fn watch_leaders(&self) -> JoinSet<()> {
+        let (mut tasks, nodes) = (JoinSet::default(), self.nodes.len() as u32);
+        // Blocked queries would count as evidence that a partition has reached clients.
+        let blocks_clients = self.plan.faults.iter().any(|it| it.act.has(Tag::BlocksClients));
+        if nodes > 1 && !blocks_clients && self.plan.suite.cluster.supports(Capability::Leader) {
+            self.nodes.values().for_each(|node| tasks.spawn(watch_role(node.probe.clone(), nodes)));
+        }
+        tasks
+    }
+
     /// Returns the nodes that claim to lead, the most credible one first: a partitioned node may have been deposed.
     /// Among the leaders of several roles, the order of `nodes` decides.
     fn leaders(&self, standings: &Standings, nodes: &[String]) -> Vec<String> {

@@ -20,7 +20,7 @@ const FENCE: u64 = u64::MAX;
 
 /// The network of a cluster. Each change belongs to a numbered fault, and the changes of all faults add up.
 pub struct Links {
-    pub(super) network: Network,
+    pub(crate) network: Network,
     faults: NetworkFaults,
     /// The packet filters in the nodes' namespaces, created when a port is first blocked.
     firewalls: BTreeMap<String, Firewall>,

@@ -38,6 +38,7 @@ use ::sandbox::process::{ExitEvidence, StateEvidence};
 use anyhow::{Context, Result};
 use futures_util::future::pending;
 use futures_util::stream::{FuturesUnordered, StreamExt};
+use results::events::EventKind;
 use workloads::antithesis::Assertions;
 
 use crate::cluster::instance::{ProcessOrder, Request};
@@ -61,6 +62,8 @@ use node::{Excuse, Node};
 
 /// How long a node may take to answer a new client.
 const GREETING_TIMEOUT: Duration = Duration::from_millis(250);
+/// A leader stops after its followers. Otherwise it may pick one as its successor, and wait for it in vain.
+const LEADER_STOP_DELAY: Duration = Duration::from_millis(400);
 
 /// The nodes under test. It controls their processes, and hands out their [links](Cluster::links) and
 /// [disks](Cluster::disk).
@@ -189,11 +192,17 @@ impl Cluster {
 
     /// Stops a node (SIGSTOP). Returns `None` if it had ended by itself.
     pub async fn pause(&mut self, name: &str) -> Result<Option<StateEvidence>> {
-        self.signal(name, ProcessOrder::Pause).await
+        let evidence = self.signal(name, ProcessOrder::Pause).await?;
+        if evidence.is_some() {
+            self.node(name)?.record(EventKind::Pause, "");
+        }
+        Ok(evidence)
     }
 
     /// Continues a stopped node (SIGCONT). Returns `None` if it has ended meanwhile.
     pub async fn resume(&mut self, name: &str) -> Result<Option<StateEvidence>> {
+        // The node may answer clients before the evidence is complete.
+        self.node(name)?.record(EventKind::Resume, "");
         self.signal(name, ProcessOrder::Resume).await
     }
 
@@ -261,7 +270,11 @@ impl Cluster {
 
     /// Stops the cluster, and returns the assertions of each node that has reported any.
     pub(crate) async fn stop_with_assertions(&mut self) -> Result<BTreeMap<String, Assertions>> {
+        let has_peers = self.nodes.len() > 1;
         let stops = self.nodes.iter_mut().map(|(name, node)| async move {
+            if has_peers && node.probe.journal.leads(name) {
+                tokio::time::sleep(LEADER_STOP_DELAY).await;
+            }
             node.stop().await.with_context(|| format!("failed to stop node {name}"))
         });
         join_all(stops).await.into_iter().collect::<Result<()>>()?;

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
+use results::events::Journal;
 use workloads::{BoxFuture, Standing};
 
 use crate::cluster::machine::Machine;
@@ -20,6 +21,7 @@ use crate::plan::targets::{NodeContext, NodeGroup};
 pub(crate) struct Probe {
     pub(crate) target: Arc<dyn Target>,
     pub(crate) node: Arc<NodeContext>,
+    pub(super) journal: Journal,
     /// Whether the node is shutting down for a restart. Its answers must not be taken for those of the next process.
     pub(super) is_stopping: Arc<AtomicBool>,
 }
@@ -43,7 +45,12 @@ impl Probe {
             timeouts,
             machine,
         };
-        Probe { target, node: Arc::new(node), is_stopping: Arc::default() }
+        Probe {
+            target,
+            node: Arc::new(node),
+            journal: Journal::default(),
+            is_stopping: Arc::default(),
+        }
     }
 
     /// Returns an error unless the node serves clients.
@@ -61,7 +68,10 @@ impl Probe {
     }
 
     pub(crate) async fn role(&self, timeout: Duration) -> Result<Standing> {
-        self.bounded(timeout, self.target.role(&self.node, timeout)).await
+        let asked = std::time::Instant::now();
+        let standing = self.bounded(timeout, self.target.role(&self.node, timeout)).await?;
+        self.journal.record_role(&self.node.name, asked, standing.leads);
+        Ok(standing)
     }
 
     pub(crate) async fn promote(&self, timeout: Duration) -> Result<()> {

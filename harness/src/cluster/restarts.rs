@@ -83,6 +83,7 @@ impl Cluster {
             }
             sleep(POLL_INTERVAL).await;
         };
+        node.record_exit(shutdown.exit);
         node.shutdowns.insert(fault, shutdown);
         node.probe.is_stopping.store(false, Ordering::Relaxed);
         let program = node.restart.take().and_then(|it| it.program);

@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, bail};
 use itertools::Itertools as _;
 use results::RunDirectory;
+use results::events::Journal;
 use sandbox::image::{Guest, Image, Rootfs};
 use tokio::time::{Instant, sleep};
 use workloads::Driver;
@@ -55,6 +56,11 @@ impl Cluster {
             cluster.nodes.insert(name.clone(), node);
         }
         Ok(cluster)
+    }
+
+    /// Records the processes and leaders of this cluster from now on.
+    pub(crate) fn record_to(&mut self, journal: &Journal) {
+        self.nodes.values_mut().for_each(|node| node.probe.journal = journal.clone());
     }
 
     /// Starts the members for the first time, and sets them up.
@@ -172,7 +178,11 @@ impl Cluster {
             let rootfs = self.mount_image(&probe.node, &launch).with_context(failed)?;
             Runner::Local(Box::new(Instance::create(setup, network, rootfs)?))
         };
-        Ok(Node::new(probe, launch, runner, directory))
+        let mut node = Node::new(probe, launch, runner, directory);
+        if let Some(image) = &node.probe.node.group().image {
+            node.image = Some(format!("image {image}, {}", Image::open(image)?.digest()));
+        }
+        Ok(node)
     }
 
     /// Mounts the node's image, if it has one.
@@ -234,7 +244,12 @@ impl Cluster {
             timeouts: self.timeouts,
             machine: Arc::new(machine),
         };
-        Ok(Probe { target, node: Arc::new(node), is_stopping: Arc::default() })
+        Ok(Probe {
+            target,
+            node: Arc::new(node),
+            journal: Journal::default(),
+            is_stopping: Arc::default(),
+        })
     }
 }
 

@@ -7,9 +7,12 @@
 
 use std::collections::BTreeMap;
 
-use sandbox::disk::Lost;
+use sandbox::disk::{LossReport, Lost};
 
 use super::prelude::*;
+
+/// So many changed files of a node are named in the evidence.
+const FILES_NAMED_MAX: usize = 20;
 
 pub(super) struct PowerLoss {
     nodes: Vec<String>,
@@ -45,11 +48,20 @@ impl Fault for PowerLoss {
 
 /// Discards what the killed `node` had not synced, and describes that.
 pub(super) fn discard_unsynced(cx: &mut FaultContext<'_>, node: &str) -> Result<String> {
-    let (Lost { bytes, files, names }, limits) = cx.cluster.disk(node)?.lose_power(cx.fault)?;
+    let (LossReport { total: Lost { bytes, files, names }, files: mut changed }, limits) =
+        cx.cluster.disk(node)?.lose_power(cx.fault)?;
     for limit in limits {
         cx.evidence.note_unchecked(&limit);
     }
-    Ok(format!("it lost {bytes} unsynced bytes in {files} files, and {names} directory changes"))
+    if changed.len() > FILES_NAMED_MAX {
+        let more = changed.split_off(FILES_NAMED_MAX).len();
+        changed.push(format!("{more} more"));
+    }
+    let changed =
+        if changed.is_empty() { String::new() } else { format!(" ({})", changed.join(", ")) };
+    Ok(format!(
+        "it lost {bytes} unsynced bytes in {files} files, and {names} directory changes{changed}"
+    ))
 }
 
 #[async_trait]

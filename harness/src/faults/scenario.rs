@@ -54,6 +54,7 @@ impl ScenarioSpec {
             seed,
             repeat: self.repeat,
             timeout: self.timeout,
+            round: None,
             steps: self.steps().to_vec(),
         }
     }

@@ -1,7 +1,7 @@
 //! The time base of a run: nanoseconds since its beginning, on the system's monotonic clock.
 //!
 //! All times in histories, histograms and reports use it, so that any two of them can be
-//! subtracted. The wall clock is used only for the names of run directories, because it may step
+//! subtracted. The wall clock is used only for the origin and the names of run directories, because it may step
 //! backwards. (Clock faults affect only the wall clocks of nodes, see
 //! [`skew`](sandbox::clock).)
 
@@ -11,12 +11,14 @@ use std::time::{Duration, Instant};
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
     start: Instant,
+    /// The wall-clock time at zero.
+    pub(crate) origin: jiff::Timestamp,
 }
 
 impl Clock {
     /// Starts a clock at zero.
     pub fn start() -> Clock {
-        Clock { start: Instant::now() }
+        Clock { start: Instant::now(), origin: jiff::Timestamp::now() }
     }
 
     /// Returns the nanoseconds since the start, never less than an earlier call.

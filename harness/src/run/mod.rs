@@ -13,6 +13,7 @@ pub mod arrivals;
 mod assertions;
 pub(crate) mod bench;
 mod bounded_client;
+mod captures;
 pub(crate) mod clients;
 pub mod clock;
 mod drain;
@@ -45,8 +46,9 @@ mod working_phases;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Context, Result, anyhow};
 use results::RunDirectory;
+use results::events::Journal;
 use tokio::time::Instant;
 use workloads::{Invocation, Workload};
 
@@ -76,13 +78,21 @@ const LARGE_MEGABYTES: u64 = 100;
 /// Executes `plan`, and leaves its history and logs in `directory`.
 pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> Result<()> {
     progress.phase("starting");
-    let cluster = Cluster::start(plan, directory).await?;
-    tokio::select! {
+    let mut cluster = Cluster::create(plan, directory).await?;
+    let journal = Journal::create(directory, &plan.suite.node_names());
+    let journal =
+        journal.with_context(|| format!("failed to create {}", directory.events().display()))?;
+    cluster.record_to(&journal);
+    let captures = captures::Captures::start(&mut cluster, directory)?;
+    cluster.launch().await?;
+    let result = tokio::select! {
         // A lost host takes its node along, which must not be reported as a silent node.
         biased;
         loss = cluster.lost_host() => Err(loss),
-        done = conduct(plan, directory, progress, cluster) => done,
-    }
+        done = conduct(plan, directory, progress, cluster, &journal) => done,
+    };
+    captures.finish(progress);
+    result
 }
 
 /// Takes a cluster that was started through all phases, and stops it.
@@ -91,10 +101,16 @@ async fn conduct(
     directory: &RunDirectory,
     progress: &Progress,
     cluster: Cluster,
+    journal: &Journal,
 ) -> Result<()> {
     let clients = await_service(plan, &cluster).await?;
     let scrapers = marks::Scrapers::start(&plan.suite, &cluster);
-    let recorder = Recorder::create(&directory.history(), Clock::start())?;
+    for workload in &clients.workloads {
+        workload.keep_output_in(&directory.outputs());
+    }
+    let (leader_watch, clock) = (cluster.watch_leaders(), Clock::start());
+    journal.record_origin(clock.beginning().into_std(), clock.origin);
+    let recorder = Recorder::create(&directory.history(), clock)?;
     progress.follow(recorder.clone());
     let is_appointed = plan.suite.cluster.is_appointed();
     let primary = plan.suite.node_names().into_iter().next().filter(|_| is_appointed);
@@ -140,6 +156,7 @@ async fn conduct(
     conductor.record_late_stall()?;
     let Conductor { cluster, recorder, nemesis, clients, is_complete, .. } = &mut conductor;
     progress.phase("stopping");
+    drop(leader_watch);
     let counters = scrapers.finish().await;
     let mut marks = assertions::record(nemesis, cluster.stop_with_assertions().await?, clients)?;
     nemesis.search_logs(cluster, directory)?;

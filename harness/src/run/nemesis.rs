@@ -31,7 +31,7 @@ use checker::{Event, Function, Kind, Note, Process, Value};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use self::notes::{describe, given_up};
+use self::notes::{describe, describe_request, given_up};
 use crate::cluster::Cluster;
 use crate::cluster::catch_up::{self, Back, Recovery, Standings, Watch};
 use crate::cluster::tasks::JoinHandle;
@@ -181,7 +181,7 @@ impl Nemesis {
 
     /// Injects `fault`, or holds it back until that is allowed.
     pub async fn begin(&mut self, cluster: &mut Cluster, fault: &PlannedFault) -> Result<()> {
-        self.record(Kind::Invoke, "begin", describe(fault))?;
+        self.record(Kind::Invoke, "begin", describe_request(fault))?;
         self.begin_or_wait(cluster, fault.clone()).await
     }
 

@@ -55,6 +55,11 @@ impl Progress {
         self.lock().recorder = Some(recorder);
     }
 
+    /// Returns the wall-clock time at which the history began, if it has.
+    pub(crate) fn origin(&self) -> Option<jiff::Timestamp> {
+        Some(self.lock().recorder.as_ref()?.clock().origin)
+    }
+
     /// Finishes the history of a run that was stopped. *Returns* whether there is one.
     pub fn finish_history(&self) -> bool {
         let state = self.lock();

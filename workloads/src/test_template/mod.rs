@@ -221,6 +221,10 @@ impl Workload for TestTemplate {
         pick(&self.first(), &mut rng).into_iter().collect()
     }
 
+    fn keep_output_in(&self, directory: &std::path::Path) {
+        self.0.outputs.get_or_init(|| directory.to_owned());
+    }
+
     fn assertions(&self) -> Assertions {
         self.0.assertions()
     }

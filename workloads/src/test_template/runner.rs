@@ -1,12 +1,12 @@
 //! Runs the programs of a test template, each in its own process group.
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
+use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use checker::Value;
@@ -23,6 +23,8 @@ use crate::generator::Invocation;
 
 /// How much of the end of a program's output is searched for its last line.
 const TAIL_BYTES: u64 = 4096;
+/// The output of so many failures of each program is kept.
+const OUTPUTS_MAX: usize = 20;
 
 /// What all clients of a template share.
 pub(super) struct Shared {
@@ -30,6 +32,8 @@ pub(super) struct Shared {
     pub(super) quiet: QuietRequests,
     /// Whether a program that may change data was killed for taking too long.
     pub(super) has_stopped_program: AtomicBool,
+    /// The directory for the output of failed programs.
+    pub(super) outputs: OnceLock<PathBuf>,
     /// Locked by a serial driver, and shared by parallel ones.
     drivers: RwLock<()>,
     assertions: Mutex<Assertions>,
@@ -43,6 +47,7 @@ impl Shared {
             options,
             quiet: QuietRequests::default(),
             has_stopped_program: AtomicBool::new(false),
+            outputs: OnceLock::new(),
             drivers: RwLock::default(),
             assertions: Mutex::default(),
             setups: Mutex::default(),
@@ -142,6 +147,10 @@ impl Runner {
         let assertions = log.read()?;
         let violation = assertions.iter().find_map(|(_, it)| it.violation.clone());
         let line = ["stderr", "stdout"].iter().find_map(|it| last_line(&scratch.path().join(it)));
+        if violation.is_some() || status.is_some_and(|it| !it.success()) {
+            // The failure counts even if its output cannot be kept.
+            let _ = self.keep_output(name, scratch.path());
+        }
         if name.starts_with(FIRST) {
             lock(&self.shared.setups).push((log, scratch));
         } else {
@@ -155,6 +164,21 @@ impl Runner {
                 Completion::Fail(format!("{status}: {}", line.unwrap_or_default()))
             }
         })
+    }
+
+    fn keep_output(&self, name: &str, scratch: &Path) -> io::Result<()> {
+        let Some(directory) = self.shared.outputs.get() else { return Ok(()) };
+        std::fs::create_dir_all(directory)?;
+        let create = |number| {
+            File::create_new(directory.join(format!("{number:02}-{}.log", name.replace('/', "-"))))
+                .ok()
+        };
+        let Some(mut file) = (1..=OUTPUTS_MAX).find_map(create) else { return Ok(()) };
+        for stream in ["stdout", "stderr"] {
+            writeln!(file, "--- {stream} of {name}, run against {}", self.node)?;
+            io::copy(&mut File::open(scratch.join(stream))?, &mut file)?;
+        }
+        Ok(())
     }
 
     /// Starts a program. Its output goes to files, because its children could keep a pipe open.

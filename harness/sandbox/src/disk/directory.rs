@@ -17,7 +17,7 @@ use super::copy::{copy_entries, count_changed, mirror};
 use super::corruption::corrupt;
 use super::erase::files_below;
 use super::recording::{CrashPoint, Model, Recorder, RecorderOptions, Recording};
-use super::{Damage, Erased, Lost, MountedDisk, Remains, erase, lose_power};
+use super::{Damage, Erased, LossReport, Lost, MountedDisk, Remains, erase, power_loss};
 use crate::disk::CorruptionMode;
 
 /// A node's data directory. Changes of data require that the node is stopped, and a copy that it is paused.
@@ -152,18 +152,19 @@ impl DataDirectory {
         &self,
         append_holes: Option<bool>,
         rng: &mut ChaCha8Rng,
-    ) -> Result<(Lost, Vec<&'static str>)> {
+    ) -> Result<(LossReport, Vec<&'static str>)> {
         let has_holes = append_holes.unwrap_or(self.mounted.is_none());
         let remains = if has_holes { Remains::Some } else { Remains::Ordered };
         self.change("discard unsynced writes in", || {
             if let Some(disk) = &self.mounted {
-                let lost = disk.lose_power(remains, rng)?;
-                return Ok((lost, disk.limits(lost)));
+                let lost = disk.discard_unsynced(remains, rng)?;
+                let limits = disk.limits(lost.total);
+                return Ok((lost, limits));
             }
             // The ledger names files by their paths, and they are rewritten in place.
             files_below(&self.path)?.iter().try_for_each(|(path, _)| refuse_link(path))?;
             self.refuse_hard_links()?;
-            Ok((lose_power(&self.path, remains, rng)?, Vec::new()))
+            Ok((power_loss::discard_unsynced(&self.path, remains, rng)?, Vec::new()))
         })
     }
 

@@ -57,5 +57,5 @@ use pattern::glob;
 pub use pattern::{Breakpoint, FileOperation, FilePattern};
 pub use point::Point;
 pub use power::Outage;
-pub use power_loss::{Lost, lose_power};
+pub use power_loss::{LossReport, Lost, lose_power};
 pub use survival::Remains;

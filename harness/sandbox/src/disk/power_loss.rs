@@ -33,23 +33,70 @@ pub struct Lost {
     pub names: u64,
 }
 
+/// What a power loss discarded, and where.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct LossReport {
+    /// The sums.
+    pub total: Lost,
+    /// A description of each file that changed, such as `wal/1.log lost 512 bytes`.
+    pub files: Vec<String>,
+}
+
+impl LossReport {
+    /// Notes a name that referred to the file `before`, and now refers to `after`.
+    pub(super) fn note_name(&mut self, path: &str, before: Option<u64>, after: Option<u64>) {
+        let change = match (before, after) {
+            _ if before == after => return,
+            (_, None) => "vanished",
+            (None, _) => "came back",
+            _ => "is an older file again",
+        };
+        self.files.push(format!("{path} {change}"));
+    }
+
+    /// Notes the result of [`restore_file`].
+    pub(super) fn note_content(&mut self, path: &str, lost_bytes: Option<u64>) {
+        let Some(bytes) = lost_bytes else { return };
+        self.total.bytes += bytes;
+        self.total.files += 1;
+        self.files.push(if bytes == 0 {
+            format!("{path} has an older length")
+        } else {
+            format!("{path} lost {bytes} bytes")
+        });
+    }
+}
+
 /// Discards what a killed node had not synced. What survives of it is drawn from `rng` according to
 /// `remains`. *Returns* what was discarded: zeros if the directory is empty or does not exist.
 ///
 /// *Errors*: `WouldBlock` while the node runs; `NotFound` if there are files, but not those of a
 /// [`FaultyDisk`](super::FaultyDisk), so that it is unknown what was synced.
 pub fn lose_power(data: &Path, remains: Remains, rng: &mut impl Rng) -> io::Result<Lost> {
+    discard_unsynced(data, remains, rng).map(|report| report.total)
+}
+
+/// Carries out [`lose_power`], and also returns which files changed.
+pub(super) fn discard_unsynced(
+    data: &Path,
+    remains: Remains,
+    rng: &mut impl Rng,
+) -> io::Result<LossReport> {
+    let mut lost = LossReport::default();
     if super::count_entries(data)? == 0 {
-        return Ok(Lost::default());
+        return Ok(lost);
     }
     let room = Room::enter(data)?;
     let book = room.read()?;
-    let mut lost = Lost::default();
     let mut directories = Vec::new();
     for (path, directory) in book.directories() {
         let path = data.join(path);
         let seen = names_in(&path)?;
-        directories.push((path, seen, names_left(directory, remains, rng, &mut lost)));
+        let left = names_left(directory, remains, rng, &mut lost.total);
+        for name in seen.keys().chain(left.keys().filter(|it| !seen.contains_key(*it))) {
+            lost.note_name(name, seen.get(name).copied(), left.get(name).copied());
+        }
+        directories.push((path, seen, left));
     }
     restore_files(&book, &places(&room, &directories)?, &directories, remains, rng, &mut lost)?;
     take_names(&room, &directories)?;
@@ -110,7 +157,7 @@ fn restore_files(
     directories: &[Settled],
     remains: Remains,
     rng: &mut impl Rng,
-    lost: &mut Lost,
+    lost: &mut LossReport,
 ) -> io::Result<()> {
     let named: BTreeSet<FileId> =
         directories.iter().flat_map(|(_, _, left)| left.values().copied()).collect();
@@ -120,28 +167,26 @@ fn restore_files(
         let Some(place) = places.get(file) else { continue };
         let remains = if named.contains(file) { remains } else { Remains::Nothing };
         let ends: Vec<u64> = changes.iter().map(|it| it.number).chain([u64::MAX]).collect();
-        restore_file(changes, place, remains.choose(&ends, rng), remains, rng, lost)?;
+        let bytes = restore_file(changes, place, remains.choose(&ends, rng), remains, rng)?;
+        lost.note_content(&place.file_name().unwrap_or_default().to_string_lossy(), bytes);
     }
     Ok(())
 }
 
 /// Undoes the changes of the file at `place` that do not survive. Its length is not affected by those
-/// numbered `journal_end` or higher.
+/// numbered `journal_end` or higher. Returns the bytes lost, or `None` if the file stays as it is.
 pub(super) fn restore_file(
     changes: &[FileChange],
     place: &Path,
     journal_end: u64,
     remains: Remains,
     rng: &mut impl Rng,
-    lost: &mut Lost,
-) -> io::Result<()> {
+) -> io::Result<Option<u64>> {
     let file = File::options().read(true).write(true).open(place)?;
     let length = file.metadata()?.len();
     let survival = Unsynced { changes, length, journal_end }.draw(remains, rng);
-    let taken: Vec<u64> = changes.iter().zip(&survival.kept).filter_map(taken).collect();
-    lost.bytes += taken.iter().sum::<u64>();
-    lost.files += u64::from(!taken.is_empty());
-    rewind(&file, changes, &survival)
+    rewind(&file, changes, &survival)?;
+    Ok(changes.iter().zip(&survival.kept).filter_map(taken).reduce(|sum, bytes| sum + bytes))
 }
 
 /// Returns the number of bytes that a change lost, or `None` if all of it survived.

@@ -67,7 +67,7 @@ pub(in crate::cluster) enum Request {
     CopyDisk,
     /// Replaces the data with its copy. Answered by the number of files that had changed.
     RollBackDisk,
-    /// Discards what was not synced, except for a part drawn from the stream. Answered by `Lost`
+    /// Discards what was not synced, except for a part drawn from the stream. Answered by `LossReport`
     /// and the limits of the simulation that bear on it.
     LosePower { seed: Seed, stream: String, append_holes: Option<bool> },
     /// Leaves the systematic crash state with this number. Answered by a `RestoredState`.

@@ -62,6 +62,7 @@ impl Node {
 
     /// Sets the program for the next start. `None` is the first one, or for `schism node` the build of this run.
     pub(in crate::cluster) fn set_program(&mut self, program: Option<String>) -> Result<()> {
+        self.upgrade.clone_from(&program);
         let target = &self.probe.target;
         if let Some(launch) = target.relaunch(&self.probe.node, program.as_deref())? {
             return self.relaunch(launch);

@@ -2,6 +2,8 @@
 //! process means.
 
 mod control;
+mod identity;
+mod last_output;
 mod runner;
 mod server;
 
@@ -11,6 +13,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use nix::sys::signal::Signal;
+use results::events::EventKind;
 use sandbox::disk::Hits;
 use sandbox::process::ExitEvidence;
 
@@ -19,12 +22,10 @@ use crate::cluster::marks;
 use crate::cluster::members::MemberState;
 use crate::cluster::probe::Probe;
 use crate::cluster::restarts::{PendingRestart, Shutdown};
+use crate::cluster::tasks::JoinSet;
 use crate::plan::targets::{Capability, Launch};
 pub(super) use runner::Runner;
 pub(super) use server::instance_setup;
-
-/// How much of a log an error shows.
-const LOG_END_CHARS: usize = 400;
 
 /// One node of a cluster.
 #[expect(clippy::struct_excessive_bools, reason = "independent faults set them")]
@@ -35,6 +36,13 @@ pub(crate) struct Node {
     pub(super) client: SocketAddr,
     pub(crate) probe: Probe,
     pub(crate) launch: Launch,
+    /// The name and digest of its image.
+    pub(super) image: Option<String>,
+    /// The program with which a `restart` has replaced the first one.
+    upgrade: Option<String>,
+    identification: JoinSet<()>,
+    /// The length of the log at the last start.
+    log_start: u64,
     /// Whether the disk was erased, and the node has not been ready since.
     pub(super) has_new_disk: bool,
     pub(super) settles_new_disks: bool,
@@ -81,6 +89,10 @@ impl Node {
             client: probe.node.address,
             probe,
             launch,
+            image: None,
+            upgrade: None,
+            identification: JoinSet::default(),
+            log_start: 0,
             has_new_disk: false,
             settles_new_disks: false,
             restart: None,
@@ -101,7 +113,10 @@ impl Node {
     pub(super) async fn start(&mut self) -> Result<()> {
         // A killed node may not have saved its count of reached crash points, and the next one starts at zero.
         self.hits_before = self.hits().unwrap_or_default();
+        self.log_start = self.directory.join(LOG).metadata().map_or(0, |it| it.len());
+        self.record(EventKind::Start, "");
         self.runner.order::<()>(ProcessOrder::Start).await?;
+        self.identify();
         self.is_started = true;
         self.exit_on_old_copy = None;
         if self.allowed_exit.take().is_some() {
@@ -148,7 +163,10 @@ impl Node {
     /// Ends the process by `order`. If that times out, the run fails, and the late exit must not be
     /// reported as a crash.
     async fn end_process(&mut self, order: ProcessOrder) -> Result<Ended> {
-        self.runner.order(order).await.inspect_err(|_| self.is_started = false)
+        let ended: Ended =
+            self.runner.order(order).await.inspect_err(|_| self.is_started = false)?;
+        self.record_exit(ended.exit);
+        Ok(ended)
     }
 
     /// Returns how the node ended at the point it had orders for, or `None` if it has not reached
@@ -161,7 +179,7 @@ impl Node {
         if !self.is_started || self.hits()?.crashes <= self.hits_before.crashes {
             return Ok(None);
         }
-        let Ended { exit, .. } = self.runner.order(ProcessOrder::Kill).await?;
+        let Ended { exit, .. } = self.end_process(ProcessOrder::Kill).await?;
         let is_there = self.excuse(exit)? == Some(Excuse::ReachedPoint);
         self.is_started = !is_there;
         Ok(is_there.then_some(exit))
@@ -207,10 +225,11 @@ impl Node {
     /// Shuts the node down for good, and writes how it ended beside its log.
     pub(super) async fn stop(&mut self) -> Result<()> {
         if std::mem::take(&mut self.is_started) || self.restart.take().is_some() {
-            let Ended { exit, .. } = self.runner.order(ProcessOrder::Terminate).await?;
+            let Ended { exit, .. } = self.end_process(ProcessOrder::Terminate).await?;
             let noted = std::fs::write(self.directory.join("exit"), format!("{exit}\n"));
             noted.context("failed to record the node's exit status")?;
         }
+        while self.identification.join_next().await.is_some() {}
         if let Some(shapes) = self.runner.ask::<Option<String>>(Request::FileShapes)? {
             write_file(&self.directory.join("file-operations"), &shapes)?;
         }
@@ -232,26 +251,15 @@ impl Node {
 
     /// Returns how the process ended, if it did so by itself.
     pub(super) fn ended(&mut self) -> Result<Option<ExitEvidence>> {
-        Ok(self.runner.exit()?.filter(|_| self.is_started))
+        Ok(self.runner.exit()?.filter(|_| self.is_started).inspect(|exit| self.record_exit(*exit)))
     }
 
-    /// Returns the end of the last lines of the log, joined into one.
-    pub(super) fn end_of_log(&self) -> String {
-        let log = self.directory.join(LOG);
-        let text = std::fs::read(&log).unwrap_or_default();
-        let text = String::from_utf8_lossy(&text);
-        let lines: Vec<&str> =
-            text.lines().map(str::trim).rev().filter(|line| !line.is_empty()).take(3).collect();
-        if lines.is_empty() {
-            return format!("{} is empty", log.display());
-        }
-        let lines = lines.into_iter().rev().collect::<Vec<_>>().join(" / ");
-        let length = lines.chars().count();
-        if length <= LOG_END_CHARS {
-            return lines;
-        }
-        let end: String = lines.chars().skip(length - LOG_END_CHARS).collect();
-        format!("… {end}")
+    pub(super) fn record(&self, kind: EventKind, text: &str) {
+        self.probe.journal.record(&self.probe.node.name, kind, text);
+    }
+
+    pub(super) fn record_exit(&self, exit: ExitEvidence) {
+        self.record(EventKind::Exit, &exit.to_string());
     }
 }
 

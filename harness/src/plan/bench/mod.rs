@@ -204,6 +204,7 @@ impl Document {
             accept_first_start_failures: false,
             expect_recovery: None,
             swarm: false,
+            pcap: false,
             faults: Vec::new(),
         }
     }

@@ -23,6 +23,9 @@ use crate::plan::fault::{FilePattern, Tag};
 use crate::plan::schema::values::{DurationText, Selectors};
 use crate::plan::suite::{Mistake, Suite};
 
+/// The name of the evidence that holds the round in which a scenario started a fault.
+pub(crate) const ROUND: &str = "scenario round";
+
 /// The built-in scenarios by name.
 pub(crate) static LIBRARY: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> = LazyLock::new(|| {
     let yaml = serde_yaml::Deserializer::from_str(include_str!("library.yaml"));
@@ -42,6 +45,9 @@ pub struct ScenarioAct {
     pub(crate) repeat: bool,
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     pub(crate) timeout: Option<Duration>,
+    /// Every round repeats the random choices of the round with this number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) round: Option<usize>,
     pub(crate) steps: Vec<ScenarioStep>,
 }
 

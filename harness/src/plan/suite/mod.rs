@@ -119,6 +119,9 @@ pub struct Suite {
     /// Whether `schism crash-points` accepts failures after a crash before the first acknowledged update.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub accept_first_start_failures: bool,
+    /// Whether the traffic of each node is captured, as with `--pcap`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub pcap: bool,
     /// Whether each run uses a random subset of the faults, each faster by a random factor.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub swarm: bool,

@@ -85,6 +85,9 @@ pub struct Description {
     /// The command that starts a node, as a list of arguments.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub start: Vec<String>,
+    /// A command whose first line of output is the server's version, for reports.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub version: Vec<String>,
     /// The signal for a clean shutdown. The default is the image's `STOPSIGNAL`, or SIGTERM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>")]
@@ -218,6 +221,11 @@ impl Description {
             (own, _) => own.is_none(),
         };
         let inherits_operations = own.operations.is_empty() && has_same_client;
+        // The inherited command would report a program that does not run.
+        let starts_program =
+            own.start.is_empty() || own.start.iter().any(|it| it.contains("program"));
+        let version =
+            if own.version.is_empty() && starts_program { base.version } else { own.version };
         let start = if own.start.is_empty() { base.start } else { own.start };
         Description {
             like: None,
@@ -227,6 +235,7 @@ impl Description {
             volume: own.volume.or(base.volume),
             build: own.build,
             start,
+            version,
             stop_signal: own.stop_signal.or(base.stop_signal),
             stop_timeout: own.stop_timeout.or(base.stop_timeout),
             files: base.files.into_iter().chain(own.files).collect(),

@@ -81,6 +81,8 @@ pub struct Launch {
     /// The server's program, if `command` starts it through a shell. The target must then use the build
     /// that [the suite selects](crate::plan::suite::ClusterSpec::program) itself.
     pub program: Option<String>,
+    /// A command that prints the server's version, for reports.
+    pub version: Vec<String>,
     /// What to tell a user who lacks the program.
     pub install: Option<String>,
     /// The URL of the node's Prometheus metrics.
@@ -105,6 +107,7 @@ impl Launch {
             environment: BTreeMap::new(),
             files: BTreeMap::new(),
             program: None,
+            version: Vec::new(),
             install: None,
             metrics: None,
             stop_signal: None,

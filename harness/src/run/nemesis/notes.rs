@@ -33,3 +33,14 @@ pub(super) fn describe(fault: &PlannedFault) -> Note {
     }
     note
 }
+
+/// Describes a fault before its injection. If it follows the leader, its planned nodes are only placeholders.
+pub(super) fn describe_request(fault: &PlannedFault) -> Note {
+    let mut note = describe(fault);
+    if fault.leader.is_some() {
+        note.remove("sides");
+        note.insert("nodes".to_owned(), json!([]));
+        note.insert("description".to_owned(), json!("of nodes that depend on the leader"));
+    }
+    note
+}

@@ -52,7 +52,7 @@ impl Definition {
     pub(super) fn starts_program(&self, node: &str) -> bool {
         let launch = |program| {
             let launch = self.render_launch(self.example_variables(node), program).ok()?;
-            Some(Launch { program: None, ..launch })
+            Some(Launch { program: None, version: Vec::new(), ..launch })
         };
         launch(None) != launch(Some(""))
     }
@@ -78,6 +78,7 @@ impl Templates {
             files: self.map("files", &target.files)?,
             metrics: target.metrics.as_ref().map(|url| self.text("metrics", url)).transpose()?,
             program: target.program.clone(),
+            version: self.command("version", &target.version)?,
             stop_signal: target.stop_signal,
             stop_timeout: target.stop_timeout,
             private_tmp: target.private_tmp.unwrap_or(!target.roles.is_empty()),

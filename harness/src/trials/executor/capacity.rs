@@ -1,13 +1,16 @@
 //! Decides whether the machine bears another run.
 //!
 //! Runs differ a hundredfold in the processor time they need, so no fixed number fits. Another one starts whenever the
-//! processors have had time to spare.
+//! processors have had time to spare, unless the runs so far predict that it would use this up. Idle time alone
+//! misleads, because a cluster is idle until its first election.
 
 use std::num::NonZero;
 use std::time::{Duration, Instant};
 
 /// Over how long the load is measured. A run that was started before has begun to work by then.
 const WINDOW: Duration = Duration::from_millis(700);
+/// The weight of a window in the averages, which thus span about ten seconds.
+const SMOOTHING: f64 = 0.07;
 /// The share of its time that the machine must have been idle, unless the caller asks for another.
 pub(super) const IDLE_MIN: f64 = 0.25;
 /// The most runs for each processor. It limits memory, and holds where `/proc/stat` shows the host of a container.
@@ -19,11 +22,44 @@ pub(super) struct Capacity {
     idle_min: f64,
     measured: Instant,
     ticks: Ticks,
+    usage: Usage,
+}
+
+/// Moving averages of the number of runs, and of the busy share of the machine.
+struct Usage {
+    runs: f64,
+    busy: f64,
+}
+
+impl Usage {
+    /// Assumes that a run needs most of a CPU, until measurements outweigh that.
+    fn assumed(cpus: usize) -> Usage {
+        Usage { runs: cpus as f64, busy: 0.7 }
+    }
+
+    fn add(&mut self, runs: usize, busy: f64) {
+        self.runs += (runs as f64 - self.runs) * SMOOTHING;
+        self.busy += (busy - self.busy) * SMOOTHING;
+    }
+
+    fn predicted_idle(&self, runs: usize) -> f64 {
+        1.0 - self.busy / self.runs * runs as f64
+    }
+}
+
+fn cpus() -> usize {
+    std::thread::available_parallelism().map_or(1, NonZero::get)
 }
 
 impl Capacity {
     pub(super) fn new(jobs: Option<usize>, idle_min: f64) -> Capacity {
-        Capacity { jobs, idle_min, measured: Instant::now(), ticks: Ticks::now() }
+        Capacity {
+            jobs,
+            idle_min,
+            measured: Instant::now(),
+            ticks: Ticks::now(),
+            usage: Usage::assumed(cpus()),
+        }
     }
 
     /// Whether a run may start beside so many others.
@@ -35,9 +71,10 @@ impl Capacity {
             None => {
                 self.measured = Instant::now();
                 let before = std::mem::replace(&mut self.ticks, Ticks::now());
-                let processors = std::thread::available_parallelism().map_or(1, NonZero::get);
-                running < processors * RUNS_PER_PROCESSOR
-                    && self.ticks.has_idled_since(before, self.idle_min)
+                let idle = self.ticks.idle_since(before);
+                self.usage.add(running, 1.0 - idle);
+                running < cpus() * RUNS_PER_PROCESSOR
+                    && idle.min(self.usage.predicted_idle(running + 1)) > self.idle_min
             }
         }
     }
@@ -62,8 +99,8 @@ impl Ticks {
         Ticks { idle: fields().skip(3).take(2).sum(), all: fields().sum() }
     }
 
-    fn has_idled_since(self, before: Ticks, share: f64) -> bool {
-        self.idle - before.idle > share * (self.all - before.all)
+    fn idle_since(self, before: Ticks) -> f64 {
+        (self.idle - before.idle) / (self.all - before.all).max(1.0)
     }
 }
 
@@ -74,7 +111,16 @@ mod tests {
     #[test]
     fn only_the_time_since_the_last_look_counts() {
         let before = Ticks::parse("cpu  10 0 10 9000 0 0 0 0 0 0");
-        assert!(!Ticks::parse("cpu  80 0 30 9010 0 0 0 0 0 0").has_idled_since(before, IDLE_MIN));
-        assert!(Ticks::parse("cpu  50 0 30 9020 20 0 0 0 0 0").has_idled_since(before, IDLE_MIN));
+        assert!(Ticks::parse("cpu  80 0 30 9010 0 0 0 0 0 0").idle_since(before) < IDLE_MIN);
+        assert!(Ticks::parse("cpu  50 0 30 9020 20 0 0 0 0 0").idle_since(before) > IDLE_MIN);
+    }
+
+    #[test]
+    fn a_moment_of_idleness_admits_no_run_that_the_machine_cannot_sustain() {
+        let mut usage = Usage::assumed(2);
+        (0..3).for_each(|_| usage.add(2, 0.1));
+        assert!(usage.predicted_idle(3) < IDLE_MIN, "the clusters may only be starting");
+        (0..40).for_each(|_| usage.add(2, 0.1));
+        assert!(usage.predicted_idle(6) > IDLE_MIN);
     }
 }

@@ -8,7 +8,7 @@ use results::explore::{Bug, Replays};
 
 use super::Explorer;
 use crate::trials::shrink::{Shrink, Wanted, faults_of, told};
-use crate::trials::{Kind, read_plan, write_yaml};
+use crate::trials::{Kind, read_plan};
 
 /// How often a plan is run, all at once, to see whether it shows the bug.
 const TRIES: usize = 3;
@@ -91,6 +91,5 @@ fn shrunk(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     };
     let wanted = Wanted { checker: Some(&bug.checker), anomaly: Some(&bug.anomaly) };
     let plan = shrink.carry_out(&run, wanted, &|_| {})?.plan;
-    write_yaml(&plan, &shrink.out)?;
     Ok(FollowUp::Shrunk(format!("to {}, {}", told(&plan), faults_of(&plan))))
 }

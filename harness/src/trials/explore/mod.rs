@@ -7,7 +7,7 @@
 //!
 //! A second thread follows up one bug at a time, so that the search for others goes on.
 //!
-//! Half of the runs are generated afresh. The others keep three quarters of the choices of a run that reached a
+//! The built-in scenarios come first. Half of the later runs are generated afresh. The others keep three quarters of the choices of a run that reached a
 //! rare mark. A mark becomes less rare with each run that reaches it or is mutated for it. Random faults often
 //! miss, so runs that are unknown only because of `faults` or `reaping` count as valid for the exit code. The
 //! exit code is 1 if any invocation found a bug, 255 after an interrupt or five incomplete runs in a row, and 2
@@ -41,7 +41,7 @@ use attempt::Attempt;
 use follow_up::FollowUp;
 
 /// The idle share of the processors from which another run starts. No run promises answers in time, so little will do.
-const IDLE_MIN: f64 = 0.05;
+const IDLE_MIN: f64 = 0.15;
 /// After so many runs in a row that did not complete, no later one is likely to.
 const ERRORS_MAX: usize = 5;
 /// The time limit of the checkers in each run, so that a hard search does not hold up the others.
@@ -162,9 +162,13 @@ impl<'s> Search<'s> {
 
     fn run_attempts(&self, new_bug: &Sender<()>) -> Result<()> {
         let (explorer, executor) = (self.explorer, self.explorer.run_executor());
+        let opening = space::Opening::of(&self.state().space);
+        for note in &opening.notes {
+            (explorer.report)(note);
+        }
         let attempts = (0..explorer.seeds.map_or(u64::MAX, Seeds::count)).map(|_| {
             let mut state = self.state();
-            let (plan, choices) = state.draw();
+            let (plan, choices) = state.draw(&opening);
             Attempt { plan, choices, scratch: explorer.scratch().join(state.drawn.to_string()) }
         });
         let work = |attempt: &Attempt| match executor.run_plan(&attempt.plan, &attempt.scratch) {

@@ -6,11 +6,11 @@ use std::io::{BufRead, BufReader, Read};
 
 use itertools::Itertools as _;
 use results::RunDirectory;
+use results::events::message_shape;
 
 /// These bound the time for a run with verbose logs, and the size of the corpus.
 const FILE_BYTES_MAX: u64 = 8 << 20;
 const SHAPES_MAX: usize = 500;
-const WORDS_MAX: usize = 16;
 
 /// Returns the distinct shapes in the files of `nodes`.
 pub(super) fn collect(run: &RunDirectory, nodes: &[String]) -> BTreeSet<String> {
@@ -23,25 +23,19 @@ pub(super) fn collect(run: &RunDirectory, nodes: &[String]) -> BTreeSet<String> 
     };
     let files = lines("file-operations").map(|it| format!("file: {it}"));
     files
-        .chain(lines("node.log").map(|it| format!("log: {}", shape(&it))))
+        .chain(lines("node.log").map(|it| format!("log: {}", message_shape(&it))))
         .unique()
         .take(SHAPES_MAX)
         .collect()
 }
 
-/// Returns the first words of `line`, without those that have a digit: times, ids, addresses and counts.
-fn shape(line: &str) -> String {
-    let words = line.split(|it: char| !it.is_alphanumeric() && !"_-/".contains(it));
-    words.filter(|it| it.len() > 2 && !it.contains(char::is_numeric)).take(WORDS_MAX).join(" ")
-}
-
 #[cfg(test)]
 mod tests {
-    use super::shape;
+    use super::message_shape;
 
     #[test]
     fn a_shape_keeps_the_message_and_drops_its_variables() {
         let line = "2026-01-02T03:04:05Z [warn] peer 8e9e05c5 (n2, 10.0.0.2:80) is slow: 12 ms in /runs/7/abc";
-        assert_eq!(shape(line), "warn peer slow");
+        assert_eq!(message_shape(line), "warn peer slow");
     }
 }

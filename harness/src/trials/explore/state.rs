@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::corpus::Corpus;
 use crate::plan::Plan;
 use crate::plan::seed::Seed;
-use crate::trials::explore::space::{Choices, Space};
+use crate::trials::explore::space::{Choices, Opening, Space};
 use crate::trials::read;
 
 const FORMAT: u64 = 1;
@@ -20,7 +20,7 @@ const FORMAT: u64 = 1;
 pub(crate) struct State {
     format: u64,
     pub(crate) results: Exploration,
-    space: Space,
+    pub(super) space: Space,
     /// The number of runs that were drawn, finished or not.
     pub(super) drawn: u64,
     pub(super) corpus: Corpus,
@@ -71,11 +71,16 @@ impl State {
     }
 
     /// Draws the next run.
-    pub(super) fn draw(&mut self) -> (Plan, Choices) {
+    pub(super) fn draw(&mut self, opening: &Opening) -> (Plan, Choices) {
         self.drawn = self.drawn.wrapping_add(1);
         let mut rng = Seed(self.results.seed).stream(&format!("explore/{}", self.drawn));
-        let parent = self.corpus.parent(&mut rng);
-        let mut choices = Choices::new(rng, parent);
+        let mut choices =
+            if let Some(recipe) = opening.recipes.get(self.drawn.wrapping_sub(1) as usize) {
+                Choices::following(rng, recipe.clone())
+            } else {
+                let parent = self.corpus.parent(&mut rng);
+                Choices::new(rng, parent)
+            };
         (self.space.draw(&mut choices), choices)
     }
 }

@@ -179,6 +179,7 @@ fn named<'d, T>(
 /// Returns the suite of a cell.
 pub(super) fn together((row, of): (&str, &Row), (column, under): (&str, &Column)) -> Suite {
     Suite {
+        pcap: false,
         explore_workloads: Vec::new(),
         suite: format!("{row}-{column}"),
         about: format!("{} {}", of.about, under.about),

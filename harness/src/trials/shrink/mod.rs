@@ -13,7 +13,7 @@
 //! is found reliably if many copies of the script run at once, each on keys of its own
 //! ([`Plan::copies`]). So few anomalies need a hundred operations.
 //!
-//! A long schedule is first halved ([`halving`]).
+//! A long schedule is first halved ([`halving`]), and a [`scenario`] is shrunk in its own way.
 //! If no script shows the anomaly, clients keep their generators, and only faults are left out.
 //! Each step is a real run, so the search has a time budget, and the best plan found within it is
 //! the result.
@@ -22,6 +22,8 @@
 //! (`ddmin`).
 
 mod halving;
+mod rates;
+mod scenario;
 mod story;
 
 use std::cmp::Reverse;
@@ -29,7 +31,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail};
+use anyhow::{Result, anyhow};
 use checker::shrink::minimal;
 use checker::{Anomaly, Finding};
 use itertools::Itertools as _;
@@ -37,11 +39,12 @@ use results::RunDirectory;
 use workloads::Speaks;
 
 use crate::plan::Plan;
-use crate::plan::configuration;
 use crate::plan::schedule::PlannedFault;
 use crate::trials;
 use crate::trials::Kind;
 use crate::trials::executor::{Executor, Stop};
+use rates::Rate;
+use scenario::scenario_of;
 use story::{Story, Told, with_faults};
 
 /// The longest idle times to try, shortest first.
@@ -95,6 +98,7 @@ pub(crate) struct Smallest {
     pub(crate) plan: Plan,
     /// The anomaly that the plan shows.
     pub(crate) kind: Kind,
+    pub(crate) rate: Rate,
 }
 
 /// Error for a run that has no violation to shrink.
@@ -114,7 +118,8 @@ struct Search<'s> {
     /// The result of halving a long fault schedule.
     halved: Option<Plan>,
     tell: &'s dyn Fn(&str),
-    tried: usize,
+    /// Each candidate, with the number of its runs that showed the anomaly.
+    tried: Vec<(Plan, usize)>,
     failure: Option<anyhow::Error>,
 }
 
@@ -126,7 +131,8 @@ impl Shrink {
         wanted: Wanted<'_>,
         tell: &dyn Fn(&str),
     ) -> Result<Smallest> {
-        let plan = trials::read_plan(&directory.plan())?;
+        let mut plan = trials::read_plan(&directory.plan())?;
+        plan.suite.pcap = false;
         let findings: Vec<Finding> = trials::read(&directory.findings())?;
         let kinds = trials::kinds(&findings);
         let Some(kind) = wanted.among(&kinds, plan.suite.found_by.as_deref()).cloned() else {
@@ -138,7 +144,8 @@ impl Shrink {
         let anomalies = alike(&findings, &kind);
         let history = crate::run::judge::read_history(&directory.history())?;
         tell(&format!("{kind}: {} operations, {}", history.operations().len(), faults_of(&plan)));
-        let story = Story::of(&plan, &history);
+        let has_scenario =
+            plan.script.is_empty() && plan.faults.iter().any(|it| scenario_of(it).is_some());
         let mut search = Search {
             how: self,
             plan,
@@ -147,26 +154,21 @@ impl Shrink {
             is_reliable: false,
             halved: None,
             tell,
-            tried: 0,
+            tried: Vec::new(),
             failure: None,
         };
-        let smallest = search.smallest(&story, &anomalies);
+        let smallest = if has_scenario {
+            search.shrink_scenario(&history.faults(), &anomalies)
+        } else {
+            search.smallest(&Story::of(&search.plan, &history), &anomalies)
+        };
         // The error of a failed run refers to its files.
         if search.failure.as_ref().is_none_or(anyhow::Error::is::<Stop>) {
             let _ = fs::remove_dir_all(&self.scratch);
         }
         // This fails, as intended, if another search still uses the directory.
         let _ = self.scratch.parent().map(fs::remove_dir);
-        match (smallest, search.failure) {
-            (Ok(plan), failure) => {
-                if let Some(why) = failure {
-                    tell(&format!("stopped early: {why:#}"));
-                }
-                Ok(Smallest { plan, kind: search.kind })
-            }
-            (Err(_), Some(failure)) => Err(failure),
-            (Err(error), None) => Err(error),
-        }
+        search.conclude(smallest)
     }
 }
 
@@ -185,15 +187,36 @@ fn alike(findings: &[Finding], kind: &Kind) -> Vec<Anomaly> {
 }
 
 impl Search<'_> {
-    fn smallest(&mut self, story: &Story, anomalies: &[Anomaly]) -> Result<Plan> {
+    /// Saves the best plan. It is an error if no run has shown the anomaly.
+    fn conclude(self, smallest: Option<Plan>) -> Result<Smallest> {
+        let Some(plan) = smallest.or_else(|| self.most_frequent()) else {
+            // The result of an earlier search is better than the original plan.
+            if !self.how.out.exists() {
+                self.save(&self.plan)?;
+            }
+            let (kind, runs) = (&self.kind, self.tried.len() * self.how.tries);
+            let option =
+                if Instant::now() < self.how.deadline { "--times" } else { "--time-limit" };
+            return Err(self.failure.unwrap_or_else(|| {
+                anyhow!("{kind} was not reproduced in {runs} runs; raise {option}")
+            }));
+        };
+        if let Some(why) = &self.failure {
+            (self.tell)(&format!("stopped early: {why:#}"));
+        }
+        self.save(&plan)?;
+        Ok(Smallest { rate: self.rate_of(&plan), plan, kind: self.kind })
+    }
+
+    fn smallest(&mut self, story: &Story, anomalies: &[Anomaly]) -> Option<Plan> {
         self.halved = self.halve();
         let Some(story) = self.first_that_shows(story, anomalies) else {
-            return self.halved.take().map_or_else(|| self.with_generators(), Ok);
+            return self.halved.take().or_else(|| self.with_generators());
         };
         let story = self.fewer_operations(&story);
         let story = self.fewer_faults(&story);
         if let Some(plan) = self.halved_if_better(&story.faults) {
-            return Ok(plan.clone());
+            return Some(plan.clone());
         }
         // A reliable script is short already, and shorter gaps would race with its faults.
         let gaps = if self.is_reliable { &[] } else { &GAPS[..] };
@@ -204,7 +227,7 @@ impl Search<'_> {
             .unwrap_or(story);
         let plan = self.fewer_nodes(story.plan(&self.plan, self.copies));
         let alone = Plan { copies: 1, ..plan.clone() };
-        Ok(if plan.copies == 1 || self.shows(&alone) == Some(true) { alone } else { plan })
+        Some(if plan.copies == 1 || self.shows(&alone) == Some(true) { alone } else { plan })
     }
 
     /// Returns the first story that shows the anomaly: the operations of a witness, those of its
@@ -256,19 +279,13 @@ impl Search<'_> {
 
     /// Called if no script showed the anomaly. Clients keep their generators, and only faults are
     /// left out.
-    fn with_generators(&mut self) -> Result<Plan> {
+    fn with_generators(&mut self) -> Option<Plan> {
         let plan = self.plan.clone();
-        match self.shows(&plan) {
-            Some(true) => {}
-            Some(false) => {
-                bail!("{} was not reproduced, either from its plan or from a script", self.kind)
-            }
-            None => bail!("no script showed {} in time; raise --time-limit", self.kind),
-        }
+        self.shows(&plan).filter(|it| *it)?;
         let faults = self.fewest(&plan.faults, |search, faults| {
             search.shows(&with_faults(plan.clone(), faults))
         });
-        Ok(with_faults(plan.clone(), &faults))
+        Some(with_faults(plan.clone(), &faults))
     }
 
     /// Returns a minimal set of faults that are needed, which may be empty.
@@ -303,48 +320,6 @@ impl Search<'_> {
     fn shows_story(&mut self, story: &Story) -> Option<bool> {
         self.shows(&story.plan(&self.plan, self.copies))
     }
-
-    /// Returns whether `plan` shows the anomaly in most of its runs, or `None` if there is no time
-    /// left.
-    fn shows(&mut self, plan: &Plan) -> Option<bool> {
-        let all = self.how.tries;
-        self.shows_at_least(plan, if self.is_reliable { all } else { all / 2 + 1 })
-    }
-
-    fn shows_at_least(&mut self, plan: &Plan, runs: usize) -> Option<bool> {
-        if self.failure.is_some() || Instant::now() >= self.how.deadline {
-            return None;
-        }
-        if configuration::sequence(&plan.suite, &plan.faults).is_err() {
-            // A reconfiguration depends on an earlier one that was left out.
-            return Some(false);
-        }
-        self.tried += 1;
-        let scratch = self.how.scratch.join(self.tried.to_string());
-        match self.how.executor.count_anomaly(plan, &self.kind, self.how.tries, &scratch) {
-            Ok(times) => {
-                let all = self.how.tries;
-                let is_there = times >= runs;
-                let (number, told, faults) = (self.tried, told(plan), faults_of(plan));
-                let verdict = if is_there { "reproduced" } else { "not reproduced" };
-                (self.tell)(&format!(
-                    "{number:>3}  {told}, {faults}: {verdict} ({times} of {all})"
-                ));
-                if is_there
-                    && self.halved_if_better(&plan.faults).is_none()
-                    && let Err(failure) = trials::write_yaml(plan, &self.how.out)
-                {
-                    self.failure = Some(failure);
-                    return None;
-                }
-                Some(is_there)
-            }
-            Err(failure) => {
-                self.failure = Some(failure);
-                None
-            }
-        }
-    }
 }
 
 /// Describes briefly what clients do in `plan`.
@@ -364,6 +339,9 @@ pub(crate) fn told(plan: &Plan) -> String {
 /// Returns the number of faults of `plan`, in words.
 pub(crate) fn faults_of(plan: &Plan) -> String {
     match plan.faults.len() {
+        1 if let Some(act) = scenario_of(&plan.faults[0]) => {
+            format!("a {}-step scenario within {:?}", act.steps.len(), plan.working_time())
+        }
         1 => "1 fault".to_owned(),
         count => format!("{count} faults"),
     }

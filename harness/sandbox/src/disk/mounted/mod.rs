@@ -32,7 +32,7 @@ use rand::Rng;
 
 use super::power::Outage;
 use super::recording::Recorder;
-use super::{Lost, Remains};
+use super::{LossReport, Lost, Remains};
 use crate::isolation::sync_calls;
 use crate::process::spawner::Spawner;
 pub(super) use call::{Call, Counter, shape};
@@ -137,6 +137,15 @@ impl MountedDisk {
     /// Discards what was not synced, except for a part drawn from `rng`. *Requires* that the server
     /// was killed.
     pub fn lose_power(&self, remains: Remains, rng: &mut impl Rng) -> io::Result<Lost> {
+        self.discard_unsynced(remains, rng).map(|report| report.total)
+    }
+
+    /// Carries out [`MountedDisk::lose_power`], and also returns which files changed.
+    pub(super) fn discard_unsynced(
+        &self,
+        remains: Remains,
+        rng: &mut impl Rng,
+    ) -> io::Result<LossReport> {
         // Brings what was written through memory maps.
         self.drop_caches();
         let lost = self.tree.lose_power(remains, rng);

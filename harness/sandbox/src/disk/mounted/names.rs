@@ -6,6 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 
+use itertools::Itertools as _;
+
 /// Number of a file or directory. It is never used again.
 pub(in crate::disk) type Id = u64;
 
@@ -76,6 +78,11 @@ impl Names {
     /// Returns the numbers of the changes that are not durable.
     pub(super) fn pending(&self) -> impl Iterator<Item = u64> {
         self.pending.iter().map(|(number, _)| *number)
+    }
+
+    /// Returns the names that a power loss may change.
+    pub(super) fn pending_places(&self) -> impl Iterator<Item = &Place> {
+        self.pending.iter().flat_map(|(_, change)| change).map(|(place, _)| place).unique()
     }
 
     /// Returns whether a name refers to `id`, or may do so after a power loss.

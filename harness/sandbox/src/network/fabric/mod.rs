@@ -40,6 +40,7 @@
 //! removes what an earlier one left.
 
 mod cable;
+mod capture;
 mod detour;
 mod error;
 mod fate;
@@ -58,6 +59,7 @@ use tokio::net::TcpStream;
 use tokio::time::Instant;
 
 pub use cable::enable_loopback;
+pub use capture::Capture;
 pub use error::FabricError;
 pub use link::Carried;
 

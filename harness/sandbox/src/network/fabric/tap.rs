@@ -34,17 +34,29 @@ pub(super) struct Tap(OwnedFd);
 impl Tap {
     /// Listens on the sender's cable, given by its interface number.
     pub(super) fn open(cable: u32, pair: Pair) -> io::Result<Self> {
-        let tap = Tap(raw_socket(SockFlag::SOCK_NONBLOCK)?);
+        let tap = Tap::unbound()?;
         set(&tap.0, libc::SOL_PACKET, libc::PACKET_VNET_HDR, &1)?;
         set(&tap.0, libc::SOL_PACKET, libc::PACKET_IGNORE_OUTGOING, &1)?;
-        if setsockopt(&tap.0, sockopt::RcvBufForce, &BUFFER_BYTES).is_err() {
-            setsockopt(&tap.0, sockopt::RcvBuf, &BUFFER_BYTES)?;
-        }
         tap.filter(&mut only(pair))?;
         // The socket receives nothing before it is bound, so that the filter applies from the first
         // packet on.
         bind(&tap.0, cable)?;
         Ok(tap)
+    }
+
+    /// Listens to all frames on a cable, in both directions. They have timestamps, and no offload header.
+    pub(super) fn open_unfiltered(cable: u32) -> io::Result<Self> {
+        let tap = Tap::unbound()?;
+        setsockopt(&tap.0, sockopt::ReceiveTimestamp, &true)?;
+        bind(&tap.0, cable).map(|()| tap)
+    }
+
+    fn unbound() -> io::Result<Self> {
+        let socket = raw_socket(SockFlag::SOCK_NONBLOCK)?;
+        if setsockopt(&socket, sockopt::RcvBufForce, &BUFFER_BYTES).is_err() {
+            setsockopt(&socket, sockopt::RcvBuf, &BUFFER_BYTES)?;
+        }
+        Ok(Tap(socket))
     }
 
     /// Receives the next frame with its offload header, or returns `None` if there is none yet.

@@ -14,7 +14,7 @@ use self::round::{Round, RoundState};
 use super::Nemesis;
 use super::notes::describe;
 use crate::cluster::Cluster;
-use crate::plan::scenario::ScenarioAct;
+use crate::plan::scenario::{ROUND, ScenarioAct};
 use crate::plan::schedule::PlannedFault;
 use crate::run::fault::Evidence;
 
@@ -87,9 +87,11 @@ impl Nemesis {
     }
 
     /// Returns a number for a fault of `step`.
-    fn number_step_fault(&mut self, cluster: &Cluster, step: usize) -> u64 {
+    fn number_step_fault(&mut self, cluster: &Cluster, round: usize, step: usize) -> u64 {
         let fault = self.next_fault_number(cluster);
-        self.step_notes.entry(fault).or_default().insert(FaultWindow::STEP.into(), step.into());
+        let note = self.step_notes.entry(fault).or_default();
+        note.insert(ROUND.into(), round.into());
+        note.insert(FaultWindow::STEP.into(), step.into());
         fault
     }
 

@@ -45,6 +45,7 @@ impl From<Mistake> for ImpossibleStep {
 pub(super) struct Round {
     /// The index of the scenario among the suite's faults.
     entry: usize,
+    number: usize,
     act: Arc<ScenarioAct>,
     rng: ChaCha8Rng,
     shuffled_nodes: Vec<String>,
@@ -73,12 +74,13 @@ struct StepFault {
 
 impl Round {
     pub(super) fn new(entry: usize, act: Arc<ScenarioAct>, number: usize) -> Round {
-        let mut rng = Seed(act.seed).stream(&format!("round/{number}"));
+        let mut rng = Seed(act.seed).stream(&format!("round/{}", act.round.unwrap_or(number)));
         let (bindings, leader, listener, faults, stopped) = Default::default();
         let (since, sleep_share) = (Instant::now(), rng.random());
         Round {
             shuffled_nodes: shuffled(&act.nodes, &mut rng),
             entry,
+            number,
             act,
             rng,
             bindings,
@@ -264,7 +266,8 @@ impl Round {
             return Err(ImpossibleStep("no node was free".to_owned()));
         }
         for TimedAct { after, lasting, act } in acts {
-            let (fault, spec) = (cx.nemesis.number_step_fault(cx.cluster, self.step), self.entry);
+            let (fault, spec) =
+                (cx.nemesis.number_step_fault(cx.cluster, self.number, self.step), self.entry);
             let lasting = if source.has_duration { lasting } else { Duration::MAX / 2 };
             let planned = PlannedFault {
                 fault,

@@ -1,5 +1,6 @@
 # Consul: one server agent per node, tested through its key-value store. Conda-forge: consul.
 program: consul
+version: ["{{program}}", version]
 port: 8500
 other-ports: [8300, 8301]
 files:

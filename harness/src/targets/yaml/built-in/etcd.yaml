@@ -1,5 +1,6 @@
 # etcd: one member per node. Debian: etcd-server.
 program: etcd
+version: ["{{program}}", --version]
 port: 2379
 other-ports: [2380]
 files:

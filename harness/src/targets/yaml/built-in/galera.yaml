@@ -1,5 +1,6 @@
 # MariaDB with Galera: every node takes writes. Debian: mariadb-server, python3-pymysql.
 program: mariadbd
+version: ["{{program}}", --version]
 port: 3306
 other-ports: [4444, 4567, 4568]
 files:

@@ -1,5 +1,6 @@
 # MongoDB 4.2 or later: one replica set. conda-forge: mongodb. PyPI: pymongo.
 program: mongod
+version: ["{{program}}", --version]
 port: 27017
 files:
   # A suite can replace this file and the next.

@@ -1,5 +1,6 @@
 # One server of MySQL 8 or later, or of MariaDB. Debian: mariadb-server, python3-pymysql.
 program: mysqld
+version: ["{{program}}", --version]
 port: 3306
 files:
   # A suite's own settings, one a line, which override the others.

@@ -1,5 +1,6 @@
 # NATS JetStream: a stream with a copy on each server. Debian: nats-server.
 program: nats-server
+version: ["{{program}}", --version]
 port: 4222
 other-ports: [6222]
 files:

@@ -1,5 +1,6 @@
 # PostgreSQL 12 or later: a primary with streaming replicas. Debian: postgresql.
 program: postgres
+version: ["{{program}}", --version]
 port: 5432
 files:
   # The address of the primary. After a failover it is that of another node.

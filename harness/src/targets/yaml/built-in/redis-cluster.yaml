@@ -1,5 +1,6 @@
 # Redis Cluster: primaries with a replica each, for an even number of nodes from 6 on. Debian: redis-server.
 program: redis-server
+version: ["{{program}}", --version]
 port: 6379
 other-ports: [16379]
 files:

@@ -1,5 +1,6 @@
 # Redis with a Sentinel beside each server, which elect a new primary. Debian: redis-server.
 program: redis-server
+version: ["{{program}}", --version]
 port: 6379
 other-ports: [26379]
 files:

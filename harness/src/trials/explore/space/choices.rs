@@ -32,6 +32,11 @@ impl Choices {
         Choices { rng, inherited, taken: Recipe::new(), offered: BTreeSet::new() }
     }
 
+    /// Begins a run with all choices of `recipe` that are offered. `NAME` there stands for each `NAME#WHICH`.
+    pub(crate) fn following(rng: ChaCha8Rng, recipe: Recipe) -> Choices {
+        Choices { inherited: recipe, ..Choices::new(rng, None) }
+    }
+
     /// Forgets all choices, inherited or taken.
     pub(super) fn start_over(&mut self) {
         self.inherited.clear();
@@ -57,7 +62,9 @@ impl Choices {
     fn take_label(&mut self, name: &str, labels: &[String]) -> usize {
         assert!(!labels.is_empty(), "the choice `{name}` has no options");
         self.offered.extend(labels.iter().map(|label| (name.to_owned(), label.clone())));
-        let kept = labels.iter().position(|label| self.inherited.get(name) == Some(label));
+        let inherited =
+            self.inherited.get(name).or_else(|| self.inherited.get(name.split_once('#')?.0));
+        let kept = labels.iter().position(|label| inherited == Some(label));
         let index = kept.unwrap_or_else(|| self.rng.random_range(0..labels.len()));
         self.taken.insert(name.to_owned(), labels[index].clone());
         index

@@ -31,6 +31,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use choices::{Choices, Recipe};
 pub(crate) use faults::kinds as fault_kinds;
+pub(crate) use scenarios::Opening;
 
 use crate::plan::Plan;
 use crate::plan::aliases;
@@ -41,6 +42,8 @@ use crate::plan::suite::{Suite, validate};
 
 /// The longest faults phase of a varied suite, unless one of its faults needs more.
 const FAULTS_PHASE: Duration = Duration::from_secs(15);
+/// The longest recovery phase of a varied suite. A run waits for its servers afterwards anyway.
+const RECOVERY_PHASE: Duration = Duration::from_secs(2);
 /// How often a run is drawn until it has a fault that the user asked for. The rarest fits one cluster in twenty.
 const DRAWS_MAX: usize = 300;
 
@@ -122,6 +125,10 @@ impl Space {
         let given = choices.labelled("suite", self.suites.iter().map(|it| (&it.suite, it)));
         let mut suite = self.without_faults(given, *choices.one_of("nodes", self.nodes_of(given)));
         suite.phases.faults = given.phases.faults.clamp(FAULTS_PHASE / 5, FAULTS_PHASE);
+        // With `must-recover`, the phase is part of a deadline.
+        if !given.must_recover {
+            suite.phases.recovery = given.phases.recovery.min(RECOVERY_PHASE);
+        }
         let others = std::mem::take(&mut suite.explore_workloads);
         if !others.is_empty() && choices.one_in("another workload", 2) {
             let labelled = others.into_iter().map(|it| (it.workload.keyspace().to_owned(), it));
@@ -137,6 +144,7 @@ impl Space {
             let mut scenarios = scenarios::fitting(suite, &[]);
             scenarios.retain(|it| implied::is_implied(&it.spec, given));
             if !scenarios.is_empty() && choices.one_in("faults follow a scenario", 2) {
+                scenarios::pin_clients(suite);
                 return scenarios::add(suite, &scenarios, choices);
             }
             implied::offers(given, suite, choices)

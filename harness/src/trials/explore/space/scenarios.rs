@@ -5,9 +5,9 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::faults::{self, Offer};
-use super::{Choices, parsed};
-use crate::plan::scenario::LIBRARY;
-use crate::plan::suite::Suite;
+use super::{Choices, Recipe, Space, implied, parsed};
+use crate::plan::scenario::{LIBRARY, ScenarioStep, Trigger};
+use crate::plan::suite::{Placement, Suite, validate};
 use crate::plan::targets::Capability;
 
 /// Returns the scenarios that can run among `nodes` of `suite`, or among all if there are none.
@@ -27,4 +27,87 @@ pub(super) fn add(suite: &mut Suite, offers: &[Offer], choices: &mut Choices) {
     let scenario = choices.labelled("scenario", offers.iter().map(|it| (&it.label, &it.spec)));
     suite.phases.faults = Duration::ZERO;
     *suite = faults::with(suite, scenario.clone());
+}
+
+/// Keeps clients on every node. They would otherwise leave a deposed leader before it can give a stale answer.
+pub(super) fn pin_clients(suite: &mut Suite) {
+    let mut pinned = suite.clone();
+    for load in pinned.workloads.iter_mut().filter(|it| it.placement == Placement::Any) {
+        load.placement = Placement::PerNode;
+    }
+    if validate(&pinned).is_ok() {
+        *suite = pinned;
+    }
+}
+
+/// The first runs of an exploration: one for each scenario that a suite implies and its target supports.
+#[derive(Default)]
+pub(crate) struct Opening {
+    pub(crate) recipes: Vec<Recipe>,
+    /// Lines that say which scenarios these are, and why the others are not.
+    pub(crate) notes: Vec<String>,
+}
+
+impl Opening {
+    pub(crate) fn of(space: &Space) -> Opening {
+        let mut opening = Opening::default();
+        for suite in space.suites.iter().filter(|_| space.faults.is_empty()) {
+            let nodes = space.nodes_of(suite).iter().copied().max().unwrap_or(1);
+            let supported = fitting(&space.without_faults(suite, nodes), &[]);
+            let [mut tried, mut not_implied, mut unsupported] = <[Vec<&str>; 3]>::default();
+            for (name, steps) in LIBRARY.iter() {
+                match supported.iter().find(|it| it.label == *name) {
+                    None => unsupported.push(name),
+                    Some(offer) if !implied::is_implied(&offer.spec, suite) => {
+                        not_implied.push(name)
+                    }
+                    // Elections have the most races.
+                    Some(_) if steps.contains(&ScenarioStep::Await(Trigger::NewLeader)) => {
+                        tried.insert(0, name)
+                    }
+                    Some(_) => tried.push(name),
+                }
+            }
+            opening.recipes.extend(tried.iter().map(|name| recipe(&suite.suite, nodes, name)));
+            for (head, names, why) in [
+                ("first", tried, ""),
+                (
+                    "skips",
+                    not_implied,
+                    ": the suite lacks their faults, or limits these to some nodes",
+                ),
+                (
+                    "skips",
+                    unsupported,
+                    ": the target lacks a `leader` check, `actions`, `membership` or nodes",
+                ),
+            ] {
+                opening.notes.extend(
+                    (!names.is_empty()).then(|| format!("{head}   {}{why}", names.join(", "))),
+                );
+            }
+        }
+        opening
+    }
+}
+
+/// Returns the choices for a scenario under the suite's own workloads and rates, with many clients on one key.
+fn recipe(suite: &str, nodes: usize, scenario: &str) -> Recipe {
+    let mut recipe = Recipe::new();
+    for (choice, option) in [
+        ("suite", suite),
+        ("nodes", &nodes.to_string()),
+        ("another workload", "no"),
+        ("faults follow a scenario", "yes"),
+        ("scenario", scenario),
+        ("keys", "one hot key"),
+        ("share of reads", "0.5"),
+        ("share of deletes", "0.05"),
+        ("lives of a key", "1"),
+        ("clients", "14"),
+        ("factor of the rate", "1"),
+    ] {
+        recipe.insert(choice.to_owned(), option.to_owned());
+    }
+    recipe
 }

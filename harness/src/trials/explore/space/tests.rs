@@ -236,3 +236,18 @@ fn a_partition_that_selects_its_nodes_implies_nothing() {
     partition.nodes = vec!["leader".to_owned()];
     assert!(!implied::is_implied(&hold, &suite));
 }
+
+#[test]
+fn an_exploration_opens_with_each_implied_scenario_and_keeps_clients_on_every_node() {
+    let space = of("etcd");
+    let Opening { recipes, notes } = Opening::of(&space);
+    let names = recipes.iter().map(|it| &it["scenario"]).join(" ");
+    assert_eq!(
+        names,
+        "deposed-leader crash-during-action crash-during-recovery follower-needs-snapshot"
+    );
+    assert!(notes[1].contains("power-loss-after-restart"), "{notes:?}");
+    let plan = space.draw(&mut Choices::following(Seed(1).stream("test"), recipes[0].clone()));
+    assert_eq!(plan.faults[0].act.to_string(), "deposed-leader");
+    assert_eq!(plan.clients.iter().filter(|it| it.nodes.len() == 1).count(), 28);
+}

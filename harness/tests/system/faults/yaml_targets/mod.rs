@@ -6,6 +6,7 @@ mod commands;
 mod corruption;
 mod crash_points;
 mod data_directories;
+mod debugging;
 mod images;
 mod members;
 mod ready_made;

@@ -1,4 +1,4 @@
-//! Tests `schism shrink` on a long fault schedule.
+//! Tests `schism shrink` on a long fault schedule, and on a scenario.
 
 use serde_json::json;
 
@@ -16,4 +16,30 @@ fn a_long_schedule_is_halved_and_not_tried_again() {
     let last_attempt = progress.lines().rfind(|it| it.contains("reproduced")).unwrap();
     assert_has(last_attempt, "all operations, 1 fault: reproduced");
     run.schism("replay runs/test/latest/smallest.yaml", 1);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_scenario_keeps_its_load_and_loses_the_steps_that_do_not_matter() {
+    let steps =
+        "[{ start: { pause: {} } }, { sleep: 50ms }, { stop: pause }, { start: { kill: {} } }]";
+    let script = "if [ -e {{data}}/seen ]; then echo BUG; fi; touch {{data}}/seen";
+    let mut suite =
+        suite(1, script, &format!("scenario: {{ at: 0s, lasting: 3s, steps: {steps} }}"));
+    suite["cluster"]["target"]["fail-on-log"] = json!(["BUG"]);
+    suite["phases"]["faults"] = json!("3s");
+    let run = run(&suite, 1);
+    let printed = run.schism("shrink runs/test/latest --times 1 --time-limit 10m", 0).out;
+    assert_has(&printed, "all operations, a 1-step scenario");
+    let plan = run.read("runs/test/latest/smallest.yaml");
+    assert!(
+        plan.starts_with("# 2 of 2 replays") && plan.contains("kill:") && !plan.contains("pause"),
+        "{plan}"
+    );
+    run.schism("shrink runs/test/latest --time-limit 0", 255);
+    assert_eq!(
+        run.read("runs/test/latest/smallest.yaml"),
+        plan,
+        "a failed search must keep the earlier result"
+    );
 }

@@ -19,7 +19,7 @@ use crate::disk::book::{Fate, What};
 use crate::disk::faulty_file::Changes;
 use crate::disk::orders::Operation;
 use crate::disk::power::Outage;
-use crate::disk::power_loss::{Lost, restore_file};
+use crate::disk::power_loss::{LossReport, restore_file};
 use crate::disk::recording::{Effect, Recorder};
 use crate::disk::survival::{PAGE_BYTES, Remains};
 
@@ -173,7 +173,7 @@ impl Tree {
         &self,
         remains: Remains,
         rng: &mut impl Rng,
-    ) -> io::Result<Lost> {
+    ) -> io::Result<LossReport> {
         // Linux begins writeback only after seconds, so this is the usual outcome. It is also the one
         // that shows every missing fsync.
         let remains =
@@ -187,7 +187,7 @@ impl Tree {
         let mut ends: Vec<u64> = numbers.filter(|number| *number >= state.committed).collect();
         ends.sort_unstable();
         let journal_end = remains.choose(&ends, rng);
-        let mut lost = Lost { names: state.names.lose(journal_end) as u64, ..Lost::default() };
+        let mut lost = state.lose_names(journal_end);
         for (&id, changes) in files.iter_mut().filter(|(id, _)| state.names.links(**id) > 0) {
             // A failed fsync loses data, but no entries of the journal.
             for change in changes.iter_mut().filter(|change| change.fate == Fate::Lost) {
@@ -195,7 +195,8 @@ impl Tree {
                     change.fate = Fate::Pending;
                 }
             }
-            restore_file(changes, &self.content(id), journal_end, remains, rng, &mut lost)?;
+            let bytes = restore_file(changes, &self.content(id), journal_end, remains, rng)?;
+            lost.note_content(&state.path(id, None), bytes);
         }
         state.removed = state.inodes.keys().copied().collect();
         self.forget_removed(&mut state)?;
@@ -218,5 +219,25 @@ impl Tree {
 
     pub(in super::super) fn has_mapped_writes(&self) -> bool {
         self.state().has_mapped_writes
+    }
+}
+
+impl State {
+    /// Undoes the changes of names that are numbered `journal_end` or higher.
+    fn lose_names(&mut self, journal_end: u64) -> LossReport {
+        let (mut lost, mut before) = (LossReport::default(), Vec::new());
+        for (directory, name) in self.names.pending_places().cloned() {
+            before.push((
+                self.path(directory, Some(&name)),
+                self.names.get(directory, &name),
+                directory,
+                name,
+            ));
+        }
+        lost.total.names = self.names.lose(journal_end) as u64;
+        for (path, file, directory, name) in before {
+            lost.note_name(&path, file, self.names.get(directory, &name));
+        }
+        lost
     }
 }

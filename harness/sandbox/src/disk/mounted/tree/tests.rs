@@ -41,7 +41,7 @@ fn create(tree: &Tree, directory: Id, name: &str) -> Arc<Open> {
 }
 
 fn lose_power(tree: &Tree) -> Lost {
-    tree.lose_power(Remains::Nothing, &mut ChaCha8Rng::seed_from_u64(1)).unwrap()
+    tree.lose_power(Remains::Nothing, &mut ChaCha8Rng::seed_from_u64(1)).unwrap().total
 }
 
 #[test]
@@ -55,7 +55,12 @@ fn a_power_loss_takes_what_was_not_synced_and_nothing_else() {
     tree.rename((below, "old".as_ref()), (ROOT, "moved".as_ref()), RenameFlags::empty()).unwrap();
     tree.write(&create(&tree, ROOT, "gone"), 0, b"x", false).unwrap();
     assert_eq!(content(&tree, "below/new").as_deref(), Some("synced and not"));
-    assert_eq!(lose_power(&tree), Lost { bytes: 8, files: 1, names: 2 });
+    let lost = tree.lose_power(Remains::Nothing, &mut ChaCha8Rng::seed_from_u64(1)).unwrap();
+    assert_eq!(lost.total, Lost { bytes: 8, files: 1, names: 2 });
+    assert_eq!(
+        lost.files,
+        ["below/old came back", "moved vanished", "gone vanished", "below/new lost 8 bytes"]
+    );
     assert_eq!(content(&tree, "below/new").as_deref(), Some("synced"));
     assert_eq!(content(&tree, "below/old").as_deref(), Some("first"));
     assert_eq!([find(&tree, "moved"), find(&tree, "gone")], [None; 2]);

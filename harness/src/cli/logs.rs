@@ -1,0 +1,136 @@
+//! `schism logs`: prints the logs of all nodes, merged with the other events of a run.
+
+use std::io::{self, BufWriter, Write};
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use checker::{Finding, History};
+use clap::Args;
+use results::RunDirectory;
+use results::events::{Filter, OutputFormat, RunEvents};
+
+use super::{Failure, print_error};
+use crate::run::judge::read_history;
+
+const HELP: &str = "\
+Times are seconds since the history began, and negative while the cluster starts. Lines are marked:
+  |  log line    !  log line that is unusual for this run    *  fault, process or leader    >  operation
+
+Examples:
+  schism logs runs/etcd/latest --counterexample
+  schism logs runs/etcd/latest --node n1 --from 12.5 --to 14
+  schism logs runs/etcd/latest --trace > trace.json";
+
+/// Arguments of `schism logs`
+#[derive(Debug, Args)]
+#[command(after_help = HELP)]
+pub(crate) struct LogsArguments {
+    /// Run directory
+    run: PathBuf,
+    /// Show the time and operations of the report's first counterexample, or of the one with this number
+    #[arg(long, value_name = "NUMBER", num_args = 0..=1, default_missing_value = "1")]
+    counterexample: Option<NonZeroUsize>,
+    /// Show the time and operations of this key, such as register:3
+    #[arg(long)]
+    key: Option<String>,
+    /// Show the operations of all clients too
+    #[arg(long)]
+    operations: bool,
+    /// Show only these nodes, separated by commas
+    #[arg(long, value_delimiter = ',')]
+    node: Vec<String>,
+    /// Begin at this time, such as 12.5 or 12500ms
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    from: Option<Duration>,
+    /// End at this time
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    to: Option<Duration>,
+    /// Print a JSON object for each event
+    #[arg(long)]
+    json: bool,
+    /// Print a trace for Perfetto, with all operations
+    #[arg(long, conflicts_with = "json")]
+    trace: bool,
+}
+
+fn time(text: &str) -> Result<Duration, String> {
+    let seconds = text.parse().ok().and_then(|it| Duration::try_from_secs_f64(it).ok());
+    seconds.map_or_else(|| crate::plan::words::duration(text), Ok)
+}
+
+pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
+    let run = RunDirectory::open(&arguments.run).map_err(Failure::usage)?;
+    // A cluster that did not start has logs, but no history.
+    let history = if run.events().exists() && !run.history().exists() {
+        History::from_events(Vec::new()).map_err(Failure::usage)?
+    } else {
+        read_history(&run.history()).map_err(Failure::usage)?
+    };
+    let events = RunEvents::load(&run, &history)
+        .with_context(|| format!("failed to read {}", run.events().display()));
+    let events = events.map_err(Failure::usage)?;
+    let filter = arguments.filter(&run, &history, &events).map_err(Failure::usage)?;
+    if !events.has_journal() {
+        print_error(
+            "note: this run has not recorded the times of its logs; read them in nodes/*/node.log",
+        );
+    }
+    let format = match arguments {
+        LogsArguments { trace: true, .. } => OutputFormat::Trace,
+        LogsArguments { json: true, .. } => OutputFormat::Json,
+        _ => OutputFormat::Text,
+    };
+    let mut out = BufWriter::new(io::stdout().lock());
+    match events.write(&filter, format, &mut out).and_then(|()| out.flush()) {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(0),
+        result => result
+            .map(|()| 0)
+            .context("failed to write to standard output")
+            .map_err(Failure::harness),
+    }
+}
+
+impl LogsArguments {
+    fn filter(
+        &self,
+        run: &RunDirectory,
+        history: &History,
+        events: &RunEvents<'_>,
+    ) -> Result<Filter> {
+        ensure!(self.to.is_none() || self.from <= self.to, "--from is after --to");
+        let nodes = events.nodes();
+        for node in &self.node {
+            ensure!(
+                nodes.is_empty() || nodes.contains(&&**node),
+                "there is no node {node}; there are {}",
+                nodes.join(", ")
+            );
+        }
+        if let Some(key) = &self.key {
+            let example = history
+                .operations()
+                .iter()
+                .find_map(|it| it.key.as_deref())
+                .unwrap_or("register:0");
+            let is_used = history.operations().iter().any(|it| it.key == self.key);
+            ensure!(is_used, "no operation has the key {key}; keys look like {example}");
+        }
+        let mut filter = Filter::default();
+        if let Some(number) = self.counterexample {
+            let findings: Vec<Finding> = crate::trials::read(&run.findings())?;
+            let all = events.counterexamples(&findings);
+            ensure!(
+                number.get() <= all.len(),
+                "there is no counterexample {number}: the run has {}",
+                all.len()
+            );
+            filter.counterexample = Some(all[number.get() - 1].clone());
+        }
+        (filter.from, filter.to, filter.all_operations) =
+            (self.from, self.to, self.operations || self.trace);
+        (filter.nodes, filter.key) = (self.node.clone(), self.key.clone());
+        Ok(filter)
+    }
+}

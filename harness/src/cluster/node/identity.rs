@@ -1,0 +1,54 @@
+//! Records which server a node runs: its version, and the checksums of the files that start it.
+
+use std::time::Duration;
+
+use results::events::EventKind;
+
+use super::Node;
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+const VERSION_CHARS_MAX: usize = 200;
+/// Prints the checksums of the program `$0`, and of the arguments that are files, such as a script.
+const CHECKSUMS: &str =
+    r#"for f in "$(command -v "$0")" "$@"; do [ -f "$f" ] && sha256sum --tag -- "$f"; done; true"#;
+
+impl Node {
+    /// Identifies the server in the background, once for each machine, role and program.
+    pub(super) fn identify(&mut self) {
+        let (probe, launch) = (self.probe.clone(), self.launch.clone());
+        let Some(program) =
+            self.upgrade.clone().or(launch.program).or(launch.command.first().cloned())
+        else {
+            return;
+        };
+        let host = if self.runner.is_remote() { &probe.node.name } else { "" };
+        if !probe.journal.claim_server(format!("{host}/{}/{program}", probe.node.group().name)) {
+            return;
+        }
+        let is_this_build = probe.node.schism.as_os_str() == &*program;
+        if let Some(known) = self
+            .image
+            .clone()
+            .or(is_this_build.then(|| format!("schism {}", env!("CARGO_PKG_VERSION"))))
+        {
+            return probe.journal.record(&probe.node.name, EventKind::Server, &known);
+        }
+        let mut checksums = ["sh", "-c", CHECKSUMS, &program].map(str::to_owned).to_vec();
+        let home = probe.node.home.display().to_string();
+        checksums.extend(
+            launch
+                .command
+                .into_iter()
+                .skip(1)
+                .filter(|it| *it != program && !it.starts_with(&home)),
+        );
+        self.identification.spawn(async move {
+            let version =
+                probe.node.machine.run(&launch.version, TIMEOUT).await.unwrap_or_default();
+            let version = version.trim().lines().next().unwrap_or_default();
+            let checksums = probe.node.machine.run(&checksums, TIMEOUT).await.unwrap_or(program);
+            let text = format!("{version:.VERSION_CHARS_MAX$}\n{checksums}");
+            probe.journal.record(&probe.node.name, EventKind::Server, text.trim());
+        });
+    }
+}

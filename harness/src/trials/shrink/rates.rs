@@ -1,0 +1,96 @@
+//! Runs candidates, and counts how often each has shown the anomaly.
+
+use std::fmt;
+use std::time::Instant;
+
+use anyhow::{Context, Result};
+
+use super::{Search, faults_of, told};
+use crate::plan::{Plan, configuration};
+
+/// How many runs of a plan have shown the anomaly.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Rate {
+    pub(super) shown: usize,
+    pub(super) runs: usize,
+}
+
+impl fmt::Display for Rate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} of {} replays", self.shown, self.runs)
+    }
+}
+
+impl Search<'_> {
+    /// Returns whether `plan` shows the anomaly in most of its runs, or `None` if there is no time left.
+    pub(super) fn shows(&mut self, plan: &Plan) -> Option<bool> {
+        let all = self.how.tries;
+        self.shows_at_least(plan, if self.is_reliable { all } else { all / 2 + 1 })
+    }
+
+    /// Measures `plan`, and saves it if it is the best so far.
+    pub(super) fn shows_at_least(&mut self, plan: &Plan, runs: usize) -> Option<bool> {
+        let is_shown = self.measure(plan, runs)?;
+        if is_shown && self.halved_if_better(&plan.faults).is_none() {
+            self.save(plan).map_err(|error| self.failure = Some(error)).ok()?;
+        }
+        Some(is_shown)
+    }
+
+    /// Returns whether at least `needed` runs of `plan` show the anomaly, or `None` if the search must end.
+    pub(super) fn measure(&mut self, plan: &Plan, needed: usize) -> Option<bool> {
+        if self.failure.is_some() || Instant::now() >= self.how.deadline {
+            return None;
+        }
+        if configuration::sequence(&plan.suite, &plan.faults).is_err() {
+            // A reconfiguration depends on an earlier one that was left out.
+            return Some(false);
+        }
+        let (number, runs) = (self.tried.len() + 1, self.how.tries);
+        let result = self.how.executor.count_anomaly(
+            plan,
+            &self.kind,
+            runs,
+            &self.how.scratch.join(number.to_string()),
+        );
+        let shown = result.map_err(|error| self.failure = Some(error)).ok()?;
+        self.tried.push((plan.clone(), shown));
+        let verdict = if shown >= needed { "reproduced" } else { "not reproduced" };
+        (self.tell)(&format!(
+            "{number:>3}  {}, {}: {verdict} ({shown} of {runs})",
+            told(plan),
+            faults_of(plan)
+        ));
+        Some(shown >= needed)
+    }
+
+    pub(super) fn rate_of(&self, plan: &Plan) -> Rate {
+        let mut rate = Rate::default();
+        for (_, shown) in self.tried.iter().filter(|(tried, _)| tried == plan) {
+            rate = Rate { shown: rate.shown + shown, runs: rate.runs + self.how.tries };
+        }
+        rate
+    }
+
+    /// Returns the candidate that has shown the anomaly most often, if any has. Earlier ones are smaller.
+    pub(super) fn most_frequent(&self) -> Option<Plan> {
+        let shown = self.tried.iter().rev().filter(|(_, shown)| *shown > 0);
+        shown.max_by_key(|(_, shown)| *shown).map(|(plan, _)| plan.clone())
+    }
+
+    /// Writes `plan` as the result, with its rate in a comment.
+    pub(super) fn save(&self, plan: &Plan) -> Result<()> {
+        let (out, kind) =
+            (&self.how.out, results::printable::one_line(&self.kind.to_string(), 200));
+        let text = format!(
+            "# {} of this plan showed: {kind}.\n{}",
+            self.rate_of(plan),
+            serde_yaml::to_string(plan)?
+        );
+        let written = out
+            .parent()
+            .map_or(Ok(()), std::fs::create_dir_all)
+            .and_then(|()| std::fs::write(out, text));
+        written.with_context(|| format!("failed to write {}", out.display()))
+    }
+}

@@ -1,0 +1,135 @@
+//! Shrinks a plan with a scenario. Clients keep their load, because steps wait for their operations.
+//!
+//! ```text
+//! the failing round alone, repeated for a short time ─► fewer steps
+//! ```
+
+use std::time::Duration;
+
+use checker::{Anomaly, FaultWindow};
+
+use super::Search;
+use super::story::with_faults;
+use crate::plan::Plan;
+use crate::plan::fault::Act;
+use crate::plan::scenario::{ROUND, ScenarioAct, ScenarioStep};
+use crate::plan::schedule::PlannedFault;
+
+/// The longest warm-up and recovery of a cut plan.
+const PHASE_MAX: Duration = Duration::from_secs(1);
+/// A race gets this time to recur. It costs little more than the start of a cluster.
+const SHORT: Duration = Duration::from_secs(13);
+
+/// A round of a scenario, as a history records it.
+#[derive(Debug, PartialEq)]
+struct RecordedRound {
+    /// `None` in histories of earlier releases.
+    number: Option<usize>,
+    lasting: Duration,
+}
+
+pub(super) fn scenario_of(fault: &PlannedFault) -> Option<&ScenarioAct> {
+    if let Act::Scenario(act) = &fault.act { Some(act) } else { None }
+}
+
+impl Search<'_> {
+    /// Returns `None` if no candidate has shown the anomaly in most of its runs.
+    pub(super) fn shrink_scenario(
+        &mut self,
+        windows: &[FaultWindow],
+        anomalies: &[Anomaly],
+    ) -> Option<Plan> {
+        let seen = anomalies
+            .iter()
+            .filter_map(|it| it.witness.iter().map(|it| it.ended.unwrap_or(it.began)).max())
+            .min();
+        let cuts = cuts(&self.plan, windows, seen.unwrap_or(u64::MAX));
+        let cut = cuts.into_iter().find(|it| self.shows_twice(it));
+        let mut plan = cut.or_else(|| self.with_generators())?;
+        for fault in 0..plan.faults.len() {
+            // Faults go first, because they tell the most about the cause.
+            for drops_faults in [true, false] {
+                let mut index = 0;
+                while let Some(step) =
+                    scenario_of(&plan.faults[fault]).and_then(|it| it.steps.get(index))
+                {
+                    let fewer = (step.fault().is_some() == drops_faults)
+                        .then(|| without_step(&plan, fault, index));
+                    match fewer.filter(|it| self.shows_twice(it)) {
+                        Some(fewer) => plan = fewer,
+                        None => index += 1,
+                    }
+                }
+            }
+        }
+        Some(plan)
+    }
+
+    /// Requires a majority twice. Among many candidates, one that rarely fails would otherwise win by luck.
+    fn shows_twice(&mut self, plan: &Plan) -> bool {
+        let is_valid =
+            Plan::parse("candidate", &serde_yaml::to_string(plan).unwrap_or_default()).is_ok();
+        let majority = self.how.tries / 2 + 1;
+        is_valid && self.measure(plan, majority) == Some(true) && self.shows(plan) == Some(true)
+    }
+}
+
+/// Returns plans with only the last scenario that began before the anomaly was `seen`, the shortest first.
+fn cuts(plan: &Plan, windows: &[FaultWindow], seen: u64) -> Vec<Plan> {
+    let mut begun = windows.iter().rev().filter(|it| it.begin.is_some_and(|begin| begin <= seen));
+    let last = begun.find_map(|window| {
+        let fault = plan.faults.iter().find(|it| it.fault == window.fault)?;
+        Some((window, fault, scenario_of(fault)?))
+    });
+    let Some((window, fault, act)) = last else { return Vec::new() };
+    let round = failing_round(window, windows, seen);
+    // A replay may be slower than the original.
+    let once = Duration::from_secs(round.lasting.mul_f64(1.5).as_secs() + 1);
+    let short = SHORT.max(once);
+    let mut cuts = Vec::new();
+    let first = if once * 3 < short { once } else { short };
+    for (lasting, number) in
+        [(first, round.number), (short, round.number), (short, None), (short * 2, None)]
+    {
+        let act = Act::Scenario(ScenarioAct { round: act.round.or(number), ..act.clone() });
+        let (at, lasting) = (plan.suite.phases.warm_up.min(PHASE_MAX), lasting.min(fault.lasting));
+        let mut cut = with_faults(
+            plan.clone(),
+            &[PlannedFault { at, lasting, after_operations: None, act, ..fault.clone() }],
+        );
+        let phases = &mut cut.suite.phases;
+        (phases.warm_up, phases.faults, phases.recovery) =
+            (at, lasting, phases.recovery.min(PHASE_MAX));
+        if !cuts.contains(&cut) {
+            cuts.push(cut);
+        }
+    }
+    cuts
+}
+
+/// Returns the last round of `scenario` that had begun a fault at the time `seen`, with the mean length of a round.
+fn failing_round(scenario: &FaultWindow, windows: &[FaultWindow], seen: u64) -> RecordedRound {
+    let (begin, end) = (scenario.begin.unwrap_or(0), scenario.end.unwrap_or(seen));
+    let steps =
+        windows.iter().filter(|it| it.begin.is_some_and(|at| begin <= at && at <= seen.min(end)));
+    let number = steps.filter_map(|it| it.evidence.get(ROUND)?.as_u64()).next_back();
+    let rounds =
+        scenario.evidence.get("rounds completed").and_then(serde_json::Value::as_u64).unwrap_or(0);
+    RecordedRound {
+        number: number.map(|it| it as usize),
+        lasting: Duration::from_nanos(end.saturating_sub(begin) / rounds.max(1)),
+    }
+}
+
+/// Returns `plan` without a step of one of its scenarios, and without the step that stops it.
+fn without_step(plan: &Plan, fault: usize, index: usize) -> Plan {
+    let mut plan = plan.clone();
+    if let Act::Scenario(ScenarioAct { steps, name, .. }) = &mut plan.faults[fault].act {
+        let stop = steps.remove(index).fault().map(|it| ScenarioStep::Stop(it.label.clone()));
+        if let Some(distance) = steps[index..].iter().position(|it| Some(it) == stop.as_ref()) {
+            steps.remove(index + distance);
+        }
+        *name = format!("of {} steps", steps.len());
+    }
+    plan
+}
