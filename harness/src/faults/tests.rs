@@ -107,6 +107,7 @@ fn cluster_size(selector: &str) -> usize {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn every_fault_hits_what_a_selector_means_or_refuses_it_for_a_reason_of_its_own() {
     let counts = ["minority", "majority", "all"].map(|it| ("followers", it));
     let selections = SELECTORS.split(' ').map(|it| (it, "one")).chain(counts);

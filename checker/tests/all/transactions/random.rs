@@ -132,9 +132,13 @@ fn every_level_is_judged_as_the_oracle_does_on_random_histories() {
     }
     let snapshot = quick_or_full("anomalies_in_a_sample", "anomalies_in_random_histories");
     insta::assert_debug_snapshot!(snapshot, names);
+}
 
-    // The snapshot needs fixed seeds. A quick run also samples those that it has left out.
-    for seed in sample(quick_or_full(2_000, 100_000)..100_000) {
+/// The snapshot above needs fixed seeds, of which a quick build tries only the first.
+#[test]
+#[ignore = "slow tier"]
+fn every_level_matches_the_oracle_on_a_sample_of_later_seeds() {
+    for seed in sample(2_000..100_000) {
         let (history, has_lists) = small(seed);
         if is_answered(&history) {
             compare_with_oracle(seed, &history, has_lists);

@@ -177,6 +177,7 @@ async fn check_conversion_to_siblings(policy: &str, causality: Causality) {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn a_conversion_to_siblings_revives_no_value_of_a_stale_replica() {
     check_conversion_to_siblings("lww", Causality::Dotted).await;
 }
@@ -190,6 +191,7 @@ async fn no_other_policy_or_causality_revives_a_value_of_a_stale_replica() {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn a_conversion_from_siblings_keeps_concurrent_values_in_files_and_revives_none() {
     let missed = "DEL k -> 1\nSET k milk -> OK\nSET k tea -> OK\nSET split left -> OK";
     let mut fleet = with_stale_replica("siblings", "SET k old -> OK", missed).await;
@@ -218,6 +220,7 @@ async fn a_recovery_refuses_to_change_the_causality_of_replicated_siblings() {
 }
 
 #[tokio::test]
+#[ignore = "slow tier"]
 async fn a_conversion_is_not_undone_before_the_node_has_caught_up() {
     let mut fleet = with_stale_replica("siblings", "SET k old -> OK", "DEL k -> 1").await;
     fleet.restart(&[], |config| config.default.policy = Policy::Lww).await;

@@ -367,6 +367,7 @@ fn compare_with_the_model(seeds: Range<u64>) {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn the_built_states_are_those_that_the_model_allows() {
     compare_with_the_model(0..40);
 }
