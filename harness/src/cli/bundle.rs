@@ -12,7 +12,7 @@ use super::{Failure, print_error, say};
 /// Arguments of `schism bundle`
 #[derive(Debug, Args)]
 #[command(
-    after_help = "The archive has a bug report, the plan, the files that the plan names, the reports and the logs.\nIt has no data directories, and none of your environment variables."
+    after_help = "The archive has a bug report, the plan, the files that the plan names, the reports and the logs.\nData directories, hidden files and private keys stay out. Read the logs before you publish them."
 )]
 pub(crate) struct BundleArguments {
     /// Run directory

@@ -42,11 +42,11 @@ pub(crate) struct LogsArguments {
     #[arg(long, value_delimiter = ',')]
     node: Vec<String>,
     /// Begin at this time, such as 12.5 or 12500ms
-    #[arg(long, value_name = "TIME", value_parser = time)]
-    from: Option<Duration>,
+    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    from: Option<i64>,
     /// End at this time
-    #[arg(long, value_name = "TIME", value_parser = time)]
-    to: Option<Duration>,
+    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    to: Option<i64>,
     /// Print a JSON object for each event
     #[arg(long)]
     json: bool,
@@ -55,18 +55,23 @@ pub(crate) struct LogsArguments {
     trace: bool,
 }
 
-fn time(text: &str) -> Result<Duration, String> {
+/// Parses a time, and returns nanoseconds.
+fn time(text: &str) -> Result<i64, String> {
+    let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
     let seconds = text.parse().ok().and_then(|it| Duration::try_from_secs_f64(it).ok());
-    seconds.map_or_else(|| crate::plan::words::duration(text), Ok)
+    let time = seconds.map_or_else(|| crate::plan::words::duration(text), Ok)?;
+    Ok(sign * i64::try_from(time.as_nanos()).unwrap_or(i64::MAX))
 }
 
 pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
     let run = RunDirectory::open(&arguments.run).map_err(Failure::usage)?;
     // A cluster that did not start has logs, but no history.
-    let history = if run.events().exists() && !run.history().exists() {
-        History::from_events(Vec::new()).map_err(Failure::usage)?
-    } else {
-        read_history(&run.history()).map_err(Failure::usage)?
+    let history = match read_history(&run.history()) {
+        Err(error) if run.events().exists() => {
+            print_error(&format!("warning: faults and operations are not shown: {error:#}"));
+            History::from_events(Vec::new()).map_err(Failure::usage)?
+        }
+        history => history.map_err(Failure::usage)?,
     };
     let events = RunEvents::load(&run, &history)
         .with_context(|| format!("failed to read {}", run.events().display()));

@@ -86,12 +86,18 @@ async fn watch_role(probe: Probe, nodes: u32) {
     const TICK: Duration = Duration::from_millis(100);
     /// All queries together take at most one part in this many of one CPU's time.
     const COST_FACTOR: u32 = 40;
+    /// After an election or a pause, a leader gets so many further queries, if they are cheap.
+    const QUICK_POLLS: u8 = 6;
     let (mut cost, mut due, mut epoch) = (Duration::MAX, Instant::now(), probe.journal.epoch());
+    let mut quick_polls = 0_u8;
     loop {
         let (name, asked) = (&probe.node.name, Instant::now());
-        let may_be_deposed = probe.journal.leads(name) && epoch != probe.journal.epoch();
+        if epoch != probe.journal.epoch() {
+            (epoch, quick_polls) = (probe.journal.epoch(), QUICK_POLLS);
+        }
+        let may_be_deposed = quick_polls > 0 && cost < TICK && probe.journal.leads(name);
         if (asked >= due || may_be_deposed) && probe.journal.running_since(name).is_some() {
-            epoch = probe.journal.epoch();
+            quick_polls = quick_polls.saturating_sub(1);
             if probe.role(probe.request_timeout()).await.is_ok() {
                 cost = cost.min(asked.elapsed());
                 due = asked + cost * nodes * COST_FACTOR;

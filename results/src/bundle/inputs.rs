@@ -10,6 +10,8 @@ use std::path::{Component, Path, PathBuf};
 
 use serde_yaml::Value;
 
+use super::secrets::is_secret_file;
+
 const SOURCE_EXTENSIONS: &[&str] =
     &["py", "sh", "bash", "js", "mjs", "ts", "rb", "pl", "lua", "go", "rs", "c", "h", "java"];
 /// The files of the build that one of these files belongs to.
@@ -25,6 +27,8 @@ pub(super) struct Inputs {
     root: PathBuf,
     /// The source of each file, by its path in the bundle.
     pub(super) files: BTreeMap<PathBuf, PathBuf>,
+    /// The paths that the user has asked for.
+    included: Vec<PathBuf>,
     /// What the recipient must provide.
     pub(super) requirements: Vec<String>,
     pub(super) warnings: Vec<String>,
@@ -32,7 +36,18 @@ pub(super) struct Inputs {
 
 impl Inputs {
     pub(super) fn new(root: PathBuf) -> Inputs {
-        Inputs { root, files: BTreeMap::new(), requirements: Vec::new(), warnings: Vec::new() }
+        Inputs {
+            root,
+            files: BTreeMap::new(),
+            included: Vec::new(),
+            requirements: Vec::new(),
+            warnings: Vec::new(),
+        }
+    }
+
+    pub(super) fn include(&mut self, path: &Path) {
+        self.included.push(normalize(path));
+        self.add(path);
     }
 
     /// Adds the files that `value` names, and makes their paths relative. `key` is the nearest key above it.
@@ -88,9 +103,11 @@ impl Inputs {
         {
             return word.to_owned();
         }
-        if path.is_dir() && key != "directory" {
+        if path.is_dir() && key != "directory" && !self.included.contains(&path) {
             if key == "build" && is_inside {
                 self.add_build(&path);
+            } else if is_inside && path.join("__main__.py").exists() {
+                self.add_sources(&path, &["py"]);
             } else if word.trim_matches('/').contains('/') || is_inside && path != self.root {
                 note(
                     &mut self.warnings,
@@ -119,7 +136,7 @@ impl Inputs {
         let is_code = is_source(&path) || key == "directory" || starts_with(&path, b"#!");
         if !is_code
             && (is_installed || is_hidden(&self.place(&path)))
-            && !self.files.contains_key(&self.place(&path))
+            && !self.included.contains(&path)
         {
             note(
                 &mut self.warnings,
@@ -134,7 +151,7 @@ impl Inputs {
     }
 
     /// Adds a file with the sources that it mentions, or a directory without its hidden entries and links to elsewhere.
-    pub(super) fn add(&mut self, path: &Path) {
+    fn add(&mut self, path: &Path) {
         let path = normalize(path);
         for entry in path.read_dir().into_iter().flatten().flatten() {
             let (name, entry) = (PathBuf::from(entry.file_name()), entry.path());
@@ -149,7 +166,14 @@ impl Inputs {
                 self.add(&entry);
             }
         }
-        if path.is_file() && self.files.insert(self.place(&path), path.clone()).is_none() {
+        if path.is_file() && is_secret_file(&path) && !self.included.contains(&path) {
+            let name = self.place(&path).display().to_string();
+            note(
+                &mut self.warnings,
+                format!("{name} looks like a secret and is left out; if it is none, use --include"),
+            );
+            note(&mut self.requirements, format!("the file {name}"));
+        } else if path.is_file() && self.files.insert(self.place(&path), path.clone()).is_none() {
             self.add_dependencies(&path);
         }
     }
@@ -168,11 +192,9 @@ impl Inputs {
                 // A script's path to its neighbour often follows a variable.
                 let word = word.trim_start_matches('/');
                 if is_import {
-                    self.add_module(
-                        directory,
-                        word,
-                        if extension.is_empty() { "py" } else { extension },
-                    );
+                    let extension = if extension.is_empty() { "py" } else { extension };
+                    self.add_module(directory, word, extension);
+                    self.add_module(&self.root.clone(), word, extension);
                 }
                 for path in [directory.join(word), self.root.join(word)]
                     .into_iter()

@@ -9,6 +9,7 @@
 
 mod bug_report;
 mod inputs;
+mod secrets;
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -18,6 +19,7 @@ use std::path::{Path, PathBuf};
 use flate2::write::GzEncoder;
 
 use self::inputs::Inputs;
+use self::secrets::Masked;
 use crate::events::RunEvents;
 use crate::report::render::load;
 use crate::run::directory::{read, refused};
@@ -50,7 +52,7 @@ impl Bundle {
         let mut inputs =
             Inputs::new(root.canonicalize().map_err(|error| refused("open", root, error))?);
         for path in includes {
-            inputs.add(path);
+            inputs.include(path);
         }
         let mut plans = vec![("replay.yaml", portable_plan(&run.plan(), &mut inputs)?)];
         let smallest = run.path().join("smallest.yaml");
@@ -58,13 +60,10 @@ impl Bundle {
             plans.push(("smallest.yaml", portable_plan(&smallest, &mut inputs)?));
         }
         let findings: Vec<_> = load(&run.findings())?;
-        let report = bug_report::render(
-            &summary,
-            &findings,
-            &events,
-            &plans[plans.len() - 1],
-            &inputs.requirements,
-        );
+        let recommended =
+            plans.iter().rfind(|(_, text)| !text.starts_with("# 0 of")).unwrap_or(&plans[0]);
+        let report =
+            bug_report::render(&summary, &findings, &events, recommended, &inputs.requirements);
         let modified = summary.run.started.as_second().unsigned_abs();
         let mut bundle = Bundle { entries: Vec::new(), warnings: inputs.warnings, modified };
         for (name, text) in [("BUG.md", report)].into_iter().chain(plans) {
@@ -113,6 +112,7 @@ impl Bundle {
     /// Writes a gzipped tar archive with the one directory `name`, and reports each file and its size to `on_file`.
     pub fn write(&self, name: &str, out: &File, on_file: &dyn Fn(&Path, u64)) -> io::Result<()> {
         let mut archive = tar::Builder::new(GzEncoder::new(out, flate2::Compression::default()));
+        let secrets = secrets::in_environment();
         for (path, content) in &self.entries {
             let named = |error: io::Error| {
                 io::Error::new(error.kind(), format!("{}: {error}", path.display()))
@@ -128,6 +128,8 @@ impl Bundle {
                     )
                 }
             };
+            let is_output = path.starts_with(RECORDED) || path == "BUG.md";
+            let data = Masked::new(data, if is_output { &secrets } else { &[] });
             on_file(path, bytes);
             let mut header = tar::Header::new_gnu();
             header.set_size(bytes);
@@ -149,6 +151,9 @@ fn portable_plan(path: &Path, inputs: &mut Inputs) -> Result<String, RenderError
     let invalid = |error| refused("read", path, io::Error::other(error));
     let mut plan = serde_yaml::from_str(&text).map_err(invalid)?;
     inputs.adopt("", &mut plan);
+    if secrets::mentions_secret(&text) {
+        inputs.warnings.push(format!("{} may hold a password", path.display()));
+    }
     let comment: String =
         text.split_inclusive('\n').take_while(|line| line.starts_with('#')).collect();
     Ok(comment + &serde_yaml::to_string(&plan).map_err(invalid)?)

@@ -24,6 +24,7 @@ pub(crate) struct Lanes {
     ticks: Vec<(f64, String)>,
     events: Vec<Event>,
     is_complete: bool,
+    has_leader: bool,
     /// The number of the counterexample in `schism logs`.
     number: usize,
 }
@@ -80,6 +81,7 @@ impl Lanes {
             ticks: scale.ticks(),
             events: excerpt.events,
             is_complete: excerpt.is_complete && has_all_bars,
+            has_leader: spans.iter().any(|it| it.track == Track::Leader),
             number,
         })
     }
@@ -175,7 +177,7 @@ impl Scale {
     fn ticks(&self) -> Vec<(f64, String)> {
         let (mut ticks, mut taken_until) = (Vec::new(), 0.0);
         for (time, &position) in self.times.iter().zip(&self.positions) {
-            if (taken_until..100.0 - TICK_WIDTH / 2.0).contains(&position) {
+            if (taken_until..100.0 - TICK_WIDTH * 0.8).contains(&position) {
                 ticks.push((position, seconds(*time)));
                 taken_until = position + TICK_WIDTH;
             }

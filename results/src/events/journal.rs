@@ -1,7 +1,7 @@
 //! Writes `events.jsonl` while a cluster runs.
 //!
-//! Servers append to their logs directly, and a thread records the lengths of these files. So a log flood neither
-//! blocks a server nor passes through the harness, and the server's own clock plays no part.
+//! A thread records the lengths of the logs, and reads none of their lines. So a log flood costs it neither time nor
+//! memory, and the server's own clock plays no part.
 
 use std::fs::File;
 use std::io::{self, Write};

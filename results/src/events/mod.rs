@@ -30,6 +30,7 @@ pub use self::selection::Filter;
 pub(crate) use self::selection::moments;
 pub(crate) use self::spans::{Span, Track};
 use crate::RunDirectory;
+use crate::chart::kind_class;
 use crate::report::evidence::Evidence;
 use crate::run::windows::true_end;
 use crate::text::{display_name, quantity};
@@ -39,6 +40,8 @@ const SECOND: i64 = 1_000_000_000;
 const SAMPLE_BYTES: u64 = 2 << 20;
 /// An unusual line appears in at most this many different seconds.
 const UNUSUAL_SECONDS_MAX: usize = 2;
+/// It also appears at most this often.
+const UNUSUAL_LINES_MAX: usize = 50;
 
 /// One event. Its time is in nanoseconds since the history began, and negative while the cluster starts.
 #[derive(Clone, Debug, Serialize)]
@@ -83,16 +86,17 @@ pub struct RunEvents<'h> {
     /// The version and checksums of each different server.
     pub(crate) servers: Vec<String>,
     pub(crate) working_directory: Option<PathBuf>,
-    /// For each shape of log line, the first few seconds in which it appears.
+    /// For each shape of log line, the seconds of its first appearances.
     shapes: OnceCell<BTreeMap<String, Vec<i64>>>,
 }
 
 impl<'h> RunEvents<'h> {
     /// Reads the journal of `run`, if it has one. Damaged lines are skipped, because a killed run may leave one.
     pub fn load(run: &RunDirectory, history: &'h History) -> io::Result<RunEvents<'h>> {
-        let mut events = RunEvents::without_journal(history);
         let file = match File::open(run.events()) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(events),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                return Ok(RunEvents::without_journal(history));
+            }
             file => file?,
         };
         let mut records: Vec<Record> = Vec::new();
@@ -106,15 +110,27 @@ impl<'h> RunEvents<'h> {
             )));
         }
         let origin = records.iter().find(|it| it.kind == EventKind::Origin).map_or(0, |it| it.time);
+        let mut faults = history.faults();
+        for record in &mut records {
+            record.time = record.time.saturating_sub(origin);
+            if record.kind == EventKind::Exit {
+                begin_at_exit(&mut faults, record);
+            }
+        }
+        let mut events = RunEvents::with_faults(history, faults);
         for record in records {
-            events.add(run, Record { time: record.time.saturating_sub(origin), ..record });
+            events.add(run, record);
         }
         sort(&mut events.changes);
         Ok(events)
     }
 
     pub(crate) fn without_journal(history: &'h History) -> RunEvents<'h> {
-        let (faults, mut changes) = (history.faults(), Vec::new());
+        RunEvents::with_faults(history, history.faults())
+    }
+
+    fn with_faults(history: &'h History, faults: Vec<FaultWindow>) -> RunEvents<'h> {
+        let mut changes = Vec::new();
         for (name, time, _) in history.phases() {
             changes.push(Event::new(
                 time.cast_signed(),
@@ -206,16 +222,31 @@ impl<'h> RunEvents<'h> {
                     shapes.entry(message_shape(&line.text)).or_default(),
                     line.time.div_euclid(SECOND),
                 );
-                if seconds.len() <= UNUSUAL_SECONDS_MAX && !seconds.contains(&second) {
+                if seconds.len() <= UNUSUAL_LINES_MAX {
                     seconds.push(second);
                 }
             }
             shapes
         });
         let is_rare = |seconds: &Vec<i64>| {
-            seconds.len() <= UNUSUAL_SECONDS_MAX && seconds.iter().all(|it| *it >= 0)
+            let distinct = (0..seconds.len()).filter(|&it| !seconds[..it].contains(&seconds[it]));
+            seconds.len() <= UNUSUAL_LINES_MAX
+                && distinct.count() <= UNUSUAL_SECONDS_MAX
+                && seconds.iter().all(|it| *it >= 0)
         };
         !shape.is_empty() && shapes.get(shape).is_none_or(is_rare)
+    }
+}
+
+/// A fault that ends a process begins then. The history records it later, once the disk has been changed too.
+fn begin_at_exit(faults: &mut [FaultWindow], exit: &Record) {
+    let time = u64::try_from(exit.time).ok();
+    let is_being_injected = |it: &&mut FaultWindow| {
+        it.asked <= time && time < it.begin && it.nodes.contains(&exit.node)
+    };
+    let fault = faults.iter_mut().filter(is_being_injected).min_by_key(|it| it.begin);
+    if let Some(fault) = fault.filter(|it| ["kill", "wipe"].contains(&kind_class(&it.kind))) {
+        fault.begin = time;
     }
 }
 

@@ -1,7 +1,6 @@
 //! Selects the events that a user asks for, and those that explain a counterexample.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use checker::{Anomaly, Finding, Operation, Value};
 use itertools::Itertools as _;
@@ -18,10 +17,10 @@ const REPEATS_MAX: usize = 3;
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct Filter {
-    /// The earliest time since the history began.
-    pub from: Option<Duration>,
+    /// The earliest time, in nanoseconds since the history began.
+    pub from: Option<i64>,
     /// The latest time.
-    pub to: Option<Duration>,
+    pub to: Option<i64>,
     /// Empty: all nodes.
     pub nodes: Vec<String>,
     /// Adds the operations on this key, and selects their time.
@@ -87,6 +86,8 @@ impl RunEvents<'_> {
             let rank = if *seen > REPEATS_MAX { 2 } else { u8::from(!line.is_unusual) };
             ranked.insert((rank, distance(&line), ranked.len()), line);
         }
+        // Repetitions take at most a fifth of the room.
+        let count = count.min(ranked.keys().filter(|(rank, ..)| *rank < 2).count() + count / 5);
         let (is_complete, mut in_file_order) = (ranked.len() <= count, vec![None; ranked.len()]);
         for ((_, _, index), event) in ranked.into_iter().take(count) {
             in_file_order[index] = Some(event);
@@ -125,11 +126,8 @@ impl RunEvents<'_> {
             window = Some(Window { from: first.began.cast_signed(), to: last.cast_signed() });
         }
         let Window { from, to } = window.unwrap_or(Window::ALL);
-        let nanos = |time: Duration| i64::try_from(time.as_nanos()).unwrap_or(i64::MAX);
-        (
-            Window { from: filter.from.map_or(from, nanos), to: filter.to.map_or(to, nanos) },
-            operations,
-        )
+
+        (Window { from: filter.from.unwrap_or(from), to: filter.to.unwrap_or(to) }, operations)
     }
 
     /// Returns all events of `window` by time. Logs are read as the result is consumed.

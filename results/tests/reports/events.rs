@@ -82,7 +82,7 @@ fn election() -> Recorded {
 #[test]
 fn a_line_has_the_time_at_which_it_was_complete() {
     let mut filter = Filter::default();
-    [filter.from, filter.to] = [115, 165].map(|it| Some(std::time::Duration::from_millis(it)));
+    [filter.from, filter.to] = [115, 165].map(|it| Some(it * 1_000_000));
     filter.key = Some("register:7".to_owned());
     insta::assert_snapshot!(election().print(&filter, OutputFormat::Text), @r"
     0.120 n1  | tick 2

@@ -165,11 +165,11 @@ fn owned(sides: &[Vec<&str>]) -> Vec<Vec<String>> {
 }
 
 impl Grudge {
-    /// Lists the cut links: `n1 → n3, n1 ↔ n4`, or `every link of n1 n2 n3`.
+    /// Lists the cut links: `n1 → n3, n1 ↔ n4`, or `all links among n1 n2 n3`.
     pub fn links(&self) -> String {
         let nodes: Vec<&str> = self.nodes().into_iter().collect();
         if self.pairs().count() == nodes.len() * nodes.len().saturating_sub(1) {
-            return format!("every link of {}", nodes.join(" "));
+            return format!("all links among {}", nodes.join(" "));
         }
         let ordered: BTreeSet<(&str, &str)> = self.pairs().collect();
         let arrows = ordered.iter().filter_map(|&(from, to)| match self.cuts(to, from) {

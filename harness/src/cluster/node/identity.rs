@@ -35,16 +35,18 @@ impl Node {
         }
         let mut checksums = ["sh", "-c", CHECKSUMS, &program].map(str::to_owned).to_vec();
         let home = probe.node.home.display().to_string();
-        checksums.extend(
-            launch
-                .command
-                .into_iter()
-                .skip(1)
-                .filter(|it| *it != program && !it.starts_with(&home)),
-        );
+        // A shell's command line is one argument.
+        let words = launch.command.iter().skip(1).flat_map(|it| it.split([' ', '\n', ';']));
+        checksums
+            .extend(words.filter(|it| *it != program && !it.contains(&home)).map(str::to_owned));
+        let version =
+            [&["sh", "-c", r#"exec "$@" 2>&1"#, "sh"].map(str::to_owned)[..], &launch.version]
+                .concat();
         self.identification.spawn(async move {
-            let version =
-                probe.node.machine.run(&launch.version, TIMEOUT).await.unwrap_or_default();
+            let version = probe.node.machine.run(&version, TIMEOUT).await;
+            let version = version.unwrap_or_else(|error| {
+                format!("the target's `version` command failed: {error:#}")
+            });
             let version = version.trim().lines().next().unwrap_or_default();
             let checksums = probe.node.machine.run(&checksums, TIMEOUT).await.unwrap_or(program);
             let text = format!("{version:.VERSION_CHARS_MAX$}\n{checksums}");

@@ -23,12 +23,9 @@ pub(in crate::cluster) fn instance_setup(
     let (node, mut command) = (&probe.node, launch.command.into_iter());
     let program: PathBuf = command.next().context("its command has no program")?.into();
     let (controls, container) = if probe.target.is_sandboxed() {
-        let switches = [
-            (private_tmp::VARIABLE, launch.private_tmp),
-            (PIPE_VARIABLE, !launch.fail_on_log.is_empty()),
-        ];
-        for (name, _) in switches.into_iter().filter(|(_, is_on)| *is_on) {
-            launch.environment.insert(name.to_owned(), "1".to_owned());
+        launch.environment.insert(PIPE_VARIABLE.to_owned(), "1".to_owned());
+        if launch.private_tmp {
+            launch.environment.insert(private_tmp::VARIABLE.to_owned(), "1".to_owned());
         }
         let program = launch.program.map_or_else(|| program.clone(), PathBuf::from);
         let remedy =

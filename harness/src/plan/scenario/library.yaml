@@ -6,6 +6,8 @@ deposed-leader:
   - pause-clients: leader
   - sleep: 300ms
   - start: { pause: { nodes: leader } }
+  # Some old replies wait in its sockets, and renew its lease when it resumes. The others are held.
+  - sleep: 300ms
   - start: { hold: { nodes: leader, peers: follower, direction: inbound, as: old-messages } }
   - start: { hold: { nodes: leader, peers: others, direction: inbound } }
   - await: new-leader

@@ -26,6 +26,7 @@ mod rates;
 mod scenario;
 mod story;
 
+use std::cell::Cell;
 use std::cmp::Reverse;
 use std::fs;
 use std::path::PathBuf;
@@ -120,6 +121,8 @@ struct Search<'s> {
     tell: &'s dyn Fn(&str),
     /// Each candidate, with the number of its runs that showed the anomaly.
     tried: Vec<(Plan, usize)>,
+    /// The file of an earlier search, which may be better, until it has been copied.
+    earlier_result: Cell<Option<Vec<u8>>>,
     failure: Option<anyhow::Error>,
 }
 
@@ -155,6 +158,9 @@ impl Shrink {
             halved: None,
             tell,
             tried: Vec::new(),
+            earlier_result: Cell::new(
+                self.out.is_file().then(|| fs::read(&self.out).ok()).flatten(),
+            ),
             failure: None,
         };
         let smallest = if has_scenario {
@@ -340,7 +346,7 @@ pub(crate) fn told(plan: &Plan) -> String {
 pub(crate) fn faults_of(plan: &Plan) -> String {
     match plan.faults.len() {
         1 if let Some(act) = scenario_of(&plan.faults[0]) => {
-            format!("a {}-step scenario within {:?}", act.steps.len(), plan.working_time())
+            format!("{}-step scenario within {:?}", act.steps.len(), plan.working_time())
         }
         1 => "1 fault".to_owned(),
         count => format!("{count} faults"),

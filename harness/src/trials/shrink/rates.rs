@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result};
 
+use super::story::with_faults;
 use super::{Search, faults_of, told};
 use crate::plan::{Plan, configuration};
 
@@ -66,7 +67,7 @@ impl Search<'_> {
 
     pub(super) fn rate_of(&self, plan: &Plan) -> Rate {
         let mut rate = Rate::default();
-        for (_, shown) in self.tried.iter().filter(|(tried, _)| tried == plan) {
+        for (_, shown) in self.tried.iter().filter(|(tried, _)| is_equivalent(tried, plan)) {
             rate = Rate { shown: rate.shown + shown, runs: rate.runs + self.how.tries };
         }
         rate
@@ -87,10 +88,23 @@ impl Search<'_> {
             self.rate_of(plan),
             serde_yaml::to_string(plan)?
         );
+        if let Some(earlier) = self.earlier_result.take() {
+            let backup = (1..u32::MAX)
+                .map(|it| out.with_extension(format!("{it}.yaml")))
+                .find(|it| !it.exists())
+                .expect("a name is free");
+            results::write_atomically(&backup, &earlier)?;
+            (self.tell)(&format!("the earlier result is now {}", backup.display()));
+        }
         let written = out
             .parent()
             .map_or(Ok(()), std::fs::create_dir_all)
             .and_then(|()| std::fs::write(out, text));
         written.with_context(|| format!("failed to write {}", out.display()))
     }
+}
+
+/// Whether two plans run alike. The entries from which their faults were drawn do not matter.
+fn is_equivalent(one: &Plan, other: &Plan) -> bool {
+    with_faults(one.clone(), &one.faults) == with_faults(other.clone(), &other.faults)
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use checker::{Anomaly, FaultWindow};
 
 use super::Search;
+use super::rates::Rate;
 use super::story::with_faults;
 use crate::plan::Plan;
 use crate::plan::fault::Act;
@@ -19,6 +20,7 @@ use crate::plan::schedule::PlannedFault;
 const PHASE_MAX: Duration = Duration::from_secs(1);
 /// A race gets this time to recur. It costs little more than the start of a cluster.
 const SHORT: Duration = Duration::from_secs(13);
+const BATCHES_MAX: usize = 4;
 
 /// A round of a scenario, as a history records it.
 #[derive(Debug, PartialEq)]
@@ -44,7 +46,7 @@ impl Search<'_> {
             .filter_map(|it| it.witness.iter().map(|it| it.ended.unwrap_or(it.began)).max())
             .min();
         let cuts = cuts(&self.plan, windows, seen.unwrap_or(u64::MAX));
-        let cut = cuts.into_iter().find(|it| self.shows_twice(it));
+        let cut = cuts.into_iter().find(|it| self.shows_half_the_time(it));
         let mut plan = cut.or_else(|| self.with_generators())?;
         for fault in 0..plan.faults.len() {
             // Faults go first, because they tell the most about the cause.
@@ -56,13 +58,32 @@ impl Search<'_> {
                     let fewer = (step.fault().is_some() == drops_faults)
                         .then(|| without_step(&plan, fault, index));
                     match fewer.filter(|it| self.shows_twice(it)) {
-                        Some(fewer) => plan = fewer,
+                        Some(fewer) => {
+                            (self.tell)(&format!("     dropped {}", serde_json::json!(step)));
+                            plan = fewer;
+                        }
                         None => index += 1,
                     }
                 }
             }
         }
         Some(plan)
+    }
+
+    /// Samples a cut until it is fairly clear whether half of its runs fail. A rejection is costly, because the next
+    /// cut is longer.
+    fn shows_half_the_time(&mut self, plan: &Plan) -> bool {
+        for batch in 1..=BATCHES_MAX {
+            let is_last = self.measure(plan, 1).is_none() || batch == BATCHES_MAX;
+            let Rate { shown, runs } = self.rate_of(plan);
+            if shown * 3 < runs.max(1) {
+                break;
+            }
+            if batch > 1 && shown * 2 > runs || is_last && shown * 2 >= runs {
+                return self.save(plan).map_err(|error| self.failure = Some(error)).is_ok();
+            }
+        }
+        false
     }
 
     /// Requires a majority twice. Among many candidates, one that rarely fails would otherwise win by luck.
@@ -129,7 +150,7 @@ fn without_step(plan: &Plan, fault: usize, index: usize) -> Plan {
         if let Some(distance) = steps[index..].iter().position(|it| Some(it) == stop.as_ref()) {
             steps.remove(index + distance);
         }
-        *name = format!("of {} steps", steps.len());
+        "shrunk".clone_into(name);
     }
     plan
 }

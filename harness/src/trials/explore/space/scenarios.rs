@@ -2,16 +2,23 @@
 
 use std::time::Duration;
 
+use itertools::Itertools as _;
 use serde_json::json;
 
 use super::faults::{self, Offer};
 use super::{Choices, Recipe, Space, implied, parsed};
 use crate::plan::scenario::{LIBRARY, ScenarioStep, Trigger};
-use crate::plan::suite::{Placement, Suite, validate};
+use crate::plan::suite::{Placement, Suite, validate, validate_faults};
 use crate::plan::targets::Capability;
 
 /// Returns the scenarios that can run among `nodes` of `suite`, or among all if there are none.
 pub(super) fn fitting(suite: &Suite, nodes: &[String]) -> Vec<Offer> {
+    let mut offers = all(suite, nodes);
+    offers.retain(|it| faults::fits(suite, &it.spec));
+    offers
+}
+
+fn all(suite: &Suite, nodes: &[String]) -> Vec<Offer> {
     // Other servers need seconds for an election or a restart.
     let lasting = if suite.cluster.supports(Capability::Instrumented) { "6s" } else { "25s" };
     let offers = LIBRARY.keys().map(|name| {
@@ -19,7 +26,7 @@ pub(super) fn fitting(suite: &Suite, nodes: &[String]) -> Vec<Offer> {
             json!({ "name": name, "nodes": nodes, "repeat": true, "at": "0s", "lasting": lasting });
         Offer { label: name.clone(), weight: 1, spec: parsed(json!({ "scenario": keys })) }
     });
-    offers.filter(|it| faults::fits(suite, &it.spec)).collect()
+    offers.collect()
 }
 
 /// Adds one of `offers`, and ends the faults phase with it. *Requires* at least one.
@@ -53,39 +60,31 @@ impl Opening {
         let mut opening = Opening::default();
         for suite in space.suites.iter().filter(|_| space.faults.is_empty()) {
             let nodes = space.nodes_of(suite).iter().copied().max().unwrap_or(1);
-            let supported = fitting(&space.without_faults(suite, nodes), &[]);
-            let [mut tried, mut not_implied, mut unsupported] = <[Vec<&str>; 3]>::default();
-            for (name, steps) in LIBRARY.iter() {
-                match supported.iter().find(|it| it.label == *name) {
-                    None => unsupported.push(name),
-                    Some(offer) if !implied::is_implied(&offer.spec, suite) => {
-                        not_implied.push(name)
-                    }
+            let (base, mut tried) = (space.without_faults(suite, nodes), Vec::new());
+            for Offer { label, spec, .. } in all(&base, &[]) {
+                if !implied::is_implied(&spec, suite) {
+                    let kinds = LIBRARY[&label]
+                        .iter()
+                        .filter_map(ScenarioStep::fault)
+                        .map(|it| it.spec.kind())
+                        .unique()
+                        .join(", ");
+                    opening
+                        .notes
+                        .push(format!("skips   {label}: the suite does not imply all of {kinds}"));
+                } else if let Err(mistake) = validate_faults(&faults::with(&base, spec)) {
+                    opening.notes.push(format!("skips   {label}: {}", mistake.message));
+                } else if LIBRARY[&label].contains(&ScenarioStep::Await(Trigger::NewLeader)) {
                     // Elections have the most races.
-                    Some(_) if steps.contains(&ScenarioStep::Await(Trigger::NewLeader)) => {
-                        tried.insert(0, name)
-                    }
-                    Some(_) => tried.push(name),
+                    tried.insert(0, label);
+                } else {
+                    tried.push(label);
                 }
             }
             opening.recipes.extend(tried.iter().map(|name| recipe(&suite.suite, nodes, name)));
-            for (head, names, why) in [
-                ("first", tried, ""),
-                (
-                    "skips",
-                    not_implied,
-                    ": the suite lacks their faults, or limits these to some nodes",
-                ),
-                (
-                    "skips",
-                    unsupported,
-                    ": the target lacks a `leader` check, `actions`, `membership` or nodes",
-                ),
-            ] {
-                opening.notes.extend(
-                    (!names.is_empty()).then(|| format!("{head}   {}{why}", names.join(", "))),
-                );
-            }
+            opening
+                .notes
+                .extend((!tried.is_empty()).then(|| format!("first   {}", tried.join(", "))));
         }
         opening
     }

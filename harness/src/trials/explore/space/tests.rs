@@ -246,7 +246,7 @@ fn an_exploration_opens_with_each_implied_scenario_and_keeps_clients_on_every_no
         names,
         "deposed-leader crash-during-action crash-during-recovery follower-needs-snapshot"
     );
-    assert!(notes[1].contains("power-loss-after-restart"), "{notes:?}");
+    assert!(notes.concat().contains("skips   power-loss-after-restart"), "{notes:?}");
     let plan = space.draw(&mut Choices::following(Seed(1).stream("test"), recipes[0].clone()));
     assert_eq!(plan.faults[0].act.to_string(), "deposed-leader");
     assert_eq!(plan.clients.iter().filter(|it| it.nodes.len() == 1).count(), 28);

@@ -25,12 +25,12 @@ fn processes_leaders_and_log_lines_share_one_clock() {
     let steps = "[{ start: { pause: { nodes: leader } } }, { sleep: 100ms }, { stop: pause }, { start: { kill: { nodes: leader } } }]";
     let mut suite = suite(
         2,
-        "echo booted at $(date +%s%N)",
+        "echo booted at $(date +%s%N) >/dev/stderr",
         &format!("scenario: {{ at: 0s, lasting: 5s, steps: {steps} }}"),
     );
     suite["phases"]["faults"] = json!("5s");
     suite["cluster"]["target"]["leader"] = json!({ "command": ["test", "{{node}}", "=", "n2"] });
-    suite["cluster"]["target"]["version"] = shell("echo toy 1.2");
+    suite["cluster"]["target"]["version"] = shell("echo toy 1.2 >&2");
     suite["cluster"]["target"]["setup"] = shell("sleep 1");
     let run = run(&suite, 0);
     let text = run.schism(&format!("logs {RUN} --node n2"), 0).out;
@@ -114,7 +114,9 @@ fn a_bundle_replays_without_the_original_directory_and_has_no_secret() {
     for file in [".env", "notes.txt", "good.template/.netrc"] {
         here.write(file, "hunter2");
     }
-    let mut suite = suite(1, &format!("python3 {}", here.path("tools/boot.py").display()), "");
+    here.write("good.template/id", "-----BEGIN PRIVATE KEY-----\nhunter2");
+    let mut suite =
+        suite(1, &format!("echo $TOKEN; python3 {}", here.path("tools/boot.py").display()), "");
     suite["cluster"]["target"]["fail-on-log"] = json!(["BUG"]);
     here.write("suite.yaml", &suite.to_string());
     expect(here.command("run suite.yaml --seed 1").env("TOKEN", "hunter2"), 1);
@@ -130,4 +132,13 @@ fn a_bundle_replays_without_the_original_directory_and_has_no_secret() {
     assert_has(&there.schism("logs recorded", 0).out, "BUG");
     there.schism("replay replay.yaml", 1);
     assert_has(&history(&there), "matches `fail-on-log`: BUG");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn an_unfinished_line_does_not_hide_the_first_line_after_a_restart() {
+    let script = "[ ! -e {{data}}/seen ] || echo panic; touch {{data}}/seen; printf working; exec >/dev/null 2>&1";
+    let mut suite = suite(1, script, "kill: { at: 0s, lasting: 100ms }");
+    suite["cluster"]["target"]["fail-on-log"] = json!(["^panic"]);
+    assert_has(&history(&run(&suite, 1)), "line 2 of node.log matches");
 }

@@ -30,7 +30,7 @@ fn a_scenario_keeps_its_load_and_loses_the_steps_that_do_not_matter() {
     suite["phases"]["faults"] = json!("3s");
     let run = run(&suite, 1);
     let printed = run.schism("shrink runs/test/latest --times 1 --time-limit 10m", 0).out;
-    assert_has(&printed, "all operations, a 1-step scenario");
+    assert_has(&printed, "all operations, 1-step scenario");
     let plan = run.read("runs/test/latest/smallest.yaml");
     assert!(
         plan.starts_with("# 2 of 2 replays") && plan.contains("kill:") && !plan.contains("pause"),
