@@ -24,7 +24,9 @@ cluster:
           echo 'host all,replication all 0.0.0.0/0 trust' >>"$PGDATA/pg_hba.conf"
           cat {{home|quote}}/more.conf >>"$PGDATA/postgresql.conf"
         fi
-        exec {{program|quote}} run
+        # It exits with 12 if it cannot reach the monitor at startup. Its systemd unit would restart it.
+        trap 'kill $!; wait; exit' TERM
+        until {{program|quote}} run & wait $!; do [ $? = 12 ]; sleep 1; done
       query.sh: |
         # Runs the query $2 in the database $1, and succeeds if it returns true.
         [ "$(psql -XAtc "$2" "host={{ip}} user=schism connect_timeout=2 dbname=$1")" = t ]
