@@ -37,10 +37,10 @@ impl Captures {
             match capture.finish() {
                 Ok(0) => {}
                 Ok(missed) => {
-                    progress.note(&format!("the capture of {node} lacks {missed} packets"))
+                    progress.note(&format!("the capture of {node} lacks {missed} packets"));
                 }
                 Err(error) => {
-                    progress.note(&format!("the capture of {node} is incomplete: {error}"))
+                    progress.note(&format!("the capture of {node} is incomplete: {error}"));
                 }
             }
         }

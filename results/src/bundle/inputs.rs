@@ -55,7 +55,7 @@ impl Inputs {
         match value {
             _ if NAME_KEYS.contains(&key) => {}
             Value::String(text) if key == "image" => {
-                note(&mut self.requirements, format!("the image {text}"))
+                note(&mut self.requirements, format!("the image {text}"));
             }
             Value::String(text) if key != "suite" => *text = self.adopt_text(key, text),
             Value::Sequence(items) => items.iter_mut().for_each(|it| self.adopt(key, it)),

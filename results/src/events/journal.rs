@@ -122,12 +122,12 @@ impl Writer {
         let Some(node) = self.node(name) else { return };
         match kind {
             EventKind::Start => {
-                (node.has_process, node.running_since) = (true, Some(Instant::now()))
+                (node.has_process, node.running_since) = (true, Some(Instant::now()));
             }
             EventKind::Server => {}
             _ if !node.has_process => return,
             EventKind::Exit => {
-                (node.has_process, node.running_since, node.leads) = (false, None, false)
+                (node.has_process, node.running_since, node.leads) = (false, None, false);
             }
             EventKind::Pause => node.running_since = None,
             EventKind::Resume => node.running_since = Some(Instant::now()),

@@ -143,7 +143,7 @@ impl<'h> RunEvents<'h> {
             let Some(begin) = fault.begin else { continue };
             let (nodes, name) = (fault.nodes.join(","), fault_name(fault));
             let mut add = |time: u64, text| {
-                changes.push(Event::new(time.cast_signed(), &nodes, EventKind::Fault, text))
+                changes.push(Event::new(time.cast_signed(), &nodes, EventKind::Fault, text));
             };
             add(begin, format!("fault {} begins: {name}", fault.fault));
             if let Some(end) = true_end(fault) {

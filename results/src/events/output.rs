@@ -103,10 +103,10 @@ impl RunEvents<'_> {
         }
         for event in self.merged(filter, window, &[]) {
             let instant = json!({ "ph": "i", "s": "t", "name": event.text, "args": { "unusual": event.is_unusual } });
-            let track = if event.kind == EventKind::Log { "Log" } else { "Event" };
+            let row = if event.kind == EventKind::Log { "Log" } else { "Event" };
             trace.add(
                 event.single_node(),
-                track,
+                row,
                 Window { from: event.time, to: event.time },
                 instant,
             )?;

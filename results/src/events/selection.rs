@@ -177,7 +177,7 @@ fn add_operation(events: &mut Vec<Event>, name: &str, operation: &Operation) {
         if name.is_empty() { format!("process {}", operation.process) } else { name.to_owned() };
     let [node, key] = [&operation.node, &operation.key].map(|it| it.as_deref().unwrap_or_default());
     let mut add = |time: u64, text| {
-        events.push(Event::new(time.cast_signed(), node, EventKind::Operation, text))
+        events.push(Event::new(time.cast_signed(), node, EventKind::Operation, text));
     };
     add(operation.began, format!("{name} begins: {key} {}", wording::request(operation)));
     if let Some(ended) = operation.ended {

@@ -80,6 +80,7 @@ use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 #[schemars(title = "schism suite")]
+#[expect(clippy::struct_excessive_bools, reason = "independent keys of a file")]
 pub struct Suite {
     /// Name of the suite and of its run directory.
     #[schemars(pattern("^[A-Za-z0-9_-]+$"), extend("type" = ["string", "integer", "boolean"]))]

@@ -145,6 +145,7 @@ impl Space {
             scenarios.retain(|it| implied::is_implied(&it.spec, given));
             if !scenarios.is_empty() && choices.one_in("faults follow a scenario", 2) {
                 scenarios::pin_clients(suite);
+                scenarios::allow_for_slow_failover(&mut scenarios, given);
                 return scenarios::add(suite, &scenarios, choices);
             }
             implied::offers(given, suite, choices)

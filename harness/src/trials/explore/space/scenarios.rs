@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::faults::{self, Offer};
 use super::{Choices, Recipe, Space, implied, parsed};
+use crate::plan::fault::FaultOptions;
 use crate::plan::scenario::{LIBRARY, ScenarioStep, Trigger};
 use crate::plan::suite::{Placement, Suite, validate, validate_faults};
 use crate::plan::targets::Capability;
@@ -34,6 +35,21 @@ pub(super) fn add(suite: &mut Suite, offers: &[Offer], choices: &mut Choices) {
     let scenario = choices.labelled("scenario", offers.iter().map(|it| (&it.label, &it.spec)));
     suite.phases.faults = Duration::ZERO;
     *suite = faults::with(suite, scenario.clone());
+}
+
+/// Gives scenarios more time if the suite's repeated faults are long, which suggests a server that reacts slowly.
+pub(super) fn allow_for_slow_failover(offers: &mut [Offer], given: &Suite) {
+    let longest = given
+        .faults
+        .iter()
+        .map(FaultOptions::pace)
+        .filter(|it| it.every.is_some())
+        .map(|it| it.lasting)
+        .max();
+    let needed = longest.unwrap_or_default().min(Duration::from_secs(30)) * 4;
+    for Offer { spec, .. } in offers {
+        spec.set_pace(faults::once(Duration::ZERO, spec.pace().lasting.max(needed)));
+    }
 }
 
 /// Keeps clients on every node. They would otherwise leave a deposed leader before it can give a stale answer.
