@@ -9,7 +9,7 @@ use itertools::Itertools as _;
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Run tests", &["run", "check", "explore", "crash-points", "merge"]),
     ("Get started", &["init", "demo", "suites", "targets", "faults", "doctor"]),
-    ("Debug a failure", &["logs", "replay", "shrink", "bundle"]),
+    ("Debug a failure", &["logs", "replay", "shrink", "bisect", "bundle"]),
     ("Measure", &["bench", "sweep", "compare"]),
     ("Use the bundled store", &["node", "store", "scale"]),
 ];
