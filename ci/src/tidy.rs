@@ -28,8 +28,12 @@ const EDGES: &[(&str, &[&str])] = &[
     ("workloads", &["checker", "store"]),
     ("results", &["checker"]),
     ("harness/sandbox", &["vfs"]),
+    ("harness/compose", &["sandbox"]),
     ("harness/crash", &["checker", "results", "sandbox", "yaml"]),
-    ("harness", &["checker", "crash", "store", "workloads", "results", "sandbox", "yaml"]),
+    (
+        "harness",
+        &["checker", "compose", "crash", "store", "workloads", "results", "sandbox", "yaml"],
+    ),
     ("ci", &[]),
 ];
 

@@ -107,6 +107,7 @@ impl Footprint {
         self.places.insert(self.home.clone());
         if let Some(overlay) = &self.overlay {
             self.places.insert(overlay.changes.clone());
+            self.places.extend(overlay.shared.clone());
             return;
         }
         let processes = processes.iter().filter_map(|it| directory_of(*it).ok());

@@ -30,11 +30,11 @@ pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
 /// *Requires*: a single-threaded process.
 pub(super) fn enter(plan: &Plan, tier: Tier) -> Result<String, Failure> {
     build(&plan.suite).and_then(|()| prepare_target(&plan.suite)).map_err(Failure::harness)?;
+    announce(&plan.suite, plan.cuts_links());
     let hosts = &plan.suite.cluster.hosts;
     let ground = if hosts.is_empty() {
         tier.enter()
     } else {
-        announce(&plan.suite, plan.cuts_links());
         Ground::on_hosts(hosts, |host| {
             print_error(&format!("waiting for another run on {}", host.via));
         })
@@ -70,8 +70,11 @@ fn prepare_target(suite: &Suite) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Says what will be done to the hosts of `suite`, if it has any.
+/// Says what will be done to the services or hosts of `suite`, if it has any.
 pub(super) fn announce(suite: &Suite, cuts_links: bool) {
+    if let Some(project) = suite.cluster.project() {
+        super::compose::announce(project);
+    }
     let hosts = &suite.cluster.hosts;
     if hosts.is_empty() {
         return;

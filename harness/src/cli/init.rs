@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
 use results::shell_word;
 
-use super::{Failure, say};
+use super::{Failure, compose, print_error, say};
 
 macro_rules! template {
     ($name:literal) => {
@@ -44,6 +44,9 @@ pub(crate) struct InitArguments {
     /// Write the starting point of the tutorial: a server with a bug, and a suite without faults
     #[arg(long)]
     tutorial: bool,
+    /// Write a suite for the services of this Compose file, without an example server
+    #[arg(long, value_name = "FILE", conflicts_with = "tutorial")]
+    compose: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, ValueEnum)]
@@ -95,6 +98,10 @@ impl Language {
 /// Writes the project, and prints the next steps.
 pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
     let (directory, client) = (&arguments.directory, arguments.client.template());
+    if let Some(file) = &arguments.compose {
+        return say(&write_compose_suite(file, directory, &client).map_err(Failure::usage)?)
+            .map(|()| 0);
+    }
     let mut suite = template!("suite.yaml").replace("client: { command: [CLIENT] }", client.suite);
     let mut server = template!("server.py").to_owned();
     if arguments.tutorial {
@@ -110,11 +117,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
         files.push((".gitignore", "/results\n/runs\n__pycache__\n"));
     }
     write_files(directory, &files).map_err(Failure::usage)?;
-    let enter = if directory == Path::new(".") {
-        String::new()
-    } else {
-        format!("cd {} && ", shell_word(directory))
-    };
+    let enter = enter(directory);
     say(&format!(
         "Created in {}:\n  \
          suite.yaml                    cluster, workload and faults; `start` runs your server\n  \
@@ -128,6 +131,47 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
         client.files[1].0,
     ))?;
     Ok(0)
+}
+
+/// Returns the next steps.
+fn write_compose_suite(file: &str, directory: &Path, client: &ClientTemplate) -> Result<String> {
+    let mut survey = compose::survey(file)?;
+    for refusal in &survey.refusals {
+        print_error(&format!("warning: {refusal}, so the suite leaves it out"));
+    }
+    // The suite runs in its own directory.
+    let (file, here) = (std::path::absolute(file)?, std::path::absolute(directory)?);
+    let is_plain = |it: &Path| !it.is_symlink() && !it.ends_with("..");
+    let mut ancestors = here.ancestors().take_while(|it| is_plain(it)).enumerate();
+    let relative = ancestors
+        .find_map(|(up, it)| Some(Path::new(&"../".repeat(up)).join(file.strip_prefix(it).ok()?)));
+    survey.options.file = relative.unwrap_or(file).display().to_string();
+    let draft = compose::draft(survey, client.suite)?;
+    let (mut files, mut next) =
+        (vec![("suite.yaml", &*draft.text)], "Check what it says of each service.".to_owned());
+    if draft.needs_client {
+        files.extend(client.files);
+        next = format!(
+            "No built-in client fits these images: call your driver in {}.",
+            client.files[0].0
+        );
+    }
+    write_files(directory, &files)?;
+    Ok(format!(
+        "Created {}:\n\n{}\n{next}\nRun it: {}schism run suite.yaml",
+        directory.join("suite.yaml").display(),
+        draft.text,
+        enter(directory)
+    ))
+}
+
+/// Returns the start of a command that runs in `directory`.
+fn enter(directory: &Path) -> String {
+    if directory == Path::new(".") {
+        String::new()
+    } else {
+        format!("cd {} && ", shell_word(directory))
+    }
 }
 
 /// Unlike [`Path::exists`], this counts a dangling link.

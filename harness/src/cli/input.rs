@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use rand::TryRng;
 
-use super::{Failure, print_error, text_file};
+use super::{Failure, compose, print_error, text_file};
 use crate::plan::Plan;
 use crate::plan::aliases;
 use crate::plan::bench::Benchmark;
@@ -55,6 +55,9 @@ pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
             )
         })
         .map_err(Failure::usage)?;
+    if compose::is_in(&text) {
+        return compose::default_suite(name).map_err(Failure::usage);
+    }
     let warn = |suite: &Suite| {
         for warning in store_options::warnings(&text, &suite.cluster) {
             print_error(&format!("warning: {name}:{warning}"));

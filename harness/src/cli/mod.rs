@@ -15,6 +15,7 @@ mod bugs;
 mod bundle;
 mod check;
 mod compare;
+mod compose;
 mod console;
 mod contain;
 mod crash_points;

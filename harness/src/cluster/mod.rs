@@ -22,6 +22,7 @@ pub mod network;
 mod node;
 pub(crate) mod probe;
 pub(crate) mod restarts;
+mod services;
 pub(crate) mod stall_watch;
 mod startup;
 pub(crate) mod starvation;
@@ -69,6 +70,8 @@ const LEADER_STOP_DELAY: Duration = Duration::from_millis(400);
 /// [disks](Cluster::disk).
 pub struct Cluster {
     links: Links,
+    /// The containers that get no faults, such as a workload. They may use the disks of nodes, so they end first.
+    auxiliaries: BTreeMap<String, Node>,
     nodes: BTreeMap<String, Node>,
     pub(crate) plan: Arc<Plan>,
     pub(crate) groups: Arc<[NodeGroup]>,
@@ -120,6 +123,10 @@ impl Cluster {
         self.plan.suite.cluster.keyspace_api().context("the target has no keyspaces")
     }
 
+    pub(crate) fn auxiliaries(&self) -> &BTreeMap<String, Node> {
+        &self.auxiliaries
+    }
+
     pub(crate) fn nodes(&self) -> &BTreeMap<String, Node> {
         &self.nodes
     }
@@ -132,7 +139,15 @@ impl Cluster {
     }
 
     pub(crate) fn node(&mut self, name: &str) -> Result<&mut Node> {
-        self.nodes.get_mut(name).with_context(|| format!("there is no node {name}"))
+        self.nodes
+            .get_mut(name)
+            .or(self.auxiliaries.get_mut(name))
+            .with_context(|| format!("there is no node {name}"))
+    }
+
+    /// Returns the auxiliary containers, and then the nodes.
+    fn containers(&mut self) -> impl Iterator<Item = (&String, &mut Node)> {
+        self.auxiliaries.iter_mut().chain(&mut self.nodes)
     }
 
     pub(crate) fn local_instance(&mut self, name: &str) -> Result<&mut instance::Instance> {
@@ -174,7 +189,7 @@ impl Cluster {
 
     /// Returns whether the process of a node runs, paused or not.
     pub fn is_running(&mut self, name: &str) -> bool {
-        self.nodes.get_mut(name).is_some_and(Node::is_running)
+        self.node(name).is_ok_and(Node::is_running)
     }
 
     /// Starts killed nodes again on their data, without waiting for them. A node that ended by
@@ -222,7 +237,7 @@ impl Cluster {
     /// returned once.
     pub fn crashes(&mut self) -> Result<Vec<Crash>> {
         let mut crashes = Vec::new();
-        for (name, node) in &mut self.nodes {
+        for (name, node) in self.containers() {
             node.update_state()?;
             let Some(exit) = node.ended()? else { continue };
             let excuse = node.excuse(exit)?;
@@ -231,7 +246,7 @@ impl Cluster {
                 continue;
             }
             node.is_started = false;
-            if excuse.is_some() {
+            if excuse.is_some() || node.has_completed(exit)? {
                 continue;
             }
             // This file is only for people who read the logs. What counts is recorded in the
@@ -260,7 +275,7 @@ impl Cluster {
 
     /// Returns the assertions so far of the nodes on this machine. A host may be lost, and not answer.
     pub(crate) fn local_assertions(&mut self) -> BTreeMap<String, Assertions> {
-        let local = self.nodes.iter_mut().filter(|(_, node)| node.runner.local_disk().is_some());
+        let local = self.containers().filter(|(_, node)| node.runner.local_disk().is_some());
         let reported = local.filter_map(|(name, node)| {
             let assertions: Assertions = node.runner.ask(Request::Assertions).ok()?;
             (!assertions.is_empty()).then(|| (name.clone(), assertions))
@@ -270,6 +285,12 @@ impl Cluster {
 
     /// Stops the cluster, and returns the assertions of each node that has reported any.
     pub(crate) async fn stop_with_assertions(&mut self) -> Result<BTreeMap<String, Assertions>> {
+        let mut assertions = BTreeMap::new();
+        // A workload must not see the nodes go down, nor judge its own interruption.
+        for container in self.auxiliaries.values_mut() {
+            container.kill().await?;
+            container.stop().await?;
+        }
         let has_peers = self.nodes.len() > 1;
         let stops = self.nodes.iter_mut().map(|(name, node)| async move {
             if has_peers && node.probe.journal.leads(name) {
@@ -279,8 +300,7 @@ impl Cluster {
         });
         join_all(stops).await.into_iter().collect::<Result<()>>()?;
         self.nodes.values_mut().try_for_each(|node| node.runner.ask(Request::Unmount))?;
-        let mut assertions = BTreeMap::new();
-        for (name, node) in &mut self.nodes {
+        for (name, node) in self.containers() {
             let reported: Option<Assertions> = node.runner.ask(Request::Assertions)?;
             assertions.extend(reported.filter(|it| !it.is_empty()).map(|it| (name.clone(), it)));
         }
@@ -292,6 +312,6 @@ impl Cluster {
 impl Drop for Cluster {
     /// Ends all processes before the first disk is unmounted.
     fn drop(&mut self) {
-        self.nodes.values_mut().for_each(|node| node.runner.abandon());
+        self.containers().for_each(|(_, node)| node.runner.abandon());
     }
 }

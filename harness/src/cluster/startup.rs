@@ -44,6 +44,7 @@ impl Cluster {
         let mut cluster = Cluster {
             links,
             nodes: BTreeMap::new(),
+            auxiliaries: BTreeMap::new(),
             plan: Arc::new(plan.clone()),
             groups,
             timeouts,
@@ -55,20 +56,30 @@ impl Cluster {
             }
             cluster.nodes.insert(name.clone(), node);
         }
+        for name in plan.suite.auxiliary_names() {
+            let container = cluster.prepare(plan, &name, directory.node(&name)).await?;
+            cluster.auxiliaries.insert(name, container);
+        }
         Ok(cluster)
     }
 
     /// Records the processes and leaders of this cluster from now on.
     pub(crate) fn record_to(&mut self, journal: &Journal) {
-        self.nodes.values_mut().for_each(|node| node.probe.journal = journal.clone());
+        for (_, node) in self.containers() {
+            node.probe.journal = journal.clone();
+        }
     }
 
     /// Starts the members for the first time, and sets them up.
     pub(crate) async fn launch(&mut self) -> Result<()> {
         let (plan, members) = (Arc::clone(&self.plan), self.plan.suite.member_names());
-        for NodeGroup { mut nodes, .. } in plan.suite.groups() {
-            nodes.retain(|it| members.contains(it));
-            self.start_group(&plan, &nodes).await?;
+        if let Some(project) = plan.suite.cluster.project() {
+            self.start_services(project).await?;
+        } else {
+            for NodeGroup { mut nodes, .. } in plan.suite.groups() {
+                nodes.retain(|it| members.contains(it));
+                self.start_group(&plan, &nodes).await?;
+            }
         }
         let setup =
             plan.suite.cluster.database().setup(&plan.suite, &self.contexts(&members)).await;
@@ -195,10 +206,13 @@ impl Cluster {
             .network
             .namespace(&node.name)
             .context("an image needs network namespaces")?;
+        let (service, peers) = (launch.service.as_ref(), node.nodes.iter());
+        let hosts = || peers.map(|it| format!("{} {}\n", it.address.ip(), it.name)).join("");
         let guest = Guest {
-            name: node.name.clone(),
+            name: service.map_or(&node.name, |it| &it.hostname).clone(),
+            options: service.map(|it| it.options.clone()),
             home: node.home.clone(),
-            hosts: node.nodes.iter().map(|it| (it.name.clone(), it.address.ip())).collect(),
+            hosts: service.map_or_else(hosts, |it| it.hosts.clone()),
             launcher: node.schism.clone(),
         };
         Rootfs::mount(&Image::open(image)?, volume.as_deref(), &guest, network, &launch.environment)
@@ -240,7 +254,7 @@ impl Cluster {
             local_home,
             nodes: plan.suite.node_names().into_iter().map(peer).collect(),
             schism,
-            groups: self.groups.clone(),
+            groups: self.groups_with(name),
             timeouts: self.timeouts,
             machine: Arc::new(machine),
         };

@@ -161,7 +161,11 @@ impl Fault for CrashPoint {
 
     fn validate(spec: &CrashPointSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
         let named = suite.node_names().into_iter().find(|it| spec.nodes.contains(it));
-        Self::validate_act(&spec.act(named.unwrap_or_else(|| "n1".to_owned()), 1), suite, at)
+        Self::validate_act(
+            &spec.act(named.unwrap_or_else(|| suite.node_names().remove(0)), 1),
+            suite,
+            at,
+        )
     }
 
     fn validate_act(act: &CrashPointAct, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {

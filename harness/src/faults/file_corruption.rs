@@ -39,8 +39,12 @@ pub struct FileCorruptionAct {
 affects!(FileCorruptionAct.node);
 
 impl FileCorruptionSpec {
-    fn candidates(&self) -> ProcessSpec {
-        let nodes = if self.nodes.is_empty() { vec!["n1".to_owned()] } else { self.nodes.clone() };
+    fn candidates(&self, suite: &Suite) -> ProcessSpec {
+        let nodes = if self.nodes.is_empty() {
+            suite.node_names()[..1].to_vec()
+        } else {
+            self.nodes.clone()
+        };
         ProcessSpec::at(self.pace(), nodes, AtOnce::One)
     }
 }
@@ -82,7 +86,7 @@ impl Fault for FileCorruption {
             }) = BoundSpec::new(fault, suite, None, at)
             {
                 if !follows_leader {
-                    corrupted.extend(other.candidates().nodes);
+                    corrupted.extend(other.candidates(suite).nodes);
                 } else if other.every.is_none() {
                     unknown.push(role.map_or_else(|| suite.node_names(), |_| other.nodes));
                 } else {
@@ -138,7 +142,7 @@ impl Fault for FileCorruption {
                 mode: spec.mode,
             })
         };
-        spec.candidates()
+        spec.candidates(scene.suite)
             .victims(scene, rng)
             .into_iter()
             .map(|node| scene.whole(act(node)))

@@ -23,7 +23,7 @@ pub(super) fn record(
     }
     for workload in &clients.workloads {
         let assertions = workload.assertions();
-        if assertions.iter().any(|(_, it)| it.violation.is_some()) {
+        if !assertions.is_empty() {
             nemesis.assertions("a client", &assertions)?;
         }
         all.merge(assertions);

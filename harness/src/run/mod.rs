@@ -16,6 +16,7 @@ mod bounded_client;
 mod captures;
 pub(crate) mod clients;
 pub mod clock;
+mod container_workloads;
 mod drain;
 mod evidence;
 mod failover;
@@ -60,6 +61,7 @@ use crate::plan::seed::Seed;
 use crate::plan::targets::Capability;
 use crate::run::clients::Clients;
 use crate::run::clock::Clock;
+use crate::run::container_workloads::ContainerWorkloads;
 use crate::run::failover::Failover;
 use crate::run::nemesis::Nemesis;
 use crate::run::progress::Progress;
@@ -79,7 +81,10 @@ const LARGE_MEGABYTES: u64 = 100;
 pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> Result<()> {
     progress.phase("starting");
     let mut cluster = Cluster::create(plan, directory).await?;
-    let journal = Journal::create(directory, &plan.suite.node_names());
+    let journal = Journal::create(
+        directory,
+        &[plan.suite.node_names(), plan.suite.auxiliary_names()].concat(),
+    );
     let journal =
         journal.with_context(|| format!("failed to create {}", directory.events().display()))?;
     cluster.record_to(&journal);
@@ -100,9 +105,11 @@ async fn conduct(
     plan: &Plan,
     directory: &RunDirectory,
     progress: &Progress,
-    cluster: Cluster,
+    mut cluster: Cluster,
     journal: &Journal,
 ) -> Result<()> {
+    let containers = ContainerWorkloads::find(plan, directory, &mut cluster)?;
+    let plan = containers.plan.as_ref().unwrap_or(plan);
     let clients = await_service(plan, &cluster).await?;
     let scrapers = marks::Scrapers::start(&plan.suite, &cluster);
     for workload in &clients.workloads {
@@ -134,13 +141,17 @@ async fn conduct(
     if plan.suite.cluster.settle == Some(true) {
         conductor.cluster.settle_disks().await?;
     }
+    containers.not_checked.iter().try_for_each(|it| conductor.nemesis.not_checked(it))?;
     conductor.clients.can_connect().await?;
     conductor
         .alone("setup", |workload| workload.choose_first(Seed(plan.seed).stream("first")))
         .await?;
     conductor.work().await?;
-    conductor.await_answers().await?;
+    if !conductor.has_load_ended(&containers) {
+        conductor.await_answers().await?;
+    }
     let mut is_at_rest = conductor.quiesce().await?;
+    conductor.await_self_driven(&containers).await?;
     conductor.alone("checks", |workload| workload.last()).await?;
     conductor.final_reads(is_at_rest).await?;
     // The final reads may be the first to touch a corrupted file.
@@ -150,7 +161,7 @@ async fn conduct(
     }
     if !plan.suite.expects_recovery() {
         conductor.nemesis.not_checked("whether the cluster recovers (`expect-recovery: false`)")?;
-    } else if is_at_rest {
+    } else if is_at_rest && !conductor.has_load_ended(&containers) {
         conductor.probe_service().await?;
     }
     conductor.record_late_stall()?;

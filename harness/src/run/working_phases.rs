@@ -167,6 +167,7 @@ impl<'p> Conductor<'p> {
         work.last_poll = Some(Instant::now());
         self.starvation.look(work.start.elapsed(), self.cluster.waits());
         self.record_crashes()?;
+        self.cluster.apply_restart_policies().await?;
         self.nemesis.look(&mut self.cluster).await?;
         self.fail_over().await?;
         let is_warming_up = work.timeline.next_step() == Some(Step::Phase(Phase::Faults));

@@ -6,6 +6,7 @@ use itertools::Itertools as _;
 
 use super::Target;
 use super::bundled::{self, Bundled};
+use super::compose::ComposeTarget;
 use super::yaml::{BuiltIn, Definition};
 use crate::plan::suite::{ClusterSpec, Mistake, steps};
 use crate::plan::targets::interface::TargetLookup;
@@ -118,6 +119,9 @@ impl TargetLookup for ClusterSpec {
 /// Returns the target that a suite selects. The default is the bundled store.
 pub(crate) fn resolve(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Mistake> {
     let own = spec.map_or_else(|| Description::like(bundled::NAME), TargetSpec::description);
+    if let Some(compose) = &own.compose {
+        return Ok(Arc::new(ComposeTarget::new(compose, &own)?));
+    }
     let Some(name) = &own.like else { return Ok(Arc::new(Definition::new(&own, None)?)) };
     if let Some(base) = built_in(name) {
         return Ok(Arc::new(Definition::new(&own, Some(base))?));

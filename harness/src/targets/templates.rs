@@ -80,6 +80,16 @@ pub(crate) struct Templates {
 }
 
 impl Variables {
+    /// Adds made-up members for the nodes of `groups`, which may have names of their own.
+    pub(crate) fn with_nodes_of(mut self, groups: &[NodeGroup]) -> Variables {
+        for group in groups {
+            for node in &group.nodes {
+                self.members.push(Member { node: node.clone(), ip: self.ip, addresses: None });
+            }
+        }
+        self
+    }
+
     /// Returns made-up values for `node`, to find mistakes before anything is started.
     pub(crate) fn example(node: &str, port: u16, addresses: Option<&Addresses>) -> Variables {
         let (node, ip, home) =
@@ -138,7 +148,8 @@ impl Templates {
 
     /// Returns templates with made-up values, for validation.
     pub(crate) fn example(suite: &Suite, node: &str) -> Templates {
-        Templates::new(&suite.groups(), Variables::example(node, DEFAULT_PORT, None))
+        let groups = suite.groups();
+        Templates::new(&groups, Variables::example(node, DEFAULT_PORT, None).with_nodes_of(&groups))
     }
 
     /// Adds the variables in the map `more`, which take precedence.

@@ -29,6 +29,8 @@ pub(super) struct Inputs {
     pub(super) files: BTreeMap<PathBuf, PathBuf>,
     /// The paths that the user has asked for.
     included: Vec<PathBuf>,
+    /// The files of Compose secrets.
+    secrets: Vec<PathBuf>,
     /// What the recipient must provide.
     pub(super) requirements: Vec<String>,
     pub(super) warnings: Vec<String>,
@@ -40,6 +42,7 @@ impl Inputs {
             root,
             files: BTreeMap::new(),
             included: Vec::new(),
+            secrets: Vec::new(),
             requirements: Vec::new(),
             warnings: Vec::new(),
         }
@@ -54,6 +57,7 @@ impl Inputs {
     pub(super) fn adopt(&mut self, key: &str, value: &mut Value) {
         match value {
             _ if NAME_KEYS.contains(&key) => {}
+            Value::Mapping(_) if key == "compose" => self.adopt_services(&mut value["resolved"]),
             Value::String(text) if key == "image" => {
                 note(&mut self.requirements, format!("the image {text}"));
             }
@@ -79,6 +83,50 @@ impl Inputs {
             }
             Value::Tagged(tagged) => self.adopt(key, &mut tagged.value),
             _ => {}
+        }
+    }
+
+    /// The commands of Compose services name files in their images, so only their mounts are files of this machine.
+    fn adopt_services(&mut self, project: &mut Value) {
+        note(&mut self.warnings, "the plan holds the variables of the Compose services, also those from .env files and your shell".to_owned());
+        for container in project["containers"].as_sequence_mut().into_iter().flatten() {
+            self.adopt("image", &mut container["image"]);
+        }
+        for volume in project["volumes"].as_sequence().into_iter().flatten() {
+            if let Some(source) = volume["copy-of"].as_str().filter(|_| volume["secret"] == true) {
+                self.secrets.extend(self.root.join(source).canonicalize());
+            }
+        }
+        // A directory that the user has included may hold one.
+        self.files.retain(|_, it| !self.secrets.contains(it) || self.included.contains(it));
+        for volume in project["volumes"].as_sequence_mut().into_iter().flatten() {
+            if let Some(variable) = volume["variable"].as_str() {
+                note(&mut self.requirements, format!("the variable {variable}"));
+            }
+            let Some(source) = volume["copy-of"].as_str() else { continue };
+            let path = normalize(&self.root.join(source));
+            let is_public = volume["secret"] != true && !is_hidden(&self.place(&path));
+            if self.included.contains(&path)
+                || is_public && path.starts_with(&self.root) && path != self.root
+            {
+                self.add(&path);
+                // An archive has no empty directories, and a volume without a source starts empty.
+                let is_empty =
+                    path.is_dir() && !self.files.values().any(|it| it.starts_with(&path));
+                volume["copy-of"] = if is_empty {
+                    Value::Null
+                } else {
+                    format!("./{}", self.place(&path).display()).into()
+                };
+            } else {
+                note(
+                    &mut self.warnings,
+                    format!(
+                        "the mounted {source} is left out; if it holds no secret, use --include"
+                    ),
+                );
+                note(&mut self.requirements, format!("the files at {source}"));
+            }
         }
     }
 
@@ -166,7 +214,14 @@ impl Inputs {
                 self.add(&entry);
             }
         }
-        if path.is_file() && is_secret_file(&path) && !self.included.contains(&path) {
+        if path.read_dir().is_ok_and(|mut it| it.next().is_none()) {
+            note(&mut self.warnings, format!("the empty directory {} is left out", path.display()));
+        }
+        let is_declared_secret = path.canonicalize().is_ok_and(|it| self.secrets.contains(&it));
+        if path.is_file()
+            && (is_declared_secret || is_secret_file(&path))
+            && !self.included.contains(&path)
+        {
             let name = self.place(&path).display().to_string();
             note(
                 &mut self.warnings,

@@ -69,7 +69,15 @@ impl Bundle {
         for (name, text) in [("BUG.md", report)].into_iter().chain(plans) {
             bundle.entries.push((name.into(), Content::Text(text)));
         }
-        bundle.add_recorded(run, &summary.run.nodes);
+        let mut nodes = summary.run.nodes.clone();
+        nodes.extend(
+            events
+                .nodes()
+                .into_iter()
+                .map(str::to_owned)
+                .filter(|it| !summary.run.nodes.contains(it)),
+        );
+        bundle.add_recorded(run, &nodes);
         for (name, source) in inputs.files {
             if bundle.entries.iter().any(|(taken, _)| *taken == name) {
                 return Err(refused(

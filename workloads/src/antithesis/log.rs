@@ -50,6 +50,21 @@ impl AssertionLog {
         Ok(&self.files.current)
     }
 
+    /// Whether a process has reported `setup_complete`.
+    pub fn has_completed_setup(&self) -> bool {
+        let has_event = |file| {
+            fs::read(file)
+                .is_ok_and(|it| String::from_utf8_lossy(&it).contains("\"antithesis_setup\""))
+        };
+        self.files
+            .rotated
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .iter()
+            .cloned()
+            .any(has_event)
+    }
+
     /// Returns what all processes have written.
     pub fn read(&self) -> io::Result<Assertions> {
         self.files.rotate()?;

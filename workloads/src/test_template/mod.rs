@@ -62,7 +62,8 @@ const FINALLY: &str = "finally_";
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct TestTemplateOptions {
-    /// The directory with the programs.
+    /// The directory with the programs. Without it, they are those of the `workload` services of a Compose file.
+    #[serde(default)]
     pub directory: PathBuf,
     /// How long a program may take, in seconds.
     #[serde(default = "one_minute")]
@@ -75,9 +76,17 @@ fn one_minute() -> u64 {
 }
 
 impl TestTemplateOptions {
+    /// Whether the target provides the programs, so that `directory` is set only during the run.
+    pub fn is_in_containers(&self) -> bool {
+        self.directory.as_os_str().is_empty()
+    }
+
     /// Rejects invalid options.
     pub fn validate(&self) -> Result<(), OptionsError> {
         crate::options::count("seconds", self.seconds, 86_400)?;
+        if self.is_in_containers() {
+            return Ok(());
+        }
         let refuse = |expected: &str| OptionsError {
             option: "directory",
             expected: expected.to_owned(),

@@ -5,7 +5,7 @@
 //! are no faults, and the script returns at once.
 
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::Duration;
 use std::{fs, io};
@@ -27,7 +27,9 @@ const LENGTH_MAX: Duration = Duration::from_hours(365 * 24);
 /// The channel on which the programs of one template ask for quiet periods.
 #[derive(Debug, Default)]
 pub struct QuietRequests {
-    directory: OnceLock<TempDir>,
+    /// `None`: a temporary directory is used.
+    directory: Option<PathBuf>,
+    temporary: OnceLock<TempDir>,
     is_holding_commands: watch::Sender<bool>,
 }
 
@@ -48,9 +50,14 @@ impl QuietRequest {
 }
 
 impl QuietRequests {
+    /// Returns the channel that is at a fixed place in `parent`, where a container can see it.
+    pub fn below(parent: &Path) -> QuietRequests {
+        QuietRequests { directory: Some(parent.join("quiet")), ..QuietRequests::default() }
+    }
+
     /// Sets whether programs wait until their requests are granted.
     pub fn set_listening(&self, is_listening: bool) -> io::Result<()> {
-        let flag = self.directory()?.path().join(LISTENING);
+        let flag = self.directory()?.join(LISTENING);
         if is_listening { fs::write(flag, "") } else { fs::remove_file(flag) }
     }
 
@@ -75,18 +82,29 @@ impl QuietRequests {
     }
 
     /// Returns the value of `ANTITHESIS_STOP_FAULTS`.
-    pub(super) fn program(&self) -> io::Result<PathBuf> {
-        Ok(self.directory()?.path().join(PROGRAM))
+    pub fn program(&self) -> io::Result<PathBuf> {
+        Ok(self.directory()?.join(PROGRAM))
     }
 
-    fn directory(&self) -> io::Result<&TempDir> {
-        if let Some(directory) = self.directory.get() {
-            return Ok(directory);
+    fn directory(&self) -> io::Result<&Path> {
+        if let Some(directory) = &self.directory {
+            return install_program(directory).map(|()| &**directory);
+        }
+        if let Some(directory) = self.temporary.get() {
+            return Ok(directory.path());
         }
         let directory = tempfile::tempdir()?;
-        let program = directory.path().join(PROGRAM);
-        fs::write(&program, SCRIPT)?;
-        fs::set_permissions(program, fs::Permissions::from_mode(0o755))?;
-        Ok(self.directory.get_or_init(|| directory))
+        install_program(directory.path())?;
+        Ok(self.temporary.get_or_init(|| directory).path())
     }
+}
+
+fn install_program(directory: &Path) -> io::Result<()> {
+    let program = directory.join(PROGRAM);
+    if program.exists() {
+        return Ok(());
+    }
+    fs::create_dir_all(directory)?;
+    fs::write(&program, SCRIPT)?;
+    fs::set_permissions(program, fs::Permissions::from_mode(0o755))
 }

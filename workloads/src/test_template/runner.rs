@@ -26,6 +26,13 @@ const TAIL_BYTES: u64 = 4096;
 /// The output of so many failures of each program is kept.
 const OUTPUTS_MAX: usize = 20;
 
+/// A template whose programs run in containers has this subdirectory, which they see at the same path.
+const SHARED_DIRECTORY: &str = ".shared";
+/// The launcher of such a program writes here why it could not start. That is no failure of the test.
+const START_ERROR: &str = "start-error";
+/// A program of the harness itself writes here why it has neither succeeded nor failed.
+const NO_RESULT: &str = "schism-no-result";
+
 /// What all clients of a template share.
 pub(super) struct Shared {
     pub(super) options: TestTemplateOptions,
@@ -34,6 +41,8 @@ pub(super) struct Shared {
     pub(super) has_stopped_program: AtomicBool,
     /// The directory for the output of failed programs.
     pub(super) outputs: OnceLock<PathBuf>,
+    /// Where programs get their output directories.
+    scratch: PathBuf,
     /// Locked by a serial driver, and shared by parallel ones.
     drivers: RwLock<()>,
     assertions: Mutex<Assertions>,
@@ -43,9 +52,12 @@ pub(super) struct Shared {
 
 impl Shared {
     pub(super) fn new(options: TestTemplateOptions) -> Shared {
+        let scratch = Some(options.directory.join(SHARED_DIRECTORY))
+            .filter(|it| it.is_absolute() && it.is_dir());
         Shared {
             options,
-            quiet: QuietRequests::default(),
+            quiet: scratch.as_deref().map(QuietRequests::below).unwrap_or_default(),
+            scratch: scratch.unwrap_or_else(std::env::temp_dir),
             has_stopped_program: AtomicBool::new(false),
             outputs: OnceLock::new(),
             drivers: RwLock::default(),
@@ -129,7 +141,7 @@ impl Runner {
     }
 
     async fn run(&self, name: &str) -> io::Result<Completion> {
-        let scratch = tempfile::tempdir()?;
+        let scratch = tempfile::tempdir_in(&self.shared.scratch)?;
         let log = AssertionLog::watch(scratch.path())?;
         let mut child = self.spawn(name, scratch.path(), &log)?;
         let group = ProcessGroup(child.id().map(|id| Pid::from_raw(id.cast_signed())));
@@ -143,6 +155,14 @@ impl Runner {
             std::mem::forget(group);
         } else {
             drop(group);
+        }
+        if let Ok(reason) = std::fs::read_to_string(scratch.path().join(START_ERROR)) {
+            return Err(io::Error::other(format!(
+                "{reason}; the container must keep running, and have the interpreter of the `#!` line"
+            )));
+        }
+        if let Some(reason) = last_line(&scratch.path().join(NO_RESULT)) {
+            return Ok(Completion::Info(reason));
         }
         let assertions = log.read()?;
         let violation = assertions.iter().find_map(|(_, it)| it.violation.clone());
@@ -187,6 +207,7 @@ impl Runner {
         command.env("SCHISM_NODE", self.node.to_string()).env("SCHISM_NODES", &self.nodes);
         command.env(OUTPUT_VARIABLE, log.next_path()?).env("ANTITHESIS_OUTPUT_DIR", scratch);
         command.env("ANTITHESIS_STOP_FAULTS", self.shared.quiet.program()?);
+        command.env("SCHISM_START_ERROR", scratch.join(START_ERROR));
         command.stdout(File::create(scratch.join("stdout"))?);
         command.stderr(File::create(scratch.join("stderr"))?);
         command.stdin(Stdio::null()).process_group(0).spawn().map_err(|error| {

@@ -18,12 +18,12 @@ use itertools::Itertools as _;
 use sha2::{Digest, Sha256};
 use tar::{Archive, Entry, EntryType};
 
+use crate::home::resolve;
+
 /// An entry `.wh.NAME` removes `NAME` from lower layers.
 const WHITEOUT: &[u8] = b".wh.";
 /// This entry removes all that lower layers have in its directory.
 const OPAQUE: &str = ".wh..wh..opq";
-/// The kernel's limit for one path.
-const SYMLINKS_MAX: usize = 40;
 
 /// Opens a file that may be compressed.
 pub(super) fn decompress(path: &Path) -> Result<Box<dyn Read>> {
@@ -110,28 +110,6 @@ fn locate<'n>(root: &Path, name: &'n Path) -> Result<Option<(PathBuf, &'n OsStr)
     ensure!(!name.components().contains(&Component::ParentDir), "the path contains `..`");
     let Some((parent, file)) = name.parent().zip(name.file_name()) else { return Ok(None) };
     Ok(Some((resolve(root, parent)?, file)))
-}
-
-/// Returns where `path` leads for a process whose root is `root`. The result need not exist.
-pub(super) fn resolve(root: &Path, path: &Path) -> Result<PathBuf> {
-    let reversed = |path: &Path| path.iter().rev().map(OsStr::to_owned).collect_vec();
-    let (mut remaining, mut resolved, mut symlinks) = (reversed(path), PathBuf::new(), 0);
-    while let Some(part) = remaining.pop() {
-        match part.as_bytes() {
-            b"/" => resolved.clear(),
-            b"." => {}
-            b".." => drop(resolved.pop()),
-            _ => match root.join(&resolved).join(&part).read_link() {
-                Ok(target) => {
-                    symlinks += 1;
-                    ensure!(symlinks <= SYMLINKS_MAX, "too many levels of symbolic links");
-                    remaining.extend(reversed(&target));
-                }
-                Err(_) => resolved.push(part),
-            },
-        }
-    }
-    Ok(root.join(resolved))
 }
 
 fn remove_lower(path: &Path, written: &HashSet<PathBuf>) -> io::Result<()> {

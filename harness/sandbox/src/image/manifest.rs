@@ -13,7 +13,8 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use sha2::{Digest, Sha256};
 
-use super::layer::{hex, resolve};
+use super::layer::hex;
+use crate::home::resolve;
 
 const NESTED_INDEXES_MAX: usize = 8;
 
@@ -44,6 +45,9 @@ pub(super) struct Process {
     pub(super) cmd: Option<Vec<String>>,
     pub(super) env: Option<Vec<String>>,
     pub(super) working_dir: Option<String>,
+    pub(super) user: Option<String>,
+    #[serde(default)]
+    pub(super) healthcheck: serde_json::Value,
     pub(super) stop_signal: Option<String>,
     pub(super) volumes: Option<BTreeMap<String, serde_json::Value>>,
 }

@@ -9,21 +9,11 @@
 
 mod layer;
 mod manifest;
+mod mounts;
 mod rootfs;
-/// The node that runs in an image.
-pub struct Guest {
-    /// Its host name.
-    pub name: String,
-    /// Its directory, which has the same path inside.
-    pub home: std::path::PathBuf,
-    /// The entries of its `/etc/hosts`.
-    pub hosts: Vec<(String, std::net::IpAddr)>,
-    /// The program that enters containers.
-    pub launcher: std::path::PathBuf,
-}
-
 #[cfg(test)]
 mod tests;
+mod users;
 mod volumes;
 
 use std::collections::BTreeMap;
@@ -37,12 +27,44 @@ use std::sync::{Mutex, PoisonError};
 use anyhow::{Context, Result, ensure};
 
 use manifest::{Config, Manifest};
+pub use mounts::{Content, Mount};
 pub use rootfs::{Overlay, Rootfs};
 
 /// The value of `{{entrypoint}}`: the first word of a command that runs the image's entrypoint.
 pub const ENTRYPOINT: &str = "<entrypoint>";
 /// The value of `{{exec}}`, in a node's directory: a script that runs a command in the node's image.
 pub const EXEC_SCRIPT: &str = "exec";
+
+/// The node that runs in an image.
+pub struct Guest {
+    /// Its host name.
+    pub name: String,
+    /// Its directory, which has the same path inside.
+    pub home: PathBuf,
+    /// The lines of its `/etc/hosts`.
+    pub hosts: String,
+    /// The program that enters containers.
+    pub launcher: PathBuf,
+    /// With options, it runs as Docker would run it. Without, it is never root.
+    pub options: Option<RunOptions>,
+}
+
+/// The counterparts of the options of `docker run`. An empty value selects the image's.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RunOptions {
+    /// The entrypoint and its arguments.
+    pub command: Vec<String>,
+    /// `USER[:GROUP]`.
+    pub user: String,
+    /// The working directory.
+    pub working_directory: String,
+    /// Volumes, bind mounts, secrets and configs.
+    pub mounts: Vec<Mount>,
+    /// Directories that are empty at each start.
+    pub tmpfs: Vec<PathBuf>,
+    /// Whether a read of standard input blocks.
+    pub keeps_stdin_open: bool,
+}
 
 /// An unpacked image.
 #[derive(Clone, Debug)]
@@ -88,6 +110,28 @@ impl Image {
         let directory = entry.canonicalize()?;
         let config = manifest::read_json(&directory, "config.json")?;
         Ok(Image { name: name.to_owned(), directory, config })
+    }
+
+    /// Returns the command line of a container. As in Docker, another `entrypoint` discards the image's `CMD`.
+    pub fn command(&self, entrypoint: Option<&[String]>, arguments: &[String]) -> Vec<String> {
+        let process = self.config.process.clone().unwrap_or_default();
+        let default = process.cmd.filter(|_| entrypoint.is_none() && arguments.is_empty());
+        [
+            entrypoint.or(process.entrypoint.as_deref()).unwrap_or_default(),
+            default.as_deref().unwrap_or(arguments),
+        ]
+        .concat()
+    }
+
+    /// Returns the test of its `HEALTHCHECK`, such as `["CMD-SHELL", "pg_isready"]`.
+    pub fn health_check(&self) -> Vec<String> {
+        let test = self.config.process.as_ref().and_then(|it| it.healthcheck["Test"].as_array());
+        test.into_iter().flatten().filter_map(|it| it.as_str().map(str::to_owned)).collect()
+    }
+
+    /// Returns the directory with its files.
+    pub fn root(&self) -> PathBuf {
+        self.directory.join("rootfs")
     }
 
     /// Returns the SHA-256 digest of its configuration.

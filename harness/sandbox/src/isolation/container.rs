@@ -21,22 +21,24 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use nix::fcntl::OFlag;
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::signal::{SigSet, SigmaskHow, Signal, raise};
 use nix::sys::wait::WaitStatus;
-use nix::unistd::{getegid, geteuid, pipe2};
+use nix::unistd::pipe2;
 
-use super::new_root::NewRoot;
-use super::{assert_single_threaded, namespaces, private_tmp, warden};
+use super::identity::Identity;
+use super::namespaces::OWN_PROCESS;
+use super::new_root::{Entry, NewRoot, protect_sysctls};
+use super::{assert_single_threaded, exec, private_tmp, warden};
 
 /// Name of the hidden command.
 pub const COMMAND: &str = "contain";
 
 /// Number and name of the user that a server sees.
-pub(crate) const USER: u32 = 1000;
+pub(crate) const USER: u32 = Identity::ORDINARY.uid;
 pub(crate) const NAME: &str = "schism";
 
 /// Returns the command that starts `program` in a container. `home` is a directory for files of the
@@ -56,6 +58,20 @@ pub fn command(home: &Path, program: &Path, arguments: &[String]) -> io::Result<
 pub fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Result<()> {
     let [program, arguments @ ..] = words else { bail!("no program to start") };
     assert_single_threaded()?;
+    let (image, mut command) = (NewRoot::requested()?, Command::new(program));
+    command.args(arguments);
+    if let Some(image) = &image {
+        command.env_clear().envs(&image.environment);
+        if image.entry == Entry::Join {
+            return exec::run(home, image, &mut command);
+        }
+    }
+    let main = image.as_ref().filter(|it| it.entry == Entry::Main);
+    let published = main.map(|_| exec::publish(home)).transpose()?;
+    let (stdin, _never_written) = io::pipe()?;
+    if main.is_some_and(|it| it.keeps_stdin_open) {
+        command.stdin(stdin);
+    }
     if has_own_network {
         // Fails where `/proc/sys` cannot be written. Then low ports are root's, as everywhere.
         let _ = fs::write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
@@ -66,10 +82,8 @@ pub fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Result<()>
         .context("failed to make the server's mounts private")?;
     // Shared memory ends with the server. Where this is refused, it stays on the machine.
     let _ = mount(Some("tmpfs"), "/dev/shm", Some("tmpfs"), MsFlags::empty(), None::<&str>);
-    let (image, mut command) = (NewRoot::requested()?, Command::new(program));
     if let Some(image) = &image {
         image.enter().context("failed to enter the image")?;
-        command.env_clear().envs(&image.environment);
     } else if std::env::var_os(private_tmp::VARIABLE).is_some() {
         private_tmp::enter(home)
             .context("failed to give the server its own /tmp (`private-tmp`)")?;
@@ -80,15 +94,26 @@ pub fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Result<()>
         |init| end_as_server(init, &mut heard),
         // If the pipe fails, the outer process ends as init.
         |server| told.write_all(&status_number(server).to_le_bytes()).map_or(255, |()| 0),
+        &|| {
+            if let Some(image) = &image {
+                // This fails where `/proc` is not ours, and then it is read-only already.
+                let _ = protect_sysctls();
+                warn_if_root(image.identity.assume(OWN_PROCESS.as_ref()));
+            }
+            // Without the lock, the container counts as not running.
+            let _ = published.as_ref().map(File::lock);
+        },
     )?;
-    // An image has the user's entry already.
-    let named = if image.is_some() { Ok(()) } else { name_user(home) };
-    if let Err(error) =
-        named.context("failed to add an entry for its user").and_then(|()| become_ordinary())
-    {
-        let _ = writeln!(io::stderr(), "schism: the server runs as root: {error:#}");
+    if image.is_none() {
+        let named = name_user(home).context("failed to add an entry for its user");
+        warn_if_root(named.and_then(|()| Identity::ORDINARY.assume(OWN_PROCESS.as_ref())));
     }
-    let failed = command.args(arguments).exec();
+    let failed = command.exec();
+    ensure!(
+        failed.kind() != io::ErrorKind::NotFound || !Path::new(program).is_file(),
+        "failed to start {}: its interpreter is missing, or its `#!` line has a Windows line ending",
+        program.display()
+    );
     Err(failed).with_context(|| format!("failed to start {}", PathBuf::from(program).display()))
 }
 
@@ -123,11 +148,10 @@ fn end_as_server(init: WaitStatus, heard: &mut File) -> i32 {
     told
 }
 
-/// Turns this process into one of an ordinary user.
-fn become_ordinary() -> Result<()> {
-    let outside = (geteuid().as_raw(), getegid().as_raw());
-    unshare(CloneFlags::CLONE_NEWUSER).context("failed to make a user namespace")?;
-    namespaces::map_identity((USER, USER), outside).context("failed to change its user")
+fn warn_if_root(change_of_user: Result<()>) {
+    if let Err(error) = change_of_user {
+        let _ = writeln!(io::stderr(), "schism: the server runs as root: {error:#}");
+    }
 }
 
 /// Gives the user a line in `/etc/passwd`, as the server sees that file.

@@ -22,17 +22,20 @@
 //! Servers other than the bundled store get a sandbox of their own below that, see `container.rs`.
 //!
 //! All `unsafe` code of this crate is in this module (forks in `warden`, the environment in
-//! `mark_run`, the steps between fork and exec in [`fork_setup`], seccomp in `sync_calls`) and in the packet sockets of
+//! `mark_run`, the steps between fork and exec in [`fork_setup`], `seccomp`, `sync_calls` and `identity`) and in the packet sockets of
 //! [`fabric`](crate::network::fabric).
 //!
 //! Source: namespaces(7), `pid_namespaces(7)`, `user_namespaces(7)`, prctl(2).
 
 pub mod container;
+pub mod exec;
 pub mod fork_setup;
+pub(crate) mod identity;
 pub mod namespaces;
 pub(crate) mod new_root;
 pub mod private_tmp;
 mod refusal;
+mod seccomp;
 pub(crate) mod sync_calls;
 mod warden;
 
@@ -80,6 +83,7 @@ pub fn enter() -> Result<Inside, SandboxError> {
     let own_proc = warden::descend(
         |status| warden::exit_code(status, "the sandbox"),
         |status| warden::exit_code(status, "the harness"),
+        &|| {},
     )?;
     let inside = Inside { tier: format!("namespaces ({privilege})"), run, own_proc };
     Ok(INSIDE.get_or_init(|| inside).clone())
@@ -93,7 +97,7 @@ pub fn enter_on_host() -> Result<(), SandboxError> {
     stay_outside()?;
     namespaces::unshare_with(namespaces::Privilege::of_this_process(), CloneFlags::empty())?;
     let exit_code = |status| warden::exit_code(status, "the agent");
-    warden::descend(exit_code, exit_code).map(drop)
+    warden::descend(exit_code, exit_code, &|| {}).map(drop)
 }
 
 /// Prepares this process for a run without namespaces. Its processes are marked with

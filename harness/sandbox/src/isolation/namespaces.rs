@@ -14,6 +14,7 @@ use std::fmt;
 use std::fs::{self, File};
 use std::io;
 use std::os::fd::OwnedFd;
+use std::path::Path;
 
 use nix::errno::Errno;
 use nix::mount::{MsFlags, mount};
@@ -22,6 +23,7 @@ use nix::unistd::{getegid, geteuid};
 
 use super::{SandboxError, Step};
 
+pub(super) const OWN_PROCESS: &str = "/proc/self";
 const CAP_NET_ADMIN: u32 = 12;
 const CAP_SYS_ADMIN: u32 = 21;
 
@@ -82,7 +84,7 @@ pub(super) fn unshare_with(
     }
     unshare(flags).map_err(|errno| SandboxError::refused(Step::Unshare, errno))?;
     if privilege == Privilege::User {
-        map_identity((0, 0), (uid, gid))
+        map_identity(OWN_PROCESS.as_ref(), (0, 0), (uid, gid))
             .map_err(|error| SandboxError::refused(Step::Map, errno_of(&error)))?;
     }
     // Mounts made inside must not propagate to the machine.
@@ -93,10 +95,14 @@ pub(super) fn unshare_with(
 /// Maps the user and group of this process, `outside`, to others `inside` the user namespace that it
 /// has entered. An ordinary user may map a group only after giving up `setgroups`, which could
 /// otherwise drop a group that denies access to something.
-pub(super) fn map_identity(inside: (u32, u32), outside: (u32, u32)) -> io::Result<()> {
-    fs::write("/proc/self/setgroups", "deny")?;
-    fs::write("/proc/self/uid_map", format!("{} {} 1", inside.0, outside.0))?;
-    fs::write("/proc/self/gid_map", format!("{} {} 1", inside.1, outside.1))
+pub(super) fn map_identity(
+    process: &Path,
+    inside: (u32, u32),
+    outside: (u32, u32),
+) -> io::Result<()> {
+    fs::write(process.join("setgroups"), "deny")?;
+    fs::write(process.join("uid_map"), format!("{} {} 1", inside.0, outside.0))?;
+    fs::write(process.join("gid_map"), format!("{} {} 1", inside.1, outside.1))
 }
 
 /// Mounts a `/proc` that shows the new PID namespace. *Requires*: to be in that namespace.

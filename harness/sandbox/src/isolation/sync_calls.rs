@@ -11,18 +11,10 @@ use std::io;
 use std::os::fd::{AsFd, AsRawFd, FromRawFd, OwnedFd};
 use std::sync::mpsc::channel;
 
-use nix::errno::Errno;
-use nix::libc::{self, sock_filter};
+use nix::libc;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
-/// The `AUDIT_ARCH_` constant of this machine. Programs of another architecture number their calls differently.
-const ARCHITECTURE: Option<u32> = if cfg!(target_arch = "x86_64") {
-    Some(0xc000_003e)
-} else if cfg!(target_arch = "aarch64") {
-    Some(0xc000_00b7)
-} else {
-    None
-};
+use super::seccomp;
 
 /// Calls `on_sync` in place of each sync(2) and syncfs(2) of the processes that this thread starts from now on.
 ///
@@ -43,32 +35,11 @@ pub(crate) fn intercept(on_sync: Box<dyn Fn() + Send>) -> io::Result<()> {
 }
 
 fn install(flags: libc::c_ulong) -> io::Result<OwnedFd> {
-    let instruction = |code: u32, k, jt, jf| sock_filter { code: code as u16, jt, jf, k };
-    let load = |offset: usize| instruction(libc::BPF_LD | libc::BPF_ABS, offset as u32, 0, 0);
-    let skip_if =
-        |value, equal, other| instruction(libc::BPF_JMP | libc::BPF_JEQ, value, equal, other);
-    let mut filter = [
-        load(std::mem::offset_of!(libc::seccomp_data, arch)),
-        skip_if(ARCHITECTURE.ok_or(Errno::ENOSYS)?, 0, 3),
-        load(std::mem::offset_of!(libc::seccomp_data, nr)),
-        skip_if(libc::SYS_sync as u32, 2, 0),
-        skip_if(libc::SYS_syncfs as u32, 1, 0),
-        instruction(libc::BPF_RET, libc::SECCOMP_RET_ALLOW, 0, 0),
-        instruction(libc::BPF_RET, libc::SECCOMP_RET_USER_NOTIF, 0, 0),
-    ];
-    let program = libc::sock_fprog { len: filter.len() as u16, filter: filter.as_mut_ptr() };
-    let flags =
-        flags | libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-    // SAFETY: the kernel copies the program during the call, and returns a new descriptor that nothing else owns.
-    unsafe {
-        let result = libc::syscall(
-            libc::SYS_seccomp,
-            libc::SECCOMP_SET_MODE_FILTER,
-            flags,
-            &raw const program,
-        );
-        Ok(OwnedFd::from_raw_fd(Errno::result(result)? as i32))
-    }
+    let flags = flags | libc::SECCOMP_FILTER_FLAG_NEW_LISTENER;
+    let listener =
+        seccomp::install(&[libc::SYS_sync, libc::SYS_syncfs], libc::SECCOMP_RET_USER_NOTIF, flags)?;
+    // SAFETY: with this flag, the result is a new descriptor that nothing else owns.
+    Ok(unsafe { OwnedFd::from_raw_fd(listener as i32) })
 }
 
 /// Returns false once no thread has the filter any more.

@@ -35,6 +35,7 @@ const DIED_BY_SIGNAL: i32 = 255;
 pub(super) fn descend(
     outer: impl FnOnce(WaitStatus) -> i32,
     init: impl FnOnce(WaitStatus) -> i32,
+    prepare_init: &dyn Fn(),
 ) -> Result<bool, SandboxError> {
     let refused = |errno| SandboxError::refused(Step::Fork, errno);
     let before = watched().thread_swap_mask(SigmaskHow::SIG_BLOCK).map_err(refused)?;
@@ -49,6 +50,7 @@ pub(super) fn descend(
     become_init(&lifeline).map_err(refused)?;
     drop(lifeline);
     let own_proc = mount_proc();
+    prepare_init();
     if let Some(ward) = fork_single_threaded().map_err(refused)? {
         std::process::exit(init(supervise(ward)));
     }

@@ -3,6 +3,7 @@
 pub mod fabric;
 pub mod grudge;
 pub mod impairment;
+pub mod names;
 pub mod nftables;
 pub mod relays;
 

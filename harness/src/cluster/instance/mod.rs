@@ -139,6 +139,11 @@ impl Instance {
         Ok(())
     }
 
+    /// Whether a process has reported `setup_complete`.
+    pub(super) fn has_completed_setup(&self) -> bool {
+        self.assertions.as_ref().is_some_and(AssertionLog::has_completed_setup)
+    }
+
     async fn power_off(&mut self) -> Result<ExitEvidence> {
         let (Some(disk), Some(process)) = (self.data.mounted(), &mut self.process) else {
             return Ok(self.process()?.kill().await?);

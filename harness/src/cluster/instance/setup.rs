@@ -133,7 +133,7 @@ impl Instance {
 
     /// Copies the volumes of its image to a disk that was not used yet.
     pub(crate) fn seed_new_disk(&mut self) -> Result<()> {
-        match (std::mem::take(&mut self.is_disk_new), &self.rootfs) {
+        match (std::mem::take(&mut self.is_disk_new), &mut self.rootfs) {
             (true, Some(rootfs)) => rootfs.seed_volumes(&self.data),
             _ => Ok(()),
         }

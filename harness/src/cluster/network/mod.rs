@@ -13,6 +13,7 @@ use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools as _;
 use results::RunDirectory;
 use sandbox::isolation;
+use sandbox::network::fabric::Interface;
 use sandbox::network::fabric::{Carried, Fabric};
 use sandbox::network::relays::Relays;
 pub use sandbox::network::{fabric, relays};
@@ -40,6 +41,18 @@ pub(crate) const PEER_PORT: u16 = 7001;
 pub(crate) fn ports(suite: &Suite) -> Vec<u16> {
     let of_groups = suite.groups().into_iter().filter_map(|it| it.port);
     suite.cluster.database().ports().into_iter().chain(of_groups).unique().collect()
+}
+
+fn interfaces(suite: &Suite) -> Vec<Interface> {
+    if let Some(project) = suite.cluster.project() {
+        return project.interfaces();
+    }
+    let (mut interfaces, groups) = (Interface::numbered(&suite.node_names()), suite.groups());
+    for interface in &mut interfaces {
+        interface.has_default_route =
+            groups.iter().any(|it| it.image.is_some() && it.contains(&interface.node));
+    }
+    interfaces
 }
 
 /// The network between the nodes of a run.
@@ -77,7 +90,9 @@ impl Network {
     async fn build_locally(plan: &Plan) -> Result<Network> {
         let (nodes, seed) = (plan.suite.node_names(), Seed(plan.seed));
         if isolation::inside().is_some() {
-            return Ok(Network::Namespaces(Fabric::build(&nodes, seed).await?));
+            return Ok(Network::Namespaces(
+                Fabric::with_interfaces(&interfaces(&plan.suite), seed).await?,
+            ));
         }
         if plan.suite.cluster.database().is_sandboxed() {
             bail!(

@@ -22,6 +22,7 @@ use crate::cluster::marks;
 use crate::cluster::members::MemberState;
 use crate::cluster::probe::Probe;
 use crate::cluster::restarts::{PendingRestart, Shutdown};
+use crate::cluster::services::Supervision;
 use crate::cluster::tasks::JoinSet;
 use crate::plan::targets::{Capability, Launch};
 pub(super) use runner::Runner;
@@ -67,6 +68,7 @@ pub(crate) struct Node {
     pub(super) may_exit_by: BTreeSet<u64>,
     /// How the last process ended, if one of these faults excused that.
     pub(super) allowed_exit: Option<ExitEvidence>,
+    pub(super) supervision: Supervision,
 }
 
 /// Why the end of a process is not a crash of the store.
@@ -106,6 +108,7 @@ impl Node {
             state: MemberState::default(),
             may_exit_by: BTreeSet::new(),
             allowed_exit: None,
+            supervision: Supervision::default(),
         }
     }
 
@@ -118,6 +121,7 @@ impl Node {
         self.runner.order::<()>(ProcessOrder::Start).await?;
         self.identify();
         self.is_started = true;
+        self.supervision.restart_at = None;
         self.exit_on_old_copy = None;
         if self.allowed_exit.take().is_some() {
             self.may_exit_by.clear();
@@ -138,6 +142,8 @@ impl Node {
 
     /// Kills the node by `order`. Returns `None` if it had ended by itself.
     pub(super) async fn kill_by(&mut self, order: ProcessOrder) -> Result<Option<ExitEvidence>> {
+        // From here on, the fault decides when the node runs again.
+        self.supervision.restart_at = None;
         if !self.is_started {
             return Ok(None);
         }

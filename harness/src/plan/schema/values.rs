@@ -32,10 +32,10 @@ schemas! { |generator|
         "propertyNames": generator.subschema_for::<DurationText>(),
         "additionalProperties": { "type": "number", "minimum": 0 },
     }
-    NodeName = { "type": "string", "pattern": "^n[1-9][0-9]*$", "examples": ["n1"] }
+    NodeName = { "type": "string", "pattern": "^[A-Za-z0-9._-]+$", "examples": ["n1"] }
     Selector = {
         "type": "string",
-        "pattern": "^(n[1-9][0-9]*|all|role:[A-Za-z0-9_-]+|(leader|followers?|others)(:[A-Za-z0-9_-]+)?|new-leader|first|second)$",
+        "pattern": "^((role|leader|followers?|others):)?[A-Za-z0-9._-]+$",
         "examples": ["n1", "leader", "follower", "followers", "role:router", "leader:shard1"],
     }
     Selectors = {

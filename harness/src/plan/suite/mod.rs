@@ -132,13 +132,14 @@ pub struct Suite {
     pub faults: Vec<FaultSpec>,
 }
 
-/// Nodes and keyspaces. Nodes are called `n1`, `n2`, ….
+/// Nodes and keyspaces. Nodes are called `n1`, `n2`, …, or as the services of a Compose file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case", remote = "Self")]
-#[schemars(rename = "Cluster")]
+#[schemars(rename = "Cluster", extend("anyOf" = [{ "required": ["nodes"] }, { "required": ["target"] }]))]
 pub struct ClusterSpec {
-    /// Number of nodes.
-    #[schemars(range(min = 1, max = NODES_MAX))]
+    /// Number of nodes. A Compose file implies it.
+    #[serde(default = "unspecified")]
+    #[schemars(range(min = 1, max = NODES_MAX), skip_serializing_if = "is_unspecified")]
     pub nodes: usize,
     /// How many of the nodes, the last ones, start outside the cluster. They can `join` later.
     #[serde(default, skip_serializing_if = "is_zero")]
@@ -220,6 +221,13 @@ impl Serialize for ClusterSpec {
 impl<'de> Deserialize<'de> for ClusterSpec {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ClusterSpec, D::Error> {
         let mut cluster = ClusterSpec::deserialize(deserializer)?;
+        if is_unspecified(&cluster.nodes) {
+            cluster.nodes = cluster
+                .project()
+                .ok_or_else(|| serde::de::Error::missing_field("nodes"))?
+                .nodes()
+                .len();
+        }
         store_options::apply(&mut cluster).map_err(serde::de::Error::custom)?;
         Ok(cluster)
     }
@@ -302,6 +310,15 @@ fn is_zero(number: &usize) -> bool {
     *number == 0
 }
 
+fn unspecified() -> usize {
+    usize::MAX
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
+fn is_unspecified(nodes: &usize) -> bool {
+    *nodes == unspecified()
+}
+
 fn one_second() -> Duration {
     Duration::from_secs(1)
 }
@@ -335,7 +352,13 @@ impl Suite {
 
     /// Returns the names of the nodes, in order.
     pub fn node_names(&self) -> Vec<String> {
-        (1..=self.cluster.nodes).map(|number| format!("n{number}")).collect()
+        let numbered = || (1..=self.cluster.nodes).map(|number| format!("n{number}")).collect();
+        self.cluster.project().map_or_else(numbered, compose::Project::nodes)
+    }
+
+    /// Returns the names of the containers that run beside the nodes, and get no faults.
+    pub(crate) fn auxiliary_names(&self) -> Vec<String> {
+        self.cluster.project().map(|it| it.names(|kind| !kind.is_node())).unwrap_or_default()
     }
 
     /// Returns the names of the nodes that are members at first, in order.

@@ -18,6 +18,12 @@ impl ClusterSpec {
         self.target.as_ref().map(TargetSpec::description).unwrap_or_default()
     }
 
+    /// Returns the containers of a target that names its nodes itself, and may have others beside them.
+    pub(crate) fn project(&self) -> Option<&compose::Project> {
+        let Some(TargetSpec::Described(description)) = &self.target else { return None };
+        Some(description.compose.as_ref()?.project())
+    }
+
     /// Returns the admin commands of the target and of the suite.
     pub(crate) fn actions(&self) -> BTreeMap<String, Vec<String>> {
         self.database().actions().into_iter().chain(self.own_target().actions).collect()

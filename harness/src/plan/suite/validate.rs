@@ -159,6 +159,10 @@ fn cluster(suite: &Suite) -> Result<(), Mistake> {
         let message = format!("a cluster has 1 to {NODES_MAX} nodes, not {}", cluster.nodes);
         return Err(Mistake::at(steps!["cluster", "nodes"], message));
     }
+    if cluster.nodes != suite.node_names().len() {
+        let message = format!("the target has the nodes {}", suite.node_names().join(", "));
+        return Err(Mistake::at(steps!["cluster", "nodes"], message).help("leave `nodes` out"));
+    }
     if cluster.spares >= cluster.nodes {
         let message = format!("leaves no members: the cluster has {} nodes", cluster.nodes);
         return Err(Mistake::at(steps!["cluster", "spares"], message));
@@ -191,6 +195,15 @@ fn workloads(suite: &Suite) -> Result<(), Mistake> {
             return Err(Mistake::at(at, message).help("give each workload a keyspace of its own"));
         }
         spec.validate().map_err(|error| Mistake::at(at, error.to_string()))?;
+        if matches!(spec.without_command(), WorkloadSpec::TestTemplate(it) if it.is_in_containers())
+            && (spec != spec.without_command()
+                || suite.cluster.project().is_none_or(|it| it.workloads().is_empty()))
+        {
+            return Err(Mistake::at(
+                at,
+                "needs `directory`, or else a Compose file with `workload` services and no `check-command`",
+            ));
+        }
         if load.clients == 0 || load.clients > CLIENTS_MAX {
             let message = format!("needs 1 to {CLIENTS_MAX} clients, not {}", load.clients);
             return Err(Mistake::at(steps!["workloads", index, "clients"], message));

@@ -70,6 +70,9 @@ pub struct Description {
     /// Selects the bundled store, with these options. Parsing moves them into the cluster's fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schism: Option<StoreOptions>,
+    /// A Compose file that describes the nodes, or a map with `file` and what its services do in the test.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compose: Option<compose::Compose>,
     /// The program, for `{{program}}` in the other fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<String>,
@@ -230,6 +233,7 @@ impl Description {
         Description {
             like: None,
             schism: None,
+            compose: None,
             program: own.program.or(base.program),
             image: own.image.or(base.image),
             volume: own.volume.or(base.volume),

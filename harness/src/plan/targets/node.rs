@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,6 +40,17 @@ impl NodeContext {
     /// Returns the group that this node belongs to.
     pub fn group(&self) -> &NodeGroup {
         self.groups.iter().find(|it| it.contains(&self.name)).expect("every node is in a group")
+    }
+
+    /// Returns the absolute path of the run directory.
+    pub(crate) fn run_directory(&self) -> &Path {
+        self.local_home.ancestors().nth(2).expect("a node's directory is RUN/nodes/NAME")
+    }
+
+    /// Runs `command` in the node's image, within `timeouts.command`.
+    pub(crate) async fn exec(&self, command: &[String]) -> Result<()> {
+        let launcher = self.home.join(sandbox::image::EXEC_SCRIPT).display().to_string();
+        self.run(&[&[launcher], command].concat(), self.timeouts.command()).await
     }
 
     /// Runs `command` on the node's machine. Returns an error unless it exits with 0 within `timeout`.
@@ -97,6 +108,8 @@ pub struct Launch {
     pub private_tmp: bool,
     /// Regular expressions. A matching line in the node's output makes the run invalid.
     pub fail_on_log: Vec<String>,
+    /// Its mounts, user and life cycle, if it is a container of a Compose project.
+    pub(crate) service: Option<compose::Service>,
 }
 
 impl Launch {
@@ -114,6 +127,7 @@ impl Launch {
             stop_timeout: None,
             private_tmp: false,
             fail_on_log: Vec::new(),
+            service: None,
             // PostgreSQL first creates and fsyncs a thousand files, which is slow on a busy disk.
             startup: Duration::from_mins(2),
         }

@@ -12,7 +12,7 @@ use super::{Check, Description, MembershipCommands, StopSignal};
 use crate::plan::schema::values::{DurationText, NodeName};
 
 /// A group of nodes that run the same command. Absent keys are inherited from the target, except `setup`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct NodeRole {
@@ -70,6 +70,28 @@ pub struct NodeRole {
 }
 
 impl NodeRole {
+    /// Returns a role of Compose services. The checks and the port of `target` apply to those that serve clients.
+    pub(crate) fn of_services(role: compose::Role, target: &Description) -> NodeRole {
+        let compose::Role { name, nodes, image, port, serves_clients } = role;
+        let role = NodeRole {
+            name,
+            nodes,
+            port,
+            image: Some(image),
+            clients: Some(serves_clients),
+            ..NodeRole::default()
+        };
+        if !serves_clients {
+            return role;
+        }
+        NodeRole {
+            port: target.port.or(port),
+            ready: target.ready.clone(),
+            leader: target.leader.clone(),
+            ..role
+        }
+    }
+
     pub(crate) fn serves_clients(&self) -> bool {
         self.clients.unwrap_or(true)
     }

@@ -30,7 +30,9 @@ pub(super) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
     for load in &plan.suite.workloads {
         findings.push(of_workload(plan, &WorkloadHistory::new(&*load.workload.build(), history)));
     }
-    let gaps = [stray_key(plan, history), unreached_node(plan, history)];
+    let recorded =
+        history.notes("limits").find_map(|it| Some(it.get("no evidence")?.as_str()?.to_owned()));
+    let gaps = [recorded, stray_key(plan, history), unreached_node(plan, history)];
     findings.extend(gaps.into_iter().flatten().map(|it| finding("activity", Verdict::Unknown, it)));
     findings
 }

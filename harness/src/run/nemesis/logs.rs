@@ -18,8 +18,11 @@ use crate::plan::targets::fatal_patterns;
 impl Nemesis {
     /// Records the first match of each pattern in each node's log.
     pub(crate) fn search_logs(&self, cluster: &Cluster, run: &RunDirectory) -> Result<()> {
-        for (node, state) in
-            cluster.nodes().iter().filter(|(_, it)| !it.launch.fail_on_log.is_empty())
+        for (node, state) in cluster
+            .nodes()
+            .iter()
+            .chain(cluster.auxiliaries())
+            .filter(|(_, it)| !it.launch.fail_on_log.is_empty())
         {
             let patterns = fatal_patterns(&state.launch.fail_on_log)?;
             let log = run.node(node).join("node.log");

@@ -41,6 +41,11 @@ impl Nemesis {
         self.record(Kind::Info, "limits", Note::from([("not checked".to_owned(), json!([what]))]))
     }
 
+    /// Records why the run cannot be valid.
+    pub(crate) fn lacks_evidence(&self, reason: &str) -> Result<()> {
+        self.record(Kind::Info, "limits", Note::from([("no evidence".to_owned(), json!(reason))]))
+    }
+
     /// Records the keyspace whose final reads are repeated while data is missing, or that this has ended.
     pub(crate) fn awaits_data(&self, keyspace: Option<&str>) -> Result<()> {
         self.record(Kind::Info, "limits", Note::from([("awaits data".to_owned(), json!(keyspace))]))

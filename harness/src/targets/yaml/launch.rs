@@ -17,7 +17,7 @@ impl Definition {
     }
 
     pub(super) fn example_variables(&self, node: &str) -> Variables {
-        Variables::example(node, self.port_of(node), None)
+        Variables::example(node, self.port_of(node), None).with_nodes_of(&self.node_groups(&[]))
     }
 
     /// Returns how a node starts with `program`, or else with the target's own.

@@ -33,6 +33,7 @@ pub(crate) fn needs_live_runs(suite: &Suite) -> Option<&'static str> {
     let reasons = [
         (suite.cluster.nodes > 1, "it has several nodes"),
         (!suite.cluster.hosts.is_empty(), "it runs on a host"),
+        (suite.cluster.project().is_some(), "it runs a Compose file"),
         (!suite.expects_recovery(), "it expects no recovery"),
         (!has_final_reads, "the data of its workloads cannot be read back"),
     ];

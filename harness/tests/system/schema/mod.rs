@@ -132,7 +132,7 @@ fn typical_mistakes_are_refused_by_both() {
         ("30s", "-30s"),
         ("kill", "crash"),
         ("kill: { nodes", "wipe: { at-once: all, nodes"),
-        ("[n1]", "[node1]"),
+        ("[n1]", "[node:1]"),
         ("every: 4s, ", ""),
         ("every: 4s", "every: 4s, at: 1s"),
         ("1s } }]", "1s }, pause: { at: 1s, lasting: 1s } }]"),

@@ -14,9 +14,12 @@ use std::os::fd::{AsRawFd, BorrowedFd};
 use futures_util::TryStreamExt;
 use nix::errno::Errno;
 use rtnetlink::packet_route::link::{InfoData, InfoVeth, LinkAttribute, LinkMessage};
-use rtnetlink::{Handle, LinkBridge, LinkMessageBuilder, LinkUnspec, LinkVeth};
+use rtnetlink::packet_route::route::RouteScope;
+use rtnetlink::{
+    Handle, LinkBridge, LinkMessageBuilder, LinkUnspec, LinkVeth, RouteMessageBuilder,
+};
 
-use super::{FabricError, within_network};
+use super::{FabricError, HARNESS_ADDRESS, within_network};
 
 const BRIDGE: &str = "schism0";
 const CABLE: &str = "cable";
@@ -24,6 +27,36 @@ const CABLE: &str = "cable";
 /// the nodes' ARP entries.
 const BRIDGE_MAC: [u8; 6] = [0x02, 0x66, 0, 0, 0, 254];
 const PREFIX_BITS: u8 = 24;
+
+/// The `eth0` of a node.
+#[derive(Clone, Debug)]
+pub struct Interface {
+    /// The node's name.
+    pub node: String,
+    /// Its address. Nodes in different subnets get direct routes to each other.
+    pub address: Ipv4Addr,
+    /// The length of its subnet's prefix.
+    pub prefix_bits: u8,
+    /// Whether it has a default route, by which some servers find their address. It leads nowhere.
+    pub has_default_route: bool,
+}
+
+impl Interface {
+    /// Returns interfaces with the addresses 10.66.0.1, 10.66.0.2 and so on.
+    pub fn numbered(nodes: &[String]) -> Vec<Interface> {
+        let interface = |(number, node): (u8, &String)| Interface {
+            node: node.clone(),
+            address: Ipv4Addr::new(10, 66, 0, number),
+            prefix_bits: PREFIX_BITS,
+            has_default_route: false,
+        };
+        (1..=u8::MAX).zip(nodes).map(interface).collect()
+    }
+}
+
+fn share_subnet(one: Ipv4Addr, other: Ipv4Addr, prefix_bits: u8) -> bool {
+    (one.to_bits() ^ other.to_bits()).leading_zeros() >= prefix_bits.into()
+}
 
 /// A netlink connection to the kernel in the namespace of the thread that called `open`.
 struct Netlink {
@@ -67,11 +100,24 @@ impl Netlink {
         link.map(|link| link.header.index).ok_or_else(|| failed(rtnetlink::Error::RequestFailed))
     }
 
+    /// Adds a direct route to `neighbour`, or else the default route.
+    async fn add_route(&self, link: &str, neighbour: Option<Ipv4Addr>) -> Result<(), FabricError> {
+        let route =
+            RouteMessageBuilder::<Ipv4Addr>::new().output_interface(self.index(link).await?);
+        let route = match neighbour {
+            Some(address) => route.destination_prefix(address, 32).scope(RouteScope::Link),
+            None => route.gateway(HARNESS_ADDRESS),
+        };
+        let added = self.handle.route().add(route.build()).execute().await;
+        added
+            .map_err(|source| FabricError::Link { doing: format!("add a route to {link}"), source })
+    }
+
     /// Sets the address of a link, if any, and brings it up.
-    async fn set_up(&self, name: &str, address: Option<Ipv4Addr>) -> Result<(), FabricError> {
+    async fn set_up(&self, name: &str, address: Option<(Ipv4Addr, u8)>) -> Result<(), FabricError> {
         let index = self.index(name).await?;
-        if let Some(address) = address {
-            let added = self.handle.address().add(index, address.into(), PREFIX_BITS).execute();
+        if let Some((address, prefix_bits)) = address {
+            let added = self.handle.address().add(index, address.into(), prefix_bits).execute();
             let doing = || format!("give {name} the address {address}");
             added.await.map_err(|source| FabricError::Link { doing: doing(), source })?;
         }
@@ -112,20 +158,28 @@ impl Bridge {
         let bridge =
             LinkBridge::new(BRIDGE).address(BRIDGE_MAC.to_vec()).mcast_snooping(false).build();
         netlink.add(bridge, "create the bridge of the run's network".into()).await?;
-        netlink.set_up(BRIDGE, Some(address)).await?;
+        netlink.set_up(BRIDGE, Some((address, PREFIX_BITS))).await?;
         let index = netlink.index(BRIDGE).await?;
         Ok(Bridge { netlink, index })
     }
 
-    /// Creates a cable from the bridge into `network`, where it ends as `eth0` with `address`.
+    /// Creates a cable from the bridge into `network`, where it ends as `interface`.
     /// Returns the interface number of the end at the bridge.
     pub(super) async fn connect_node(
         &self,
         number: u8,
-        address: Ipv4Addr,
+        interface: &Interface,
+        all: &[Interface],
         network: BorrowedFd<'_>,
     ) -> Result<u32, FabricError> {
-        let name = format!("{CABLE}{number}");
+        let (name, address) = (format!("{CABLE}{number}"), interface.address);
+        if !share_subnet(address, HARNESS_ADDRESS, PREFIX_BITS) {
+            self.netlink.add_route(BRIDGE, Some(address)).await?;
+        }
+        if interface.has_default_route {
+            // As a router without routes, the bridge answers "unreachable". Otherwise connections would time out.
+            let _ = fs::write(format!("/proc/sys/net/ipv4/conf/{BRIDGE}/forwarding"), "1");
+        }
         let far_end = LinkMessageBuilder::<LinkUnspec>::new()
             .name("eth0".to_owned())
             .setns_by_fd(network.as_raw_fd())
@@ -136,7 +190,7 @@ impl Bridge {
             .up()
             .build();
         self.netlink.add(cable, format!("create the veth pair to {address}")).await?;
-        within_network(network, || set_up_node(address))
+        within_network(network, || set_up_node(interface, all))
             .map_err(|source| FabricError::Namespace { source })??;
         self.netlink.index(&name).await
     }
@@ -161,11 +215,20 @@ pub fn enable_loopback() -> Result<(), FabricError> {
 
 /// Configures the node's end of a cable. *Requires* a thread in the node's namespace that ends
 /// soon.
-fn set_up_node(address: Ipv4Addr) -> Result<(), FabricError> {
+fn set_up_node(own: &Interface, all: &[Interface]) -> Result<(), FabricError> {
     small_runtime().map_err(|source| FabricError::Namespace { source })?.block_on(async {
         let netlink = Netlink::open()?;
         netlink.set_up("lo", None).await?;
-        netlink.set_up("eth0", Some(address)).await
+        netlink.set_up("eth0", Some((own.address, own.prefix_bits))).await?;
+        for other in all.iter().map(|it| it.address).chain([HARNESS_ADDRESS]) {
+            if !share_subnet(own.address, other, own.prefix_bits) {
+                netlink.add_route("eth0", Some(other)).await?;
+            }
+        }
+        if own.has_default_route {
+            netlink.add_route("eth0", None).await?;
+        }
+        Ok(())
     })
 }
 

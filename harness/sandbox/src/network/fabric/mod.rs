@@ -58,7 +58,7 @@ use nix::sched::{CloneFlags, setns};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 
-pub use cable::enable_loopback;
+pub use cable::{Interface, enable_loopback};
 pub use capture::Capture;
 pub use error::FabricError;
 pub use link::Carried;
@@ -114,6 +114,11 @@ impl Fabric {
     /// *Requires*: names without duplicates, and a process inside the sandbox, otherwise an error
     /// is returned.
     pub async fn build(nodes: &[String], seed: Seed) -> Result<Fabric, FabricError> {
+        Fabric::with_interfaces(&Interface::numbered(nodes), seed).await
+    }
+
+    /// Builds a network of nodes with addresses of their own choice.
+    pub async fn with_interfaces(nodes: &[Interface], seed: Seed) -> Result<Fabric, FabricError> {
         if isolation::inside().is_none() {
             return Err(FabricError::Outside);
         }
@@ -122,12 +127,12 @@ impl Fabric {
         }
         let bridge = cable::Bridge::raise(HARNESS_ADDRESS).await?;
         let mut places = BTreeMap::new();
-        for (number, node) in (1u8..).zip(nodes) {
-            let address = Ipv4Addr::new(10, 66, 0, number);
+        for (number, interface) in (1u8..).zip(nodes) {
+            let Interface { node, address, .. } = interface.clone();
             let network = new_network().map_err(|source| FabricError::Namespace { source })?;
-            let cable = bridge.connect_node(number, address, network.as_fd()).await?;
+            let cable = bridge.connect_node(number, interface, nodes, network.as_fd()).await?;
             if places.insert(node.clone(), Place { address, cable, network }).is_some() {
-                return Err(FabricError::NamedTwice { node: node.clone() });
+                return Err(FabricError::NamedTwice { node });
             }
         }
         let filter = Filter::load(&pairs(&places))?;

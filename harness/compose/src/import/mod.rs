@@ -1,0 +1,249 @@
+//! Turns the output of `docker compose config` into a [`Project`].
+//!
+//! Source: the Compose Specification, "Services".
+
+pub(crate) mod keys;
+mod network;
+mod volumes;
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+
+use anyhow::{Context, Result, bail, ensure};
+use jiff::SignedDuration;
+use sandbox::network::NODES_MAX;
+use serde_json::Value;
+
+use self::volumes::Volumes;
+use crate::project::VERSION;
+use crate::{Condition, Container, Kind, Options, Project, Restart};
+
+/// These words select nodes in faults. A service of such a name gets a number, as a replica does.
+const SELECTORS: &[&str] = &[
+    "all",
+    "clients",
+    "leader",
+    "follower",
+    "followers",
+    "others",
+    "first",
+    "second",
+    "new-leader",
+];
+
+pub(crate) fn project(config: &Value, options: &Options) -> Result<Project> {
+    check_names(config, options)?;
+    let mut services = entries(&config["services"]);
+    services.retain(|(name, _)| !options.without.contains(name));
+    let importer = Importer { config, options, services };
+    let (mut containers, mut volumes) = (Vec::new(), Volumes::new(config, &importer.services));
+    for &(service, keys) in &importer.services {
+        if let Some(reason) = keys::refusal(config, keys) {
+            bail!(
+                "service `{service}`: {reason}. To leave the service out, add `without: [{service}]` under `compose` in a suite"
+            );
+        }
+        for (number, name) in (1..).zip(container_names(service, keys)) {
+            let container = importer.container(service, name, number, &mut volumes);
+            containers.push(container.with_context(|| format!("service `{service}`"))?);
+        }
+    }
+    network::assign_addresses(config, &mut containers)?;
+    Ok(Project {
+        version: VERSION,
+        name: options.file.clone(),
+        containers,
+        volumes: volumes.all,
+        await_setup: options.await_setup.unwrap_or(!options.workload.is_empty()),
+        ignored: keys::ignored(config, &importer.services),
+    })
+}
+
+fn check_names(config: &Value, options: &Options) -> Result<()> {
+    let Options { without, servers, workload, jobs, no_faults, .. } = options;
+    let named = [&without[..], servers, workload, jobs, no_faults].concat();
+    let known: Vec<&str> =
+        entries(&config["services"]).iter().map(|(name, _)| name.as_str()).collect();
+    for (index, name) in named.iter().enumerate() {
+        ensure!(
+            known.contains(&&**name),
+            "there is no service `{name}`; there are {}",
+            known.join(", ")
+        );
+        ensure!(!named[..index].contains(name), "service `{name}` is listed twice under `compose`");
+    }
+    for name in &options.may_exit {
+        ensure!(
+            restart(&config["services"][name])?.attempts > 0,
+            "`may-exit`: there is no service `{name}` with a `restart` policy"
+        );
+    }
+    Ok(())
+}
+
+fn container_names(service: &str, keys: &Value) -> Vec<String> {
+    match keys["scale"].as_u64().or(keys["deploy"]["replicas"].as_u64()).unwrap_or(1) {
+        1 if !SELECTORS.contains(&service) => vec![service.to_owned()],
+        replicas => {
+            (1..=replicas).take(NODES_MAX + 1).map(|number| format!("{service}-{number}")).collect()
+        }
+    }
+}
+
+struct Importer<'a> {
+    config: &'a Value,
+    options: &'a Options,
+    /// Those that run.
+    services: Vec<(&'a String, &'a Value)>,
+}
+
+impl Importer<'_> {
+    fn container(
+        &self,
+        service: &String,
+        name: String,
+        number: u32,
+        volumes: &mut Volumes<'_>,
+    ) -> Result<Container> {
+        let (keys, project) = (&self.config["services"][service], text(&self.config["name"]));
+        let (health, hostname) =
+            (&keys["healthcheck"], keys["hostname"].as_str().unwrap_or(&name).to_owned());
+        let container_name = keys["container_name"]
+            .as_str()
+            .map_or(format!("{project}-{service}-{number}"), str::to_owned);
+        let mut environment = BTreeMap::new();
+        for (name, value) in entries(&keys["environment"]) {
+            if let Some(value) = value.as_str() {
+                environment.insert(name.clone(), value.to_owned());
+            }
+        }
+        let attempts =
+            seconds(&health["interval"])?.unwrap_or(30) * health["retries"].as_u64().unwrap_or(3);
+        Ok(Container {
+            kind: self.kind(service),
+            image: keys["image"].as_str().map_or(format!("{project}-{service}"), str::to_owned),
+            built: !keys["build"].is_null(),
+            entrypoint: keys["entrypoint"].is_array().then(|| words(&keys["entrypoint"])),
+            command: words(&keys["command"]),
+            post_start: items(&keys["post_start"]).iter().map(|it| words(&it["command"])).collect(),
+            environment,
+            user: text(&keys["user"]).to_owned(),
+            working_dir: text(&keys["working_dir"]).to_owned(),
+            stdin_open: keys["stdin_open"] == true || keys["tty"] == true,
+            address: Ipv4Addr::UNSPECIFIED,
+            prefix_bits: 0,
+            names: network::names(
+                self.config,
+                service,
+                &[&hostname, service, &container_name, &name],
+            ),
+            extra_hosts: network::extra_hosts(keys),
+            port: network::first_port(keys),
+            mounts: volumes.mounts(&name, keys)?,
+            tmpfs: volumes::tmpfs(keys),
+            depends_on: self.dependencies(keys)?,
+            healthcheck: if health["disable"] == true {
+                vec!["NONE".to_owned()]
+            } else {
+                words(&health["test"])
+            },
+            start_seconds: seconds(&health["start_period"])?.unwrap_or(0) + attempts,
+            restart: restart(keys)?,
+            may_exit: self.options.may_exit.contains(service),
+            stop_signal: keys["stop_signal"]
+                .as_str()
+                .map(|it| it.to_owned().try_into())
+                .transpose()
+                .map_err(anyhow::Error::msg)
+                .context("`stop_signal`")?,
+            stop_seconds: seconds(&keys["stop_grace_period"])?,
+            service: service.clone(),
+            hostname,
+            name,
+        })
+    }
+
+    fn kind(&self, service: &String) -> Kind {
+        let Options { servers, workload, jobs, no_faults, .. } = self.options;
+        let awaits_exit = |(_, keys): &(_, &Value)| {
+            keys["depends_on"][service]["condition"] == "service_completed_successfully"
+        };
+        let is_excluded =
+            self.config["services"][service]["labels"]["com.antithesis.exclude_from_faults"]
+                .is_string();
+        if workload.contains(service) {
+            Kind::Workload
+        } else if jobs.contains(service)
+            || entries(&self.config["services"]).iter().any(awaits_exit)
+        {
+            Kind::Job
+        } else if no_faults.contains(service) || is_excluded && !servers.contains(service) {
+            Kind::Support
+        } else if servers.is_empty() || servers.contains(service) {
+            Kind::Server
+        } else {
+            Kind::Backend
+        }
+    }
+
+    fn dependencies(&self, keys: &Value) -> Result<Vec<(String, Condition)>> {
+        let mut dependencies = Vec::new();
+        for (service, other) in &self.services {
+            let condition = match keys["depends_on"][service]["condition"].as_str() {
+                None => continue,
+                Some("service_started") => Condition::Started,
+                Some("service_healthy") => Condition::Healthy,
+                Some("service_completed_successfully") => Condition::Completed,
+                Some(other) => bail!("the condition `{other}` of `depends_on` is not supported"),
+            };
+            ensure!(
+                condition != Condition::Completed || self.kind(service) != Kind::Workload,
+                "its `depends_on` waits for the end of the workload `{service}`, but all services must start before the faults"
+            );
+            for name in container_names(service, other) {
+                dependencies.push((name, condition));
+            }
+        }
+        Ok(dependencies)
+    }
+}
+
+fn restart(keys: &Value) -> Result<Restart> {
+    let deploy = &keys["deploy"]["restart_policy"];
+    let policy = if deploy.is_object() {
+        deploy["condition"].as_str().unwrap_or("any")
+    } else {
+        text(&keys["restart"])
+    };
+    let (policy, limit) = policy.split_once(':').unwrap_or((policy, ""));
+    let limit = limit.parse().ok().or(deploy["max_attempts"].as_u64()).filter(|it| *it > 0);
+    let attempts = limit.and_then(|it| it.try_into().ok()).unwrap_or(u32::MAX);
+    Ok(match policy {
+        "" | "no" | "none" => Restart { attempts: 0, always: false },
+        "on-failure" => Restart { attempts, always: false },
+        "always" | "any" | "unless-stopped" => Restart { attempts, always: true },
+        other => bail!("`restart: {other}` is not supported"),
+    })
+}
+
+/// Parses a duration such as `1m30s`, and rounds it up.
+fn seconds(value: &Value) -> Result<Option<u64>> {
+    let duration = value.as_str().map(str::parse::<SignedDuration>).transpose()?;
+    Ok(duration.map(|it| it.as_secs_f64().ceil() as u64))
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+fn items(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn words(value: &Value) -> Vec<String> {
+    items(value).iter().map(|it| text(it).to_owned()).collect()
+}
+
+pub(crate) fn entries(value: &Value) -> Vec<(&String, &Value)> {
+    value.as_object().map(|it| it.iter().collect()).unwrap_or_default()
+}

@@ -1,0 +1,199 @@
+//! Combines a container of the plan with its image, and places its volumes in the run directory.
+//!
+//! | a volume that is written by | is in |
+//! |---|---|
+//! | one node, and any other containers | that node's disk, `nodes/NODE/data/VOLUME` |
+//! | several nodes, or only other containers | `volumes/VOLUME`, which disk faults do not reach |
+//! | no container | memory, so that a secret stays out of the run directory |
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use sandbox::home::disk_of;
+use sandbox::image::{Content, Image, Mount, RunOptions};
+
+use crate::project::{self, Volume};
+use crate::{Condition, Container, Kind, Project, Restart, test_commands};
+
+/// How a container starts and ends.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Service {
+    /// What it does in the test.
+    pub kind: Kind,
+    /// Its host name.
+    pub hostname: String,
+    /// The lines of its `/etc/hosts`.
+    pub hosts: String,
+    /// Its command, user and mounts.
+    pub options: RunOptions,
+    /// Commands that run in it after its first start.
+    pub post_start: Vec<Vec<String>>,
+    /// The containers that it waits for.
+    pub depends_on: Vec<(String, Condition)>,
+    /// The command of its health check, if it has one.
+    pub health_check: Option<Vec<String>>,
+    /// Whether another container waits until that passes.
+    pub is_health_awaited: bool,
+    /// Whether it gets faults, although nothing shows that it is meant to keep running.
+    pub may_be_job: bool,
+    /// How long the health check may fail at first.
+    pub start_period: Duration,
+    /// Whether an exit that its restart policy answers is no violation.
+    pub may_exit: bool,
+    /// Its restart policy.
+    pub restart: Restart,
+}
+
+impl Project {
+    /// Unpacks all images. An error names the command that provides a missing one.
+    pub fn open_images(&self) -> Result<()> {
+        for Container { image, service, .. } in &self.containers {
+            let file = shlex::try_quote(&self.name)?;
+            let remedy = match self.containers.iter().find(|it| it.image == *image && it.built) {
+                Some(builder) => format!("docker compose -f {file} build {}", builder.service),
+                None => format!("docker pull {image}"),
+            };
+            Image::open(image).with_context(|| {
+                format!("service `{service}` needs its image; get it with `{remedy}`")
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Returns how the container `name` runs in the run directory `run`. `data` is a further directory on a node's disk.
+    pub fn service(&self, name: &str, run: &Path, data: Option<&str>) -> Result<Service> {
+        let container = self.container(name);
+        let command = Image::open(&container.image)?
+            .command(container.entrypoint.as_deref(), &container.command);
+        ensure!(!command.is_empty(), "neither the service nor its image has a command");
+        for (other, condition) in &container.depends_on {
+            ensure!(
+                *condition != Condition::Healthy || self.container(other).health_check()?.is_some(),
+                "it waits for `{other}` to be healthy, which has no `healthcheck`"
+            );
+        }
+        let mut mounts = Vec::new();
+        for mount in &container.mounts {
+            mounts.push(self.place(mount, run)?);
+        }
+        let writable = |target: PathBuf, storage, content| Mount {
+            target,
+            storage,
+            subpath: PathBuf::new(),
+            content,
+            is_read_only: false,
+        };
+        if container.kind == Kind::Workload {
+            let shared = test_commands::shared_directory(run);
+            mounts.push(writable(shared.clone(), shared, Content::Empty));
+        } else if let Some(data) = data.filter(|data| {
+            container.kind.is_node() && mounts.iter().all(|it| it.target != Path::new(data))
+        }) {
+            mounts.push(writable(
+                data.into(),
+                disk(run, name).join(format!("volume{}", data.replace('/', "-"))),
+                Content::Image,
+            ));
+        }
+        Ok(Service {
+            kind: container.kind,
+            hostname: container.hostname.clone(),
+            hosts: self.hosts(Some(container)),
+            options: RunOptions {
+                command,
+                user: container.user.clone(),
+                working_directory: container.working_dir.clone(),
+                mounts,
+                tmpfs: container.tmpfs.iter().map(PathBuf::from).collect(),
+                keeps_stdin_open: container.stdin_open,
+            },
+            post_start: container.post_start.clone(),
+            depends_on: container.depends_on.clone(),
+            health_check: container.health_check()?,
+            is_health_awaited: self
+                .containers
+                .iter()
+                .any(|it| it.depends_on.contains(&(name.to_owned(), Condition::Healthy))),
+            may_be_job: container.kind.is_node()
+                && !container.restart.always
+                && container.port.is_none()
+                && container.health_check()?.is_none(),
+            start_period: Duration::from_secs(container.start_seconds),
+            may_exit: container.may_exit,
+            restart: container.restart,
+        })
+    }
+
+    fn place(&self, mount: &project::Mount, run: &Path) -> Result<Mount> {
+        let volume = self
+            .volumes
+            .iter()
+            .find(|it| it.name == mount.volume)
+            .expect("the project was validated");
+        let content = match volume {
+            Volume { copy_of: Some(path), .. } => Content::Copy(path.clone()),
+            Volume { text: Some(text), .. } => Content::Text(text.clone()),
+            Volume { variable: Some(variable), name, .. } => {
+                Content::Text(std::env::var(variable).with_context(|| {
+                    format!("`{name}` needs the variable {variable}; export it")
+                })?)
+            }
+            _ if mount.from_image => Content::Image,
+            _ => Content::Empty,
+        };
+        let project::Mount { target, subpath, read_only, .. } = mount.clone();
+        Ok(Mount {
+            target,
+            storage: self.storage(volume, run).join(&volume.name),
+            subpath,
+            content,
+            is_read_only: read_only,
+        })
+    }
+
+    fn storage(&self, volume: &Volume, run: &Path) -> PathBuf {
+        let can_write =
+            |it: &&Container| it.mounts.iter().any(|it| it.volume == volume.name && !it.read_only);
+        let mut writers: Vec<_> = self.containers.iter().filter(can_write).collect();
+        if writers.is_empty() {
+            return PathBuf::new();
+        }
+        writers.retain(|it| it.kind.is_node());
+        match writers[..] {
+            [node]
+                if volume.text.is_none()
+                    && !volume.copy_of.as_deref().is_some_and(Path::is_file) =>
+            {
+                disk(run, &node.name)
+            }
+            _ => run.join("volumes"),
+        }
+    }
+}
+
+impl Container {
+    /// Returns the command of its health check, or else of its image's.
+    pub fn health_check(&self) -> Result<Option<Vec<String>>> {
+        let test = if self.healthcheck.is_empty() {
+            Image::open(&self.image)?.health_check()
+        } else {
+            self.healthcheck.clone()
+        };
+        Ok(match test.split_first() {
+            Some((form, words)) if form == "CMD" => Some(words.to_vec()),
+            Some((form, words)) if form == "CMD-SHELL" => {
+                Some([&["/bin/sh".to_owned(), "-c".to_owned()], words].concat())
+            }
+            _ => None,
+        })
+    }
+}
+
+pub(crate) fn home(run: &Path, container: &str) -> PathBuf {
+    run.join("nodes").join(container)
+}
+
+fn disk(run: &Path, node: &str) -> PathBuf {
+    disk_of(&home(run, node))
+}

@@ -1,0 +1,69 @@
+//! The user of a container.
+//!
+//! Without root, a user namespace can map only one user. So a container has one, who owns all its files. In a
+//! container that Docker would start as root, changes of owner and user succeed without any effect.
+
+#![expect(unsafe_code, reason = "nix does not wrap capset")]
+
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use nix::errno::Errno;
+use nix::libc;
+use nix::sched::{CloneFlags, unshare};
+use nix::unistd::{getegid, geteuid};
+use serde::{Deserialize, Serialize};
+
+use super::{namespaces, seccomp};
+
+const CAPABILITY_VERSION_3: u32 = 0x2008_0522;
+const CHANGES_OF_USER: &[libc::c_long] = &[
+    #[cfg(target_arch = "x86_64")]
+    libc::SYS_chown,
+    #[cfg(target_arch = "x86_64")]
+    libc::SYS_lchown,
+    libc::SYS_fchown,
+    libc::SYS_fchownat,
+    libc::SYS_setuid,
+    libc::SYS_setgid,
+    libc::SYS_setreuid,
+    libc::SYS_setregid,
+    libc::SYS_setresuid,
+    libc::SYS_setresgid,
+    libc::SYS_setgroups,
+];
+
+/// The user and group that the processes of a container see.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Identity {
+    pub(crate) uid: u32,
+    pub(crate) gid: u32,
+    pub(crate) ignores_changes: bool,
+}
+
+impl Identity {
+    /// For servers that name no user. Some, such as PostgreSQL, refuse to run as root.
+    pub(crate) const ORDINARY: Identity = Identity { uid: 1000, gid: 1000, ignores_changes: false };
+
+    /// Moves this process into a user namespace of its own. `process` is its directory in `/proc`.
+    pub(super) fn assume(self, process: &Path) -> Result<()> {
+        let outside = (geteuid().as_raw(), getegid().as_raw());
+        unshare(CloneFlags::CLONE_NEWUSER).context("failed to make a user namespace")?;
+        namespaces::map_identity(process, (self.uid, self.gid), outside)
+            .context("failed to change its user")?;
+        if self.ignores_changes {
+            // The error number 0 is a success.
+            seccomp::install(CHANGES_OF_USER, libc::SECCOMP_RET_ERRNO, 0)
+                .context("failed to install a seccomp filter")?;
+        }
+        Ok(drop_capabilities()?)
+    }
+}
+
+/// Lets the server open `/proc/1/fd/1`, which it cannot while init has more capabilities. Root regains them in `exec`.
+fn drop_capabilities() -> nix::Result<()> {
+    let (mut header, sets) = ([CAPABILITY_VERSION_3, 0], [0_u32; 6]);
+    // SAFETY: both arrays have the layout that capset(2) gives for this version.
+    Errno::result(unsafe { libc::syscall(libc::SYS_capset, &raw mut header, &raw const sets) })
+        .map(drop)
+}

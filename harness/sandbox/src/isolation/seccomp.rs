@@ -1,0 +1,38 @@
+//! Installs seccomp filters that single out some system calls.
+
+use nix::errno::Errno;
+use nix::libc::{self, c_long, c_ulong, sock_filter};
+
+/// The `AUDIT_ARCH_` constant of this machine. Programs of another architecture number their calls differently.
+const ARCHITECTURE: Option<u32> = if cfg!(target_arch = "x86_64") {
+    Some(0xc000_003e)
+} else if cfg!(target_arch = "aarch64") {
+    Some(0xc000_00b7)
+} else {
+    None
+};
+
+/// Applies `action` to the `calls` of this thread and of all that it starts. Returns the result of seccomp(2).
+#[expect(unsafe_code, reason = "neither nix nor rustix wraps seccomp")]
+pub(super) fn install(calls: &[c_long], action: u32, flags: c_ulong) -> nix::Result<c_long> {
+    let instruction = |code: u32, k, jt, jf| sock_filter { code: code as u16, jt, jf, k };
+    let load = |offset: usize| instruction(libc::BPF_LD | libc::BPF_ABS, offset as u32, 0, 0);
+    let skip_if =
+        |value, equal, other| instruction(libc::BPF_JMP | libc::BPF_JEQ, value, equal, other);
+    let mut filter = vec![
+        load(std::mem::offset_of!(libc::seccomp_data, arch)),
+        skip_if(ARCHITECTURE.ok_or(Errno::ENOSYS)?, 0, calls.len() as u8 + 1),
+        load(std::mem::offset_of!(libc::seccomp_data, nr)),
+    ];
+    for (index, call) in calls.iter().enumerate() {
+        filter.push(skip_if(*call as u32, (calls.len() - index) as u8, 0));
+    }
+    filter.push(instruction(libc::BPF_RET, libc::SECCOMP_RET_ALLOW, 0, 0));
+    filter.push(instruction(libc::BPF_RET, action, 0, 0));
+    let program = libc::sock_fprog { len: filter.len() as u16, filter: filter.as_mut_ptr() };
+    let flags = flags | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+    // SAFETY: the kernel copies the program during the call.
+    Errno::result(unsafe {
+        libc::syscall(libc::SYS_seccomp, libc::SECCOMP_SET_MODE_FILTER, flags, &raw const program)
+    })
+}

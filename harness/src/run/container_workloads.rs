@@ -1,0 +1,107 @@
+//! Workloads that run in containers of the target: their test templates, or their own commands.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use compose::test_commands;
+use results::RunDirectory;
+use tokio::time::{Instant, sleep};
+use workloads::WorkloadSpec;
+
+use super::{Conductor, GLANCE};
+use crate::cluster::Cluster;
+use crate::plan::Plan;
+
+/// What a run knows of its containers once they have started.
+#[derive(Default)]
+pub(super) struct ContainerWorkloads {
+    /// The plan with the directory of the test commands, if it lacked one.
+    pub(super) plan: Option<Plan>,
+    pub(super) not_checked: Vec<String>,
+    /// The containers whose own command is the workload.
+    self_driven: Vec<String>,
+    has_drivers: bool,
+    /// How long a command may go on after the faults.
+    timeout: Duration,
+}
+
+impl ContainerWorkloads {
+    pub(super) fn find(
+        plan: &Plan,
+        directory: &RunDirectory,
+        cluster: &mut Cluster,
+    ) -> Result<ContainerWorkloads> {
+        let mut found = ContainerWorkloads::default();
+        let Some(project) = plan.suite.cluster.project() else { return Ok(found) };
+        for key in &project.ignored {
+            found.not_checked.push(format!("what depends on {key}, which schism does not apply"));
+        }
+        for name in cluster.restarted_by_policy() {
+            found.not_checked.push(format!(
+                "why {name} exited during start-up, before its restart policy brought it up"
+            ));
+        }
+        for load in &mut found.plan.insert(plan.clone()).suite.workloads {
+            if let WorkloadSpec::TestTemplate(options) = &mut load.workload
+                && options.is_in_containers()
+            {
+                let staged = test_commands::stage(
+                    project,
+                    &std::path::absolute(directory.path())?,
+                    plan.seed,
+                )?;
+                found.has_drivers = staged.has_drivers;
+                options.directory = staged.directory;
+                found.not_checked.extend(staged.not_checked);
+                (found.self_driven, found.timeout) =
+                    (staged.self_driven, Duration::from_secs(options.seconds));
+            }
+        }
+        Ok(found)
+    }
+}
+
+impl Conductor<'_> {
+    /// Whether the only workload runs on its own and has ended, so that waiting for its requests is futile.
+    pub(super) fn has_load_ended(&mut self, workloads: &ContainerWorkloads) -> bool {
+        let is_alone = self.plan.suite.workloads.len() == 1
+            && !workloads.has_drivers
+            && !workloads.self_driven.is_empty();
+        is_alone && !workloads.self_driven.iter().any(|it| self.cluster.is_running(it))
+    }
+
+    /// Gives workloads that run on their own the time for a final check. One that neither ends nor asserts anything has
+    /// checked nothing.
+    pub(super) async fn await_self_driven(&mut self, workloads: &ContainerWorkloads) -> Result<()> {
+        let deadline = Instant::now() + workloads.timeout;
+        for name in &workloads.self_driven {
+            self.progress.phase("workload");
+            while self.cluster.is_running(name) && Instant::now() < deadline {
+                sleep(GLANCE).await;
+            }
+            if !self.cluster.is_running(name) {
+                continue;
+            }
+            let reports = self.cluster.local_assertions();
+            if workloads.has_drivers
+                || reports
+                    .values()
+                    .any(|all| all.iter().any(|(_, it)| !it.is_coverage && it.passes > 0))
+            {
+                self.nemesis.not_checked(&format!(
+                    "what {name} checks at its end: it was still running after `seconds`"
+                ))?;
+            } else {
+                self.nemesis.lacks_evidence(&format!(
+                    "nothing was checked: the command of {name} did not end within `seconds` after the faults, and no `always` assertion was evaluated"
+                ))?;
+            }
+        }
+        for name in self.cluster.restarted_by_policy() {
+            if self.plan.suite.cluster.project().is_some_and(|it| it.container(&name).may_exit) {
+                self.nemesis.not_checked(&format!("why {name} exited and was restarted (`may-exit`); `schism logs` shows each exit"))?;
+            }
+        }
+        self.record_crashes()
+    }
+}

@@ -1,0 +1,238 @@
+//! The target of a Compose file. The file says how containers run; clients and checks are those of a YAML target.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use compose::test_commands::shared_directory;
+use compose::{Compose, Kind, Project};
+use sandbox::isolation::exec::is_listening;
+use workloads::test_template::QuietRequests;
+use workloads::{BoxFuture, Driver, Speaks, Standing};
+
+use super::yaml::Definition;
+use super::{Capability, Launch, NodeContext, NodeGroup, ReplicaState, Sign, Target};
+use crate::plan::Plan;
+use crate::plan::suite::{Mistake, Suite, steps};
+use crate::plan::targets::{Description, NodeRole};
+
+pub(super) struct ComposeTarget {
+    project: Arc<Project>,
+    /// The other keys of the suite's `target`.
+    own: Description,
+    /// Those keys, with a role for each group of services.
+    definition: Definition,
+    /// The nodes that were seen listening. Without a health check, they are ready when they listen again.
+    listeners: Mutex<Vec<String>>,
+}
+
+impl ComposeTarget {
+    pub(super) fn new(compose: &Compose, own: &Description) -> Result<ComposeTarget, Mistake> {
+        refuse_launch_keys(own)?;
+        let project = Arc::clone(compose.project());
+        let roles = project.roles(own.client.is_some() || own.leader.is_some());
+        if let Some(role) = roles
+            .iter()
+            .find(|it| own.client.is_some() && it.serves_clients && own.port.or(it.port).is_none())
+        {
+            let message =
+                format!("needs `port`, because {} publishes and exposes none", role.nodes[0]);
+            return Err(Mistake::at(steps!["cluster", "target"], message)
+                .help("if it serves no clients, list the services that do as `compose.servers`"));
+        }
+        let description = Description {
+            roles: roles.into_iter().map(|it| NodeRole::of_services(it, own)).collect(),
+            // Test templates bring their own clients.
+            client: own.client.clone().or(Some(Speaks::Command(Vec::new()))),
+            ready: None,
+            leader: None,
+            volume: None,
+            ..own.clone()
+        };
+        Ok(ComposeTarget {
+            project,
+            own: own.clone(),
+            listeners: Mutex::default(),
+            definition: Definition::new(&description, None)?,
+        })
+    }
+
+    fn check_listening(&self, name: &String, is_listening: bool) -> Result<()> {
+        let (container, mut listeners) = (
+            self.project.container(name),
+            self.listeners.lock().unwrap_or_else(PoisonError::into_inner),
+        );
+        if is_listening && !listeners.contains(name) {
+            listeners.push(name.clone());
+        }
+        let must_listen =
+            container.kind.is_node() && (container.port.is_some() || listeners.contains(name));
+        ensure!(
+            is_listening || !must_listen,
+            "it has no `healthcheck`, and listens on no TCP port"
+        );
+        Ok(())
+    }
+
+    fn has_clients(&self, node: &NodeContext) -> bool {
+        self.own.client.is_some() && node.group().serves_clients
+    }
+}
+
+fn refuse_launch_keys(own: &Description) -> Result<(), Mistake> {
+    let keys = [
+        ("like", own.like.is_some()),
+        ("program", own.program.is_some()),
+        ("image", own.image.is_some()),
+        ("start", !own.start.is_empty()),
+        ("version", !own.version.is_empty()),
+        ("environment", !own.environment.is_empty()),
+        ("stop-signal", own.stop_signal.is_some()),
+        ("stop-timeout", own.stop_timeout.is_some()),
+        ("private-tmp", own.private_tmp.is_some()),
+        ("roles", !own.roles.is_empty()),
+        ("promote", !own.promote.is_empty()),
+        ("membership", own.membership.is_some()),
+    ];
+    let Some((key, _)) = keys.into_iter().find(|(_, is_set)| *is_set) else { return Ok(()) };
+    Err(Mistake::at(steps!["cluster", "target", key], "cannot be combined with `compose`")
+        .help("to change how services run, name a further Compose file in `compose.overrides`"))
+}
+
+impl Target for ComposeTarget {
+    fn name(&self) -> &str {
+        &self.project.name
+    }
+
+    fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
+        let (container, run) = (self.project.container(&node.name), node.run_directory());
+        let mut service = self.project.service(&node.name, run, self.own.volume.as_deref())?;
+        service.may_be_job &= !self.has_clients(node);
+        let mut environment = container.environment.clone();
+        if container.kind == Kind::Workload {
+            let program = QuietRequests::below(&shared_directory(run)).program()?;
+            environment.insert("ANTITHESIS_STOP_FAULTS".to_owned(), program.display().to_string());
+        }
+        let launch = self.definition.launch(plan, node)?;
+        Ok(Launch {
+            command: service.options.command.clone(),
+            environment,
+            metrics: launch.metrics.filter(|_| container.kind == Kind::Server),
+            stop_signal: container.stop_signal,
+            stop_timeout: container.stop_seconds.map(Duration::from_secs),
+            startup: launch.startup.max(service.start_period),
+            private_tmp: false,
+            service: Some(service),
+            ..launch
+        })
+    }
+
+    fn validate(&self, suite: &Suite) -> Result<(), Mistake> {
+        let needs_client =
+            suite.workloads.iter().any(|it| it.workload.build().own_connector(&[]).is_none());
+        if needs_client && self.own.client.is_none() {
+            return Err(Mistake::at(
+                steps!["cluster", "target"],
+                "names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }",
+            ));
+        }
+        if self
+            .own
+            .volume
+            .as_ref()
+            .is_some_and(|it| !it.starts_with('/') || it.trim_matches('/').is_empty())
+        {
+            return Err(Mistake::at(
+                steps!["cluster", "target", "volume"],
+                "must be an absolute path below the root",
+            ));
+        }
+        self.definition.validate(suite)
+    }
+
+    fn check_prerequisites(&self) -> Result<()> {
+        self.project.open_images()
+    }
+
+    fn ready<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<()>> {
+        if self.own.ready.is_some() && node.group().serves_clients {
+            return self.definition.ready(node, timeout);
+        }
+        Box::pin(async move {
+            let is_listening = is_listening(&node.home)?;
+            if self.has_clients(node) || self.own.port.is_some() && node.group().serves_clients {
+                self.definition.ready(node, timeout).await?;
+            }
+            let Some(check) = self.project.container(&node.name).health_check()? else {
+                return self.check_listening(&node.name, is_listening);
+            };
+            node.exec(&check).await.context("its health check fails")
+        })
+    }
+
+    fn replica_state<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<ReplicaState>> {
+        if self.has_clients(node) {
+            return self.definition.replica_state(node, timeout);
+        }
+        Box::pin(async move { self.ready(node, timeout).await.map(|()| ReplicaState::default()) })
+    }
+
+    fn uses_program(&self) -> bool {
+        false
+    }
+
+    fn driver(&self) -> Arc<dyn Driver> {
+        self.definition.driver()
+    }
+
+    fn driver_with(&self, node: &NodeContext) -> Arc<dyn Driver> {
+        self.definition.driver_with(node)
+    }
+
+    fn protocol(&self) -> Option<Speaks> {
+        self.definition.protocol()
+    }
+
+    fn ports(&self) -> Vec<u16> {
+        self.definition.ports()
+    }
+
+    fn groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
+        self.definition.groups(nodes)
+    }
+
+    fn capabilities(&self) -> Vec<Capability> {
+        self.definition.capabilities()
+    }
+
+    fn replicas(&self, suite: &Suite, keyspace: &str) -> usize {
+        self.definition.replicas(suite, keyspace)
+    }
+
+    fn marks(&self) -> BTreeMap<String, Sign> {
+        self.definition.marks()
+    }
+
+    fn setup<'a>(
+        &'a self,
+        suite: &'a Suite,
+        nodes: &'a [NodeContext],
+    ) -> BoxFuture<'a, Result<()>> {
+        let servers: Vec<_> =
+            nodes.iter().filter(|it| it.group().serves_clients).cloned().collect();
+        Box::pin(async move { self.definition.setup(suite, &servers).await })
+    }
+
+    fn role<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<Standing>> {
+        self.definition.role(node, timeout)
+    }
+}
