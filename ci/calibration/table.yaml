@@ -12,7 +12,7 @@ base:
   timeouts: { startup: 20s }
 
 launches:
-  # sets/build.sh makes the files of the first three.
+  # sets/build.sh makes the files of the first four.
   dynamic:
     cluster:
       target:
@@ -29,6 +29,9 @@ launches:
   image:
     cluster:
       target: { image: image.tar, start: ["{{entrypoint}}", "{{ip}}", *members], ready: *ready, client: *client }
+  compose:
+    cluster:
+      target: { compose: { file: compose.yaml }, ready: *ready, client: *client }
   python:
     cluster:
       target:
@@ -52,14 +55,14 @@ launches:
 # seconds         how long the fault lasts, or repeats if it has `every` (default 1)
 # found-by        the checker that must report the defect
 # survives        a similar fault that must not expose the defect
-# launches        default: dynamic, static and image
+# launches        default: dynamic, static, image and compose
 rows:
   # Network
   - fault: partition
     options: { shapes: [isolate] }
     defect: skips-unreachable-peer
     found-by: lost-writes
-    launches: [dynamic]
+    launches: [dynamic, compose]
     suite: &pair { cluster: { nodes: 2 } }
   - fault: partition
     options: { shapes: [isolate] }

@@ -7,6 +7,7 @@ compile() { cc -Wall -Wextra -pthread "$sources/socket.c" "$@"; }
 server() { compile "$sources/server.c" "$sources/members.c" "$sources/storage.c" "$@"; }
 digest() { sha256sum "$1" | cut -c -64; }
 
+cp "$sources/compose.yaml" .
 compile "$sources/client.c" -o client
 server -o dynamic
 server -static -o static

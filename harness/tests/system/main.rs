@@ -15,6 +15,7 @@ mod admission;
 mod built_in_targets;
 mod commands;
 mod compat;
+mod compose_files;
 mod custom_workloads;
 mod docker;
 mod faults;

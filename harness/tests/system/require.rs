@@ -70,3 +70,16 @@ pub(crate) fn root() {
         skip("this test needs root");
     }
 }
+
+/// Requires Compose 2 or later, and returns its command.
+pub(crate) fn compose() -> &'static str {
+    let works = |command: &&str| {
+        let output =
+            Command::new("sh").args(["-c", &format!("{command} version --short")]).output();
+        output.is_ok_and(|it| it.status.success() && !it.stdout.starts_with(b"1."))
+    };
+    ["docker compose", "docker-compose"]
+        .into_iter()
+        .find(works)
+        .unwrap_or_else(|| skip("Compose 2 is not installed"))
+}

@@ -6,3 +6,4 @@ mod compose;
 mod engine;
 mod hosts;
 mod inside;
+mod probe;

@@ -7,6 +7,8 @@ use crate::workspace::Workspace;
 
 /// On a busy machine a short fault can miss, so each attempt has another seed and lasts longer.
 const ATTEMPTS: u32 = 5;
+/// This key of a case's suite has environment variables for the run.
+pub(super) const VARIABLES: &str = "variables";
 
 #[derive(PartialEq, Eq, Hash)]
 pub(super) struct Case {
@@ -23,6 +25,7 @@ impl Case {
     /// Returns the suite's YAML for an attempt, counted from 1.
     fn render(&self, attempt: u32) -> String {
         let mut suite = self.suite.clone();
+        suite.as_object_mut().unwrap().remove(VARIABLES);
         let duration = json!(format!("{}s", self.seconds * attempt));
         for phase in ["warm-up", "recovery"] {
             suite["phases"][phase] = json!(format!("{}ms", 400 * attempt));
@@ -45,6 +48,9 @@ impl Case {
             let suite = self.render(attempt);
             here.write(&format!("{name}.yaml"), &suite);
             let mut run = here.command(&format!("run {name}.yaml --seed {attempt} --runs {name}"));
+            for (name, value) in self.suite[VARIABLES].as_object().into_iter().flatten() {
+                run.env(name, value.as_str().unwrap());
+            }
             let output = run.env("XDG_CACHE_HOME", here.path("cache")).output().unwrap();
             transcript = suite + &String::from_utf8_lossy(&[output.stderr, output.stdout].concat());
             let verdict = match output.status.code() {

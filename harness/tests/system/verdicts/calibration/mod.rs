@@ -80,6 +80,7 @@ fn the_manual_shows_the_calibration_table() {
 #[ignore = "slow tier"]
 fn every_defect_is_found_and_every_control_run_is_valid() {
     require::fuse();
+    require::compose();
     let here = workspace();
     expect(&mut here.program(project("ci/calibration/sets/build.sh")), 0);
     let (table, selection) = (Table::read(), env::var(SELECTION).unwrap_or_default());

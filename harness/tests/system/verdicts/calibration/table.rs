@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::fs;
 
+use itertools::Itertools as _;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::case::Case;
+use super::case::{Case, VARIABLES};
 use crate::workspace::project;
 
 #[derive(Deserialize)]
@@ -35,7 +36,7 @@ pub(super) struct Row {
 
 /// Returns the ways to start the C server.
 pub(super) fn native_launches() -> Vec<String> {
-    ["dynamic", "static", "image"].map(String::from).into()
+    ["dynamic", "static", "image", "compose"].map(String::from).into()
 }
 
 impl Table {
@@ -50,9 +51,16 @@ impl Table {
         for patch in [&self.launches[launch]].into_iter().chain(&row.suite) {
             merge(&mut correct, patch);
         }
+        let nodes = correct["cluster"]["nodes"].as_u64().unwrap();
+        if let Some(compose) = correct.pointer_mut("/cluster/target/compose") {
+            compose["without"] = (nodes + 1..=3).map(|it| format!("n{it}")).collect();
+            correct[VARIABLES]["MEMBERS"] =
+                json!((1..=nodes).map(|it| format!("172.30.0.1{it} ")).join(""));
+        }
         let mut defective = correct.clone();
         match defective.pointer_mut("/cluster/target/start") {
             Some(Value::Array(start)) => start.push(json!(format!("--defect={}", row.defect))),
+            _ if launch == "compose" => defective[VARIABLES]["DEFECT"] = json!(row.defect),
             _ => defective["bug"] = json!(row.defect),
         }
         let case = |suite: &Value, fault, found_by| Case {

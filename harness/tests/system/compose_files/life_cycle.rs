@@ -1,0 +1,108 @@
+//! Tests mounts, start order and exits of services.
+
+use super::{IDLE, Project};
+use crate::workspace::assert_has;
+
+fn project(services: &str) -> Project {
+    let project = Project::new();
+    project.0.script("tests/main/parallel_driver_idle", "true");
+    project.services(IDLE, services);
+    project
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn an_init_container_and_a_wipe_leave_the_source_of_a_bind_mount_intact() {
+    let project = project("
+  init: { <<: *shell, volumes: [./data:/data, ./link:/link, ./file:/file], command: ['cat /data/old; rm -rf /data/* /link/*; echo new >/data/new; : >/file'] }
+  db:
+    <<: *shell
+    volumes: [./data:/var/db]
+    depends_on: { init: { condition: service_completed_successfully } }
+    command: ['echo /var/db/*; while echo 1 >>/var/db/table; do sleep 0.1; done']
+  peer: *shell");
+    for file in ["data/old", "elsewhere/old", "file"] {
+        project.0.write(file, "precious\n");
+    }
+    std::os::unix::fs::symlink(project.0.path("elsewhere"), project.0.path("link")).unwrap();
+    project.edit_suite("kill", "wipe");
+    project.run(0);
+    assert_eq!(project.log("init"), "precious\n");
+    assert_eq!(project.log("db"), "/var/db/new\n/var/db/old\n");
+    assert_eq!(project.0.list("data"), ["old"]);
+    assert_eq!(
+        ["data/old", "elsewhere/old", "file"].map(|it| project.0.read(it)),
+        ["precious\n"; 3]
+    );
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_health_check_may_need_a_peer_and_a_dependent_service_waits_for_it() {
+    let project = project("
+  db: { <<: *shell, volumes: [shared:/s], post_start: [{ command: sh -c ':>/hook' }], healthcheck: { test: 'cat /hook /s/peer' } }
+  peer: { <<: *shell, volumes: [shared:/s], command: ['sleep 1; : >/s/peer; exec sleep 600'] }
+  app: { <<: *shell, volumes: [shared:/s], command: ['echo /s/*; exec sleep 600'], depends_on: { db: { condition: service_healthy } } }");
+    project.run(0);
+    assert_eq!(project.log("app"), "/s/peer\n");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_restart_policy_restarts_a_service_and_hides_no_crash() {
+    let flaky = |condition: &str| {
+        format!("
+  db: *shell
+  app:
+    <<: *shell
+    restart: on-failure
+    volumes: [shared:/s]
+    healthcheck: {{ test: 'test -e /up' }}
+    command: ['echo start; test -e /crashed || {{ {condition}; : >/crashed; exit 3; }}; : >/up; exec sleep 600']")
+    };
+    let project = project(&flaky("true"));
+    assert_has(&project.run(0), "why app exited during start-up");
+    project.0.script("tests/main/parallel_driver_idle", ": >/shared/load");
+    project.services(IDLE, &flaky(": >/up; until test -e /s/load; do sleep 0.1; done"));
+    assert_has(&project.run(1), "crash");
+    assert_eq!(project.log("app"), "start\nstart\n");
+    project.edit_suite("[client]", "[client], may-exit: [app]");
+    assert_has(&project.run(0), "why app exited and was restarted");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_service_that_just_ends_is_no_violation_and_a_failed_job_stops_the_run() {
+    let services = |code| {
+        format!("db: *shell\n  once: {{ <<: *shell, command: ['echo last words; exit {code}'] }}")
+    };
+    let project = project(&services(0));
+    assert_has(&project.run(255), "list it in `compose.jobs`");
+    project.edit_suite("workload: [client]", "workload: [client], jobs: [once]");
+    project.run(0);
+    project.services(IDLE, &services(1));
+    assert_has(&project.run(255), "last words");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn an_entrypoint_that_drops_root_starts_as_its_final_user() {
+    let project = project(
+        "
+  db: { <<: *shell, entrypoint: /entry, volumes: [./entry:/entry:ro] }
+  root: { <<: *shell, command: ['chown db /etc >/dev/null; id -u; exec sleep 600'] }",
+    );
+    project.0.script("entry", "[ $(id -u) != 0 ] || exec gosu db $0\nid -u; exec sleep 600");
+    project.run(0);
+    assert_eq!([project.log("db"), project.log("root")], ["999\n999\n", "0\n"]);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_disk_fault_that_misses_data_on_a_shared_volume_is_no_evidence() {
+    let project = project("
+  db: &db { <<: *shell, volumes: [shared:/s, /own], command: ['cat /s/$$HOSTNAME || :; while echo 1 >>/s/$$HOSTNAME; do echo 1 >>/own/table; sleep 0.1; done'] }
+  peer: *db");
+    project.edit_suite("kill", "wipe");
+    assert_has(&project.run(2), "volumes/shared/db");
+}
