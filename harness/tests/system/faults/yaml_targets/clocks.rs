@@ -25,7 +25,7 @@ fn a_static_server_sees_a_strobing_clock_until_the_fault_ends() {
     workspace.schism("run suite.yaml", 0);
     let log = workspace.read("runs/test/latest/nodes/n1/node.log");
     assert_has(&log, "[2][-5][2]");
-    assert_eq!(log.replace("[2]", "").replace("[-5]", ""), "[0]");
+    assert_eq!(log.replace("[2]", "").replace("[-5]", ""), "[0]\n");
 }
 
 #[test]
