@@ -16,7 +16,7 @@ use super::new_root::NewRoot;
 
 /// The file with the id, in the node's directory.
 pub const PID_FILE: &str = "container.pid";
-/// Names a file for the reason why the command could not start. An exit code could not be told from the command's own.
+/// Names the file for a start error. An exit code would be ambiguous, because the command may return any code.
 const ERROR_VARIABLE: &str = "SCHISM_START_ERROR";
 /// The variables of test commands. No other variable of the caller enters the container.
 const PASSED_VARIABLES: &[&str] = &[
