@@ -18,7 +18,10 @@ const PHASES: [(&[&str], &str); 2] = [
         "--release --test system --test simulation --no-run --",
     ),
     // Unoptimized nodes would starve each other when several long runs share the machine.
-    (&["--release --test system -- --ignored"], "--release --test simulation -- --include-ignored"),
+    (
+        &["--release --test system -- --ignored --skip ::nightly::"],
+        "--release --test simulation -- --include-ignored",
+    ),
 ];
 
 /// Runs the slow tier. Every test binary gets `arguments`, such as a filter.

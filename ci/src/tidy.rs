@@ -30,9 +30,10 @@ const EDGES: &[(&str, &[&str])] = &[
     ("harness/sandbox", &["vfs"]),
     ("harness/compose", &["sandbox"]),
     ("harness/crash", &["checker", "results", "sandbox", "yaml"]),
+    ("harness/vm", &["checker", "results", "sandbox"]),
     (
         "harness",
-        &["checker", "compose", "crash", "store", "workloads", "results", "sandbox", "yaml"],
+        &["checker", "compose", "crash", "store", "workloads", "results", "sandbox", "vm", "yaml"],
     ),
     ("ci", &[]),
 ];

@@ -45,7 +45,9 @@ pub use report::latency_log::{LatencyLog, LatencyLogError};
 pub use report::markdown::markdown;
 pub use report::normalized::NormalizedFindings;
 pub use report::picture::witness_svg;
-pub use report::render::{RenderError, load_history, load_info, render_again, render_all};
+pub use report::render::{
+    RenderError, load_findings, load_history, load_info, render_again, render_all,
+};
 pub use report::verdict_text::{brief_verdict_text, findings_text, verdict_text};
 pub use run::directory::{DirectoryError, RunDirectory, mark_as_latest, write_atomically};
 pub use run::load::LoadSummary;

@@ -29,6 +29,12 @@ pub(super) const STAGES: &[Stage] = &[
         run: kill_runs,
     },
     Stage {
+        name: "recording",
+        about: "recordings and exact replays in QEMU; filter: the start of a test name",
+        prerequisites: &[Prerequisite::NAMESPACES, Prerequisite::SLOW_TIER_TOOLS],
+        run: record_runs,
+    },
+    Stage {
         name: "semver",
         about: "`cargo ci semver`; filters: crates, baselines",
         prerequisites: &[Prerequisite::SEMVER_CHECKS],
@@ -126,6 +132,13 @@ fn kill_runs(job: &Job<'_>) -> Result<()> {
     run_each(&matching(&["runs::killed::", "hosts::deaths::"], &job.filters)?, |tests| {
         run(test_command(job, "--test system", tests)?.env(KILLS.variable, KILLS.choose(job)))
     })
+}
+
+fn record_runs(job: &Job<'_>) -> Result<()> {
+    let filter = format!("recording::nightly::{}", job.filters.concat());
+    // A guest keeps a CPU busy.
+    let threads = format!("--test-threads={}", std::thread::available_parallelism()?);
+    run(test_command(job, "--release --test system", &filter)?.arg(threads))
 }
 
 /// Builds test binaries, and returns the command that runs their tests of both tiers.

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use results::{Bundle, RunDirectory};
+use vm::Recording;
 
 use super::{Failure, print_error, say};
 
@@ -23,6 +24,9 @@ pub(crate) struct BundleArguments {
     /// Pack this file or directory too; can be repeated
     #[arg(long, value_name = "PATH")]
     include: Vec<PathBuf>,
+    /// Pack the recording and all files that it needs, for `replay --exact`
+    #[arg(long)]
+    recording: bool,
 }
 
 pub(crate) fn bundle(arguments: &BundleArguments) -> Result<u8, Failure> {
@@ -42,7 +46,12 @@ fn write(arguments: &BundleArguments) -> Result<PathBuf> {
         ensure!(path.exists(), "--include: {} does not exist", path.display());
         includes.push(std::path::absolute(path)?);
     }
-    let (bundle, info) = (Bundle::collect(&run, &includes)?, results::load_info(&run)?);
+    let (mut bundle, info) = (Bundle::collect(&run, &includes)?, results::load_info(&run)?);
+    if arguments.recording {
+        Recording::open(run.path())?.add_to(&mut bundle)?;
+    } else if Recording::is_in(run.path()) {
+        bundle.warnings.push("the recording is left out; --recording adds it".to_owned());
+    }
     let name = format!("{}-{}", info.suite.replace('/', "-"), info.seed);
     let out = arguments.out.clone().unwrap_or_else(|| format!("{name}.tar.gz").into());
     let file = File::create_new(&out)

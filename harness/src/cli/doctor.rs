@@ -7,11 +7,14 @@ use super::{Failure, HARNESS_FAILED, say};
 /// Prints the result of every check. Returns 0 if clusters can run on this machine, else 255.
 pub(crate) fn doctor() -> Result<u8, Failure> {
     let probes = probe();
-    for probe in &probes {
+    let optional = vm::Tools::probe();
+    let (parts, conclusion) = probes.split_at(probes.len() - 1);
+    for probe in &[parts, &optional, conclusion].concat() {
         match &probe.outcome {
             Outcome::Ok(what) => say(&format!("ok      {:<24} {what}", probe.name))?,
             Outcome::Failed { why, remedy } => {
-                say(&format!("failed  {:<24} {why}", probe.name))?;
+                let label = if optional.contains(probe) { "missing" } else { "failed " };
+                say(&format!("{label} {:<24} {why}", probe.name))?;
                 say(&format!("        {:<24} remedy: {remedy}", ""))?;
             }
         }

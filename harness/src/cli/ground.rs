@@ -29,8 +29,7 @@ pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
 ///
 /// *Requires*: a single-threaded process.
 pub(super) fn enter(plan: &Plan, tier: Tier) -> Result<String, Failure> {
-    build(&plan.suite).and_then(|()| prepare_target(&plan.suite)).map_err(Failure::harness)?;
-    announce(&plan.suite, plan.cuts_links());
+    prepare(plan)?;
     let hosts = &plan.suite.cluster.hosts;
     let ground = if hosts.is_empty() {
         tier.enter()
@@ -44,6 +43,13 @@ pub(super) fn enter(plan: &Plan, tier: Tier) -> Result<String, Failure> {
         print_error(&format!("network {tier}, not namespaces: {why}; see `schism doctor`"));
     }
     Ok(tier)
+}
+
+/// Does what needs the machine's network or Docker, and announces the run.
+pub(super) fn prepare(plan: &Plan) -> Result<(), Failure> {
+    build(&plan.suite).and_then(|()| prepare_target(&plan.suite)).map_err(Failure::harness)?;
+    announce(&plan.suite, plan.cuts_links());
+    Ok(())
 }
 
 /// Runs the target's `build` command. It may download dependencies, which no namespace of a run can.

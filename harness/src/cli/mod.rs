@@ -38,6 +38,7 @@ mod matrix;
 mod members;
 mod node;
 mod profile;
+mod recording;
 mod recover;
 mod replay;
 mod run;
@@ -160,6 +161,9 @@ enum Command {
     /// Check crash states in a sandbox (internal)
     #[command(name = crash::WORKER_COMMAND, hide = true)]
     CrashWorker,
+    /// Run in the virtual machine of a recording (internal)
+    #[command(name = vm::guest::COMMAND, hide = true)]
+    Guest(recording::GuestArguments),
 }
 
 /// Arguments of `schism suites`
@@ -192,6 +196,11 @@ fn catch_panic(work: fn() -> u8) -> u8 {
 }
 
 fn run_command_line() -> u8 {
+    if vm::guest::is_init() {
+        let Err(error) = vm::guest::run_init();
+        print_error(&format!("error: {error:#}"));
+        return HARNESS_FAILED;
+    }
     let matches = help::grouped(Arguments::command()).try_get_matches();
     let arguments = match matches.and_then(|it| Arguments::from_arg_matches(&it)) {
         Ok(arguments) => arguments,
@@ -219,6 +228,7 @@ fn run_command_line() -> u8 {
         }
         Some(Command::CrashPoints(arguments)) => crash_points::crash_points(&arguments),
         Some(Command::CrashWorker) => crash_points::worker(),
+        Some(Command::Guest(arguments)) => recording::guest(&arguments),
         Some(Command::Marks(arguments)) => marks::marks(&arguments),
         Some(Command::Replay(arguments)) => {
             replay::replay(&arguments).inspect_err(github::publish_failure)

@@ -12,7 +12,8 @@ use super::check::JudgeArguments;
 use super::execution::{Execution, conclude};
 use super::input::read_plan;
 use super::invocation::{command_name, runs_option};
-use super::run::{carry_out, create_directory};
+use super::recording::{self, ExactArguments};
+use super::run::{create_directory, execute};
 use super::{Failure, exit_code, github, ground, print_error, say};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
@@ -33,6 +34,9 @@ pub(crate) struct ReplayArguments {
     /// Capture the traffic of each node, in pcap/ of the run directory
     #[arg(long)]
     pcap: bool,
+    /// Run in QEMU, and keep a recording for --exact
+    #[arg(long)]
+    record: bool,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(
         long = "network-mode",
@@ -52,33 +56,57 @@ pub(crate) struct ReplayArguments {
     execution: Execution,
     #[command(flatten)]
     judge: JudgeArguments,
+    #[command(flatten)]
+    exact: ExactArguments,
 }
 
 /// Runs the plan of an earlier run again.
 pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
-    let ReplayArguments { plan: source, runs, tier, times, execution, judge, repeat, pcap } =
-        arguments;
+    let ReplayArguments {
+        plan: source,
+        runs,
+        tier,
+        times,
+        execution,
+        judge,
+        repeat,
+        pcap,
+        record,
+        exact,
+    } = arguments;
+    if exact.exact {
+        return recording::replay(source, runs, exact, *judge);
+    }
     if crash::SavedState::is_in(source) {
+        if *record {
+            return Err(Failure::usage(anyhow!(
+                "--record needs a run or a plan, not a crash state"
+            )));
+        }
         return super::crash_points::replay(source, *times);
     }
     let path = RunDirectory::open(source).map_or_else(|_| source.clone(), |run| run.plan());
     let mut plan = read_plan(&path)?;
     plan.suite.pcap |= pcap;
     ground::check(&plan.suite, *tier)?;
+    if *record {
+        recording::check(&plan.suite)?;
+    }
     // The link `latest` will name the new run; the resolved path still names this plan.
     let path = path.canonicalize().unwrap_or(path);
     if *times > 1 || execution.seeds.is_some() || execution.time_limit.is_some() {
         return replay_many(&plan, &path, arguments);
     }
-    let ((directory, started), runs) = match repeat {
-        Some(_) => ((unused_directory(&path)?, jiff::Timestamp::now()), String::new()),
+    let (directory, runs) = match repeat {
+        Some(_) => (unused_directory(&path)?, String::new()),
         None => (create_directory(&plan, runs)?, runs_option(runs)),
     };
     let repeat = repeat.clone().filter(|it| !it.is_empty()).unwrap_or_else(|| {
         let (command, path) = (command_name(), shell_word(&path));
-        format!("{command} replay {path}{runs}{}{}", tier.words(), judge.words())
+        let record = if *record { " --record" } else { "" };
+        format!("{command} replay {path}{record}{runs}{}{}", tier.words(), judge.words())
     });
-    let result = carry_out(&plan, &directory, started, *tier, &repeat, *judge);
+    let result = execute(&plan, &directory, *tier, *record, &repeat, *judge);
     github::publish_run(directory.path(), &source.to_string_lossy());
     result
 }
@@ -94,7 +122,8 @@ fn unused_directory(plan: &Path) -> Result<RunDirectory, Failure> {
 
 /// Runs `plan` repeatedly, and prints how often each anomaly appeared, also if the runs stop early.
 fn replay_many(plan: &Plan, path: &Path, arguments: &ReplayArguments) -> Result<u8, Failure> {
-    let executor = arguments.execution.graceful_executor(arguments.tier, arguments.judge)?;
+    let mut executor = arguments.execution.graceful_executor(arguments.tier, arguments.judge)?;
+    executor.options.extend(arguments.record.then(|| "--record".to_owned()));
     let runs = trials::home(&arguments.runs.join("replays"));
     let seeds = arguments.execution.seeds.unwrap_or(Seeds::only(plan.seed));
     let tasks = itertools::iproduct!(0..arguments.times, seeds.iter()).enumerate();
@@ -103,6 +132,14 @@ fn replay_many(plan: &Plan, path: &Path, arguments: &ReplayArguments) -> Result<
         executor.run_plan(&Plan { seed, ..plan.clone() }, &runs.join((index + 1).to_string()))
     };
     let result = executor.for_each(tasks, work, |_, outcome| {
+        if arguments.record && outcome.verdict == Verdict::Invalid {
+            say(&format!(
+                "Recorded a failure: {} replay --exact {}",
+                command_name(),
+                shell_word(&outcome.directory)
+            ))
+            .map_err(|it| it.error)?;
+        }
         outcomes.push(outcome);
         if outcomes.len() < all {
             print_error(&format!("{} of {all} runs done", outcomes.len()));

@@ -4,24 +4,30 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Context;
 use checker::Verdict;
 use clap::Args;
 use jiff::Timestamp;
 use results::{RunDirectory, RunInfo, shell_word};
+use vm::Ending;
 
 use super::batch::{self, BatchArguments};
 use super::check::JudgeArguments;
 use super::input::seed;
 use super::invocation::{command_name, runs_option};
 use super::run_options::RunOptions;
-use super::{Failure, exit_code, faults, github, ground, print_error, say};
+use super::{
+    Failure, exit_code, faults, github, ground, print_error, recording, say,
+    without_repeated_causes,
+};
 use crate::cluster::tasks::{block_on, spawn, spawn_blocking};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::run::progress::Progress;
 use crate::run::signals::{Interrupted, interrupted};
+use crate::run::status_line;
 
 /// Arguments of `schism run`
 #[derive(Debug, Default, Args)]
@@ -77,10 +83,13 @@ fn run_one(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
     let (tier, judged) = (arguments.tier.words(), arguments.judge.words());
     let healthy = if arguments.healthy { " --control" } else { "" };
     let pcap = if arguments.pcap { " --pcap" } else { "" };
+    let record = if arguments.record { " --record" } else { "" };
     let suite = shell_word(source);
-    let repeat = format!("{command} run {suite} --seed {seed}{healthy}{pcap}{kept}{tier}{judged}");
-    let (directory, started) = create_directory(&plan, &arguments.runs)?;
-    let done = carry_out(&plan, &directory, started, arguments.tier, &repeat, arguments.judge);
+    let repeat =
+        format!("{command} run {suite} --seed {seed}{healthy}{pcap}{record}{kept}{tier}{judged}");
+    let directory = create_directory(&plan, &arguments.runs)?;
+    let done =
+        execute(&plan, &directory, arguments.tier, arguments.record, &repeat, arguments.judge);
     github::publish_run(directory.path(), source);
     done
 }
@@ -103,11 +112,8 @@ fn plan_text(plan: &Plan) -> Result<String, Failure> {
     serde_yaml::to_string(plan).context("failed to write the plan").map_err(Failure::harness)
 }
 
-/// Creates the directory of a run that starts now, with its plan. Returns it and that time.
-pub(super) fn create_directory(
-    plan: &Plan,
-    runs: &Path,
-) -> Result<(RunDirectory, Timestamp), Failure> {
+/// Creates the directory of a run that starts now, with its plan.
+pub(super) fn create_directory(plan: &Plan, runs: &Path) -> Result<RunDirectory, Failure> {
     let (suite, started) = (&plan.suite.suite, Timestamp::now());
     let directory = RunDirectory::create(runs, suite, started, plan.seed).map_err(|error| {
         let elsewhere = format!("{error} (--runs DIR keeps runs elsewhere)");
@@ -115,70 +121,101 @@ pub(super) fn create_directory(
     })?;
     results::write_atomically(&directory.plan(), plan_text(plan)?.as_bytes())
         .map_err(Failure::usage)?;
-    Ok((directory, started))
+    Ok(directory)
 }
 
-/// Enters the tier, runs the plan and judges its history.
-pub(super) fn carry_out(
-    plan: &Plan,
-    directory: &RunDirectory,
-    started: Timestamp,
-    tier: Tier,
-    repeat: &str,
-    judge: JudgeArguments,
-) -> Result<u8, Failure> {
-    let suite = &plan.suite.suite;
-    print_error(&format!("suite   {suite}: {}", plan.headline()));
+pub(super) fn print_header(plan: &Plan, directory: &RunDirectory, repeat: &str) {
+    print_error(&format!("suite   {}: {}", plan.suite.suite, plan.headline()));
     print_error(&format!("seed    {}", plan.seed));
     print_error(&format!("repeat  {repeat}"));
     print_error(&format!("plan    {}", directory.plan().display()));
-
-    let info = RunInfo {
-        suite: suite.clone(),
-        seed: plan.seed,
-        tier: ground::enter(plan, tier)?,
-        started,
-        repeat: repeat.to_owned(),
-        nodes: plan.suite.node_names(),
-        interrupted: false,
-        configuration: plan.suite.cluster.database().settings(plan),
-    };
-    record_and_judge(plan, directory, info, judge).map(exit_code)
 }
 
-/// Runs the cluster until its history is complete or a signal arrives, and judges the history.
-fn record_and_judge(
+/// Runs the plan, on this machine or in a recording guest, and checks its history.
+pub(super) fn execute(
     plan: &Plan,
     directory: &RunDirectory,
-    info: RunInfo,
-    arguments: JudgeArguments,
-) -> Result<Verdict, Failure> {
+    tier: Tier,
+    is_recorded: bool,
+    repeat: &str,
+    judge: JudgeArguments,
+) -> Result<u8, Failure> {
+    print_header(plan, directory, repeat);
+    if is_recorded {
+        return recording::record(plan, directory, tier, judge);
+    }
+    let network_mode = ground::enter(plan, tier)?;
     let progress = Progress::new(plan.faults.len());
+    let ending = run_cluster(plan, directory, network_mode, &progress);
+    check_run(plan, directory, &ending, repeat, judge, Some(progress))
+}
+
+/// Runs the cluster until its history is complete or a signal arrives.
+pub(super) fn run_cluster(
+    plan: &Plan,
+    directory: &RunDirectory,
+    network_mode: String,
+    progress: &Arc<Progress>,
+) -> Ending {
+    let error = until_signal(record(plan, directory, progress)).err();
+    Ending {
+        network_mode,
+        origin: progress.origin().filter(|_| progress.finish_history()),
+        is_interrupted: error.as_ref().is_some_and(anyhow::Error::is::<Interrupted>),
+        error: error.as_ref().map(without_repeated_causes),
+    }
+}
+
+/// Checks the history of a run that has ended, writes the reports, and returns the exit code.
+pub(super) fn check_run(
+    plan: &Plan,
+    directory: &RunDirectory,
+    ending: &Ending,
+    repeat: &str,
+    arguments: JudgeArguments,
+    progress: Option<Arc<Progress>>,
+) -> Result<u8, Failure> {
     let incomplete = |error: anyhow::Error| {
-        progress.done();
+        status_line::clear();
         let left = directory.path().display();
         Failure::harness(
             error.context(format!("the run did not complete; its files are in {left}")),
         )
     };
-    let recorded = until_signal(async { Ok(record(plan, directory, &progress).await) });
-    // After a signal, the history recorded so far is judged.
-    let interrupted = match recorded.and_then(|done| done) {
-        Err(signal) if signal.is::<Interrupted>() && progress.finish_history() => Some(signal),
+    let started = match (ending.origin, &ending.error) {
+        // After a signal, the history recorded so far is checked.
+        (Some(origin), error) if error.is_none() || ending.is_interrupted => origin,
         // Otherwise a retry of the failed run would clear the violation.
-        Err(failure) if progress.finish_history() && has_violation(plan, directory, arguments) => {
-            progress.note(&format!("the run did not complete: {failure:#}"));
-            Some(failure)
+        (Some(origin), Some(error)) if has_violation(plan, directory, arguments) => {
+            print_error(&format!("note: the run did not complete: {error}"));
+            origin
         }
-        done => done.map(|()| None).map_err(incomplete)?,
+        (_, error) => {
+            return Err(incomplete(anyhow::anyhow!(
+                "{}",
+                error.as_deref().unwrap_or("it has no history")
+            )));
+        }
     };
-    let started = progress.origin().unwrap_or(info.started);
-    let info = RunInfo { started, interrupted: interrupted.is_some(), ..info };
+    let info = RunInfo {
+        suite: plan.suite.suite.clone(),
+        seed: plan.seed,
+        tier: ending.network_mode.clone(),
+        started,
+        repeat: repeat.to_owned(),
+        nodes: plan.suite.node_names(),
+        interrupted: ending.error.is_some(),
+        configuration: plan.suite.cluster.database().settings(plan),
+    };
+    let show_phase = move || match progress {
+        Some(progress) => progress.phase("checking"),
+        None => status_line::update(Duration::ZERO, || "checking".to_owned()),
+    };
     let judge = {
-        let (plan, directory, progress) = (plan.clone(), directory.clone(), progress.clone());
+        let (plan, directory) = (plan.clone(), directory.clone());
         move || {
-            progress.phase("checking");
-            super::check::judge_and_render(&directory, &info, &plan, arguments, || progress.done())
+            show_phase();
+            super::check::judge_and_render(&directory, &info, &plan, arguments, status_line::clear)
         }
     };
     // The signal with which an executor stops its runs must not discard a history that is being judged.
@@ -189,7 +226,7 @@ fn record_and_judge(
         until_signal(async { spawn_blocking(judge).await.context("a checker panicked") })
     };
     let verdict = judged.map_err(incomplete)??;
-    match interrupted {
+    match &ending.error {
         // A violation found by then counts. A valid beginning is no verdict on the whole run.
         Some(signal) if verdict != Verdict::Invalid => {
             let left = directory.path().display();
@@ -197,7 +234,7 @@ fn record_and_judge(
                 "{signal}: there is no verdict on the whole run; its files are in {left}"
             )))
         }
-        _ => Ok(verdict),
+        _ => Ok(exit_code(verdict)),
     }
 }
 

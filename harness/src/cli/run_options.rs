@@ -30,6 +30,9 @@ pub(crate) struct RunOptions {
     /// Capture the traffic of each node, in pcap/ of the run directory
     #[arg(long)]
     pub(super) pcap: bool,
+    /// Run in QEMU, and keep a recording for `replay --exact`
+    #[arg(long, conflicts_with = "plan_only")]
+    pub(super) record: bool,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(
         long = "network-mode",
@@ -48,6 +51,9 @@ impl RunOptions {
     pub(super) fn load(&self, source: &str) -> Result<Suite, Failure> {
         let mut suite = load_suite(source)?;
         suite.pcap |= self.pcap;
+        if self.record {
+            super::recording::check(&suite)?;
+        }
         if self.healthy && suite.bug.is_none() {
             let message =
                 anyhow::anyhow!("--control disables a planted bug, but {} has none", suite.suite);
@@ -66,6 +72,7 @@ impl Default for RunOptions {
             healthy: false,
             plan_only: false,
             pcap: false,
+            record: false,
             tier: Tier::default(),
             judge: JudgeArguments::default(),
         }

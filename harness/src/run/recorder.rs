@@ -222,6 +222,7 @@ impl Tape {
         if let Some(observer) = self.observer.as_ref().and_then(Weak::upgrade) {
             observer.lock().unwrap_or_else(PoisonError::into_inner).observe(event);
         }
+        vm::guest::mark_history_line();
         serde_json::to_writer(&mut self.buffer, event)
             .expect("events have only string keys, and writing to memory cannot fail");
         self.buffer.push(b'\n');

@@ -26,6 +26,9 @@ fn display() -> MutexGuard<'static, Display> {
 /// Shows `status` if an update is due, which in a log is after `silence`. *Requires* that `status` prints nothing.
 pub(crate) fn update(silence: Duration, status: impl FnOnce() -> String) {
     let Display { bar, last_output } = &mut *display();
+    if let Some(prefix) = vm::guest::status_prefix(silence) {
+        return write_line(&(prefix + &status()));
+    }
     let bar = bar.get_or_insert_with(|| {
         let style = ProgressStyle::with_template("{wide_msg}").expect("the template is valid");
         ProgressBar::no_length().with_style(style)

@@ -26,6 +26,7 @@ mod library;
 mod manual;
 mod measuring;
 mod pipelines;
+mod recording;
 mod require;
 mod runner;
 mod runs;

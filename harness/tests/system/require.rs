@@ -65,6 +65,14 @@ pub(crate) fn fuse() {
     }
 }
 
+/// Requires QEMU and a kernel for `--record`.
+pub(crate) fn virtual_machine() {
+    let (_, report) = Workspace::empty().try_schism("doctor");
+    if let Some(line) = report.lines().find(|line| line.starts_with("missing")) {
+        skip(line);
+    }
+}
+
 pub(crate) fn root() {
     if !nix::unistd::getuid().is_root() {
         skip("this test needs root");

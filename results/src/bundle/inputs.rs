@@ -20,7 +20,8 @@ const BUILD_FILES: &[&str] = &["go.mod", "go.sum", "Cargo.toml", "Cargo.lock"];
 const SYSTEM_DIRECTORIES: &[&str] =
     &["/bin", "/sbin", "/usr", "/lib", "/etc", "/dev", "/proc", "/sys"];
 /// The values of these keys are no commands.
-const NAME_KEYS: &[&str] = &["about", "like", "keyspace", "name", "script", "marks", "fail-on-log"];
+const NAME_KEYS: &[&str] =
+    &["about", "like", "keyspace", "name", "script", "marks", "record", "fail-on-log"];
 
 pub(super) struct Inputs {
     /// The working directory of the run, without links.
@@ -30,7 +31,7 @@ pub(super) struct Inputs {
     /// The paths that the user has asked for.
     included: Vec<PathBuf>,
     /// The files of Compose secrets.
-    secrets: Vec<PathBuf>,
+    pub(super) secrets: Vec<PathBuf>,
     /// What the recipient must provide.
     pub(super) requirements: Vec<String>,
     pub(super) warnings: Vec<String>,
@@ -335,7 +336,7 @@ fn extension(path: &Path) -> &str {
     path.extension().and_then(|it| it.to_str()).unwrap_or_default()
 }
 
-fn is_source(path: &Path) -> bool {
+pub(super) fn is_source(path: &Path) -> bool {
     SOURCE_EXTENSIONS.contains(&extension(path))
 }
 
@@ -343,7 +344,7 @@ fn is_hidden(path: &Path) -> bool {
     path.iter().any(|name| name.as_encoded_bytes().starts_with(b"."))
 }
 
-fn is_binary(path: &Path) -> bool {
+pub(super) fn is_binary(path: &Path) -> bool {
     starts_with(path, b"\x7fELF")
 }
 

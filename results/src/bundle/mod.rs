@@ -4,11 +4,12 @@
 //! NAME/BUG.md          the bug report
 //! NAME/replay.yaml     the plan with portable paths, and smallest.yaml if the run was shrunk
 //! NAME/client.py …     the files that the plans name, as they lay in the working directory
-//! NAME/recorded/       the reports, history, events and logs of the run
+//! NAME/recorded/       the reports, history, events and logs of the run, and on request its recording
 //! ```
 
 mod bug_report;
 mod inputs;
+mod recording;
 mod secrets;
 
 use std::fs::{self, File};
@@ -33,6 +34,12 @@ pub struct Bundle {
     /// What the sender should check.
     pub warnings: Vec<String>,
     modified: u64,
+    /// The paths that the user has asked for.
+    includes: Vec<PathBuf>,
+    /// The files of Compose secrets.
+    secret_files: Vec<PathBuf>,
+    /// A recording reproduces the logs, and its replay needs them unmasked.
+    has_recording: bool,
 }
 
 enum Content {
@@ -65,7 +72,14 @@ impl Bundle {
         let report =
             bug_report::render(&summary, &findings, &events, recommended, &inputs.requirements);
         let modified = summary.run.started.as_second().unsigned_abs();
-        let mut bundle = Bundle { entries: Vec::new(), warnings: inputs.warnings, modified };
+        let mut bundle = Bundle {
+            entries: Vec::new(),
+            warnings: inputs.warnings,
+            modified,
+            includes: includes.to_vec(),
+            secret_files: inputs.secrets,
+            has_recording: false,
+        };
         for (name, text) in [("BUG.md", report)].into_iter().chain(plans) {
             bundle.entries.push((name.into(), Content::Text(text)));
         }
@@ -136,7 +150,7 @@ impl Bundle {
                     )
                 }
             };
-            let is_output = path.starts_with(RECORDED) || path == "BUG.md";
+            let is_output = path.starts_with(RECORDED) && !self.has_recording || path == "BUG.md";
             let data = Masked::new(data, if is_output { &secrets } else { &[] });
             on_file(path, bytes);
             let mut header = tar::Header::new_gnu();

@@ -17,11 +17,15 @@ pub(super) fn mentions_secret(text: &str) -> bool {
 
 /// Whether a file is named like a secret, or holds a private key.
 pub(super) fn is_secret_file(path: &Path) -> bool {
+    has_private_key(path)
+        || mentions_secret(&path.file_name().unwrap_or_default().to_string_lossy())
+}
+
+pub(super) fn has_private_key(path: &Path) -> bool {
     let mut head = Vec::new();
     // Packing reports a file that cannot be read.
     let _ = File::open(path).and_then(|it| it.take(16 << 10).read_to_end(&mut head));
     memmem::find(&head, b"PRIVATE KEY-----").is_some()
-        || mentions_secret(&path.file_name().unwrap_or_default().to_string_lossy())
 }
 
 /// Returns the values of this process's variables that are named like secrets. Servers inherit and may log them.

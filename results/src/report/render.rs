@@ -91,6 +91,11 @@ pub fn load_info(dir: &RunDirectory) -> Result<RunInfo, RenderError> {
     Ok(load::<Summary>(&dir.summary())?.run)
 }
 
+/// Reads the findings of a finished run.
+pub fn load_findings(dir: &RunDirectory) -> Result<Vec<Finding>, RenderError> {
+    load(&dir.findings())
+}
+
 /// Reads the history at `path`.
 pub fn load_history(path: &Path) -> Result<History, RenderError> {
     let bytes = read(path)?;

@@ -35,6 +35,8 @@ pub const ENTRYPOINT: &str = "<entrypoint>";
 /// The value of `{{exec}}`, in a node's directory: a script that runs a command in the node's image.
 pub const EXEC_SCRIPT: &str = "exec";
 
+static OPENED: Mutex<BTreeMap<String, Image>> = Mutex::new(BTreeMap::new());
+
 /// The node that runs in an image.
 pub struct Guest {
     /// Its host name.
@@ -78,7 +80,6 @@ pub struct Image {
 impl Image {
     /// Returns the image that a suite names, which stays the same for the life of this process.
     pub fn open(name: &str) -> Result<Image> {
-        static OPENED: Mutex<BTreeMap<String, Image>> = Mutex::new(BTreeMap::new());
         let mut opened = OPENED.lock().unwrap_or_else(PoisonError::into_inner);
         if !opened.contains_key(name) {
             let image = cache().and_then(|cache| Image::open_in(&cache, name));
@@ -88,6 +89,22 @@ impl Image {
             );
         }
         Ok(opened[name].clone())
+    }
+
+    /// Returns the directory of each image that this process has opened, by name.
+    pub fn opened() -> BTreeMap<String, String> {
+        let mut directories = BTreeMap::new();
+        for (name, image) in &*OPENED.lock().unwrap_or_else(PoisonError::into_inner) {
+            directories.insert(name.clone(), image.directory.display().to_string());
+        }
+        directories
+    }
+
+    /// Takes over an image that another process has [opened](Image::opened).
+    pub fn adopt(name: &str, directory: &Path) -> Result<()> {
+        let image = Image::read(name, directory.to_owned())?;
+        OPENED.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned(), image);
+        Ok(())
     }
 
     fn open_in(cache: &Path, name: &str) -> Result<Image> {
@@ -107,7 +124,10 @@ impl Image {
                 symlink(digest, &entry)?;
             }
         }
-        let directory = entry.canonicalize()?;
+        Image::read(name, entry.canonicalize()?)
+    }
+
+    fn read(name: &str, directory: PathBuf) -> Result<Image> {
         let config = manifest::read_json(&directory, "config.json")?;
         Ok(Image { name: name.to_owned(), directory, config })
     }

@@ -106,7 +106,7 @@ pub fn remedy(host: &Host, step: Step, errno: Errno) -> String {
     match step {
         Step::Bridge => module_remedy("bridge"),
         Step::Veth => module_remedy("veth"),
-        Step::Filter => module_remedy("nf_tables"),
+        Step::Filter => module_remedy("nf_tables") + ", and likewise `nft_meta_bridge`",
         Step::Fork if errno == Errno::EAGAIN => {
             "the process limit is reached; raise it with `ulimit -u`, or end other processes".into()
         }

@@ -51,6 +51,7 @@ pub(super) fn run(arguments: &RunOptions, options: &BatchArguments) -> Result<u8
     let (directory, _lock) =
         claim(options.results.as_deref(), &arguments.runs, names).map_err(Failure::usage)?;
     let mut executor = options.execution.graceful_executor(arguments.tier, arguments.judge)?;
+    executor.options.extend(arguments.record.then(|| "--record".to_owned()));
     for Member { suite, .. } in suites.values().filter(|it| !it.suite.cluster.hosts.is_empty()) {
         ground::announce(suite, suite.may_cut_links());
         // A host carries one node at a time.
@@ -149,6 +150,7 @@ fn member(source: &str, arguments: &RunOptions) -> Result<Member, Failure> {
     let quoted = results::shell_word(source);
     let healthy = if arguments.healthy { " --control" } else { "" };
     let (tier, judge) = (arguments.tier.words(), arguments.judge.words());
-    let command = format!("{} run {quoted}{healthy}{tier}{judge}", command_name());
+    let record = if arguments.record { " --record" } else { "" };
+    let command = format!("{} run {quoted}{healthy}{record}{tier}{judge}", command_name());
     Ok(Member { suite, file: github::suite_file(source), command })
 }

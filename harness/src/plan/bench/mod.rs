@@ -205,6 +205,7 @@ impl Document {
             expect_recovery: None,
             swarm: false,
             pcap: false,
+            record: None,
             faults: Vec::new(),
         }
     }

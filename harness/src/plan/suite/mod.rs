@@ -123,6 +123,9 @@ pub struct Suite {
     /// Whether the traffic of each node is captured, as with `--pcap`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub pcap: bool,
+    /// The virtual machine of `--record`. Other runs ignore it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub record: Option<vm::RecordOptions>,
     /// Whether each run uses a random subset of the faults, each faster by a random factor.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub swarm: bool,

@@ -105,7 +105,7 @@ impl Batch {
             |(_, run)| Ok(self.run(run)),
             |(index, _), exit| {
                 let call = &mut *call.borrow_mut();
-                conclude(&mut call.runs[index], exit);
+                conclude(&mut call.runs[index], exit, self.keep);
                 self.finish_run(call, index)?;
                 on_event(Event::RunEnded(&call.runs[index]));
                 Ok(())
@@ -172,7 +172,7 @@ impl Batch {
 }
 
 /// Fills in `run` from what its process has left.
-fn conclude(run: &mut Run, exit: Result<Exit>) {
+fn conclude(run: &mut Run, exit: Result<Exit>, keep: Keep) {
     match exit {
         Err(error) => (run.status, run.message) = (Status::Error, format!("The harness {error:#}")),
         Ok(Exit { status, took, results, error, .. }) => {
@@ -183,7 +183,13 @@ fn conclude(run: &mut Run, exit: Result<Exit>) {
                 (Status::Error, _) | (_, None) => {
                     run.message = format!("The harness failed: {error}.");
                 }
-                (_, Some((summary, findings))) => run.explain(&summary, &findings),
+                (_, Some((summary, findings))) => {
+                    run.explain(&summary, &findings);
+                    // That of a recorded run replays its directory.
+                    if keep != Keep::None {
+                        run.repeat = summary.run.repeat;
+                    }
+                }
             }
         }
     }

@@ -24,7 +24,7 @@ use anyhow::Result;
 
 use self::capacity::Capacity;
 pub(crate) use self::process::{Exit, Job, is_child, read_results};
-pub(crate) use self::stop::Stop;
+pub(crate) use self::stop::{Stop, signal_count, watch_signals};
 use super::outcome::{Kind, Outcome};
 use crate::plan::Plan;
 use crate::run::status_line;

@@ -30,12 +30,12 @@ pub(crate) enum Stop {
 }
 
 /// Returns how many signals have arrived since [`watch_signals`].
-pub(super) fn signal_count() -> u8 {
+pub(crate) fn signal_count() -> u8 {
     SIGNALS.load(Relaxed)
 }
 
 /// Counts SIGINT and SIGTERM from now on, instead of being killed by them.
-pub(super) fn watch_signals() -> Result<()> {
+pub(crate) fn watch_signals() -> Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.context("failed to start the runtime")?;
     let mut watch = Box::pin(async {

@@ -180,6 +180,7 @@ fn named<'d, T>(
 pub(super) fn together((row, of): (&str, &Row), (column, under): (&str, &Column)) -> Suite {
     Suite {
         pcap: false,
+        record: None,
         explore_workloads: Vec::new(),
         suite: format!("{row}-{column}"),
         about: format!("{} {}", of.about, under.about),

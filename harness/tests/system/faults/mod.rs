@@ -10,4 +10,4 @@ mod rate;
 mod reconfigure;
 mod skew;
 mod wipes;
-mod yaml_targets;
+pub(crate) mod yaml_targets;

@@ -6,7 +6,7 @@ use super::{Workspace, assert_has, assert_refused, history, require, suite};
 use crate::workspace::expect;
 
 /// Writes `image.tar` as `docker save` would.
-const ASSEMBLE: &str = r#"
+pub(crate) const ASSEMBLE: &str = r#"
 mkdir -p root/bin root/data/seed image
 for name in sh redis-server redis-cli; do
     cp "$(command -v $name)" root/bin
@@ -28,7 +28,7 @@ mv config "$(digest config).json"
 tar -cf ../image.tar .
 "#;
 
-const SUITE: &str = r#"
+pub(crate) const SUITE: &str = r#"
 suite: test
 cluster: { nodes: 1, target: { image: image.tar, port: 6379, client: redis } }
 workloads: [{ workload: { set: {} }, clients: 2, rate: 100 }]

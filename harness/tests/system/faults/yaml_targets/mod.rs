@@ -7,7 +7,7 @@ mod corruption;
 mod crash_points;
 mod data_directories;
 mod debugging;
-mod images;
+pub(crate) mod images;
 mod members;
 mod ready_made;
 mod restarts;

@@ -1,0 +1,141 @@
+//! `--record` and `replay --exact`: the cluster runs in a virtual machine, and this process checks its history.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Result, anyhow};
+use clap::Args;
+use results::{RunDirectory, printable, shell_word};
+use vm::{Ending, Recording, Tools};
+
+use super::check::JudgeArguments;
+use super::input::read_plan;
+use super::invocation::{command_name, runs_option};
+use super::run::{check_run, create_directory, print_header, run_cluster};
+use super::{Failure, github, ground, print_error, without_repeated_causes};
+use crate::cluster::tier::Tier;
+use crate::plan::Plan;
+use crate::plan::suite::Suite;
+use crate::run::progress::Progress;
+use crate::run::status_line;
+use crate::trials::executor::{signal_count, watch_signals};
+
+/// The guest time that a run may take besides its phases.
+const HANG_MARGIN: Duration = Duration::from_mins(30);
+
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Exact replay")]
+pub(super) struct ExactArguments {
+    /// Replay a recording, and verify its history and logs
+    #[arg(long, conflicts_with_all = ["record", "times", "seeds", "time_limit", "pcap", "tier"])]
+    pub(super) exact: bool,
+    /// Stop before an operation, and wait for gdb
+    #[arg(long, requires = "exact")]
+    gdb: bool,
+    /// Its line in the history [default: the counterexample's last]
+    #[arg(long, value_name = "LINE", requires = "gdb")]
+    at: Option<usize>,
+    /// The node to debug [default: the operation's]
+    #[arg(long, requires = "gdb")]
+    node: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct GuestArguments {
+    /// Use relays instead of namespaces
+    #[arg(long)]
+    relays: bool,
+}
+
+struct Terminal;
+
+impl vm::Console for Terminal {
+    fn print(&self, line: &str) {
+        print_error(line);
+    }
+
+    fn status(&self, silence: Duration, text: &str) {
+        status_line::update(silence, || printable::for_log(text, false).to_string());
+    }
+
+    fn signal_count(&self) -> u8 {
+        signal_count()
+    }
+}
+
+/// Refuses to record `suite` before anything starts, if that cannot work.
+pub(super) fn check(suite: &Suite) -> Result<(), Failure> {
+    if !suite.cluster.hosts.is_empty() {
+        let name = &suite.suite;
+        return Err(Failure::usage(anyhow!(
+            "--record needs all nodes on this machine, but {name} has `cluster.hosts`"
+        )));
+    }
+    suite.record.clone().unwrap_or_default().validate().map_err(Failure::usage)?;
+    Tools::find().map(drop).map_err(Failure::harness)
+}
+
+/// Runs the cluster in a guest. The reports show the command that replays it exactly.
+pub(super) fn record(
+    plan: &Plan,
+    directory: &RunDirectory,
+    tier: Tier,
+    judge: JudgeArguments,
+) -> Result<u8, Failure> {
+    ground::prepare(plan)?;
+    let run = vm::Run {
+        directory: directory.path(),
+        arguments: if tier == Tier::Relays { vec!["--relays".to_owned()] } else { Vec::new() },
+        options: plan.suite.record.clone().unwrap_or_default(),
+        timeout: 2 * (plan.working_time() + plan.suite.recovery_timeout()) + HANG_MARGIN,
+    };
+    let result = watch_signals().and_then(|()| Tools::find()?.record(&run, &Terminal));
+    let repeat = format!(
+        "{} replay --exact {}{}",
+        command_name(),
+        shell_word(directory.path()),
+        judge.words()
+    );
+    check_run(plan, directory, &conclude(result), &repeat, judge, None)
+}
+
+/// Replays the recording of `original` into a new directory below `runs`.
+pub(super) fn replay(
+    original: &Path,
+    runs: &Path,
+    arguments: &ExactArguments,
+    judge: JudgeArguments,
+) -> Result<u8, Failure> {
+    let recording = Recording::open(original).map_err(Failure::usage)?;
+    recording.check_qemu().map_err(Failure::usage)?;
+    let stop = arguments.gdb.then(|| recording.stop_point(arguments.at, arguments.node.as_deref()));
+    let stop = stop.transpose().map_err(Failure::usage)?;
+    let plan = read_plan(recording.plan().map_err(Failure::usage)?)?;
+    // The link `latest` of the suite keeps naming the recording.
+    let directory = create_directory(&plan, &runs.join("exact"))?;
+    let source = shell_word(recording.run());
+    let repeat =
+        format!("{} replay --exact {source}{}{}", command_name(), runs_option(runs), judge.words());
+    print_header(&plan, &directory, &repeat);
+    let result = watch_signals().and_then(|()| recording.replay(directory.path(), stop, &Terminal));
+    let code = check_run(&plan, &directory, &conclude(result), &repeat, judge, None);
+    github::publish_run(directory.path(), &original.to_string_lossy());
+    code
+}
+
+fn conclude(result: Result<Ending>) -> Ending {
+    result.unwrap_or_else(|error| Ending {
+        error: Some(without_repeated_causes(&error)),
+        ..Ending::default()
+    })
+}
+
+/// Runs the cluster, in the guest.
+pub(crate) fn guest(arguments: &GuestArguments) -> Result<u8, Failure> {
+    let directory = vm::guest::enter().map_err(Failure::usage)?;
+    let plan = read_plan(&directory.plan())?;
+    let tier = if arguments.relays { Tier::Relays } else { Tier::Namespaces };
+    let network_mode = format!("{} in QEMU", tier.enter().map_err(Failure::harness)?.tier);
+    let ending = run_cluster(&plan, &directory, network_mode, &Progress::new(plan.faults.len()));
+    vm::guest::finish(&ending).map(|()| 0).map_err(Failure::harness)
+}

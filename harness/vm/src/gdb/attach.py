@@ -1,0 +1,70 @@
+"""Attaches gdb to a stopped replay, with the symbols of one node.
+
+QEMU shows gdb a whole machine, in which all nodes have their code at the same addresses.
+So every breakpoint gets a condition that holds only in the memory of this node.
+"""
+
+import json
+from pathlib import Path
+
+import gdb
+
+DIRECTORY = Path(__file__).parent
+NODE = json.loads((DIRECTORY / "node.json").read_text())
+ET_DYN = 3
+
+
+def is_in_node() -> bool:
+    for tag in NODE["tags"]:
+        try:
+            value = gdb.selected_inferior().read_memory(tag["address"], 8)
+        except gdb.MemoryError:
+            continue
+        if int.from_bytes(bytes(value), "little") == tag["value"]:
+            return True
+    return False
+
+
+class InNode(gdb.Function):  # type: ignore[misc]
+    """Whether the CPU runs a process of the chosen node."""
+
+    def invoke(self) -> bool:
+        return is_in_node()
+
+
+def restrict(point: "gdb.Breakpoint") -> None:
+    if "$in_node()" not in (point.condition or ""):
+        point.condition = "$in_node()" + (f" && ({point.condition})" if point.condition else "")
+
+
+def report_stop(_event: "gdb.StopEvent") -> None:
+    if not is_in_node():
+        print(f"The CPU is not in {NODE['name']}, so this frame is not the server's.")
+
+
+def load_symbols(file: str, address: int) -> None:
+    with open(file, "rb") as elf:
+        is_relocated = elf.read(17)[16] == ET_DYN
+    quoted = json.dumps(file, ensure_ascii=False)
+    gdb.execute(f"add-symbol-file {quoted} -o {address if is_relocated else 0}", to_string=True)
+
+
+def attach() -> None:
+    gdb.execute("set architecture i386:x86-64", to_string=True)
+    # The server's code is not mapped while another process runs.
+    gdb.execute("set trust-readonly-sections on")
+    # A call would make the replay diverge.
+    gdb.execute("set may-call-functions off")
+    gdb.execute("set remotetimeout 60")
+    gdb.execute(f"target remote {DIRECTORY / 'socket'}", to_string=True)
+    for mapped in NODE["objects"]:
+        if mapped["file"]:
+            load_symbols(mapped["file"], mapped["address"])
+    InNode("in_node")
+    gdb.events.breakpoint_created.connect(restrict)
+    gdb.events.stop.connect(report_stop)
+    print(f"Breakpoints stop only in {NODE['name']}, which runs {NODE['objects'][0]['name']}.")
+    print("Set one, and continue.")
+
+
+attach()
