@@ -161,7 +161,9 @@ fn a_divergence_is_an_error_that_names_its_first_line() {
         new=$(sha256sum $old | cut -c -64); mv $old $new; sed -i s/$old/$new/g ../manifest.json; sed -i 1s/X// ../../nodes/n1/node.log");
     let error = workspace.schism("replay --exact runs/bad/latest", 255).err;
     assert_has(&error, "the replay diverged");
-    assert_has(&error, "history.jsonl differs from line 2 on");
+    let history = workspace.read("runs/bad/latest/history.jsonl");
+    let line = history.lines().position(|it| it.contains(": first")).unwrap() + 1;
+    assert_has(&error, &format!("history.jsonl differs from line {line} on"));
 }
 
 #[test]
