@@ -55,7 +55,7 @@ impl vm::Console for Terminal {
     }
 
     fn status(&self, silence: Duration, text: &str) {
-        status_line::update(silence, || printable::for_log(text, false).to_string());
+        status_line::update(silence, || printable::for_log(text, false));
     }
 
     fn signal_count(&self) -> u8 {

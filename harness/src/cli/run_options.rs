@@ -11,6 +11,7 @@ use crate::cluster::tier::Tier;
 use crate::plan::suite::Suite;
 
 #[derive(Debug, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub(crate) struct RunOptions {
     /// Suite files, or names of embedded suites
     #[arg(value_name = "SUITE", default_value = "smoke")]

@@ -5,21 +5,29 @@
 
 use std::collections::BTreeMap;
 use std::env;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 
+use crate::files::{list, read_range};
 use crate::protocol::Job;
 use crate::{Console, RecordOptions};
 
 /// The hidden directories of a home directory into which package managers install.
 const PACKAGE_DIRECTORIES: [&str; 5] =
     [".cache", ".local/lib", ".local/share/uv", ".m2/repository", ".rustup"];
-const SECRET_WORDS: [&str; 8] =
-    ["SECRET", "PASS", "_PWD", "CREDENTIAL", "TOKEN", "KEY", "AUTH", "COOKIE"];
+/// A word of a variable's name marks a secret if it ends with one of these, or equals one of the next.
+const SECRET_ENDINGS: &[&str] =
+    &["SECRET", "PASSWORD", "PASSWD", "PASSPHRASE", "CREDENTIAL", "TOKEN", "APIKEY", "COOKIE"];
+const SECRET_WORDS: &[&str] =
+    &["PASS", "SSHPASS", "AUTH", "AUTHORIZATION", "SECRETS", "CREDENTIALS", "PAT"];
 
 pub(crate) struct Access {
     home: PathBuf,
+    /// The hidden entries of the home directory, or what they link to.
+    hidden: Vec<PathBuf>,
+    exempt: Vec<PathBuf>,
     allowed: Vec<PathBuf>,
 }
 
@@ -37,26 +45,59 @@ impl Access {
         for directory in env::split_paths(&env::var_os("PATH").unwrap_or_default()) {
             implied.push(directory.join(".."));
         }
-        let mut allowed = options.resolve_paths()?;
+        let mut exempt = Vec::new();
         for path in implied {
-            allowed.extend(path.canonicalize().ok().filter(|it| !home.starts_with(it)));
+            exempt.extend(path.canonicalize().ok().filter(|it| !home.starts_with(it)));
         }
-        Ok(Access { home, allowed })
+        let mut hidden = Vec::new();
+        for name in list(&home).unwrap_or_default().keys().filter(|it| it.starts_with('.')) {
+            hidden.extend(home.join(name).canonicalize());
+        }
+        Ok(Access { home, hidden, exempt, allowed: options.resolve_paths()? })
     }
 
-    /// Refuses a private file. The whole run fails then, because a server that could not read it might crash.
-    pub(crate) fn check_read(&self, path: &Path, mode: u32) -> Result<()> {
-        let is_hidden =
-            path.strip_prefix(&self.home).is_ok_and(|it| it.to_string_lossy().starts_with('.'));
-        let is_private = (is_hidden || mode & 0o044 == 0) && mode & 0o100 == 0;
+    pub(crate) fn is_private(&self, path: &Path) -> bool {
+        let is_code =
+            read_range(path, 0, 4).is_ok_and(|it| it == b"\x7fELF" || it.starts_with(b"#!"));
+        let is_restricted = |it: &Path| {
+            !self.home.starts_with(it) && it.metadata().is_ok_and(|it| it.mode() & 0o055 == 0)
+        };
+        !is_code
+            && !is_below(path, &self.exempt)
+            && (is_below(path, &self.hidden) || path.ancestors().any(is_restricted))
+    }
+
+    /// Refuses a private file that the suite does not list. The whole run fails then, because a server that could not
+    /// read it might crash.
+    pub(crate) fn check_consent(&self, path: &Path) -> Result<()> {
         ensure!(
-            !is_private || self.allowed.iter().any(|it| path.starts_with(it)),
+            is_below(path, &self.allowed),
             "the run reads the private file {}, of which the recording would keep a copy; to allow that, list the \
              file or its directory in the suite as `record: {{ paths: [PATH] }}`",
             path.display()
         );
         Ok(())
     }
+}
+
+fn is_below(path: &Path, directories: &[PathBuf]) -> bool {
+    directories.iter().any(|it| path.starts_with(it))
+}
+
+pub(crate) fn is_secret_variable(name: &str, value: &str) -> bool {
+    let (name, value) = (name.to_uppercase(), value.to_uppercase());
+    let is_secret_word = |word: &str| {
+        SECRET_WORDS.contains(&word) || SECRET_ENDINGS.iter().any(|it| word.ends_with(it))
+    };
+    let has_secret_name =
+        name.split('_').any(is_secret_word) || name.ends_with("_KEY") || name.ends_with("_PWD");
+    let has_login = value.split_once('@').is_some_and(|(login, _)| {
+        login.rsplit('/').next().is_some_and(|it| it.contains(':')) || login.contains("://")
+    });
+    has_secret_name
+        || has_login
+        || value.contains("PRIVATE KEY")
+        || SECRET_ENDINGS.iter().any(|it| value.contains(&format!("{it}=")))
 }
 
 /// Returns this process's variables without likely credentials, which it names on the console.
@@ -68,9 +109,7 @@ pub(crate) fn select_environment(
     for (name, value) in env::vars_os() {
         let (name, value) =
             (name.to_string_lossy().into_owned(), value.to_string_lossy().into_owned());
-        let has_login = value.split_once("://").is_some_and(|(_, rest)| rest.contains('@'));
-        let is_secret = has_login || SECRET_WORDS.iter().any(|it| name.to_uppercase().contains(it));
-        if is_secret && !options.environment.contains(&name) {
+        if is_secret_variable(&name, &value) && !options.environment.contains(&name) {
             withheld.push(name);
         } else {
             selected.insert(name, value);

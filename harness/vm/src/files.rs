@@ -61,7 +61,7 @@ impl Files {
             };
             match Source::read(&candidate) {
                 Ok(source) if source.digest == *digest => {
-                    drop(files.sources.insert(path.clone(), source))
+                    files.sources.insert(path.clone(), source);
                 }
                 Ok(_) => problems.push(format!("{path} {mismatch}")),
                 Err(error) => problems.push(format!("{path} cannot be read: {error}")),

@@ -47,6 +47,8 @@ pub(crate) struct Manifest {
     pub(crate) parts: Digests,
     /// Every file of the host that the guest has read.
     pub(crate) files: Digests,
+    /// Those of them that needed the consent of the suite.
+    pub(crate) private_files: Vec<String>,
 }
 
 /// The initial state of the guest.

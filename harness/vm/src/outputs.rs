@@ -36,7 +36,7 @@ impl Outputs<'_> {
     fn show(&self, line: &str) {
         match line.strip_prefix(STATUS_PREFIX).and_then(|it| it.split_once(' ')) {
             Some((seconds, text)) => {
-                self.console.status(Duration::from_secs(seconds.parse().unwrap_or(0)), text)
+                self.console.status(Duration::from_secs(seconds.parse().unwrap_or(0)), text);
             }
             None => self.console.print(line),
         }
@@ -45,8 +45,8 @@ impl Outputs<'_> {
     fn create(&self, relative: &Path, attributes: &Attributes) -> Result<()> {
         let path = self.prepare(relative)?;
         if let Some(target) = &attributes.link_target {
-            // The host reads and writes the entries above this depth.
-            if relative.iter().count() > 3 {
+            // The host writes its reports above this depth, and reads the logs.
+            if relative.iter().count() > 2 && !relative.ends_with(sandbox::home::LOG) {
                 symlink(target, path)?;
             }
             return Ok(());
@@ -56,7 +56,8 @@ impl Outputs<'_> {
         } else {
             open(&path)?.set_len(attributes.size).map(|()| 0o600)
         };
-        Ok(fs::set_permissions(path, Permissions::from_mode(attributes.mode & 0o755 | owner?))?)
+        fs::set_permissions(&path, Permissions::from_mode(attributes.mode & 0o755 | owner?))?;
+        Ok(File::open(path)?.set_modified(attributes.modified.into())?)
     }
 
     fn write(&self, relative: &Path, offset: u64, data: &[u8]) -> Result<()> {

@@ -39,7 +39,7 @@ pub(crate) enum Request {
         offset: u64,
         length: u32,
     },
-    /// Creates a file or directory in the run directory.
+    /// Creates an entry of the run directory if it is missing, and sets its attributes.
     Create(PathBuf, Attributes),
     /// Writes the data to a file in the run directory, at an offset.
     Write(PathBuf, u64),

@@ -97,6 +97,7 @@ impl Tools {
             job,
             parts: Digests::new(),
             files: Digests::new(),
+            private_files: Vec::new(),
         };
         let mut recorder = Recorder {
             access: Access::new(&manifest.job, &run.options)?,
@@ -163,9 +164,12 @@ impl Recorder<'_> {
             Request::List(path) => files::list(path).map_or_else(errno, Reply::Entries),
             Request::Read { path, offset, length } => {
                 if self.files.source(path).is_err() {
-                    match File::open(path).and_then(|_| Attributes::of(path)) {
-                        Ok(attributes) => self.access.check_read(path, attributes.mode)?,
-                        Err(error) => return Ok(errno(error)),
+                    if let Err(error) = File::open(path) {
+                        return Ok(errno(error));
+                    }
+                    if self.access.is_private(path) {
+                        self.access.check_consent(path)?;
+                        self.manifest.private_files.push(path.display().to_string());
                     }
                     self.files.add(path)?;
                 }

@@ -10,6 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 use jiff::Timestamp;
 use results::{Bundle, RunDirectory};
 
+use crate::access::is_secret_variable;
 use crate::files::Files;
 use crate::format::{self, Manifest, digest_file, hash_request};
 use crate::gdb::Debugger;
@@ -101,12 +102,23 @@ impl Recording {
         }
         for (path, source) in self.files.sources() {
             if !self.manifest.job.images.values().any(|it| path.starts_with(it)) {
-                bundle.refuse_secret(path.as_ref(), &source.path)?;
+                bundle.refuse_secret(
+                    path.as_ref(),
+                    &source.path,
+                    self.manifest.private_files.contains(path),
+                )?;
             }
             bundle.add_recording_file(
                 &directory.join(format::COPIES).join(&source.digest),
                 &source.path,
             );
+        }
+        for (name, value) in &self.manifest.job.environment {
+            if is_secret_variable(name, value) {
+                bundle.warnings.push(format!(
+                    "the recording has the value of {name}, and the logs are not masked"
+                ));
+            }
         }
         bundle.describe_exact_replay(&self.manifest.qemu_version);
         bundle.warnings.push(format!(

@@ -24,7 +24,7 @@ impl Bundle {
 
     /// Fails if the file `original`, whose content is in `copy`, looks like a secret that the user has not included.
     /// A replay needs all its files, so none can be left out.
-    pub fn refuse_secret(&self, original: &Path, copy: &Path) -> io::Result<()> {
+    pub fn refuse_secret(&self, original: &Path, copy: &Path, is_private: bool) -> io::Result<()> {
         let name = original.file_name().unwrap_or_default().to_string_lossy();
         let is_code = is_source(original)
             || original.extension().is_some_and(|it| it == "pyc")
@@ -32,7 +32,8 @@ impl Bundle {
         let is_harmless = is_code
             || original.starts_with("/usr")
             || HARMLESS_FILES.iter().any(|it| original.ends_with(it));
-        let is_secret = self.secret_files.iter().any(|it| it == original)
+        let is_secret = is_private
+            || self.secret_files.iter().any(|it| it == original)
             || !is_harmless
                 && (name.starts_with('.') || mentions_secret(&name) || has_private_key(copy));
         if !is_secret

@@ -68,7 +68,7 @@ fn a_random_failure_is_recorded_without_namespaces_or_fuse_and_replays_exactly()
     require::virtual_machine();
     require::user_namespaces();
     let workspace = Workspace::empty();
-    let script = "echo guest >file; echo $(cat file) $VISIBLE/$MY_TOKEN/ $(cat /proc/sys/kernel/random/uuid); false";
+    let script = "echo guest >file; echo $(cat file) $BYPASS_KEYSPACE/$MY_TOKEN$DSN/ $(cat /proc/sys/kernel/random/uuid); false";
     workspace.suite("random", "200ms", script);
     workspace.write("file", "host");
     let restricted = r#"for limit in /proc/sys/user/max_*_namespaces; do echo 0 >$limit; done
@@ -76,7 +76,14 @@ fn a_random_failure_is_recorded_without_namespaces_or_fuse_and_replays_exactly()
         exec "$0" run random.yaml --record"#;
     let mut command = workspace.program("unshare");
     command.args(["--map-root-user", "--mount", "sh", "-ec", restricted, crate::workspace::SCHISM]);
-    let output = expect(command.env("VISIBLE", "yes").env("MY_TOKEN", "hidden"), 1).both();
+    let output = expect(
+        command
+            .env("BYPASS_KEYSPACE", "yes")
+            .env("DSN", "host=a password=b")
+            .env("MY_TOKEN", "hidden"),
+        1,
+    )
+    .both();
     for part in ["namespaces (root) in QEMU", "MY_TOKEN", "replay --exact runs/random/2"] {
         assert_has(&output, part);
     }

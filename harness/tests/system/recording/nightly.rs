@@ -182,7 +182,7 @@ fn an_interrupted_recording_keeps_its_violation_and_replays() {
 #[ignore = "nightly"]
 fn private_files_are_recorded_and_bundled_only_on_request() {
     let (workspace, home) = (prepare(), Workspace::empty());
-    home.write(".login", "private");
+    shell(&home, "echo private >login; ln -s login .login");
     workspace.suite("good", "200ms", "grep private ~/.login");
     let record = |code| {
         expect(workspace.command("run good.yaml --record").env("HOME", home.path("")), code).err
@@ -207,4 +207,52 @@ fn a_guest_that_runs_out_of_memory_accuses_no_server() {
     workspace.suite("large", "200ms", "fallocate -l 1G file");
     let suite = workspace.read("large.yaml") + "record: { memory-mb: 512 }";
     assert_has(&workspace.run_suite(&suite, "--record", 255), "raise `record.memory-mb`");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn the_guest_offers_what_servers_expect_of_a_machine() {
+    require::program("python3");
+    let workspace = prepare();
+    workspace.write(
+        "probe.py",
+        "import glob, mmap, os
+home = glob.glob('runs/probe/2*/nodes/n1')[0]
+for path in ['file', home + '/file']:
+    os.write(os.open(path, os.O_CREAT | os.O_RDWR | os.O_DIRECT), mmap.mmap(-1, 4096))
+    os.setxattr(path, 'user.name', b'value')
+    os.utime(path, (1000, 1000))
+mmap.mmap(-1, 8 << 30, mmap.MAP_PRIVATE)
+assert open('/proc/sys/kernel/randomize_va_space').read() == '2\\n'
+os.system(f'ln -sf file {home}/link')
+",
+    );
+    workspace.suite("probe", "200ms", "python3 probe.py");
+    workspace.schism("run probe.yaml --record", 0);
+    assert_eq!(
+        shell(&workspace, "stat -L -c '%s %Y' runs/probe/latest/nodes/n1/link"),
+        "4096 1000\n"
+    );
+}
+
+#[test]
+#[ignore = "nightly"]
+fn gdb_stops_before_a_crash() {
+    require::programs(&["redis-server", "redis-cli"]);
+    let workspace = prepare();
+    let suite = r#"
+suite: crash
+cluster:
+  nodes: 1
+  target: { start: [redis-server, --protected-mode, "no", --enable-debug-command, "yes", --crash-log-enabled, "no"], port: 6379, client: redis }
+workloads: [{ workload: { register: { read-ratio: 1 } }, clients: 1, rate: 20 }]
+phases: { warm-up: 0s, faults: 2s, recovery: 0s, quiesce: 5s }
+expect-recovery: false
+faults: [{ command: { run: [sh, -c, "redis-cli -h {{ip}} debug panic; true"], at: 1s, lasting: 100ms } }]
+"#;
+    workspace.run_suite(suite, "--record", 1);
+    let commands = "dprintf debugCommand,\"called\\n\"\ninfo breakpoints\nbreak _serverPanic\ncontinue\nbacktrace";
+    let printed = debug(&workspace, "runs/crash/latest", commands, 1);
+    assert_has(&printed, "stop only if $in_node()");
+    assert_has(&printed, "in debugCommand");
 }

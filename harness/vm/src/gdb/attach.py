@@ -1,10 +1,12 @@
 """Attaches gdb to a stopped replay, with the symbols of one node.
 
-QEMU shows gdb a whole machine, in which all nodes have their code at the same addresses.
+QEMU shows gdb a whole machine, in which nodes can have their code at the same addresses.
 So every breakpoint gets a condition that holds only in the memory of this node.
 """
 
+import fcntl
 import json
+import os
 from pathlib import Path
 
 import gdb
@@ -50,11 +52,14 @@ def load_symbols(file: str, address: int) -> None:
 
 
 def attach() -> None:
+    # While this is locked, a silent guest does not count as hung.
+    fcntl.flock(os.open(DIRECTORY / "lock", os.O_CREAT | os.O_RDWR), fcntl.LOCK_EX)
     gdb.execute("set architecture i386:x86-64", to_string=True)
     # The server's code is not mapped while another process runs.
     gdb.execute("set trust-readonly-sections on")
-    # A call would make the replay diverge.
-    gdb.execute("set may-call-functions off")
+    # These would make the replay diverge.
+    for action in ("call-functions", "write-memory", "write-registers"):
+        gdb.execute(f"set may-{action} off")
     gdb.execute("set remotetimeout 60")
     gdb.execute(f"target remote {DIRECTORY / 'socket'}", to_string=True)
     for mapped in NODE["objects"]:
@@ -62,6 +67,8 @@ def attach() -> None:
             load_symbols(mapped["file"], mapped["address"])
     InNode("in_node")
     gdb.events.breakpoint_created.connect(restrict)
+    # gdb sends no event for a dprintf.
+    gdb.execute("define hookpost-dprintf\ncondition $bpnum $in_node()\nend")
     gdb.events.stop.connect(report_stop)
     print(f"Breakpoints stop only in {NODE['name']}, which runs {NODE['objects'][0]['name']}.")
     print("Set one, and continue.")

@@ -7,7 +7,7 @@
 
 mod stop_point;
 
-use std::fs::{self, Permissions};
+use std::fs::{self, File, Permissions};
 use std::io::{BufRead, BufReader, ErrorKind, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixStream;
@@ -23,6 +23,8 @@ use crate::protocol::MARKER_ADDRESS;
 
 pub(crate) const SOCKET: &str = "socket";
 const SCRIPT: &str = "attach.py";
+/// The script creates this file, and locks it while gdb runs.
+const LOCK: &str = "lock";
 const STUB_TIMEOUT: Duration = Duration::from_mins(1);
 
 pub(crate) struct Debugger {
@@ -56,10 +58,14 @@ impl Debugger {
         Ok(())
     }
 
-    /// Returns whether the user has control. At the stop point, prints how to attach.
+    /// Returns whether the user has control, which lasts until gdb has come and gone. At the stop point, prints how to attach.
     pub(crate) fn poll_handover(&mut self, console: &dyn Console) -> Result<bool> {
         let watchpoint = self.watchpoint();
-        let Some(stub) = &mut self.stub else { return Ok(true) };
+        let Some(stub) = &mut self.stub else {
+            let has_left = File::open(self.directory().join(LOCK))
+                .is_ok_and(|it| it.try_lock_shared().is_ok());
+            return Ok(!has_left);
+        };
         if !stub.has_packet()? {
             return Ok(false);
         }
@@ -88,7 +94,7 @@ impl Stub {
         let stream = loop {
             match UnixStream::connect(path) {
                 Err(_) if start.elapsed() < STUB_TIMEOUT => {
-                    std::thread::sleep(Duration::from_millis(20))
+                    std::thread::sleep(Duration::from_millis(20));
                 }
                 result => break result.context("failed to connect to QEMU's gdb stub")?,
             }

@@ -5,12 +5,15 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use checker::Operation;
+use checker::{History, Operation, Value};
 use jiff::Timestamp;
 use serde_json::json;
 
 use crate::protocol::{MappedFile, POLL_INTERVAL, Process};
 use crate::{Recording, format};
+
+/// Each start of a program has its own addresses, for which gdb loads the symbols again. Forks share them.
+const ADDRESS_SPACES_MAX: usize = 8;
 
 /// The moment before a client sends an operation.
 pub struct StopPoint {
@@ -32,11 +35,20 @@ impl Recording {
         let began = Duration::from_nanos(operation.began);
         let processes = self.find_server(node, results::load_info(&self.run)?.started + began)?;
         let (mut objects, mut tags) = (Vec::new(), Vec::new());
-        for object in &processes[0].objects {
-            objects.push(json!({ "name": object.path, "file": self.locate(object), "address": object.address }));
-        }
         for process in &processes {
-            tags.push(json!({ "address": process.tag_address, "value": process.tag }));
+            let tag = json!({ "address": process.tag_address, "value": process.tag });
+            if !tags.contains(&tag) {
+                if tags.len() == ADDRESS_SPACES_MAX {
+                    continue;
+                }
+                tags.push(tag);
+            }
+            for object in &process.objects {
+                let object = json!({ "name": object.path, "file": self.locate(object), "address": object.address });
+                if !objects.contains(&object) {
+                    objects.push(object);
+                }
+            }
         }
         let key = operation.key.as_ref().map(|key| format!(" of {key}")).unwrap_or_default();
         let receiver =
@@ -57,6 +69,7 @@ impl Recording {
         let findings = results::load_findings(&self.run)?;
         let last = findings.iter().flat_map(|it| &it.anomalies).find_map(|it| it.witness.last());
         last.cloned()
+            .or_else(|| last_before_crash(&results::load_history(&self.run.history()).ok()?))
             .context("the run has no counterexample; choose a line of history.jsonl with --at LINE")
     }
 
@@ -102,4 +115,23 @@ impl Recording {
         })?;
         Some(&source.path)
     }
+}
+
+/// Returns the last operation that the first node to crash has answered, or else the first that was sent to it.
+fn last_before_crash(history: &History) -> Option<Operation> {
+    let (line, node) =
+        history.events().iter().enumerate().find_map(|(line, event)| match &event.value {
+            Value::Note(note) if event.f.name() == "crash" => {
+                Some((line, note.get("node")?.as_str()?))
+            }
+            _ => None,
+        })?;
+    let mut sent = history
+        .operations()
+        .iter()
+        .filter(|it| it.invoked < line && it.node.as_deref() == Some(node));
+    let first = sent.next();
+    sent.rfind(|it| it.error.is_none() && it.completed.is_some_and(|end| end < line))
+        .or(first)
+        .cloned()
 }

@@ -85,7 +85,7 @@ impl Filesystem for HostFiles {
         match self.find(parent, &name.to_string_lossy()) {
             Ok(found) => reply.entry(&FOREVER, &found, Generation(0)),
             Err(errno) if errno.code() == ENOENT => {
-                reply.entry(&FOREVER, &convert(MISSING, &Attributes::default()), Generation(0))
+                reply.entry(&FOREVER, &convert(MISSING, &Attributes::default()), Generation(0));
             }
             Err(errno) => reply.error(errno),
         }

@@ -2,6 +2,7 @@
 
 #![expect(unsafe_code, reason = "mmap, ioperm, finit_module and the instruction `out`")]
 
+use std::ffi::CStr;
 use std::fs::File;
 use std::os::fd::AsRawFd;
 use std::ptr;
@@ -74,10 +75,10 @@ pub(super) fn ring_doorbell() -> Result<()> {
     anyhow::bail!("recording needs an x86-64 machine")
 }
 
-pub(super) fn load_module(file: &File) -> nix::Result<()> {
+pub(super) fn load_module(file: &File, options: &CStr) -> nix::Result<()> {
     // SAFETY: the arguments are an open descriptor and a terminated string.
     Errno::result(unsafe {
-        libc::syscall(libc::SYS_finit_module, file.as_raw_fd(), c"".as_ptr(), 0)
+        libc::syscall(libc::SYS_finit_module, file.as_raw_fd(), options.as_ptr(), 0)
     })
     .map(drop)
 }

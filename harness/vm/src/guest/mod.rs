@@ -23,6 +23,8 @@ use crate::protocol::{Ending, Job, STATUS_PREFIX};
 /// The hidden command of the guest's harness.
 pub const COMMAND: &str = "guest";
 pub(crate) const INIT_VARIABLE: &str = "SCHISM_GUEST_INIT";
+/// One disk of 64 GiB, of which only written blocks take memory.
+pub(crate) const RAM_DISK_OPTIONS: &str = "brd.rd_nr=1 brd.rd_size=67108864";
 
 /// The files that init and the harness share.
 const JOB_FILE: &str = "/dev/schism-job";

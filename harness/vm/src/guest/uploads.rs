@@ -51,15 +51,13 @@ impl<'a> Uploads<'a> {
         for entry in fs::read_dir(self.run.join(directory))? {
             let path = directory.join(entry?.file_name());
             let attributes = Attributes::of(&self.run.join(&path))?;
-            let file_type = attributes.file_type();
-            if matches!(file_type, S_IFDIR | S_IFLNK | S_IFREG) {
-                self.channel.call(&Request::Create(as_unicode(&path), attributes), &[])?;
-            }
-            match file_type {
+            match attributes.file_type() {
                 S_IFDIR => self.send_directory(&path)?,
                 S_IFREG => self.send_file(&path)?,
-                _ => {}
+                S_IFLNK => {}
+                _ => continue,
             }
+            self.channel.call(&Request::Create(as_unicode(&path), attributes), &[])?;
         }
         Ok(())
     }

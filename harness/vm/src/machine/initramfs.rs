@@ -1,14 +1,15 @@
-//! Packs what the guest needs before it can ask for files: this program as its init, libraries and kernel modules.
+//! Packs what the guest needs before it can ask for files: this program as its init, mke2fs, libraries and modules.
 //!
 //! Source: Linux, `Documentation/driver-api/early-userspace/buffer-format.rst`.
 
 use std::collections::BTreeMap;
 use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result};
 use nix::libc::{S_IFDIR, S_IFREG};
+use sandbox::clock::find_program;
 
 use super::kernel::{Kernel, decompress};
 use crate::files::Files;
@@ -17,17 +18,30 @@ use crate::format::Boot;
 /// Returns the path on the host of each file to pack, by its name in the archive.
 pub(crate) fn select(program: &Path, kernel: &Kernel) -> Result<BTreeMap<String, String>> {
     let mut files = BTreeMap::new();
-    files.insert("init".to_owned(), program.display().to_string());
+    add_program("init", program, &mut files)?;
+    add_program("mke2fs", &find_mke2fs()?, &mut files)?;
     for (number, path) in kernel.modules()?.into_iter().enumerate() {
         let name = path.rsplit('/').next().unwrap_or_default();
         files.insert(format!("modules/{number:02}-{name}"), path);
     }
+    Ok(files)
+}
+
+fn find_mke2fs() -> Result<PathBuf> {
+    let path = find_program("mke2fs".as_ref()).unwrap_or_else(|| "/sbin/mke2fs".into());
+    path.canonicalize()
+        .ok()
+        .context("there is no mke2fs; install it with `sudo apt install e2fsprogs`")
+}
+
+fn add_program(name: &str, program: &Path, files: &mut BTreeMap<String, String>) -> Result<()> {
+    files.insert(name.to_owned(), program.display().to_string());
     // The dynamic linker lists the libraries instead of running the program. A static one prints its version.
-    let listing =
-        Command::new(program).arg("--version").env("LD_TRACE_LOADED_OBJECTS", "1").output();
-    for line in
-        String::from_utf8_lossy(&listing.context("failed to list schism's libraries")?.stdout)
-            .lines()
+    let listing = Command::new(program).arg("-V").env("LD_TRACE_LOADED_OBJECTS", "1").output();
+    for line in String::from_utf8_lossy(
+        &listing.with_context(|| format!("failed to start {}", program.display()))?.stdout,
+    )
+    .lines()
     {
         let Some((library, _)) = line.trim().rsplit_once(" (0x") else { continue };
         let (name, path) = library.split_once(" => ").unwrap_or((library, library));
@@ -36,7 +50,7 @@ pub(crate) fn select(program: &Path, kernel: &Kernel) -> Result<BTreeMap<String,
             files.insert(name, Path::new(path).canonicalize()?.display().to_string());
         }
     }
-    Ok(files)
+    Ok(())
 }
 
 pub(super) fn pack(boot: &Boot, files: &Files) -> Result<Vec<u8>> {

@@ -15,8 +15,17 @@ use crate::files::list;
 
 const VARIABLE: &str = "SCHISM_KERNEL";
 /// In the order of loading. One that has no file is built in.
-const MODULES: [&str; 7] =
-    ["fuse", "overlay", "bridge", "veth", "crc32c_generic", "nf_tables", "nft_meta_bridge"];
+const MODULES: [&str; 9] = [
+    "fuse",
+    "overlay",
+    "bridge",
+    "veth",
+    "crc32c_generic",
+    "brd",
+    "ext4",
+    "nf_tables",
+    "nft_meta_bridge",
+];
 
 pub(crate) struct Kernel {
     pub(crate) image: PathBuf,

@@ -23,10 +23,14 @@ const KERNEL_OPTIONS: &[&str] = &[
     "console=ttyS0 quiet panic=-1 oops=panic reboot=t",
     // A server that was killed for lack of memory would look like a crash.
     "sysctl.vm.panic_on_oom=2",
-    // QEMU then translates a program once for all nodes.
-    "nokaslr norandmaps",
+    // Servers reserve more address space than the guest has memory.
+    "sysctl.vm.overcommit_memory=1",
+    guest::RAM_DISK_OPTIONS,
     // These save instructions.
-    "mitigations=off cryptomgr.notests init_on_alloc=0 tsc=reliable",
+    "mitigations=off cryptomgr.notests init_on_alloc=0 tsc=reliable transparent_hugepage=never",
+    "nowatchdog audit=0 lsm=capability cgroup_disable=memory,cpu,io,pressure psi=0 noreplace-smp",
+    "nokaslr randomize_kstack_offset=off hardened_usercopy=off",
+    "initcall_blacklist=init_acpi_pm_clocksource,tracer_init_tracefs,trace_eval_init",
     // Calibrating timers is a busy wait, which would take most of the boot time.
     "nolapic_timer no_timer_check tsc_early_khz=1000000",
     "LD_LIBRARY_PATH=/lib",
@@ -47,7 +51,8 @@ pub(super) struct Devices<'a> {
 }
 
 impl Qemu {
-    pub(crate) const REMEDY: &str = "install QEMU with `sudo apt install qemu-system-x86`";
+    pub(crate) const REMEDY: &str =
+        "install QEMU with `sudo apt install qemu-system-x86 e2fsprogs`";
 
     pub(crate) fn find() -> Result<Qemu> {
         ensure!(cfg!(target_arch = "x86_64"), "recording needs an x86-64 machine");
