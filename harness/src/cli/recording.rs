@@ -17,7 +17,7 @@ use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::plan::suite::Suite;
 use crate::run::progress::Progress;
-use crate::run::status_line;
+use crate::run::{judge, status_line};
 use crate::trials::executor::{signal_count, watch_signals};
 
 /// The guest time that a run may take besides its phases.
@@ -124,10 +124,13 @@ pub(super) fn replay(
 }
 
 fn conclude(result: Result<Ending>) -> Ending {
-    result.unwrap_or_else(|error| Ending {
+    let mut ending = result.unwrap_or_else(|error| Ending {
         error: Some(without_repeated_causes(&error)),
         ..Ending::default()
-    })
+    });
+    // No command of a recording runs outside its guest.
+    ending.command_findings.get_or_insert_default();
+    ending
 }
 
 /// Runs the cluster, in the guest.
@@ -136,6 +139,12 @@ pub(crate) fn guest(arguments: &GuestArguments) -> Result<u8, Failure> {
     let plan = read_plan(&directory.plan())?;
     let tier = if arguments.relays { Tier::Relays } else { Tier::Namespaces };
     let network_mode = format!("{} in QEMU", tier.enter().map_err(Failure::harness)?.tier);
-    let ending = run_cluster(&plan, &directory, network_mode, &Progress::new(plan.faults.len()));
+    let mut ending =
+        run_cluster(&plan, &directory, network_mode, &Progress::new(plan.faults.len()));
+    // They may read files that the run has written, which exist only here.
+    if ending.origin.is_some() && !judge::commands(&plan).is_empty() {
+        let history = judge::read_history(&directory.history()).map_err(Failure::harness)?;
+        ending.command_findings = Some(judge::run_commands(&plan, &history, &directory.history()));
+    }
     vm::guest::finish(&ending).map(|()| 0).map_err(Failure::harness)
 }

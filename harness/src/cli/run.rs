@@ -160,6 +160,7 @@ pub(super) fn run_cluster(
     let error = until_signal(record(plan, directory, progress)).err();
     Ending {
         network_mode,
+        command_findings: None,
         origin: progress.origin().filter(|_| progress.finish_history()),
         is_interrupted: error.as_ref().is_some_and(anyhow::Error::is::<Interrupted>),
         error: error.as_ref().map(without_repeated_causes),
@@ -186,7 +187,7 @@ pub(super) fn check_run(
         // After a signal, the history recorded so far is checked.
         (Some(origin), error) if error.is_none() || ending.is_interrupted => origin,
         // Otherwise a retry of the failed run would clear the violation.
-        (Some(origin), Some(error)) if has_violation(plan, directory, arguments) => {
+        (Some(origin), Some(error)) if has_violation(plan, directory, ending, arguments) => {
             print_error(&format!("note: the run did not complete: {error}"));
             origin
         }
@@ -213,9 +214,17 @@ pub(super) fn check_run(
     };
     let judge = {
         let (plan, directory) = (plan.clone(), directory.clone());
+        let commands = ending.command_findings.clone();
         move || {
             show_phase();
-            super::check::judge_and_render(&directory, &info, &plan, arguments, status_line::clear)
+            super::check::judge_and_render(
+                &directory,
+                &info,
+                &plan,
+                commands.as_deref(),
+                arguments,
+                status_line::clear,
+            )
         }
     };
     // The signal with which an executor stops its runs must not discard a history that is being judged.
@@ -240,8 +249,14 @@ pub(super) fn check_run(
 
 /// Returns whether a run that failed had recorded a violation before. One on hosts has no verdict,
 /// because the loss of a host looks like an outage of the store.
-fn has_violation(plan: &Plan, directory: &RunDirectory, arguments: JudgeArguments) -> bool {
-    plan.suite.cluster.hosts.is_empty() && super::check::is_invalid(directory, plan, arguments)
+fn has_violation(
+    plan: &Plan,
+    directory: &RunDirectory,
+    ending: &Ending,
+    arguments: JudgeArguments,
+) -> bool {
+    plan.suite.cluster.hosts.is_empty()
+        && super::check::is_invalid(directory, plan, ending.command_findings.as_deref(), arguments)
 }
 
 /// Runs the cluster until its history is complete, and shows the progress.

@@ -62,18 +62,25 @@ pub(crate) fn commands(plan: &Plan) -> Vec<CheckerCommand> {
     plan.suite.workloads.iter().flat_map(|load| load.workload.checker_commands()).collect()
 }
 
-/// Checks a run whose plan the user trusts, with its checker commands. `file` holds `history`.
+/// Runs the checker commands of a plan that the user trusts. `file` holds `history`.
+pub(crate) fn run_commands(plan: &Plan, history: &History, file: &Path) -> Vec<Finding> {
+    commands(plan).iter().map(|command| command.run(history, file)).collect()
+}
+
+/// Checks a run with its checker commands, which it runs unless `known` has their findings.
 pub(crate) fn check_with_commands(
     plan: &Plan,
+    known: Option<&[Finding]>,
     history: &History,
     file: &Path,
     budget: &Budget,
 ) -> Vec<Finding> {
     let mut findings = judge_run(plan, history, budget);
-    for command in commands(plan) {
+    let results = known.map_or_else(|| run_commands(plan, history, file), <[_]>::to_vec);
+    for (command, result) in commands(plan).iter().zip(results) {
         let not_run = command.check(history);
         let finding = findings.iter_mut().find(|it| **it == not_run);
-        *finding.expect("`promises` includes each command") = command.run(history, file);
+        *finding.expect("`promises` includes each command") = result;
     }
     findings
 }

@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 
+use crate::RecordOptions;
 use crate::files::{list, read_range};
 use crate::protocol::Job;
-use crate::{Console, RecordOptions};
 
 /// The hidden directories of a home directory into which package managers install.
 const PACKAGE_DIRECTORIES: [&str; 5] =
@@ -43,7 +43,10 @@ impl Access {
             implied.push(directory.into());
         }
         for directory in env::split_paths(&env::var_os("PATH").unwrap_or_default()) {
-            implied.push(directory.join(".."));
+            // Applications keep their data beside that directory.
+            if !directory.ends_with(".local/bin") {
+                implied.push(directory.join(".."));
+            }
         }
         let mut exempt = Vec::new();
         for path in implied {
@@ -100,11 +103,10 @@ pub(crate) fn is_secret_variable(name: &str, value: &str) -> bool {
         || SECRET_ENDINGS.iter().any(|it| value.contains(&format!("{it}=")))
 }
 
-/// Returns this process's variables without likely credentials, which it names on the console.
+/// Returns this process's variables without likely credentials, and the names of those.
 pub(crate) fn select_environment(
     options: &RecordOptions,
-    console: &dyn Console,
-) -> BTreeMap<String, String> {
+) -> (BTreeMap<String, String>, Vec<String>) {
     let (mut selected, mut withheld) = (BTreeMap::new(), Vec::new());
     for (name, value) in env::vars_os() {
         let (name, value) =
@@ -115,11 +117,5 @@ pub(crate) fn select_environment(
             selected.insert(name, value);
         }
     }
-    if !withheld.is_empty() {
-        console.print(&format!(
-            "unset   {} (possible secrets; see `record.environment`)",
-            withheld.join(", ")
-        ));
-    }
-    selected
+    (selected, withheld)
 }

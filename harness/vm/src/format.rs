@@ -49,6 +49,8 @@ pub(crate) struct Manifest {
     pub(crate) files: Digests,
     /// Those of them that needed the consent of the suite.
     pub(crate) private_files: Vec<String>,
+    /// The variables that the guest did not get, for a reader who compares it with a native run.
+    pub(crate) unset_variables: Vec<String>,
 }
 
 /// The initial state of the guest.

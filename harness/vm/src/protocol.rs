@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use checker::Finding;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -109,6 +110,8 @@ pub struct Ending {
     pub error: Option<String>,
     /// Whether that error is a signal.
     pub is_interrupted: bool,
+    /// The findings of the plan's checker commands. `None`: they are still to be run.
+    pub command_findings: Option<Vec<Finding>>,
 }
 
 /// What a debugger must know about a process of a node.

@@ -74,14 +74,28 @@ impl Tools {
             self.qemu.version,
             self.kernel.image.display()
         ));
+        let (environment, unset_variables) = select_environment(&run.options);
+        if !unset_variables.is_empty() {
+            console.print(&format!(
+                "unset   {} (possible secrets; see `record.environment`)",
+                unset_variables.join(", ")
+            ));
+        }
         let job = Job {
             program: std::env::current_exe()?,
             arguments: run.arguments.clone(),
-            environment: select_environment(&run.options, console),
+            environment,
             working_directory: std::env::current_dir()?,
             run: run.directory.canonicalize()?,
             images: Image::opened(),
         };
+        for path in [&job.program, &job.working_directory, &job.run] {
+            ensure!(
+                !path.starts_with("/dev"),
+                "the guest has its own /dev, so it cannot use {}",
+                path.display()
+            );
+        }
         let boot = Boot {
             time: Timestamp::now(),
             memory_mb: run.options.memory_mb(),
@@ -98,6 +112,7 @@ impl Tools {
             parts: Digests::new(),
             files: Digests::new(),
             private_files: Vec::new(),
+            unset_variables,
         };
         let mut recorder = Recorder {
             access: Access::new(&manifest.job, &run.options)?,

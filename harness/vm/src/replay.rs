@@ -35,7 +35,12 @@ impl Recording {
     /// Opens and verifies the recording in the run directory `run`.
     pub fn open(run: &Path) -> Result<Recording> {
         let (shown, directory) = (run.display(), run.join(format::DIRECTORY));
-        ensure!(run.is_dir(), "{shown} is no run directory");
+        ensure!(
+            directory.exists()
+                || run.join("plan.yaml").exists()
+                || run.join("history.jsonl").exists(),
+            "{shown} is no run directory"
+        );
         ensure!(
             directory.exists(),
             "{shown} has no recording; try to capture its failure with `schism replay {} --record --times 10`",

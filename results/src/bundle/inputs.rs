@@ -340,7 +340,7 @@ pub(super) fn is_source(path: &Path) -> bool {
     SOURCE_EXTENSIONS.contains(&extension(path))
 }
 
-fn is_hidden(path: &Path) -> bool {
+pub(super) fn is_hidden(path: &Path) -> bool {
     path.iter().any(|name| name.as_encoded_bytes().starts_with(b"."))
 }
 

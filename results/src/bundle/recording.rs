@@ -1,9 +1,10 @@
 //! Adds the recording of a run to its bundle.
 
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use super::inputs::{is_binary, is_source};
+use super::inputs::{is_binary, is_hidden, is_source};
 use super::secrets::{has_private_key, mentions_secret};
 use super::{Bundle, Content, RECORDED};
 use crate::report::markdown::{escape, fenced};
@@ -32,10 +33,14 @@ impl Bundle {
         let is_harmless = is_code
             || original.starts_with("/usr")
             || HARMLESS_FILES.iter().any(|it| original.ends_with(it));
+        let is_restricted = copy.metadata()?.mode() & 0o044 == 0;
         let is_secret = is_private
             || self.secret_files.iter().any(|it| it == original)
             || !is_harmless
-                && (name.starts_with('.') || mentions_secret(&name) || has_private_key(copy));
+                && (name.starts_with('.')
+                    || is_restricted && is_hidden(original)
+                    || mentions_secret(&name)
+                    || has_private_key(copy));
         if !is_secret
             || self
                 .includes

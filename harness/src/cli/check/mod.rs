@@ -248,6 +248,7 @@ fn findings(
         if arguments.run_checkers {
             return Ok(judge::check_with_commands(
                 &plan,
+                None,
                 history,
                 &directory.history(),
                 &terms.budget,
@@ -326,22 +327,24 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
             format!("this run never completed; `schism check {path}` checks what it recorded")
         })
         .map_err(Failure::usage)?;
-    let verdict = judge_and_render(&directory, &info, &plan, arguments.judge, || ())?;
+    let verdict = judge_and_render(&directory, &info, &plan, None, arguments.judge, || ())?;
     Ok(exit_code(verdict))
 }
 
 /// Judges the history of a run, writes the reports, and prints the verdict. Calls `before_printing` before printing.
-/// This executes the plan's checker commands.
+/// This executes the plan's checker commands unless their findings are given.
 pub(crate) fn judge_and_render(
     directory: &RunDirectory,
     info: &RunInfo,
     plan: &Plan,
+    command_findings: Option<&[Finding]>,
     arguments: JudgeArguments,
     before_printing: impl FnOnce(),
 ) -> Result<Verdict, Failure> {
     let history = judge::read_history(&directory.history()).map_err(Failure::harness)?;
     let findings = judge::check_with_commands(
         plan,
+        command_findings,
         &history,
         &directory.history(),
         arguments.start().budget(),
@@ -358,10 +361,16 @@ pub(crate) fn judge_and_render(
 
 /// Returns whether the history of a run can be read and has a violation. Writes and prints nothing, but
 /// executes the plan's checker commands.
-pub(crate) fn is_invalid(directory: &RunDirectory, plan: &Plan, arguments: JudgeArguments) -> bool {
+pub(crate) fn is_invalid(
+    directory: &RunDirectory,
+    plan: &Plan,
+    command_findings: Option<&[Finding]>,
+    arguments: JudgeArguments,
+) -> bool {
     judge::read_history(&directory.history()).is_ok_and(|history| {
         let findings = judge::check_with_commands(
             plan,
+            command_findings,
             &history,
             &directory.history(),
             arguments.start().budget(),

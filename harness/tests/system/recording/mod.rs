@@ -71,6 +71,16 @@ fn a_random_failure_is_recorded_without_namespaces_or_fuse_and_replays_exactly()
     let script = "echo guest >file; echo $(cat file) $BYPASS_KEYSPACE/$MY_TOKEN$DSN/ $(cat /proc/sys/kernel/random/uuid); false";
     workspace.suite("random", "200ms", script);
     workspace.write("file", "host");
+    workspace.script(
+        "check",
+        r#"cat >copy; echo "{\"verdict\": \"valid\", \"summary\": \"saw $(cat file)\"}""#,
+    );
+    workspace.write(
+        "random.yaml",
+        &workspace
+            .read("random.yaml")
+            .replace("directory:", "check-command: [./check], directory:"),
+    );
     let restricted = r#"for limit in /proc/sys/user/max_*_namespaces; do echo 0 >$limit; done
         [ ! -e /dev/fuse ] || mount --bind /dev/null /dev/fuse
         exec "$0" run random.yaml --record"#;
@@ -88,8 +98,10 @@ fn a_random_failure_is_recorded_without_namespaces_or_fuse_and_replays_exactly()
         assert_has(&output, part);
     }
     assert_has(&workspace.read("runs/random/latest/history.jsonl"), "guest yes// ");
+    assert_has(&workspace.read("runs/random/latest/findings.json"), "saw guest");
     assert_eq!(workspace.read("file"), "host");
 
     workspace.suite("random", "200ms", "true");
     assert_has(&assert_replays(&workspace, "random", 1), "finally_test has changed");
+    assert!(!workspace.path("copy").exists());
 }

@@ -204,7 +204,7 @@ fn private_files_are_recorded_and_bundled_only_on_request() {
 #[ignore = "nightly"]
 fn a_guest_that_runs_out_of_memory_accuses_no_server() {
     let workspace = prepare();
-    workspace.suite("large", "200ms", "fallocate -l 1G file");
+    workspace.suite("large", "200ms", "dd if=/dev/zero of=file bs=1M count=1024");
     let suite = workspace.read("large.yaml") + "record: { memory-mb: 512 }";
     assert_has(&workspace.run_suite(&suite, "--record", 255), "raise `record.memory-mb`");
 }

@@ -48,7 +48,10 @@ fn a_replay_names_what_differs_from_the_recording_and_starts_nothing() {
         assert_has(&expect(&mut command(&workspace, "replay --exact run"), 254).err, message);
         assert!(!workspace.path("runs").exists());
     }
-    assert_has(&Workspace::empty().schism("replay --exact .", 254).err, "--record --times");
+    let workspace = Workspace::empty();
+    assert_has(&workspace.schism("replay --exact .", 254).err, "is no run directory");
+    workspace.write("plan.yaml", "");
+    assert_has(&workspace.schism("replay --exact .", 254).err, "--record --times");
 }
 
 #[test]

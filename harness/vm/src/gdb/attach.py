@@ -44,11 +44,20 @@ def report_stop(_event: "gdb.StopEvent") -> None:
         print(f"The CPU is not in {NODE['name']}, so this frame is not the server's.")
 
 
-def load_symbols(file: str, address: int) -> None:
-    with open(file, "rb") as elf:
-        is_relocated = elf.read(17)[16] == ET_DYN
-    quoted = json.dumps(file, ensure_ascii=False)
-    gdb.execute(f"add-symbol-file {quoted} -o {address if is_relocated else 0}", to_string=True)
+def load_symbols() -> None:
+    # Programs that are not position-independent overlap, so only the first of them is loaded.
+    offsets = set()
+    for mapped in NODE["objects"]:
+        if not mapped["file"]:
+            print(f"{mapped['name']} was created during the run, so its symbols are missing.")
+            continue
+        with open(mapped["file"], "rb") as elf:
+            header = elf.read(17)
+        offset = mapped["address"] if header[-1] == ET_DYN else 0
+        if header.startswith(b"\x7fELF") and offset not in offsets:
+            offsets.add(offset)
+            quoted = json.dumps(mapped["file"], ensure_ascii=False)
+            gdb.execute(f"add-symbol-file {quoted} -o {offset}", to_string=True)
 
 
 def attach() -> None:
@@ -62,9 +71,7 @@ def attach() -> None:
         gdb.execute(f"set may-{action} off")
     gdb.execute("set remotetimeout 60")
     gdb.execute(f"target remote {DIRECTORY / 'socket'}", to_string=True)
-    for mapped in NODE["objects"]:
-        if mapped["file"]:
-            load_symbols(mapped["file"], mapped["address"])
+    load_symbols()
     InNode("in_node")
     gdb.events.breakpoint_created.connect(restrict)
     # gdb sends no event for a dprintf.

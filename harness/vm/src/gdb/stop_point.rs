@@ -1,10 +1,11 @@
-//! Chooses the operation at which a replay stops, and the process whose symbols gdb loads.
+//! Chooses the operation at which a replay stops, and the processes whose symbols gdb loads.
 
+use std::cmp::Reverse;
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use checker::{History, Operation, Value};
 use jiff::Timestamp;
 use serde_json::json;
@@ -33,7 +34,8 @@ impl Recording {
             .or(operation.node.as_deref())
             .context("the operation names no node; choose one with --node")?;
         let began = Duration::from_nanos(operation.began);
-        let processes = self.find_server(node, results::load_info(&self.run)?.started + began)?;
+        let processes =
+            self.find_processes(node, results::load_info(&self.run)?.started + began)?;
         let (mut objects, mut tags) = (Vec::new(), Vec::new());
         for process in &processes {
             let tag = json!({ "address": process.tag_address, "value": process.tag });
@@ -83,23 +85,20 @@ impl Recording {
             .with_context(|| format!("history.jsonl has no operation of a client on line {line}"))
     }
 
-    /// Returns the largest process of `node` at `time`, or after its next start, and then all its processes with the same program.
-    fn find_server(&self, node: &str, time: Timestamp) -> Result<Vec<Process>> {
+    /// Returns the processes of `node` at `time`, the largest first, and then those that start later.
+    fn find_processes(&self, node: &str, time: Timestamp) -> Result<Vec<Process>> {
         let mut processes: Vec<Process> =
             serde_json::from_slice(&fs::read(self.part(format::PROCESSES))?)?;
         processes.retain(|it| {
             it.node == node && it.last_seen + 2 * POLL_INTERVAL >= time && !it.objects.is_empty()
         });
-        let rank = |it: &Process| (it.first_seen <= time + 2 * POLL_INTERVAL, it.resident_pages);
-        let largest = (0..processes.len()).max_by_key(|&index| rank(&processes[index]));
-        processes.swap(
-            0,
-            largest.with_context(|| {
-                format!("no node {node} runs at or after that operation; see --node")
-            })?,
+        ensure!(
+            !processes.is_empty(),
+            "no node {node} was seen at or after that operation; see --at and --node"
         );
-        let program = processes[0].objects[0].path.clone();
-        processes.retain(|it| it.objects[0].path == program);
+        processes.sort_by_key(|it| {
+            (it.first_seen.max(time + 2 * POLL_INTERVAL), Reverse(it.resident_pages))
+        });
         Ok(processes)
     }
 
