@@ -1,4 +1,4 @@
-//! Recordings that take minutes. `cargo ci nightly recording` runs them.
+//! Recordings that take minutes. `cargo ci slow` skips this module, and `cargo ci nightly recording` runs it.
 
 use std::fs;
 use std::os::unix::process::CommandExt;
@@ -37,10 +37,10 @@ fn debug(workspace: &Workspace, options: &str, commands: &str, code: i32) -> Str
 }
 
 #[test]
-#[ignore = "nightly"]
+#[ignore = "slow tier"]
 fn etcd_has_a_stale_read_that_another_user_replays_from_a_bundle() {
     require::root();
-    let workspace = record_etcd("3.4.23", "--seeds 4 --jobs 1 --fail-fast", 1);
+    let workspace = record_etcd("3.4.23", "--seeds 8 --jobs 1 --fail-fast", 1);
     let run = shell(&workspace, "dirname results/*/*/recording");
     workspace.schism(&format!("bundle {run} --recording --out bug.tar.gz"), 0);
     let recipient = Workspace::empty();
@@ -60,7 +60,7 @@ fn etcd_has_a_stale_read_that_another_user_replays_from_a_bundle() {
 }
 
 #[test]
-#[ignore = "nightly"]
+#[ignore = "slow tier"]
 fn etcd_before_the_bug_is_valid_and_its_recording_is_not_kept() {
     let workspace = record_etcd("3.4.16", "--seeds 1", 0);
     assert_eq!(shell(&workspace, "find results -name recording"), "");
@@ -89,7 +89,7 @@ fn record_etcd(version: &str, options: &str, code: i32) -> Workspace {
 }
 
 #[test]
-#[ignore = "nightly"]
+#[ignore = "slow tier"]
 fn python_shows_a_native_failure_again_and_is_valid_once_fixed() {
     require::target(&["python3"]);
     let workspace = prepare();
@@ -108,7 +108,7 @@ fn python_shows_a_native_failure_again_and_is_valid_once_fixed() {
 }
 
 #[test]
-#[ignore = "nightly"]
+#[ignore = "slow tier"]
 fn gdb_stops_only_in_the_chosen_node_of_the_bundled_store() {
     let workspace = prepare();
     workspace.schism("run stale-reads --record --seed 1", 1);
@@ -121,7 +121,7 @@ fn gdb_stops_only_in_the_chosen_node_of_the_bundled_store() {
 }
 
 #[test]
-#[ignore = "nightly"]
+#[ignore = "slow tier"]
 fn an_image_loses_writes_without_fsync_and_none_with_it() {
     require::programs(&["redis-server", "redis-cli"]);
     let workspace = prepare();
@@ -146,7 +146,7 @@ fn an_image_loses_writes_without_fsync_and_none_with_it() {
 }
 
 #[test]
-#[ignore = "nightly"]
+#[ignore = "slow tier"]
 fn a_divergence_is_an_error_that_names_its_first_line() {
     let workspace = prepare();
     workspace.suite("bad", "200ms", "echo first; false");
@@ -167,7 +167,7 @@ fn a_divergence_is_an_error_that_names_its_first_line() {
 }
 
 #[test]
-#[ignore = "nightly"]
+#[ignore = "slow tier"]
 fn an_interrupted_recording_keeps_its_violation_and_replays() {
     let workspace = prepare();
     workspace.suite("bad", "1h", "false");
@@ -179,7 +179,7 @@ fn an_interrupted_recording_keeps_its_violation_and_replays() {
 }
 
 #[test]
-#[ignore = "nightly"]
+#[ignore = "slow tier"]
 fn private_files_are_recorded_and_bundled_only_on_request() {
     let (workspace, home) = (prepare(), Workspace::empty());
     shell(&home, "echo private >login; ln -s login .login");
@@ -201,7 +201,7 @@ fn private_files_are_recorded_and_bundled_only_on_request() {
 }
 
 #[test]
-#[ignore = "nightly"]
+#[ignore = "slow tier"]
 fn a_guest_that_runs_out_of_memory_accuses_no_server() {
     let workspace = prepare();
     workspace.suite("large", "200ms", "dd if=/dev/zero of=file bs=1M count=1024");
@@ -210,7 +210,7 @@ fn a_guest_that_runs_out_of_memory_accuses_no_server() {
 }
 
 #[test]
-#[ignore = "nightly"]
+#[ignore = "slow tier"]
 fn the_guest_offers_what_servers_expect_of_a_machine() {
     require::program("python3");
     let workspace = prepare();
@@ -236,7 +236,7 @@ os.system(f'ln -sf file {home}/link')
 }
 
 #[test]
-#[ignore = "nightly"]
+#[ignore = "slow tier"]
 fn gdb_stops_before_a_crash() {
     require::programs(&["redis-server", "redis-cli"]);
     let workspace = prepare();
