@@ -233,13 +233,13 @@ fn healthy_replicas_of_postgres_show_long_forks_and_its_primary_alone_does_not()
     let widen = |suite: String| replaced(&suite, "target: postgres", WIDE_COMMIT_RACE);
     let run = |time| embedded("postgres-long-fork", |suite| replaced(&widen(suite), "10s", time));
     let mut runs = ["10s", "60s"].into_iter().map(run);
-    let (code, said) = runs.find(|(code, _)| *code != Some(0)).expect("a run finds the race");
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("(long fork)"), "{said}");
-    let (code, said) = embedded("postgres-long-fork", |suite| {
+    let (code, output) = runs.find(|(code, _)| *code != Some(0)).expect("a run finds the race");
+    assert_eq!(code, Some(1), "{output}");
+    assert!(output.contains("(long fork)"), "{output}");
+    let (code, output) = embedded("postgres-long-fork", |suite| {
         replaced(&widen(suite), ", replica-reads: true", "")
     });
-    assert_eq!(code, Some(0), "{said}");
+    assert_eq!(code, Some(0), "{output}");
 }
 
 #[test]
