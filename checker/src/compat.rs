@@ -1,4 +1,4 @@
-//! Deprecated names that keep programs written against commit f72168b compiling.
+//! Former names that keep programs written against earlier releases compiling.
 //!
 //! `cargo ci semver` checks that none is missing. `ci/semver-exceptions.txt` lists the changes that
 //! an alias cannot undo.
@@ -8,10 +8,22 @@
 use crate::event::Function;
 use crate::ledger::{Datum, Entry, Ledger};
 use crate::model::ModelName;
-use crate::promise::Promise;
+use crate::properties::Promise;
 
-/// Former items of [`crate::promise`], which re-exports them.
-pub(crate) mod in_promise {
+/// The former name of [`crate::checkers`].
+pub mod judge {
+    pub use crate::checkers::*;
+}
+
+/// The former name of [`crate::selection`].
+pub mod panel {
+    pub use crate::selection::{check_all, for_history, inactivity, usual_promise};
+}
+
+/// The former name of [`crate::properties`].
+pub mod promise {
+    pub use crate::properties::{NoSuchPromise, Promise};
+
     #[doc(hidden)]
     #[deprecated = "use `checker::Terms`"]
     pub type Terms = crate::Terms;

@@ -2,8 +2,8 @@
 //!
 //! JSON, CSV, URLs and the names and types of JUnit cases keep the identifier.
 
+pub use crate::checkers::objects::{Effect, object_effect, object_operation};
 pub use crate::histories::prose::{group_digits, pluralize};
-pub use crate::judge::objects::{Effect, object_effect, object_operation};
 
 /// Returns the display name of an anomaly.
 pub fn anomaly(identifier: &str) -> &str {

@@ -12,61 +12,74 @@
 //! ```text
 //! file --format--> History --Checker::check--> Finding --worst wins--> Verdict
 //!
-//! checker                   question                                        modules
-//! judge::Linearizability    does one order of all operations respect        origin; zones;
-//!                           real time?                                      model, search; naming
-//! judge::Sequential         does one order respect every process?           orders
-//! judge::Causal, Sessions   are the causes of a write visible before it?    orders
-//! judge::Transactions       which isolation levels do transactions allow?   isolation
-//! judge::Bank               do transfers leave the total as it is?
-//! judge::StaleReads         do reads return what was acknowledged before?   durability, zones
-//! judge::Staleness          how far behind were reads?                      zones, pbs
-//! judge::LostWrites         are acknowledged writes still there at the end? durability
-//! judge::SetFull            what became of every element of a set?          durability
-//! judge::Eventual           do the final reads hold every update?           durability
-//! judge::FalseSiblings      are all siblings concurrent?                    durability
-//! judge::Resurrection       do deleted values stay deleted?                 durability
-//! judge::Convergence        do all replicas hold the same data?             durability
-//! judge::Availability       which sides of a partition answer?              cut, sides, refusal
-//! judge::Service, Liveness  how much was answered; do answers resume?       service
-//! judge::Uninterrupted      are clients always answered?                    service
-//! judge::Pipelines          did pipelined commands take effect in order?
-//! judge::Recovery           did the cluster recover after the last fault?
-//! judge::Crashes            did any node end by itself?
-//! judge::Quiescence         were the replicas at rest before they were read?
-//! judge::Faults, Activity   did faults take effect; were there operations to check?
-//! judge::Reaping            were tombstones reaped, in a suite about that?
-//! judge::Scaling            did the cluster grow or shrink, in a suite about that?
-//! judge::Starvation         did nodes wait for a processor or for their disk?
+//! checker            question                                        modules
+//! Linearizability    does one order of all operations respect        origin; zones;
+//!                    real time?                                      model, search; naming
+//! Sequential         does one order respect every process?           orders
+//! Causal, Sessions   are the causes of a write visible before it?    orders
+//! Transactions       which isolation levels do transactions allow?   isolation
+//! Bank               do transfers leave the total as it is?
+//! StaleReads         do reads return what was acknowledged before?   durability, zones
+//! Staleness          how far behind were reads?                      zones, pbs
+//! LostWrites         are acknowledged writes still there at the end? durability
+//! SetFull            what became of every element of a set?          durability
+//! Eventual           do the final reads hold every update?           durability
+//! FalseSiblings      are all siblings concurrent?                    durability
+//! Resurrection       do deleted values stay deleted?                 durability
+//! Convergence        do all replicas hold the same data?             durability
+//! Availability       which sides of a partition answer?              cut, sides, refusal
+//! Service, Liveness  how much was answered; do answers resume?       service
+//! Uninterrupted      are clients always answered?                    service
+//! Pipelines          did pipelined commands take effect in order?
+//! Recovery           did the cluster recover after the last fault?
+//! Crashes            did any node end by itself?
+//! Quiescence         were the replicas at rest before they were read?
+//! Faults, Activity   did faults take effect; were there operations to check?
+//! Reaping            were tombstones reaped, in a suite about that?
+//! Scaling            did the cluster grow or shrink, in a suite about that?
+//! Starvation         did nodes wait for a processor or for their disk?
 //! ```
+//!
+//! Each layer imports only those before it: histories and their [formats](mod@format), algorithms,
+//! [`checkers`], the [`properties`] that name them, and the [`selection`] of properties for a history.
 //!
 //! Checkers compute with a [`ledger`], a compact table of operations. A [`certificate`] lets others
 //! verify a verdict. Start reading with [`zones`], which decides registers with unique values, then
 //! [`search`], which decides everything else.
 
+mod algorithms;
 mod compat;
-mod components;
 #[doc(hidden)]
 pub mod display_name;
-mod durability;
 mod histories;
-mod isolation;
-mod linearizability;
-mod orders;
-mod service;
-mod terms;
 #[doc(hidden)]
 pub mod test_support;
 mod verdict;
 
 pub mod certificate;
+pub mod checkers;
 pub mod format;
-pub mod judge;
-pub mod panel;
-pub mod promise;
+pub mod properties;
+pub mod selection;
 
 use histories::pipeline;
 
+pub use algorithms::isolation::amount::Amount;
+pub use algorithms::isolation::bank_setup::BankSetup;
+pub use algorithms::linearizability::custom::{
+    CheckResult, Counterexample, ModelChecker, PendingOperation, SequentialModel, TypedHistory,
+    check, check_within,
+};
+pub use algorithms::linearizability::{model, pbs, search, zones};
+pub use algorithms::orders::sessions::promises::Promise as SessionPromise;
+pub use checkers::{
+    Activity, Assertions, Availability, Bank, Causal, Commands, Convergence, Crashes, Distribution,
+    Eventual, FalseSiblings, Faults, Linearizability, Liveness, LostWrites, Overdrafts, Pipelines,
+    Quiescence, Reaping, Recovery, Resurrection, Scaling, Sequential, Service, Sessions, SetFull,
+    StaleReads, Staleness, Starvation, Transactions, Uninterrupted,
+};
+#[doc(hidden)]
+pub use compat::{judge, panel, promise};
 pub use event::{Event, Function, Kind, Note, Process, Value};
 pub use fault::FaultWindow;
 pub use finding::{
@@ -76,25 +89,11 @@ pub use format::{Format, Independent, Keys, Options, Order, write_edn, write_sub
 pub use histories::mixed_types::mixed_types;
 pub use histories::{canonical, event, fault, history, keyspace, ledger, operation};
 pub use history::{History, HistoryError};
-pub use isolation::amount::Amount;
-pub use isolation::bank_setup::BankSetup;
-pub use judge::{
-    Activity, Assertions, Availability, Bank, Causal, Commands, Convergence, Crashes, Distribution,
-    Eventual, FalseSiblings, Faults, Linearizability, Liveness, LostWrites, Overdrafts, Pipelines,
-    Quiescence, Reaping, Recovery, Resurrection, Scaling, Sequential, Service, Sessions, SetFull,
-    StaleReads, Staleness, Starvation, Transactions, Uninterrupted,
-};
 pub use keyspace::Keyspace;
 pub use level::{ClientOrder, Isolation, Level};
-pub use linearizability::custom::{
-    CheckResult, Counterexample, ModelChecker, PendingOperation, SequentialModel, TypedHistory,
-    check, check_within,
-};
-pub use linearizability::{model, pbs, search, zones};
 pub use operation::{Operation, Outcome};
-pub use orders::sessions::promises::Promise as SessionPromise;
-pub use panel::{check_all, for_history, usual_promise};
-pub use promise::Promise;
+pub use properties::Promise;
+pub use properties::terms::Terms;
 pub use search::Budget;
-pub use terms::Terms;
+pub use selection::{check_all, for_history, usual_promise};
 pub use verdict::{finding, level, shrink};

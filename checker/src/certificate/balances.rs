@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::algorithms::isolation::amount::Amount;
+use crate::algorithms::isolation::bank_setup::BankSetup;
 use crate::event::{Function, Value};
 use crate::histories::prose::steps::key as name;
-use crate::isolation::amount::Amount;
-use crate::isolation::bank_setup::BankSetup;
 use crate::operation::Operation;
 
 /// The account, unless the read is a plain list, and its balance, unless that is nil.

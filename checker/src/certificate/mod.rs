@@ -48,12 +48,12 @@ pub use object::Kind;
 pub(crate) use verify::checked;
 pub use verify::{Refuted, verify};
 
+use crate::algorithms::isolation::bank_setup::BankSetup;
 use crate::event::Value;
 use crate::finding::{Finding, Verdict};
 use crate::history::History;
-use crate::isolation::bank_setup::BankSetup;
 use crate::operation::Operation;
-use crate::promise::Promise;
+use crate::properties::Promise;
 
 /// The claims of a checker about a history.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

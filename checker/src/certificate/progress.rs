@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use crate::event::Function;
 use crate::history::History;
 use crate::operation::{Operation, Outcome};
-use crate::promise::PROGRESS_WITHIN;
+use crate::properties::PROGRESS_WITHIN;
 
 /// Returns `Ok` if operations are answered for every node and key.
 pub(super) fn is_made(history: &History) -> Result<(), String> {

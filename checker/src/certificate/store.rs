@@ -20,7 +20,7 @@ use super::exhaust::FEW_MOST;
 use super::object::{Duty, Kind, pair};
 use crate::event::{Function, Value};
 use crate::operation::Operation;
-use crate::promise::Promise;
+use crate::properties::Promise;
 
 /// All registers of a history, with the writes that may have left each value in each key.
 pub(super) struct Store<'h> {

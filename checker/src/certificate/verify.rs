@@ -13,7 +13,7 @@ use crate::histories::prose::of_key;
 use crate::history::History;
 use crate::ledger::Datum;
 use crate::operation::Operation;
-use crate::promise::Promise;
+use crate::properties::Promise;
 
 /// Why a certificate is rejected. Line numbers start at one.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use checker::judge::Distribution;
+use checker::Distribution;
 use checker::pbs::PartialQuorum;
 use checker::{Checker, Function, History, Operation, Staleness, Value, Verdict};
 use test_size::{sample, scaled};

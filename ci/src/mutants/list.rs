@@ -4,7 +4,7 @@
 //! == linearizability by zones: zones:: corpus::
 //!
 //! a value is found although a later one had been seen
-//!     checker/src/linearizability/zones/sweep.rs: self.values[next as usize].known < start
+//!     checker/src/algorithms/linearizability/zones/sweep.rs: self.values[next as usize].known < start
 //!     => false
 //! ```
 //!

@@ -1,7 +1,7 @@
 //! Verifies claims about isolation levels by running transactions, without any graph.
 //!
 //! A valid claim lists an execution, which is run once. An invalid one lists a few transactions, of which
-//! every execution is tried. The steps come from the checker's [`Table`](crate::isolation::Table); which
+//! every execution is tried. The steps come from the checker's [`Table`](crate::algorithms::isolation::Table); which
 //! write a read saw, and all that follows from it, is worked out here again.
 
 mod execution;
@@ -14,9 +14,9 @@ use std::collections::BTreeSet;
 
 use self::execution::Execution;
 use self::recorded::Recorded;
+use crate::algorithms::isolation::Unwritten;
 use crate::event::Value;
 use crate::history::History;
-use crate::isolation::Unwritten;
 use crate::level::{ClientOrder, Level};
 
 /// How many steps are tried for a witness, times the number of its transactions.

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use super::sources::{Seen, Sources};
+use crate::algorithms::isolation::{Table, Unwritten};
 use crate::history::History;
-use crate::isolation::{Table, Unwritten};
 use crate::keyspace::Keyspace;
 use crate::level::{ClientOrder, Level};
 use crate::operation::Operation;

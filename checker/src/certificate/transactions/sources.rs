@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use crate::isolation::{Access, Key, Table, Unwritten};
+use crate::algorithms::isolation::{Access, Key, Table, Unwritten};
 use crate::ledger::Datum;
 
 /// The index for a value that no write explains.

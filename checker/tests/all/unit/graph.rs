@@ -1,4 +1,4 @@
-//! Tests `src/orders/graph.rs`.
+//! Tests `src/algorithms/orders/graph.rs`.
 
 use checker::test_support::Graph;
 

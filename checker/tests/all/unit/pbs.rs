@@ -1,4 +1,4 @@
-//! Tests `src/linearizability/pbs.rs`.
+//! Tests `src/algorithms/linearizability/pbs.rs`.
 
 use checker::pbs::PartialQuorum;
 

@@ -1,4 +1,4 @@
-//! Tests `src/judge/consistency/pipelines/observations.rs`.
+//! Tests `src/checkers/consistency/pipelines/observations.rs`.
 
 use serde_json::json;
 

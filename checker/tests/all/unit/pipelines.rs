@@ -1,4 +1,4 @@
-//! Tests `src/judge/consistency/pipelines.rs`.
+//! Tests `src/checkers/consistency/pipelines.rs`.
 
 use checker::{Checker, Finding, History, Keyspace, Pipelines, Verdict};
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! Tests `src/orders/stretches.rs`.
+//! Tests `src/algorithms/orders/stretches.rs`.
 
 use checker::test_support::Stretches;
 

@@ -1,4 +1,4 @@
-//! Tests `src/orders/writers.rs`.
+//! Tests `src/algorithms/orders/writers.rs`.
 
 use checker::test_support::last_until;
 

@@ -1,4 +1,4 @@
-//! Tests `src/linearizability/zones/numbering.rs`.
+//! Tests `src/algorithms/linearizability/zones/numbering.rs`.
 
 use checker::ledger::Datum;
 use checker::test_support::{Span, ZoneNumbering as Numbering};

@@ -40,7 +40,7 @@ pub(super) fn verified(history: &History, path: &Path) -> Result<(Promise, Verdi
     let verdict = verify(history, &certificate)
         .with_context(|| format!("{name} proves nothing about this history"))?;
     if verdict == Verdict::Valid
-        && let Some(idle) = checker::panel::inactivity(history, &[certificate.promise]).first()
+        && let Some(idle) = checker::selection::inactivity(history, &[certificate.promise]).first()
     {
         print_error(&format!("warning: {}", idle.summary));
         return Ok((certificate.promise, idle.verdict));

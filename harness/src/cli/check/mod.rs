@@ -240,7 +240,7 @@ fn findings(
         let judges: Vec<_> =
             promises.iter().map(|promise| promise.applied_to(history).checker(terms)).collect();
         let mut findings = checker::check_all(history, &judges);
-        findings.extend(checker::panel::inactivity(history, &promises));
+        findings.extend(checker::selection::inactivity(history, &promises));
         return Ok(findings);
     }
     if let Some(directory) = run {

@@ -1,4 +1,4 @@
-//! Tests `src/judge/run/availability.rs`.
+//! Tests `src/checkers/run/availability.rs`.
 
 use checker::{Availability, Checker, History, Verdict};
 

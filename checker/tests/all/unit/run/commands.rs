@@ -1,4 +1,4 @@
-//! Tests `src/judge/run/commands.rs`.
+//! Tests `src/checkers/run/commands.rs`.
 
 use checker::{Checker, Commands, Finding, History, Verdict};
 

@@ -1,4 +1,4 @@
-//! Tests `src/judge/run/crashes.rs`.
+//! Tests `src/checkers/run/crashes.rs`.
 
 use checker::{Checker, Crashes, Finding, History, Verdict};
 

@@ -1,4 +1,4 @@
-//! Tests `src/judge/run/faults.rs`.
+//! Tests `src/checkers/run/faults.rs`.
 
 use checker::{Checker, Faults, History, Verdict};
 

@@ -1,4 +1,4 @@
-//! Tests `src/judge/run/quiescence.rs`.
+//! Tests `src/checkers/run/quiescence.rs`.
 
 use checker::{Checker, History, Quiescence, Verdict};
 

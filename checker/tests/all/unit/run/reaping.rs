@@ -1,4 +1,4 @@
-//! Tests `src/judge/run/reaping.rs`.
+//! Tests `src/checkers/run/reaping.rs`.
 
 use checker::{Checker, History, Reaping, Verdict};
 

@@ -1,4 +1,4 @@
-//! Tests `src/judge/run/recovery.rs`.
+//! Tests `src/checkers/run/recovery.rs`.
 
 use checker::{Checker, Finding, History, Recovery, Verdict};
 

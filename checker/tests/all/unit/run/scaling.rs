@@ -1,4 +1,4 @@
-//! Tests `src/judge/run/scaling.rs`.
+//! Tests `src/checkers/run/scaling.rs`.
 
 use checker::{Checker, History, Scaling, Verdict};
 

@@ -1,4 +1,4 @@
-//! Tests `src/judge/run/starvation.rs`.
+//! Tests `src/checkers/run/starvation.rs`.
 
 use checker::{Checker, History, Starvation, Verdict};
 

@@ -1,0 +1,305 @@
+//! The bad patterns of causal consistency, which no causally consistent store can produce.
+//!
+//! Let co be the causal order: the order of each session, and every write before its readers,
+//! transitively. If every value read was written once, a history is *causally consistent* (CC)
+//! exactly if it has none of the first four patterns, and *causally convergent* (CCv: all sessions
+//! also agree on one order of writes) exactly if it has none of the five:
+//!
+//! ```text
+//! CyclicCO         a step causes itself
+//! ThinAirRead      a read of a value that no operation wrote
+//! WriteCOInitRead  w →co r     r returned the initial state, though w wrote its key
+//! WriteCORead      w1 →co w2 →co r     r returned w1, though w2 wrote the same key
+//! CyclicCF         co with every overwrite (w2 before w1, where w2 →co r and r returned w1) is a cycle
+//! ```
+//!
+//! Every WriteCORead is also a CyclicCF, so the components of one graph find both. A second walk,
+//! over the overwrites on cycles only, distinguishes them.
+//!
+//! Causal *memory* (WriteHBInitRead, CyclicHB) is not checked. Its happened-before relation is
+//! different for every operation and must be saturated to a fixed point, which takes cubic time or
+//! more. All patterns above take near-linear time.
+//!
+//! Source: Bouajjani, Enea, Guerraoui and Hamza, POPL 2017, Table 2 and Theorems 4 and 5.
+
+use hashbrown::{HashMap, HashSet};
+
+use crate::algorithms::orders::causality::{Met, Overwrite, certain, met};
+use crate::algorithms::orders::clocks::Halted;
+use crate::algorithms::orders::graph::Graph;
+use crate::algorithms::orders::past::path;
+use crate::algorithms::orders::registers::{Registers, Source};
+use crate::algorithms::orders::sorting::{Cycle, causal_order};
+use crate::algorithms::orders::stretches::Stretches;
+use crate::algorithms::orders::telling::{self, Telling};
+use crate::event::Function;
+use crate::finding::Anomaly;
+use crate::ledger::Entry;
+use crate::search::Budget;
+
+/// The causal consistency model to check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Causal {
+    /// Effects are never visible without their causes.
+    Consistency,
+    /// In addition, all sessions agree on one order of the writes.
+    Convergence,
+}
+
+/// At most this many anomalies of each pattern are explained.
+const EXPLAINED: usize = 8;
+
+/// Returns every bad pattern in `registers`, the first for each key, or why the walk stopped early.
+pub(crate) fn bad_patterns(
+    registers: &Registers<'_>,
+    promise: Causal,
+    budget: &Budget,
+) -> Result<Vec<Anomaly>, Halted> {
+    let mut anomalies = thin_air_reads(registers);
+    let order = match causal_order(registers) {
+        Ok(order) => order,
+        Err(cycle) => {
+            anomalies.push(cyclic_co(registers, &cycle));
+            return Ok(anomalies);
+        }
+    };
+    let Met { overwrites, initial } = met(registers, &order, budget)?;
+    let reads = first_of_keys(registers, initial, |(read, _)| *read);
+    anomalies.extend(reads.iter().map(|(read, _)| write_co_init_read(registers, *read)));
+    let later = overwrites.iter().map(|overwrite| (overwrite.lost, overwrite.kept));
+    let stretches = Stretches::of(&order, later);
+    if stretches.is_empty() {
+        return Ok(anomalies);
+    }
+    let conflicts = Conflicts::of(registers, overwrites, &stretches);
+    let on_cycles = conflicts.on_cycles();
+    if on_cycles.is_empty() {
+        return Ok(anomalies);
+    }
+    let wrong = certain(registers, &order, on_cycles, budget)?;
+    let named: HashSet<u32> =
+        wrong.iter().map(|overwrite| conflicts.component[overwrite.lost as usize]).collect();
+    let reads = first_of_keys(registers, wrong.clone(), |overwrite| overwrite.read);
+    anomalies.extend(reads.into_iter().map(|overwrite| {
+        let between = wrong.iter().filter(|other| other.kept == overwrite.kept);
+        let between: HashSet<u32> = between.map(|other| other.lost).collect();
+        write_co_read(registers, overwrite, &between)
+    }));
+    if promise == Causal::Convergence {
+        let cycles = conflicts.graph.cycles(|_| true).into_iter();
+        let unnamed = |cycle: &Vec<u32>| !named.contains(&conflicts.component[cycle[0] as usize]);
+        let cycles = cycles.filter(unnamed).take(EXPLAINED);
+        anomalies.extend(cycles.map(|cycle| conflicts.cyclic_cf(cycle)));
+    }
+    Ok(anomalies)
+}
+
+/// Keeps the first of `found` for each key, by the completion of its read.
+fn first_of_keys<T: Copy>(
+    registers: &Registers<'_>,
+    mut found: Vec<T>,
+    read: impl Fn(&T) -> u32,
+) -> Vec<T> {
+    found.sort_by_key(|found| registers.entry(read(found)).completed);
+    let mut keys = HashSet::new();
+    found.retain(|found| keys.insert(registers.step(read(found)).key));
+    found.truncate(EXPLAINED);
+    found
+}
+
+/// Returns the first read of each key whose value no operation can have written.
+pub(crate) fn thin_air_reads(registers: &Registers<'_>) -> Vec<Anomaly> {
+    let ledger = registers.ledger();
+    let mut keys = HashSet::new();
+    let firsts = registers.thin_air.iter().filter(|read| keys.insert(ledger.entry(**read).key));
+    firsts.take(EXPLAINED).map(|read| thin_air_read(registers, *read)).collect()
+}
+
+fn thin_air_read(registers: &Registers<'_>, read: u32) -> Anomaly {
+    let ledger = registers.ledger();
+    let asked = ledger.entry(read);
+    let pair = ledger.words().members(asked.argument);
+    let found = pair.and_then(|pair| pair.first().copied()).unwrap_or(asked.reply);
+    let value = crate::histories::prose::shorten(&ledger.value(found));
+    let writes = |entry: &Entry| {
+        let pair = ledger.words().members(entry.argument);
+        let swaps = *ledger.function(entry) == Function::Cas;
+        let left =
+            if swaps { pair.and_then(|pair| pair.get(1).copied()) } else { Some(entry.argument) };
+        entry.key == asked.key && ledger.was_declined(entry) && left == Some(found)
+    };
+    let failed = ledger.entries().iter().position(writes).map(|number| number as u32);
+    let step = registers.steps.binary_search_by_key(&read, |step| step.entry);
+    let step = step.expect("every read with a reply is a step") as u32;
+    telling::anomaly_beside(registers, "ThinAirRead", [step], failed, |telling| {
+        let reader = telling.label(step);
+        match failed.map(|failed| telling.label_of_entry(failed)) {
+            Some(failed) => format!(
+                "Then {failed} failed, so it never took effect. However {reader} returned \
+                 {value}, and no other operation wrote it: a contradiction."
+            ),
+            None => format!(
+                "However {reader} returned {value}, which no operation ever wrote: a contradiction."
+            ),
+        }
+    })
+}
+
+/// Explains steps that cause themselves.
+pub(crate) fn cyclic_co(registers: &Registers<'_>, Cycle(cycle): &Cycle) -> Anomaly {
+    telling::anomaly(registers, "CyclicCO", cycle.iter().copied(), |telling| {
+        let (first, last) = (cycle[0], cycle[cycle.len() - 1]);
+        if first == last {
+            let label = telling.label(first);
+            return format!(
+                "However {label} read {}, which only {label} itself wrote: a contradiction.",
+                telling.value(first)
+            );
+        }
+        format!(
+            "Then {}. However {}: a contradiction.",
+            telling.causes(cycle),
+            telling.cause(last, first)
+        )
+    })
+}
+
+fn write_co_init_read(registers: &Registers<'_>, read: u32) -> Anomaly {
+    let key = registers.step(read).key;
+    let is_goal = |step: u32| registers.step(step).key == key && registers.step(step).writes;
+    let path = path(registers, read, is_goal).expect("the walk met a write in its past");
+    telling::anomaly(registers, "WriteCOInitRead", path.iter().copied(), |telling| {
+        let (write, reader) = (telling.label(path[0]), telling.label(read));
+        format!(
+            "Then {}. So {write} is in the past of {reader}. However {reader} returned {}, the \
+             key's initial value: a contradiction.",
+            telling.causes(&path),
+            telling.value(read)
+        )
+    })
+}
+
+/// Explains a read of an overwritten value. `between` are the writes known to come after the one
+/// that was returned.
+fn write_co_read(
+    registers: &Registers<'_>,
+    Overwrite { kept, read, .. }: Overwrite,
+    between: &HashSet<u32>,
+) -> Anomaly {
+    // Of the writes in between, takes one with the fewest steps to the read.
+    let lost_to_read = path(registers, read, |step| between.contains(&step))
+        .expect("the walk met a write between in the past of the read");
+    let lost = lost_to_read[0];
+    let kept_to_lost =
+        path(registers, lost, |step| step == kept).expect("the lost write follows the kept one");
+    let steps = kept_to_lost.iter().chain(&lost_to_read).copied();
+    telling::anomaly(registers, "WriteCORead", steps, |telling| {
+        let (kept_label, lost_label, reader) =
+            (telling.label(kept), telling.label(lost), telling.label(read));
+        let through: Vec<u32> = kept_to_lost.iter().chain(&lost_to_read[1..]).copied().collect();
+        format!(
+            "Then {}. So {kept_label} was overwritten by {lost_label} in the past of {reader}. However \
+             {reader} returned {}, the value of {kept_label}: a contradiction.",
+            telling.causes(&through),
+            telling.value(read)
+        )
+    })
+}
+
+/// The causal order with every overwrite, as one graph of the stretches in which they can conflict.
+struct Conflicts<'r, 'l> {
+    registers: &'r Registers<'l>,
+    overwrites: Vec<Overwrite>,
+    graph: Graph,
+    component: Vec<u32>,
+}
+
+impl<'r, 'l> Conflicts<'r, 'l> {
+    fn of(
+        registers: &'r Registers<'l>,
+        overwrites: Vec<Overwrite>,
+        stretches: &Stretches,
+    ) -> Conflicts<'r, 'l> {
+        let mut edges = stretches.causes(registers);
+        let later = overwrites.iter().map(|overwrite| (overwrite.lost, overwrite.kept));
+        edges.extend(later.filter(|(lost, kept)| stretches.joins(*lost, *kept)));
+        let graph = Graph::of(registers.steps.len(), &edges);
+        let component = graph.components();
+        Conflicts { registers, overwrites, graph, component }
+    }
+
+    fn is_on_cycle(&self, overwrite: &Overwrite) -> bool {
+        self.component[overwrite.lost as usize] == self.component[overwrite.kept as usize]
+    }
+
+    fn on_cycles(&self) -> Vec<Overwrite> {
+        self.overwrites.iter().copied().filter(|overwrite| self.is_on_cycle(overwrite)).collect()
+    }
+
+    /// Maps the overwrites in the component of `member` to the reads that prove them.
+    fn reads_of(&self, member: u32) -> HashMap<(u32, u32), u32> {
+        let component = self.component[member as usize];
+        let own = self.overwrites.iter().filter(|overwrite| {
+            self.is_on_cycle(overwrite) && self.component[overwrite.lost as usize] == component
+        });
+        own.map(|overwrite| ((overwrite.lost, overwrite.kept), overwrite.read)).collect()
+    }
+
+    fn cyclic_cf(&self, cycle: Vec<u32>) -> Anomaly {
+        let reads = self.reads_of(cycle[0]);
+        let cycle = self.without_detours(cycle);
+        let edges: Vec<(u32, u32)> =
+            (0..cycle.len()).map(|at| (cycle[at], cycle[(at + 1) % cycle.len()])).collect();
+        let is_cause = |first: u32, second: u32| {
+            self.registers.is_session_order(first, second)
+                || self.registers.step(second).reads == Source::Of(first)
+        };
+        let proofs: Vec<Option<Vec<u32>>> = edges
+            .iter()
+            .map(|&(first, second)| {
+                let read = if is_cause(first, second) { None } else { reads.get(&(first, second)) };
+                read.and_then(|read| path(self.registers, *read, |step| step == first))
+            })
+            .collect();
+        let steps = cycle.iter().chain(proofs.iter().flatten().flatten()).copied();
+        telling::anomaly(self.registers, "CyclicCF", steps, |telling| {
+            let mut told: Vec<String> = edges
+                .iter()
+                .zip(&proofs)
+                .map(|(edge, proof)| told(telling, *edge, proof.as_deref()))
+                .collect();
+            let last = told.pop().unwrap_or_default();
+            format!("Then {}. However {last}: a contradiction.", told.join("; "))
+        })
+    }
+
+    /// Removes steps from `cycle` if their neighbours belong to the same session in the right
+    /// order.
+    fn without_detours(&self, mut cycle: Vec<u32>) -> Vec<u32> {
+        let mut at = 0;
+        while cycle.len() > 2 && at < cycle.len() {
+            let (middle, after) = ((at + 1) % cycle.len(), (at + 2) % cycle.len());
+            if self.registers.is_session_order(cycle[at], cycle[after]) {
+                cycle.remove(middle);
+                at = 0;
+            } else {
+                at += 1;
+            }
+        }
+        cycle
+    }
+}
+
+/// Explains why the first step of `edge` comes before the second: a cause, or an overwrite with its
+/// `proof`.
+fn told(telling: &Telling<'_, '_>, edge: (u32, u32), proof: Option<&[u32]>) -> String {
+    let Some(proof) = proof else { return telling.cause(edge.0, edge.1) };
+    let read = proof[proof.len() - 1];
+    let (lost, kept, reader) = (telling.label(edge.0), telling.label(edge.1), telling.label(read));
+    format!(
+        "{lost} comes before {kept}, because {lost} is in the past of {reader} ({}), which returned {}, \
+         the value of {kept}",
+        telling.causes(proof),
+        telling.value(read)
+    )
+}

@@ -1,0 +1,94 @@
+//! Combines the results for a whole store into one finding: a verdict, one summary, the anomalies
+//! in order.
+
+use crate::algorithms::orders::registers::Registers;
+use crate::finding::{Anomaly, Finding, Verdict};
+use crate::histories::prose::{count, of_key};
+use crate::keyspace::Keyspace;
+
+/// A summary gives at most this many reasons, and counts the others.
+const NAMED: usize = 3;
+
+/// The results for a store so far.
+pub(crate) struct Ruling {
+    judged: usize,
+    sums: String,
+    open: Vec<String>,
+    anomalies: Vec<Anomaly>,
+    notes: Vec<String>,
+}
+
+impl Ruling {
+    /// Starts with the reasons why parts of `registers` cannot be checked.
+    pub(crate) fn of(registers: &Registers<'_>) -> Ruling {
+        let sessions = count(registers.sessions.len(), "session");
+        let (keys, steps) = (registers.keys.len(), registers.steps.len());
+        let sums = format!("{}, {sessions}, {}", count(keys, "key"), count(steps, "operation"));
+        let unjudged = registers.unjudged.iter();
+        let open = unjudged.map(|(key, why)| of_key(registers.name(*key), why)).collect();
+        Ruling { judged: steps, sums, open, anomalies: Vec::new(), notes: Vec::new() }
+    }
+
+    /// Adds violations.
+    pub(crate) fn broken(&mut self, anomalies: Vec<Anomaly>) {
+        self.anomalies.extend(anomalies);
+    }
+
+    /// Adds a reason why something could not be checked.
+    pub(crate) fn open(&mut self, why: String) {
+        self.open.push(why);
+    }
+
+    /// Adds a remark to the summary.
+    pub(crate) fn note(&mut self, what: String) {
+        self.notes.push(what);
+    }
+
+    fn verdict(&self) -> Verdict {
+        match (self.anomalies.is_empty(), self.open.is_empty() && self.judged > 0) {
+            (false, _) => Verdict::Invalid,
+            (true, true) => Verdict::Valid,
+            (true, false) => Verdict::Unknown,
+        }
+    }
+
+    /// Returns the finding of `checker`. The summary uses `good` for a store that kept the promise.
+    pub(crate) fn finding(mut self, checker: &str, keyspace: &Keyspace, good: &str) -> Finding {
+        // Earliest first, by the last line of the witness: that is where the violation became
+        // certain.
+        self.anomalies.sort_by_key(|anomaly| {
+            let lines = anomaly.witness.iter().map(|operation| operation.completed);
+            (lines.max().flatten(), anomaly.key.clone())
+        });
+        let verdict = self.verdict();
+        let mut parts = Vec::new();
+        match verdict {
+            Verdict::Valid => parts.push(good.to_owned()),
+            Verdict::Unknown if self.judged > 0 => {
+                parts.push(format!("no violation found, but not proven {good}"));
+            }
+            Verdict::Unknown => parts.push("nothing was checked".to_owned()),
+            Verdict::Invalid => parts.push(format!("not {good} ({})", self.names())),
+        }
+        parts.append(&mut self.notes);
+        if !self.open.is_empty() {
+            let more = if self.open.len() > NAMED { "; …" } else { "" };
+            let first = self.open[..self.open.len().min(NAMED)].join("; ");
+            parts.push(format!("unknown: {first}{more}"));
+        }
+        Finding::new(checker, verdict, format!("{}: {}", self.sums, parts.join("; ")))
+            .in_keyspace(keyspace)
+            .with_anomalies(self.anomalies)
+    }
+
+    /// Returns the distinct names of the anomalies, earliest first.
+    fn names(&self) -> String {
+        let mut names: Vec<&str> = Vec::new();
+        for anomaly in &self.anomalies {
+            if !names.contains(&anomaly.name.as_str()) {
+                names.push(&anomaly.name);
+            }
+        }
+        names.join(", ")
+    }
+}

@@ -1,0 +1,300 @@
+//! Decides which guarantees a contradiction breaks, and explains it.
+//!
+//! A contradiction is a cycle of constraints, a read of the initial state after a write of its key,
+//! or writes that follow each other in a cycle. It breaks all the guarantees together that its
+//! constraints come from. For each key, it is reported only if no smaller set of guarantees is
+//! broken.
+
+use hashbrown::HashMap;
+
+use crate::algorithms::orders::patterns::cyclic_co;
+use crate::algorithms::orders::registers::{Registers, Source};
+use crate::algorithms::orders::sessions::arrows::{Arrow, Arrows, Fault, Ground};
+use crate::algorithms::orders::sessions::promises::Promise;
+use crate::algorithms::orders::sessions::way::{Link, way, way_to_write};
+use crate::algorithms::orders::telling::{self, Telling};
+use crate::finding::Anomaly;
+use crate::histories::prose::enumerate;
+
+/// At most this many anomalies of each name are explained.
+const EXPLAINED: usize = 8;
+
+/// The anomalies reported so far.
+pub(crate) struct Blame<'r, 'l> {
+    registers: &'r Registers<'l>,
+    /// For each key, the sets of guarantees that were reported as broken.
+    known: HashMap<u32, Vec<Vec<Promise>>>,
+    anomalies: Vec<Anomaly>,
+}
+
+/// A constraint between two writes. If its reason is that a server held the first, `way` explains
+/// why.
+struct Edge {
+    arrow: Arrow,
+    way: Vec<Link>,
+}
+
+impl<'r, 'l> Blame<'r, 'l> {
+    /// Starts without any anomaly.
+    pub(crate) fn of(registers: &'r Registers<'l>) -> Blame<'r, 'l> {
+        Blame { registers, known: HashMap::new(), anomalies: Vec::new() }
+    }
+
+    /// Returns all anomalies.
+    pub(crate) fn into_anomalies(self) -> Vec<Anomaly> {
+        self.anomalies
+    }
+
+    /// Reports every contradiction in `arrows`.
+    pub(crate) fn tell(&mut self, arrows: &Arrows<'_, '_>) {
+        for fault in &arrows.faults {
+            if self.is_new(fault.read, &[fault.promise]) {
+                self.push(before_initial(self.registers, *fault));
+            }
+        }
+        for arrow in &arrows.self_edges {
+            self.tell_cycle(&[Edge { arrow: *arrow, way: Vec::new() }]);
+        }
+        let cycles = arrows.cycles();
+        let first = |arrow: &Arrow| ((arrow.tail, arrow.head), *arrow);
+        let drawn: HashMap<(u32, u32), Arrow> = if cycles.is_empty() {
+            HashMap::new()
+        } else {
+            arrows.drawn.iter().rev().map(first).collect()
+        };
+        for cycle in cycles {
+            self.tell_cycle(&edges(arrows, &cycle, &drawn));
+        }
+        for read in &arrows.bare {
+            self.tell_bare(arrows.promises, *read);
+        }
+        if let Some(circle) = &arrows.circle
+            && self.is_new(circle.0[0], &[Promise::WritesFollowReads])
+        {
+            let name = Promise::WritesFollowReads.name();
+            self.push(Anomaly { name: name.to_owned(), ..cyclic_co(self.registers, circle) });
+        }
+    }
+
+    /// Whether no subset of `promises` was already reported as broken for the key of `step`.
+    /// Records `promises` if so.
+    fn is_new(&mut self, step: u32, promises: &[Promise]) -> bool {
+        let known = self.known.entry(self.registers.step(step).key).or_default();
+        let explains = |fewer: &Vec<Promise>| fewer.iter().all(|one| promises.contains(one));
+        if known.iter().any(explains) {
+            return false;
+        }
+        known.push(promises.to_vec());
+        true
+    }
+
+    fn push(&mut self, anomaly: Anomaly) {
+        let same = self.anomalies.iter().filter(|known| known.name == anomaly.name);
+        if same.count() < EXPLAINED {
+            self.anomalies.push(anomaly);
+        }
+    }
+
+    fn tell_cycle(&mut self, edges: &[Edge]) {
+        let promises = in_order(edges.iter().flat_map(|edge| {
+            let own = match edge.arrow.ground {
+                Ground::Promise(promise) => Some(promise),
+                Ground::Swap | Ground::RealTime | Ground::Held | Ground::Accepted => None,
+            };
+            own.into_iter().chain(edge.way.iter().map(|link| link.promise))
+        }));
+        if self.is_new(edges[0].arrow.tail, &promises) {
+            self.push(cyclic(self.registers, &promises, edges));
+        }
+    }
+
+    /// Reports a read of the initial state by a server that held a write of the key.
+    fn tell_bare(&mut self, promises: &[Promise], read: u32) {
+        let registers = self.registers;
+        let key = registers.step(read).key;
+        let is_goal = |write: u32| registers.step(write).key == key;
+        let (write, links) =
+            way(registers, promises, read, is_goal).expect("the server holds a write of the key");
+        let broken = in_order(links.iter().map(|link| link.promise));
+        if !self.is_new(read, &broken) {
+            return;
+        }
+        let steps = [write, read].into_iter().chain(steps_of(registers, &links));
+        self.push(telling::anomaly(registers, &name(&broken), steps, |telling| {
+            format!(
+                "Then {}. However {} returned {}, the key's initial value: a contradiction.",
+                holds(telling, write, read, &links),
+                telling.label(read),
+                telling.value(read)
+            )
+        }));
+    }
+}
+
+fn in_order(promises: impl Iterator<Item = Promise>) -> Vec<Promise> {
+    let mut promises: Vec<Promise> = promises.collect();
+    promises.sort_unstable();
+    promises.dedup();
+    promises
+}
+
+fn name(promises: &[Promise]) -> String {
+    let names: Vec<&str> = promises.iter().map(|promise| promise.name()).collect();
+    if names.is_empty() { "cyclic version order".to_owned() } else { names.join(" + ") }
+}
+
+/// Returns the steps in `links`, with the writes that their reads returned.
+fn steps_of(registers: &Registers<'_>, links: &[Link]) -> Vec<u32> {
+    let steps = links.iter().flat_map(|link| {
+        let source = match (link.promise, registers.step(link.first).reads) {
+            (Promise::MonotonicReads | Promise::WritesFollowReads, Source::Of(write)) => {
+                Some(write)
+            }
+            _ => None,
+        };
+        [link.first, link.second].into_iter().chain(source)
+    });
+    steps.collect()
+}
+
+/// Converts `cycle` to edges between writes, without auxiliary nodes.
+fn edges(arrows: &Arrows<'_, '_>, cycle: &[u32], drawn: &HashMap<(u32, u32), Arrow>) -> Vec<Edge> {
+    let start = cycle.iter().position(|node| arrows.is_write(*node));
+    let start = start.expect("every cycle contains a write");
+    let around: Vec<u32> = (0..=cycle.len()).map(|at| cycle[(start + at) % cycle.len()]).collect();
+    let mut edges = Vec::new();
+    let mut tail = 0;
+    for head in 1..around.len() {
+        if arrows.is_write(around[head]) {
+            edges.push(edge(arrows, &around[tail..=head], drawn));
+            tail = head;
+        }
+    }
+    // An edge from a write to itself, through a read of its own value, says nothing.
+    edges.retain(|edge| edge.arrow.tail != edge.arrow.head);
+    edges
+}
+
+/// Combines a path between two writes over auxiliary nodes into one edge.
+fn edge(arrows: &Arrows<'_, '_>, nodes: &[u32], drawn: &HashMap<(u32, u32), Arrow>) -> Edge {
+    let (tail, head) = (nodes[0], nodes[nodes.len() - 1]);
+    let first = drawn[&(tail, nodes[1])];
+    let last = drawn[&(nodes[nodes.len() - 2], head)];
+    let by = match last.ground {
+        // The first read that the auxiliary node stands for, and the write.
+        Ground::Promise(Promise::WritesFollowReads) => (first.by.0, last.by.1),
+        Ground::Promise(Promise::ReadYourWrites) => (tail, last.by.1),
+        Ground::Promise(Promise::MonotonicReads) | Ground::Held | Ground::Accepted => last.by,
+        _ => (tail, head),
+    };
+    let found = if matches!(last.ground, Ground::Held | Ground::Accepted) && tail != head {
+        let (registers, promises) = (arrows.registers, arrows.promises);
+        if last.ground == Ground::Held {
+            way(registers, promises, by.1, |write| write == tail)
+        } else {
+            way_to_write(registers, promises, by.1, |write| write == tail)
+        }
+    } else {
+        None
+    };
+    let way = found.map(|(_, links)| links).unwrap_or_default();
+    Edge { arrow: Arrow { tail, head, ground: last.ground, by }, way }
+}
+
+/// Explains a read of the initial state after a write or read of the same session.
+fn before_initial(registers: &Registers<'_>, Fault { promise, first, read }: Fault) -> Anomaly {
+    let source = match registers.step(first).reads {
+        Source::Of(write) if promise == Promise::MonotonicReads => Some(write),
+        _ => None,
+    };
+    let steps = [first, read].into_iter().chain(source);
+    telling::anomaly(registers, promise.name(), steps, |telling| {
+        let (before, reader) = (telling.label(first), telling.label(read));
+        format!(
+            "Then {reader} must return what {before} {} or something newer, because {} did \
+                 {before} first ({promise}). However {reader} returned {}, the key's initial \
+                 value: a contradiction.",
+            if source.is_some() { "returned," } else { "wrote," },
+            telling.session(read),
+            telling.value(read)
+        )
+    })
+}
+
+fn cyclic(registers: &Registers<'_>, promises: &[Promise], edges: &[Edge]) -> Anomaly {
+    let steps = edges.iter().flat_map(|Edge { arrow, way }| {
+        [arrow.tail, arrow.by.0, arrow.by.1].into_iter().chain(steps_of(registers, way))
+    });
+    telling::anomaly(registers, &name(promises), steps, |telling| {
+        let mut told: Vec<String> = edges.iter().map(|edge| why(telling, edge)).collect();
+        let last = told.pop().unwrap_or_default();
+        let then =
+            if told.is_empty() { String::new() } else { format!("Then {}. ", told.join("; ")) };
+        format!("{then}However {last}: a contradiction.")
+    })
+}
+
+/// Explains why a server held a write: `process 0 did W1 before W2 (monotonic writes), so that the
+/// server of R1 must hold W1`.
+fn holds(telling: &Telling<'_, '_>, write: u32, read: u32, links: &[Link]) -> String {
+    let told: Vec<String> = links.iter().map(|link| linked(telling, link)).collect();
+    let (write, reader) = (telling.label(write), telling.label(read));
+    format!("{}, so that the server of {reader} must hold {write}", enumerate(&told))
+}
+
+fn linked(telling: &Telling<'_, '_>, Link { promise, first, second }: &Link) -> String {
+    let (before, after) = (telling.label(*first), telling.label(*second));
+    if first == second {
+        return format!("{before} found {} ({promise})", telling.value(*first));
+    }
+    let session = telling.session(*second);
+    match promise {
+        Promise::ReadYourWrites | Promise::MonotonicWrites => {
+            format!("{session} did {before} before {after} ({promise})")
+        }
+        Promise::MonotonicReads | Promise::WritesFollowReads => {
+            let value = telling.value(*first);
+            format!("{session} did {before}, which returned {value}, before {after} ({promise})")
+        }
+    }
+}
+
+/// Explains an edge: `W1 comes before W2, because process 3 read 1 before it read 2 (monotonic
+/// reads)`.
+fn why(telling: &Telling<'_, '_>, Edge { arrow: edge, way }: &Edge) -> String {
+    let (tail, head) = (telling.label(edge.tail), telling.label(edge.head));
+    let (first, second) = (telling.label(edge.by.0), telling.label(edge.by.1));
+    let session = telling.session(edge.by.1);
+    let because = match edge.ground {
+        Ground::Promise(promise @ Promise::ReadYourWrites) => {
+            let value = telling.value(edge.by.1);
+            format!(
+                "{session} did it before {second}, which returned {value}, the value of {head} ({promise})"
+            )
+        }
+        Ground::Promise(promise @ Promise::MonotonicReads) => format!(
+            "{session} did {first}, which returned {}, before {second}, which returned {} ({promise})",
+            telling.value(edge.by.0),
+            telling.value(edge.by.1)
+        ),
+        Ground::Promise(promise @ Promise::MonotonicWrites) => {
+            format!("{session} did it first ({promise})")
+        }
+        Ground::Promise(promise @ Promise::WritesFollowReads) => {
+            let value = telling.value(edge.by.0);
+            format!("{session} did {first}, which returned {value}, before {head} ({promise})")
+        }
+        Ground::Swap => format!("{head} found {} and replaced it", telling.value(edge.head)),
+        Ground::Held => {
+            let value = telling.value(edge.by.1);
+            let because = holds(telling, edge.tail, edge.by.1, way);
+            format!("{because}, and {second} returned {value}, the value of {head}")
+        }
+        Ground::Accepted => {
+            let because = holds(telling, edge.tail, edge.by.1, way);
+            format!("{because} when {head} was accepted")
+        }
+        Ground::RealTime => format!("{tail} was acknowledged before {head} began"),
+    };
+    format!("{tail} comes before {head}, because {because}")
+}

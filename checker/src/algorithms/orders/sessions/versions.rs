@@ -1,0 +1,99 @@
+//! Checks the session guarantees: whether some order of the versions of each key satisfies them for
+//! every session.
+//!
+//! Replies contain no versions. So the guarantees hold exactly if there is an order of the writes
+//! of each key, and for each read a database as `database` defines it, such that every read
+//! returned the newest write of its key in its database, and writes are in the order in which their
+//! session wrote them (monotonic writes) or read them (writes follow reads). If there are none, no
+//! order of versions in the store can explain the replies. `arrows` computes which write must come
+//! before which; an order exists exactly if no two writes are on a common cycle. The initial state
+//! comes before every write, so a guarantee that would place a write before it is broken at once.
+//!
+//! Across keys, the guarantees combine in the databases:
+//!
+//! ```text
+//! session 1   x ← 1 ── y ← 2                       a server with y ← 2 has x ← 1    (monotonic writes)
+//! session 2             └──▶ y → 2 ── x → nothing  after reading 2, servers have it (monotonic reads)
+//! ```
+//!
+//! *Assumptions* about the order of versions: a compare-and-set comes after the value it found; no
+//! write follows itself; and, only if requested, a write that was acknowledged before another of
+//! its key began comes before it. This is right for stores that order versions by a clock or a
+//! quorum, but not if their clocks are skewed: a lost update is then reported as a broken
+//! guarantee, which is how its session sees it. Writes of different keys commute: each key has its
+//! own order.
+//!
+//! *Limits*: some violations of one guarantee are visible only if another one holds. A server that
+//! holds y ← 2 without x ← 1 is noticed only by a session that must see both. So without monotonic
+//! reads or read your writes, nothing is reported across keys, except what writes that follow reads
+//! imply about each other. Conflicting orders of two keys are not found if each key alone has an
+//! order (that is causal convergence), and reads with an unknown source are ignored.
+//!
+//! *Cost*: if causes and overwrites have one order, all guarantees hold, and one walk with vector
+//! clocks shows this. Otherwise only the `scene` of the contradiction is checked, guarantee by
+//! guarantee.
+//!
+//! Source: Terry et al., 1994; Brzeziński, Sobaniec and Wawrzyniak, 2004.
+
+use crate::algorithms::orders::clocks::Halted;
+use crate::algorithms::orders::registers::Registers;
+use crate::algorithms::orders::sessions::arrows::{Arrows, Within};
+use crate::algorithms::orders::sessions::blame::Blame;
+use crate::algorithms::orders::sessions::promises::Promise;
+use crate::algorithms::orders::sessions::scene::Scene;
+use crate::algorithms::orders::sessions::suspects::Suspects;
+use crate::algorithms::orders::sorting::{Cycle, causal_order};
+use crate::finding::Anomaly;
+use crate::search::Budget;
+
+/// Returns the broken guarantees, the first violation for each key. Each guarantee is reported
+/// alone if it is broken by itself, otherwise the set that cannot hold together.
+pub(crate) fn broken(
+    registers: &Registers<'_>,
+    promises: &[Promise],
+    is_real_time: bool,
+    budget: &Budget,
+) -> Result<Vec<Anomaly>, Halted> {
+    let is_transitive = |promise: &Promise| {
+        matches!(promise, Promise::MonotonicWrites | Promise::WritesFollowReads)
+    };
+    let everywhere = |order: Result<&[u32], &Cycle>| {
+        let within = Within { suspects: &Suspects::all(registers), order, budget };
+        contradictions(registers, promises, is_real_time, &within)
+    };
+    // Without the two transitive guarantees, each session is independent and no causal order is
+    // needed.
+    if !promises.iter().any(is_transitive) {
+        return everywhere(Ok(&[]));
+    }
+    let order = match causal_order(registers) {
+        Ok(order) => order,
+        Err(circle) => return everywhere(Err(&circle)),
+    };
+    let scene = Scene::of(registers, &order, is_real_time, budget)?;
+    let Some(Scene { registers, order, suspects }) = &scene else { return Ok(Vec::new()) };
+    let within = Within { suspects, order: Ok(order), budget };
+    contradictions(registers, promises, is_real_time, &within)
+}
+
+/// Returns the contradictions to `promises` among the steps of `registers`.
+fn contradictions(
+    registers: &Registers<'_>,
+    promises: &[Promise],
+    is_real_time: bool,
+    within: &Within<'_>,
+) -> Result<Vec<Anomaly>, Halted> {
+    let together = Arrows::of(registers, promises, is_real_time, within)?;
+    if !together.has_fault() && !together.has_cycle() {
+        return Ok(Vec::new());
+    }
+    let mut blame = Blame::of(registers);
+    // Contradictions that need no guarantee are reported first, so that no guarantee is blamed for
+    // them.
+    blame.tell(&Arrows::of(registers, &[], is_real_time, within)?);
+    for promise in promises {
+        blame.tell(&Arrows::of(registers, std::slice::from_ref(promise), is_real_time, within)?);
+    }
+    blame.tell(&together);
+    Ok(blame.into_anomalies())
+}

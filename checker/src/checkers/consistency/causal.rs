@@ -1,0 +1,69 @@
+//! Checks that no process sees an effect without its causes.
+//!
+//! Causal consistency is the strongest promise that a store can keep while it stays available in a
+//! partition: a process that sees a write also sees every write that the writer had seen. Causal
+//! *convergence* also requires that all sessions agree on one order of the writes, as in a store in
+//! which the last of concurrent writes wins everywhere.
+//!
+//! All keys of the keyspace are checked as one store of registers, because causes travel from key
+//! to key. `orders::patterns` lists the patterns that the two promises forbid.
+//!
+//! Source: Bouajjani, Enea, Guerraoui and Hamza, "On Verifying Causal Consistency", POPL 2017.
+
+use crate::algorithms::orders::patterns::{Causal as Promise, bad_patterns};
+use crate::algorithms::orders::registers::Registers;
+use crate::algorithms::orders::ruling::Ruling;
+use crate::finding::{Checker, Finding};
+use crate::history::History;
+use crate::keyspace::Keyspace;
+use crate::search::Budget;
+
+/// Checks that no process sees an effect without its causes.
+pub struct Causal {
+    keyspace: Keyspace,
+    promise: Promise,
+    budget: Budget,
+}
+
+impl Causal {
+    /// Checks the keys of `keyspace` together, as one store of registers.
+    pub fn new(keyspace: impl Into<Keyspace>) -> Causal {
+        let promise = Promise::Consistency;
+        Causal { keyspace: keyspace.into(), promise, budget: Budget::default() }
+    }
+
+    /// Also requires that all sessions agree on one order of the writes.
+    #[must_use]
+    pub fn convergent(self) -> Causal {
+        Causal { promise: Promise::Convergence, ..self }
+    }
+
+    /// Sets the budget for the vector clocks.
+    #[must_use]
+    pub fn within(self, budget: Budget) -> Causal {
+        Causal { budget, ..self }
+    }
+}
+
+impl Checker for Causal {
+    fn name(&self) -> &'static str {
+        match self.promise {
+            Promise::Consistency => "causal consistency",
+            Promise::Convergence => "causal convergence",
+        }
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let registers = Registers::of(history.ledger(), &self.keyspace);
+        let good = match self.promise {
+            Promise::Consistency => "causally consistent",
+            Promise::Convergence => "causally convergent",
+        };
+        let mut ruling = Ruling::of(&registers);
+        match bad_patterns(&registers, self.promise, &self.budget) {
+            Ok(anomalies) => ruling.broken(anomalies),
+            Err(halted) => ruling.open(format!("the graph traversal gave up {halted}")),
+        }
+        ruling.finding(self.name(), &self.keyspace, good)
+    }
+}

@@ -1,0 +1,266 @@
+//! Checks that every operation takes effect at one moment between its invocation and its
+//! completion.
+//!
+//! A history is linearizable exactly if its part on each key is, so keys are checked separately and
+//! in parallel. A register with unique values is decided by its [`zones`](crate::zones), without a
+//! search, and so is a FIFO queue with unique values, by `linearizability::fifo`.
+//!
+//! Any other key passes three checks in this order: every value shown has an origin; no
+//! register shows a value that had certainly been replaced; and the search finds a valid order. If
+//! there is no valid order, the history of the key is reduced to the fewest operations that have
+//! none, and these get the established name of their anomaly, if there is one.
+//!
+//! Source: Herlihy and Wing, "Linearizability", 1990, §3.2 (locality); Horn and Kroening, "Faster
+//! linearizability checking via P-compositionality", 2015.
+
+mod ids;
+mod key;
+mod way;
+
+use std::collections::BTreeMap;
+
+use rayon::prelude::*;
+
+use self::key::{Key, Ruling};
+use self::way::how;
+use crate::certificate::{self, Certificate, Claim, Kind, Time, checked};
+use crate::event::Function;
+use crate::finding::{Checker, Finding};
+use crate::history::History;
+use crate::keyspace::Keyspace;
+use crate::ledger::{Datum, Ledger, OfKey};
+use crate::model::{
+    Counter, FailedCas, Foreign, KeyValue, Lock, ModelHints, ModelName, Register, Set, Taken, Text,
+    UnorderedQueue, lacks_values,
+};
+use crate::operation::Operation;
+use crate::properties::Promise;
+use crate::search::Budget;
+use crate::verdict::tally::{Judgement, Tally};
+
+/// Checks that every key is linearizable.
+pub struct Linearizability {
+    /// The model of all keys; if `None`, it is guessed from the functions of each keyspace.
+    model: Option<ModelName>,
+    failed_cas: FailedCas,
+    keyspace: Keyspace,
+    budget: Budget,
+}
+
+impl Linearizability {
+    /// Checks the keys of `keyspace` against the models that their operations suggest.
+    pub fn guessed(keyspace: impl Into<Keyspace>) -> Linearizability {
+        let (failed_cas, budget) = (FailedCas::default(), Budget::default());
+        Linearizability { model: None, failed_cas, keyspace: keyspace.into(), budget }
+    }
+
+    /// Checks the keys of `keyspace` against `model`.
+    pub fn of(model: ModelName, keyspace: impl Into<Keyspace>) -> Linearizability {
+        Linearizability { model: Some(model), ..Linearizability::guessed(keyspace) }
+    }
+
+    /// Checks the keys of `keyspace` as registers.
+    pub fn register(keyspace: impl Into<Keyspace>) -> Linearizability {
+        Linearizability::of(ModelName::Register, keyspace)
+    }
+
+    /// Checks the keys of `keyspace` as sets.
+    pub fn set(keyspace: impl Into<Keyspace>) -> Linearizability {
+        Linearizability::of(ModelName::Set, keyspace)
+    }
+
+    /// Sets the budget for each key.
+    #[must_use]
+    pub fn within(self, budget: Budget) -> Linearizability {
+        Linearizability { budget, ..self }
+    }
+
+    /// Sets the meaning of a failed compare-and-set.
+    #[must_use]
+    pub fn where_failed_cas(self, failed_cas: FailedCas) -> Linearizability {
+        Linearizability { failed_cas, ..self }
+    }
+
+    /// Returns a certificate with a claim for each key: a valid order, or the operations that show
+    /// that there is none.
+    pub fn certificate(&self, history: &History) -> Certificate {
+        let ledger = history.ledger();
+        let keys = self.keys(ledger);
+        let models = self.models(ledger, &keys);
+        let keys = keys.par_iter().zip(models);
+        let claims: Vec<certificate::OfKey> =
+            keys.map(|(of, model)| self.claim(ledger, of, model)).collect();
+        Certificate {
+            promise: Promise::Linearizability,
+            operations: ledger.entries().len(),
+            keys: claims,
+            ..Certificate::default()
+        }
+    }
+
+    fn claim(&self, ledger: &Ledger, of: &OfKey, taken: Taken) -> certificate::OfKey {
+        let ruling = self.judge(ledger, &of.entries, taken, true);
+        let line = |number: u32| ledger.entry(number).invoked as usize + 1;
+        let is_broken = matches!(ruling.judgement, Judgement::Broken(_));
+        let model = self.kind(taken, is_broken);
+        let initial = ledger.value(ledger.initial(of.key));
+        let key = of.key.map(|key| ledger.words().str(key).to_owned());
+        let said = |claim| certificate::OfKey { key, model, initial: initial.clone(), claim };
+        match (ruling.judgement, ruling.order) {
+            (Judgement::Kept, Some(order)) => {
+                said(Claim::Valid { order: order.into_iter().map(line).collect() })
+            }
+            (Judgement::Kept, None) => {
+                let why = "the search for the certificate's order exceeded its budget".to_owned();
+                said(Claim::Unknown { why })
+            }
+            (Judgement::Open(why), _) => said(Claim::Unknown { why }),
+            (Judgement::Broken(mut anomalies), _) => {
+                let anomaly = anomalies.swap_remove(0);
+                let all: Vec<Operation> =
+                    of.entries.iter().map(|number| ledger.operation(*number)).collect();
+                let kind = model.expect("an invalid key was checked against a model");
+                let witness =
+                    certificate::closed(kind, &initial, Time::Real, &all, &anomaly.witness);
+                checked(Time::Real, &all, said(Claim::Invalid { anomaly: anomaly.name, witness }))
+            }
+        }
+    }
+
+    /// Returns the keys with at least one answered operation, without reads of single replicas.
+    fn keys(&self, ledger: &Ledger) -> Vec<OfKey> {
+        let mut keys = ledger.by_key(&self.keyspace);
+        if ledger.functions().contains(&Function::ReadReplica) {
+            let replica =
+                |number: &u32| *ledger.function(ledger.entry(*number)) == Function::ReadReplica;
+            for of in &mut keys {
+                of.entries.retain(|number| !replica(number));
+            }
+        }
+        keys.retain(|of| of.entries.iter().any(|number| ledger.entry(*number).is_ok()));
+        keys
+    }
+
+    /// Guesses the model of each keyspace. All keys of a keyspace get the same model, because a key
+    /// that was only read does not reveal its own.
+    fn models(&self, ledger: &Ledger, keys: &[OfKey]) -> Vec<Taken> {
+        if lacks_values(ledger) {
+            return vec![Taken::Foreign(Foreign::NoValues); keys.len()];
+        }
+        if let Some(model) = self.model {
+            return vec![Taken::For(model); keys.len()];
+        }
+        let space = |of: &OfKey| {
+            let key = of.key.map_or("", |key| ledger.words().str(key));
+            key.split_once(':').map(|(keyspace, _)| keyspace)
+        };
+        // Keys are sorted, so those of one keyspace are adjacent; keys without a keyspace may not
+        // be.
+        let mut of_space = BTreeMap::<Option<&str>, Vec<u32>>::new();
+        for of in keys {
+            of_space.entry(space(of)).or_default().extend(&of.entries);
+        }
+        let models: BTreeMap<Option<&str>, Taken> = of_space
+            .into_iter()
+            .map(|(space, entries)| (space, ModelHints::of(ledger, entries.into_iter()).taken()))
+            .collect();
+        keys.iter().map(|of| models[&space(of)]).collect()
+    }
+
+    /// Returns the name of the model in certificates. A queue of unspecified order that is invalid
+    /// is so even as an unordered queue.
+    fn kind(&self, taken: Taken, is_broken: bool) -> Option<Kind> {
+        let model = match taken {
+            Taken::For(model) => model,
+            Taken::DrainedQueue => ModelName::UnorderedQueue,
+            Taken::Queue if is_broken => ModelName::UnorderedQueue,
+            Taken::Queue => ModelName::FifoQueue,
+            Taken::Siblings => ModelName::Register,
+            Taken::Foreign(_) => return None,
+        };
+        Some(match (model, self.failed_cas) {
+            (ModelName::Register, FailedCas::ObservedDifference) => Kind::RegisterObserved,
+            (ModelName::Register, FailedCas::DidNotHappen) => Kind::Register,
+            (ModelName::KeyValue, _) => Kind::Kv,
+            (ModelName::Set, _) => Kind::Set,
+            (ModelName::Counter | ModelName::GrowOnlyCounter, _) => Kind::Counter,
+            (ModelName::FifoQueue, _) => Kind::Queue,
+            (ModelName::UnorderedQueue, _) => Kind::UnorderedQueue,
+            (ModelName::UniqueIds, _) => Kind::UniqueIds,
+            (ModelName::Lock, _) => Kind::Lock,
+            (ModelName::Mutex, _) => Kind::Mutex,
+        })
+    }
+
+    fn judge(&self, ledger: &Ledger, entries: &[u32], taken: Taken, wants_order: bool) -> Ruling {
+        let key = Key { ledger, entries, budget: &self.budget, wants_order };
+        let model = match taken {
+            Taken::For(model) => model,
+            Taken::Queue => return key.judge_queue(),
+            Taken::DrainedQueue => return key.judge_drained_queue(),
+            Taken::Siblings => return key.judge(&Register::default()),
+            Taken::Foreign(foreign) => return Ruling::open(foreign.why().to_owned()),
+        };
+        let is_set = |number: &u32| ledger.words().is_unordered(ledger.entry(*number).reply);
+        match model {
+            ModelName::KeyValue if entries.iter().any(is_set) => {
+                Ruling::open("it was read as a set, which has no order".to_owned())
+            }
+            ModelName::Register => key.judge_register(self.failed_cas),
+            ModelName::KeyValue => match KeyValue::of(ledger, entries) {
+                Some(model) => key.judge(&model),
+                None => key.judge(&Text),
+            },
+            ModelName::Set => key.judge(&Set::of(ledger, entries)),
+            ModelName::Counter | ModelName::GrowOnlyCounter => {
+                let first = entries.first().and_then(|number| ledger.entry(*number).key);
+                let only_grows = model == ModelName::GrowOnlyCounter;
+                let initial = match ledger.initial(first) {
+                    Datum::Nil => 0,
+                    Datum::Int(number) => number,
+                    _ => {
+                        return Ruling::open(
+                            "the initial value of a counter must be a number".to_owned(),
+                        );
+                    }
+                };
+                key.judge(&Counter { only_grows, initial })
+            }
+            ModelName::FifoQueue => key.judge_fifo_queue(),
+            ModelName::UnorderedQueue => key.judge_as(UnorderedQueue::of(ledger, entries)),
+            ModelName::UniqueIds => key.judge_ids(),
+            ModelName::Lock => key.judge(&Lock::of_holders(ledger, entries)),
+            ModelName::Mutex => key.judge(&Lock::of_anyone()),
+        }
+    }
+}
+
+impl Checker for Linearizability {
+    fn name(&self) -> &'static str {
+        "linearizability"
+    }
+
+    fn checks_linearizability(&self) -> bool {
+        true
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let ledger = history.ledger();
+        let keys = self.keys(ledger);
+        // The parallel iterator is indexed, so results keep the order of the keys.
+        let models = self.models(ledger, &keys);
+        let judged: Vec<Ruling> = keys
+            .par_iter()
+            .zip(models)
+            .map(|(of, model)| self.judge(ledger, &of.entries, model, false))
+            .collect();
+        let how = how(judged.iter().map(|ruling| ruling.by));
+        let name =
+            |key: Option<_>| key.map_or_else(String::new, |key| ledger.words().str(key).to_owned());
+        let sums = keys.iter().zip(judged);
+        let tally = sums.map(|(of, ruling)| (name(of.key), of.entries.len(), ruling.judgement));
+        let mut finding = Tally::of(tally).finding(self.name(), &self.keyspace, "linearizable");
+        finding.summary.push_str(&how);
+        finding
+    }
+}

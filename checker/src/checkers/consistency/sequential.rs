@@ -1,0 +1,145 @@
+//! Checks that one order of all operations agrees with the order of every session.
+//!
+//! Sequential consistency is linearizability without real time: the order of operations of
+//! different clients matters only if a client could observe it. Unlike linearizability, it is not
+//! local: it can hold for each key and fail for all keys together. So by default all keys are
+//! checked together. The check of each key by itself is known as coherence, and is available
+//! separately. The problem is NP-complete: if the budget is spent, the verdict is `Unknown`, and
+//! the summary reports the result for each key.
+//!
+//! Source: Lamport, "How to Make a Multiprocessor Computer That Correctly Executes Multiprocess
+//! Programs", 1979; Gibbons and Korach, "Testing Shared Memories", 1997, §3.
+
+use rayon::prelude::*;
+
+use crate::algorithms::orders::registers::Registers;
+use crate::algorithms::orders::ruling::Ruling;
+use crate::algorithms::orders::sequence::{Sequence, sequence};
+use crate::certificate::{self, Certificate, Claim, Kind, Time, checked, closed};
+use crate::finding::{Anomaly, Checker, Finding};
+use crate::histories::prose::{count, of_key};
+use crate::history::History;
+use crate::keyspace::Keyspace;
+use crate::ledger::{Ledger, OfKey};
+use crate::operation::Operation;
+use crate::properties::Promise;
+use crate::search::Budget;
+
+/// Checks that one order of all operations agrees with the order of every session.
+pub struct Sequential {
+    keyspace: Keyspace,
+    is_each_key: bool,
+    budget: Budget,
+}
+
+impl Sequential {
+    /// Checks the keys of `keyspace` together.
+    pub fn new(keyspace: impl Into<Keyspace>) -> Sequential {
+        let (keyspace, budget) = (keyspace.into(), Budget::default());
+        Sequential { keyspace, is_each_key: false, budget }
+    }
+
+    /// Checks each key by itself (coherence).
+    #[must_use]
+    pub fn of_each_key(self) -> Sequential {
+        Sequential { is_each_key: true, ..self }
+    }
+
+    /// Sets the budget for each search.
+    #[must_use]
+    pub fn within(self, budget: Budget) -> Sequential {
+        Sequential { budget, ..self }
+    }
+
+    /// Returns a certificate with a claim for each key of `history` by itself.
+    pub fn certificate(&self, history: &History) -> Certificate {
+        let ledger = history.ledger();
+        let mut keys = self.each_key(ledger);
+        keys.retain(|(of, ..)| of.entries.iter().any(|number| ledger.entry(*number).is_ok()));
+        let is_idle = keys.iter().all(|(_, registers, _)| registers.steps.is_empty());
+        let keys = keys.into_iter().map(|(of, registers, sequence)| {
+            let line = |step: u32| registers.entry(step).invoked as usize + 1;
+            let unjudged = registers.unjudged.first().map(|(_, why)| why.clone());
+            let all = of.entries.iter().map(|number| ledger.operation(*number));
+            let all: Vec<Operation> = all.collect();
+            let initial = ledger.value(ledger.initial(of.key));
+            let claim = match (sequence, unjudged) {
+                (Sequence::None(anomalies), _) => {
+                    let Anomaly { name, witness, .. } = &anomalies[0];
+                    let witness = closed(Kind::Register, &initial, Time::Session, &all, witness);
+                    Claim::Invalid { anomaly: name.clone(), witness }
+                }
+                (Sequence::Open(why), _) | (_, Some(why)) => Claim::Unknown { why },
+                (Sequence::Order(_), None) if is_idle => {
+                    Claim::Unknown { why: "nothing was checked".to_owned() }
+                }
+                (Sequence::Order(order), None) => {
+                    Claim::Valid { order: order.into_iter().map(line).collect() }
+                }
+            };
+            let key = of.key.map(|key| ledger.words().str(key).to_owned());
+            let of = certificate::OfKey { key, model: Some(Kind::Register), initial, claim };
+            checked(Time::Session, &all, of)
+        });
+        let (promise, keys) = (Promise::Sequential, keys.collect());
+        Certificate { promise, operations: ledger.entries().len(), keys, ..Certificate::default() }
+    }
+
+    /// Checks every key by itself, in ascending order of keys.
+    fn each_key<'l>(&self, ledger: &'l Ledger) -> Vec<(OfKey, Registers<'l>, Sequence)> {
+        let keys = ledger.by_key(&self.keyspace);
+        // The parallel iterator is indexed, so results keep the order of the keys.
+        keys.into_par_iter()
+            .map(|of| {
+                let registers = Registers::of_keys(ledger, std::slice::from_ref(&of));
+                let sequence = sequence(&registers, &self.budget);
+                (of, registers, sequence)
+            })
+            .collect()
+    }
+}
+
+impl Checker for Sequential {
+    fn name(&self) -> &'static str {
+        "sequential consistency"
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let ledger = history.ledger();
+        let registers = Registers::of(ledger, &self.keyspace);
+        let mut ruling = Ruling::of(&registers);
+        if self.is_each_key {
+            for (of, _, sequence) in self.each_key(ledger) {
+                match sequence {
+                    Sequence::Order(_) => {}
+                    Sequence::None(anomalies) => ruling.broken(anomalies),
+                    Sequence::Open(why) => {
+                        ruling.open(of_key(registers.name(of.key), &why));
+                    }
+                }
+            }
+            return ruling.finding(self.name(), &self.keyspace, "sequentially consistent by key");
+        }
+        match sequence(&registers, &self.budget) {
+            Sequence::Order(_) => {}
+            Sequence::None(anomalies) => ruling.broken(anomalies),
+            Sequence::Open(why) => {
+                ruling.open(why);
+                let (mut kept, mut judged) = (0, 0);
+                for (_, _, sequence) in self.each_key(ledger) {
+                    judged += 1;
+                    match sequence {
+                        Sequence::Order(_) => kept += 1,
+                        Sequence::None(anomalies) => ruling.broken(anomalies),
+                        Sequence::Open(_) => {}
+                    }
+                }
+                let keys = count(judged, "key");
+                ruling.note(format!(
+                    "{kept} of {keys} sequentially consistent when checked separately"
+                ));
+            }
+        }
+        ruling.finding(self.name(), &self.keyspace, "sequentially consistent")
+    }
+}

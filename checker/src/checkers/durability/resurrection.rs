@@ -1,0 +1,127 @@
+//! Checks that deleted values do not come back.
+//!
+//! After a value has certainly been removed, by a delete or by an overwrite that had read it, no
+//! client whose read begins later may see it, and no replica may hold it at the end.
+//! `durability/removals` defines when a removal is certain, and why. A store breaks this if it
+//! reaps a tombstone before every replica has it: a replica that missed the delete then brings the
+//! value back, through read repair, anti-entropy, a hint, or an old disk.
+//!
+//! This requires overlapping quorums (R + W > N, strict). Values need not be unique, but more can
+//! be decided about values that were written once. A key from which no value was certainly removed
+//! is not checked.
+//!
+//! Source: DeCandia et al., "Dynamo", SOSP 2007, §4.4; Riak's and Cassandra's names for it
+//! (resurrection, zombies).
+
+use crate::algorithms::durability::{Act, Copies, Key, Removals, Return, Usage, takes_away};
+use crate::finding::{Anomaly, Checker, Finding};
+use crate::histories::prose::{LabelledOperations, count, shorten};
+use crate::history::History;
+use crate::keyspace::Keyspace;
+use crate::verdict::tally::{Judgement, Tally};
+
+/// Checks that deleted values do not come back.
+pub struct Resurrection {
+    keyspace: Keyspace,
+    replicas: Option<usize>,
+}
+
+impl Resurrection {
+    /// Checks the registers and siblings of `keyspace`. Every node that was read must answer, or
+    /// say that it is no replica. Without replica reads, only the reads of clients are checked.
+    pub fn new(keyspace: impl Into<Keyspace>) -> Resurrection {
+        Resurrection { keyspace: keyspace.into(), replicas: None }
+    }
+
+    /// Sets how many replicas each key has. With fewer answers the verdict is unknown, because a
+    /// value may be back on an unread replica.
+    #[must_use]
+    pub fn with_replicas(self, replicas: usize) -> Resurrection {
+        Resurrection { replicas: Some(replicas), ..self }
+    }
+}
+
+impl Checker for Resurrection {
+    fn name(&self) -> &'static str {
+        "resurrection"
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let (mut judged, mut shown, mut removals) = (Vec::new(), 0, 0);
+        for key in Key::all(history, &self.keyspace) {
+            let here = key.acts().filter(takes_away).count();
+            if here == 0 {
+                continue;
+            }
+            let copies = Copies::of(&key);
+            let returns = returns(&key, &copies);
+            let judgement = self.judge(&key, &copies, &returns);
+            judged.push((key.name().to_owned(), key.len(), judgement));
+            shown += returns.len();
+            removals += here;
+        }
+        let mut finding =
+            Tally::of(judged).finding(self.name(), &self.keyspace, "free of resurrected values");
+        if removals > 0 {
+            let (removals, shown) = (count(removals, "removal"), count(shown, "read"));
+            finding.summary = format!("{}; {removals}, {shown} of removed values", finding.summary);
+        }
+        finding
+    }
+}
+
+impl Resurrection {
+    fn judge(&self, key: &Key<'_>, copies: &Copies<'_>, returns: &[Return<'_>]) -> Judgement {
+        if let Some(why) = Usage::of(key).unknown(key) {
+            return Judgement::Open(why);
+        }
+        if let Some(first) = returns.first() {
+            return Judgement::Broken(vec![explain(first)]);
+        }
+        if self.replicas.is_none() && !copies.were_asked() {
+            // No replica reads were promised, so the reads of clients are the only evidence.
+            return Judgement::Kept;
+        }
+        copies.lack(self.replicas).map_or(Judgement::Kept, Judgement::Open)
+    }
+}
+
+/// Returns the reads that show a removed value: those of clients, then those of replicas, each
+/// sorted by end.
+fn returns<'h>(key: &Key<'h>, copies: &Copies<'h>) -> Vec<Return<'h>> {
+    let removals = Removals::of(key);
+    let reads = key.acts().filter(Act::is_sight);
+    let mut returns: Vec<Return<'_>> =
+        reads.filter_map(|read| removals.returned_to(read)).collect();
+    returns.sort_by_key(|found| found.read.end());
+    returns.extend(copies.held.iter().filter_map(|copy| removals.returned_to(*copy)));
+    returns
+}
+
+fn explain(found: &Return<'_>) -> Anomaly {
+    let (write, removal) = (found.write.operation(), found.removal.operation());
+    let read = found.read.operation();
+    let value = found.write.value(found.value);
+    let cast = LabelledOperations::new([&write, &removal, &read]);
+    let (gone, late) = (cast.label(&removal), cast.label(&read));
+    let why = if found.by_sight {
+        format!("it had read {value}, which only {} wrote", cast.label(&write))
+    } else {
+        let held = "one of the replicas that it read held that value or a successor";
+        let held = removal.replaced().map(|_| format!("; and {held}")).unwrap_or_default();
+        format!("{}{held}", cast.before(&write, &removal))
+    };
+    Anomaly {
+        name: "resurrection".to_owned(),
+        key: read.key.clone(),
+        witness: cast.witness(),
+        because: format!(
+            "{} Then {gone} removed {value}, because {why}; and {gone} comes before {late}, \
+             because {}. However {late} shows {}: {value} was resurrected.",
+            cast.introduction(),
+            cast.before(&removal, &read),
+            read.reply().map(shorten).unwrap_or_default(),
+        ),
+        cycle: Vec::new(),
+    }
+}

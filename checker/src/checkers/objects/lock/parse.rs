@@ -1,0 +1,199 @@
+//! Groups the requests to a lock by the successful acquire that they belong to.
+
+use hashbrown::HashMap;
+
+use crate::checkers::objects::Decided;
+use crate::checkers::objects::values::{field, name, show, unsupported};
+use crate::ledger::{Datum, Entry, Ledger};
+
+/// The requests to one lock.
+#[derive(Default)]
+pub(super) struct Lock<'h> {
+    /// In the order in which they were acknowledged.
+    pub(super) holds: Vec<Hold<'h>>,
+    /// The acquires that were not granted.
+    pub(super) attempts: Vec<Request<'h>>,
+    has_unknown_holder: bool,
+}
+
+/// A successful acquire, and its owner's further requests in order of invocation.
+pub(super) struct Hold<'h> {
+    pub(super) acquire: Request<'h>,
+    pub(super) renewals: Vec<Request<'h>>,
+    pub(super) releases: Vec<Request<'h>>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Request<'h> {
+    pub(super) entry: &'h Entry,
+    /// Zero for a release.
+    pub(super) lease_ms: u64,
+    pub(super) outcome: Outcome,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Outcome {
+    /// The request took effect while its owner held the lock.
+    Confirmed,
+    /// A release succeeded, without showing whether its owner still held the lock.
+    Accepted,
+    /// The reply was `false`.
+    Refused,
+    Failed,
+    Indeterminate,
+}
+
+impl Request<'_> {
+    pub(super) fn may_have_effect(&self) -> bool {
+        !matches!(self.outcome, Outcome::Refused | Outcome::Failed)
+    }
+
+    pub(super) fn has_succeeded(&self) -> bool {
+        matches!(self.outcome, Outcome::Confirmed | Outcome::Accepted)
+    }
+}
+
+/// The parser's state for one owner.
+#[derive(Default)]
+struct Owner<'h> {
+    /// The index of its latest hold.
+    hold: Option<usize>,
+    /// Such a release can also end a later hold.
+    indeterminate_release: Option<Request<'h>>,
+    /// If so, the reply to a release may be about a hold that the history does not show.
+    has_indeterminate_acquire: bool,
+    /// Such an acquire may leave a lease without a lock, which a release then finds.
+    has_failed_acquire: bool,
+}
+
+impl<'h> Lock<'h> {
+    pub(super) fn parse(ledger: &Ledger, entries: &[&'h Entry]) -> Decided<Lock<'h>> {
+        let (mut lock, mut owners) = (Lock::default(), HashMap::<Datum, Owner<'h>>::new());
+        for &entry in entries {
+            let malformed = || unsupported(ledger, entry) + "; expected `owner` and `lease_ms`";
+            let owner = field(ledger, entry.argument, "owner").ok_or_else(malformed)?;
+            let (owner, f) = (owners.entry(owner).or_default(), ledger.function(entry).name());
+            let lease_ms = if f == "release" { Some(0) } else { lease_ms(ledger, entry) };
+            let lease_ms = lease_ms.ok_or_else(malformed)?;
+            let request = Request { entry, lease_ms, outcome: outcome(ledger, entry)? };
+            match f {
+                "acquire" => lock.add_acquire(owner, request)?,
+                "renew" => lock.add_renewal(owner, request),
+                "release" => lock.add_release(owner, request),
+                _ => return Err(unsupported(ledger, entry)),
+            }
+        }
+        lock.holds.sort_by_key(|hold| hold.acquire.entry.completed);
+        Ok(lock)
+    }
+
+    fn add_acquire(&mut self, owner: &mut Owner<'h>, acquire: Request<'h>) -> Decided {
+        if !acquire.has_succeeded() {
+            owner.has_indeterminate_acquire |= acquire.may_have_effect();
+            owner.has_failed_acquire |= acquire.outcome == Outcome::Failed;
+            self.attempts.push(acquire);
+            return Ok(());
+        }
+        if let Some(previous) = owner.hold.replace(self.holds.len())
+            && self.holds[previous]
+                .releases
+                .iter()
+                .all(|release| release.outcome == Outcome::Failed)
+        {
+            return Err("an owner acquired it twice; use unique owners".to_owned());
+        }
+        let releases = owner.indeterminate_release.into_iter().collect();
+        self.holds.push(Hold { acquire, renewals: Vec::new(), releases });
+        Ok(())
+    }
+
+    fn add_renewal(&mut self, owner: &Owner<'h>, renewal: Request<'h>) {
+        let is_over = |hold: &Hold<'_>| {
+            hold.releases.iter().any(|release| release.entry.precedes(renewal.entry))
+        };
+        match owner.hold.map(|index| &mut self.holds[index]) {
+            Some(hold) if !is_over(hold) => hold.renewals.push(renewal),
+            _ => self.has_unknown_holder |= renewal.has_succeeded(),
+        }
+    }
+
+    fn add_release(&mut self, owner: &mut Owner<'h>, mut release: Request<'h>) {
+        if release.outcome == Outcome::Indeterminate {
+            owner.indeterminate_release.get_or_insert(release);
+        } else if release.has_succeeded() && owner.has_indeterminate_acquire {
+            release.outcome = Outcome::Accepted;
+        }
+        let Some(hold) = owner.hold.map(|index| &mut self.holds[index]) else {
+            self.has_unknown_holder |=
+                release.outcome == Outcome::Confirmed && !owner.has_failed_acquire;
+            return;
+        };
+        // A release cannot have ended a hold that the server had already denied.
+        let mut replies = hold.renewals.last().into_iter().chain(&hold.releases);
+        let is_denied =
+            replies.any(|it| it.outcome == Outcome::Refused && it.entry.precedes(release.entry));
+        if is_denied && matches!(release.outcome, Outcome::Accepted | Outcome::Indeterminate) {
+            release.outcome = Outcome::Refused;
+        }
+        hold.releases.push(release);
+    }
+
+    /// Fails if a confirmed renewal or release belongs to no hold.
+    pub(super) fn require_known_holders(&self) -> Decided {
+        if self.has_unknown_holder {
+            return Err("the server confirmed a renewal or release by an owner that had released \
+                        the lock or never got it"
+                .to_owned());
+        }
+        Ok(())
+    }
+}
+
+/// Fails unless `acquire` clearly returned a grant. A text or a map could also be a refusal.
+pub(super) fn require_clear_grant(ledger: &Ledger, acquire: &Entry) -> Decided {
+    let is_number = name(ledger, acquire.reply).is_some_and(|text| text.parse::<f64>().is_ok());
+    if is_number
+        || matches!(acquire.reply, Datum::Int(_) | Datum::Bool(_))
+        || acquire.reply == acquire.argument
+    {
+        return Ok(());
+    }
+    Err(ambiguous(ledger, acquire))
+}
+
+fn ambiguous(ledger: &Ledger, entry: &Entry) -> String {
+    format!(
+        "`{}` returned {}, which may mean success or refusal; record a token, true or false",
+        ledger.function(entry),
+        show(ledger, entry.reply)
+    )
+}
+
+pub(super) fn token(ledger: &Ledger, acquire: &Entry) -> Option<i128> {
+    match acquire.reply {
+        Datum::Literal(digits) => ledger.words().str(digits).parse().ok(),
+        reply => reply.number().map(i128::from),
+    }
+}
+
+fn lease_ms(ledger: &Ledger, entry: &Entry) -> Option<u64> {
+    u64::try_from(field(ledger, entry.argument, "lease_ms")?.number()?).ok()
+}
+
+fn outcome(ledger: &Ledger, entry: &Entry) -> Decided<Outcome> {
+    // Jepsen's clients repeat the argument.
+    let is_echo = entry.reply == entry.argument;
+    Ok(match (ledger.function(entry).name(), entry.replied()) {
+        (_, None) if entry.may_have_happened() => Outcome::Indeterminate,
+        (_, None) => Outcome::Failed,
+        (_, Some(Datum::Bool(false))) => Outcome::Refused,
+        (_, Some(Datum::Bool(true))) => Outcome::Confirmed,
+        ("release", Some(reply)) if is_echo || matches!(reply, Datum::Nil | Datum::Int(1..)) => {
+            Outcome::Accepted
+        }
+        ("renew", Some(reply)) if is_echo || matches!(reply, Datum::Int(1..)) => Outcome::Confirmed,
+        // Nil is success to Jepsen's clients, and a refusal to Redis's `SET NX`.
+        ("acquire", Some(token)) if !token.is_nil() => Outcome::Confirmed,
+        _ => return Err(ambiguous(ledger, entry)),
+    })
+}

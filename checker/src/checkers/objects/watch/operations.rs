@@ -1,0 +1,40 @@
+//! Recognizes, classifies and describes the operations on keys with revisions.
+
+use super::is_watch;
+use crate::checkers::objects::{Effect, ObjectType};
+use crate::event::Value;
+use crate::histories::prose::objects::{field, head, items};
+use crate::histories::prose::steps::shown;
+use crate::operation::Operation;
+use crate::properties::Promise;
+
+pub(crate) const TYPE: ObjectType = ObjectType {
+    effects: &[("watch", Effect::Read), ("read-at", Effect::Read), ("compact", Effect::Neither)],
+    inferred_from: &["watch"],
+    infer: |ledger, entry| if is_watch(ledger, entry) { &[Promise::Watch] } else { &[] },
+    describe,
+};
+
+fn describe(operation: &Operation) -> Option<String> {
+    let field = |name| field(operation, name);
+    Some(match (operation.f.name(), &operation.argument, operation.reply()) {
+        ("write", Value::List(_), reply) => {
+            let result = reply.map(|reply| format!(" → {}", shown(reply))).unwrap_or_default();
+            format!("read at {} and write {}{result}", field("read_revision")?, field("value")?)
+        }
+        ("watch", _, Some(result)) => {
+            format!("watch from {} → {}", field("revision")?, head(&without_details(result)))
+        }
+        _ => return None,
+    })
+}
+
+/// Reduces the events of a watch to their revisions and values.
+fn without_details(result: &Value) -> Value {
+    let shorten = |event: &Value| match items(event) {
+        Some([revision, value, _]) => Value::List(vec![revision.clone(), value.clone()]),
+        _ => event.clone(),
+    };
+    items(result)
+        .map_or_else(|| result.clone(), |events| Value::List(events.iter().map(shorten).collect()))
+}

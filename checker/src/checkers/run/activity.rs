@@ -1,0 +1,178 @@
+//! Checks that the history has operations whose results could have been wrong.
+//!
+//! A run in which no operation succeeded keeps every promise and proves nothing. The same is true
+//! if all reads failed, or all updates. This checker never reports `Invalid`: it reports `Unknown`
+//! in these cases, in which the other checkers would report `Valid` for lack of evidence.
+//!
+//! A transaction counts as a read if one of its steps reads, and as an update if one does not.
+
+use std::collections::BTreeMap;
+
+use crate::checkers::objects::{Effect, object_effect};
+use crate::event::Function;
+use crate::finding::{Checker, Finding, Verdict};
+use crate::histories::prose::{count, grouped};
+use crate::history::History;
+use crate::keyspace::Keyspace;
+use crate::ledger::{Datum, Entry, Ledger};
+use crate::model::Taken;
+
+/// Checks whether clients of a keyspace were served at all.
+pub struct Activity {
+    keyspace: Keyspace,
+    taken: Option<Taken>,
+    needs_updates: bool,
+}
+
+impl Activity {
+    /// Checks the clients of `keyspace`.
+    pub fn new(keyspace: impl Into<Keyspace>) -> Activity {
+        Activity { keyspace: keyspace.into(), taken: None, needs_updates: false }
+    }
+
+    /// Also reports `Unknown` if there were updates and none was acknowledged. A short history of a
+    /// single update can be like that; in a whole run, the client or the store does not work.
+    #[must_use]
+    pub fn needing_updates(self) -> Activity {
+        Activity { needs_updates: true, ..self }
+    }
+
+    /// Also names the guessed model of the keys in the summary.
+    #[must_use]
+    pub fn taking(self, taken: Taken) -> Activity {
+        Activity { taken: Some(taken), ..self }
+    }
+
+    /// Returns the error that most operations ended with, if any did with one. Replica reads
+    /// are left out: they come last, and their errors are often consequences of the clients'.
+    fn most_frequent_error<'h>(&self, history: &'h History) -> Option<&'h str> {
+        let mut counts = BTreeMap::<&str, usize>::new();
+        let is_ours = |key: Option<&str>| key.is_none_or(|key| self.keyspace.covers(key));
+        for operation in history.operations().iter().filter(|it| is_ours(it.key.as_deref())) {
+            if let Some(error) = &operation.error
+                && operation.f != Function::ReadReplica
+            {
+                *counts.entry(error).or_default() += 1;
+            }
+        }
+        counts.into_iter().max_by_key(|(_, count)| *count).map(|(error, _)| error)
+    }
+}
+
+impl Checker for Activity {
+    fn name(&self) -> &'static str {
+        "activity"
+    }
+
+    fn checks_activity(&self) -> bool {
+        true
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let seen = Seen::of(history.ledger(), &self.keyspace);
+        let asked = count(seen.all.asked, "operation");
+        let (verdict, summary) = if let Some(why) = seen.idle(self.needs_updates) {
+            let errors = self.most_frequent_error(history);
+            let errors = errors.map(|error| format!("; most often: {error}")).unwrap_or_default();
+            (Verdict::Unknown, format!("nothing was checked: {asked} invoked, {why}{errors}"))
+        } else if seen.has_transactions {
+            (Verdict::Valid, format!("{asked} invoked, {} acknowledged", grouped(seen.all.ok)))
+        } else {
+            let (updates, reads) =
+                (count(seen.all.ok - seen.reads.ok, "update"), count(seen.reads.ok, "read"));
+            (Verdict::Valid, format!("{asked} invoked, {updates} and {reads} acknowledged"))
+        };
+        let taken = self.taken.map(|it| format!("; inferred model: {it}; override with -m"));
+        let summary = summary + &taken.unwrap_or_default();
+        Finding::new(self.name(), verdict, summary).in_keyspace(&self.keyspace)
+    }
+}
+
+/// How many operations of one kind were invoked, and how they ended.
+#[derive(Default)]
+struct Sort {
+    asked: usize,
+    ok: usize,
+    failed: usize,
+}
+
+impl Sort {
+    fn add(&mut self, ledger: &Ledger, entry: &Entry) {
+        self.asked += 1;
+        self.ok += usize::from(entry.is_ok());
+        self.failed += usize::from(ledger.was_declined(entry));
+    }
+}
+
+/// The operations of clients, and how they ended.
+#[derive(Default)]
+struct Seen {
+    all: Sort,
+    reads: Sort,
+    updates: Sort,
+    /// The acknowledged reads that returned nil.
+    nil_reads: usize,
+    /// If there are transactions, `reads` and `updates` count steps, until one of each was acknowledged.
+    has_transactions: bool,
+}
+
+impl Seen {
+    fn of(ledger: &Ledger, keyspace: &Keyspace) -> Seen {
+        let (mut seen, mut others) = (Seen::default(), Sort::default());
+        // In the order of the file: key by key, nearly every entry would be a cache miss.
+        for entry in ledger.entries().iter().filter(|entry| keyspace.covers(ledger.key(entry))) {
+            match ledger.function(entry) {
+                Function::ReadReplica => continue,
+                Function::Txn => seen.add_transaction(ledger, entry),
+                Function::Read | Function::Dequeue | Function::Drain => {
+                    seen.reads.add(ledger, entry);
+                    seen.nil_reads += usize::from(entry.is_ok() && entry.reply == Datum::Nil);
+                }
+                Function::Other(name) if object_effect(name) == Some(Effect::Read) => {
+                    seen.reads.add(ledger, entry);
+                }
+                Function::Other(_) => others.add(ledger, entry),
+                _ => seen.updates.add(ledger, entry),
+            }
+            seen.all.add(ledger, entry);
+        }
+        // An acknowledged `init` must not hide that every write failed.
+        if seen.updates.asked == 0 { Seen { updates: others, ..seen } } else { seen }
+    }
+
+    fn add_transaction(&mut self, ledger: &Ledger, entry: &Entry) {
+        self.has_transactions = true;
+        if self.reads.ok > 0 && self.updates.ok > 0 {
+            return;
+        }
+        let words = ledger.words();
+        let steps = [entry.argument, entry.reply].map(|it| words.members(it).unwrap_or_default());
+        for step in steps.into_iter().flatten() {
+            let is_read = matches!(words.members(*step), Some([Datum::Text(name) | Datum::Literal(name), ..])
+                if matches!(words.str(*name), "r" | ":r" | "read" | ":read" | "select" | ":select" | "poll" | ":poll"));
+            if is_read { &mut self.reads } else { &mut self.updates }.add(ledger, entry);
+        }
+    }
+
+    /// Returns why nothing can be concluded from the history, if so.
+    fn idle(&self, needs_updates: bool) -> Option<&'static str> {
+        if self.all.ok == 0 {
+            Some("none acknowledged")
+        } else if self.reads.asked > 0 && self.reads.ok == 0 {
+            Some("and no read was answered")
+        } else if self.updates.asked > 0 && self.updates.failed == self.updates.asked {
+            Some("and every update failed")
+        } else if needs_updates && self.updates.asked > 0 && self.updates.ok == 0 {
+            Some("and no update was acknowledged")
+        } else if needs_updates
+            && self.updates.ok > 0
+            && self.nil_reads == self.reads.ok
+            && self.reads.ok < self.reads.asked
+        {
+            // Typical of a client that fails to parse values.
+            Some("and every read failed or returned nil")
+        } else {
+            None
+        }
+    }
+}

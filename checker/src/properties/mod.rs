@@ -1,0 +1,165 @@
+//! The properties that a user can select by name, independent of what the history contains.
+//!
+//! A user who recorded the history of another system knows what that system guarantees;
+//! [`for_history`](crate::for_history) can only guess.
+
+mod definition;
+mod table;
+pub(crate) mod terms;
+
+use std::fmt::{Display, Formatter};
+use std::str::FromStr;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use self::definition::{Class, Context, Definition, named};
+use crate::checkers::{
+    Availability, Causal, Convergence, Eventual, FalseSiblings, Liveness, LostWrites, Overdrafts,
+    Resurrection, Sequential, Service, Sessions, SetFull, StaleReads, Staleness, Uninterrupted,
+    objects,
+};
+use crate::event::Function;
+use crate::finding::Checker;
+use crate::history::History;
+use crate::keyspace::Keyspace;
+use crate::level::Level;
+
+/// The default time within which a system must answer again after the last fault has healed.
+pub(crate) const PROGRESS_WITHIN: Duration = Duration::from_secs(5);
+
+/// The longest outage that `uninterrupted` allows. Nodes of a busy machine can be late by a second.
+const OUTAGE_MAX: Duration = Duration::from_secs(2);
+
+/// Defines [`Promise`] from the table.
+macro_rules! define_properties {
+    ($([$($(#[$attribute:meta])* $variant:ident: $definition:expr, |$cx:ident| $checker:expr;)*])*) => {
+        /// A property that a history can be checked against.
+        #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+        #[serde(into = "&str", try_from = "String")]
+        pub enum Promise {
+            $($($(#[$attribute])* $variant,)*)*
+            /// Transactions satisfy this isolation level.
+            Isolation(Level),
+        }
+
+        impl Promise {
+            /// Returns every property.
+            pub fn all() -> impl Iterator<Item = Promise> {
+                [$($(Promise::$variant,)*)*].into_iter().chain(Level::all().map(Promise::Isolation))
+            }
+
+            pub(crate) fn definition(self) -> Definition {
+                match self {
+                    $($(Promise::$variant => $definition,)*)*
+                    Promise::Isolation(level) => define_level(level),
+                }
+            }
+        }
+
+        fn build_checker(context: Context<'_>) -> Box<dyn Checker> {
+            match (context.property, context) {
+                $($((Promise::$variant, $cx) => $checker,)*)*
+                (Promise::Isolation(level), cx) => Box::new(cx.terms.transactions(cx.keyspace, level)),
+            }
+        }
+    };
+}
+
+crate::property_table!(define_properties);
+
+fn define_level(level: Level) -> Definition {
+    // `causal` is a property of its own, which also covers plain registers.
+    let alias = level.alias().filter(|_| level != Level::CAUSAL);
+    named(level.name()).alias(alias).certified().on(&["transactions"])
+}
+
+impl Promise {
+    /// Returns the property's name in suites and on the command line.
+    pub fn name(self) -> &'static str {
+        self.definition().name
+    }
+
+    /// Returns another name that is accepted, if there is one.
+    pub fn alias(self) -> Option<&'static str> {
+        self.definition().alias
+    }
+
+    /// Whether a suite may check the property on `datatype`. A datatype is named after its workload,
+    /// except that all workloads with isolation levels share `transactions`.
+    #[doc(hidden)]
+    pub fn applies_to(self, datatype: &str) -> bool {
+        self.definition().datatypes.is_none_or(|datatypes| datatypes.contains(&datatype))
+    }
+
+    /// Returns the checker of this property for one keyspace of a run, whose keys start without a
+    /// value and have `replicas` copies each (0: not known).
+    pub fn checker_of(
+        self,
+        keyspace: Keyspace,
+        replicas: usize,
+        terms: &crate::Terms,
+    ) -> Box<dyn Checker> {
+        let budget = terms.budget.clone();
+        build_checker(Context { property: self, keyspace, replicas, budget, terms })
+    }
+
+    /// Returns what the property means for `history`: of transactions, `causal` is an isolation level.
+    #[must_use]
+    pub fn applied_to(self, history: &History) -> Promise {
+        let is_level =
+            self == Promise::Causal && history.ledger().functions().contains(&Function::Txn);
+        if is_level { Promise::Isolation(Level::CAUSAL) } else { self }
+    }
+
+    /// Whether the property is about answers within a time, and not about their content.
+    pub fn is_deadline(self) -> bool {
+        self.definition().class == Class::Deadline
+    }
+
+    /// Whether the property is only measured, and cannot be violated.
+    pub fn is_measurement(self) -> bool {
+        self.definition().class == Class::Measurement
+    }
+
+    /// Whether certificates exist for the property.
+    pub fn is_certified(self) -> bool {
+        self.definition().is_certified
+    }
+}
+
+/// No property has this name.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("unknown property {0:?}")]
+pub struct NoSuchPromise(String);
+
+impl Display for Promise {
+    fn fmt(&self, f: &mut Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+impl From<Promise> for &'static str {
+    fn from(promise: Promise) -> &'static str {
+        promise.name()
+    }
+}
+
+impl TryFrom<String> for Promise {
+    type Error = NoSuchPromise;
+
+    fn try_from(name: String) -> Result<Promise, NoSuchPromise> {
+        name.parse()
+    }
+}
+
+impl FromStr for Promise {
+    type Err = NoSuchPromise;
+
+    fn from_str(name: &str) -> Result<Promise, NoSuchPromise> {
+        let found =
+            Promise::all().find(|promise| promise.name() == name || promise.alias() == Some(name));
+        let found = found.or_else(|| name.parse().ok().map(Promise::Isolation));
+        found.ok_or_else(|| NoSuchPromise(name.to_owned()))
+    }
+}
