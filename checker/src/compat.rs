@@ -29,34 +29,6 @@ pub mod promise {
     pub type Terms = crate::Terms;
 }
 
-/// The defaults of [`crate::Checker`]. A wrapper that forwards only `name` and `check` must keep the
-/// final reads of the built-in checker inside it. These lists never grow.
-pub(crate) mod by_name {
-    use crate::{AwaitedData, Finding};
-
-    pub(crate) fn awaited_data(checker: &str) -> Option<AwaitedData> {
-        match checker {
-            "at-least-once" => Some(AwaitedData::Messages),
-            "log" => Some(AwaitedData::Records),
-            "lost-writes" => Some(AwaitedData::Writes),
-            _ => None,
-        }
-    }
-
-    pub(crate) fn is_missing_data(checker: &str, finding: &Finding) -> Option<bool> {
-        awaited_data(checker).or(awaited_data(&finding.checker))?;
-        Some(finding.anomalies.iter().all(|anomaly| anomaly.name.starts_with("lost ")))
-    }
-
-    pub(crate) fn needs_all_replicas(checker: &str) -> bool {
-        matches!(checker, "convergence" | "lost-writes")
-    }
-
-    pub(crate) fn checks_activity(checker: &str) -> bool {
-        checker == "activity"
-    }
-}
-
 impl Promise {
     #[doc(hidden)]
     #[deprecated = "use `Promise::Linearizability`"]

@@ -2,7 +2,7 @@
 //!
 //! JSON, CSV, URLs and the names and types of JUnit cases keep the identifier.
 
-pub use crate::checkers::objects::{Effect, object_effect, object_operation};
+pub use crate::histories::objects::{Effect, object_effect, object_operation};
 pub use crate::histories::prose::{group_digits, pluralize};
 
 /// Returns the display name of an anomaly.

@@ -7,6 +7,7 @@
 
 mod command;
 pub mod gate;
+mod layers;
 pub mod manifest;
 pub mod mutants;
 pub mod nightly;

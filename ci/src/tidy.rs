@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
+use crate::layers::{code_lines, is_exempt, layer_complaint};
 use crate::manifest::names;
 
 /// The folder of each crate, and the crates that it may import.
@@ -43,25 +44,6 @@ const EDGES: &[(&str, &[&str])] = &[
 /// tests these crates do not depend on each other.
 const TEST_EDGES: &[(&str, &str)] = &[("store", "checker"), ("harness", "ci")];
 
-/// The top modules of crates with layers. Each may import only those before it.
-const LAYERS: &[(&str, &[&str])] = &[
-    (
-        "store",
-        &[
-            "net",
-            "storage",
-            "cluster",
-            "metrics",
-            "peer",
-            "client",
-            "replication",
-            "backup",
-            "node",
-        ],
-    ),
-    ("harness", &["plan", "cluster", "run", "targets", "faults", "trials", "cli"]),
-];
-
 const DEPENDENCY_SECTIONS: [&str; 3] = ["dependencies", "dev-dependencies", "build-dependencies"];
 
 /// The attribute that moves a test to the slow tier.
@@ -85,6 +67,7 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
     for (krate, _) in EDGES {
         let folder = root.join(krate);
         let manifest = read(&folder.join("Cargo.toml"))?;
+        let library = read(&folder.join("src/lib.rs"))?;
         let mut sources = Vec::new();
         collect(&folder, &mut sources)?;
         let mut text = String::new();
@@ -92,7 +75,7 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
             let source = read(path)?;
             let name = path.strip_prefix(root).unwrap_or(path).display().to_string();
             complaints.extend(file_complaints(&name, &source));
-            complaints.extend(layer_complaint(&name, &source));
+            complaints.extend(layer_complaint(&name, &source, &library));
             complaints.extend(special_case(&name, &source));
             text.push_str(&source);
         }
@@ -128,18 +111,6 @@ fn edge_complaints(krate: &str, manifest: &str) -> Vec<String> {
         .collect()
 }
 
-/// Returns the first import of a later layer.
-fn layer_complaint(name: &str, source: &str) -> Option<String> {
-    let (krate, path) = name.split_once("/src/").filter(|_| !is_exempt(name))?;
-    let (_, layers) = LAYERS.iter().find(|(layered, _)| *layered == krate)?;
-    let own = path.split(['/', '.']).next()?;
-    let at = layers.iter().position(|layer| *layer == own)?;
-    let imports =
-        |layer: &str| code_lines(source).any(|line| names_path(line, &format!("crate::{layer}")));
-    let later = layers[at + 1..].iter().find(|layer| imports(layer))?;
-    Some(format!("{name}: the layer `{own}` must not import `{later}`, which comes after it"))
-}
-
 /// Returns a violation if generic code of the harness names one target or one fault.
 fn special_case(name: &str, source: &str) -> Option<String> {
     let path = name.strip_prefix("harness/src/").filter(|_| !is_exempt(name))?;
@@ -167,23 +138,6 @@ fn special_case(name: &str, source: &str) -> Option<String> {
     let line = code_lines(source)
         .find(|line| names_target(line) || is_below_faults && names_fault(line))?;
     Some(format!("{name}: must use the traits of targets and faults, not `{}`", line.trim()))
-}
-
-fn is_exempt(name: &str) -> bool {
-    name.ends_with("/compat.rs") || name.ends_with("/tests.rs")
-}
-
-/// Whether `line` has `path`, and not only a longer name that begins with it.
-fn names_path(line: &str, path: &str) -> bool {
-    line.split(path)
-        .skip(1)
-        .any(|rest| !rest.starts_with(|it: char| it.is_alphanumeric() || it == '_'))
-}
-
-/// Returns the lines that are neither comments nor tests.
-fn code_lines(source: &str) -> impl Iterator<Item = &str> {
-    let code = source.split("mod tests {").next().unwrap_or(source);
-    code.lines().filter(|line| !line.trim_start().starts_with("//"))
 }
 
 /// Returns dependencies that a crate declares but never uses.
@@ -293,16 +247,10 @@ mod tests {
         let runner = "harness/src/run/worker.rs";
         assert!(special_case(runner, "use store::Config;").is_some());
         assert!(special_case("harness/src/targets/bundled/mod.rs", "use store::Config;").is_none());
-        assert!(layer_complaint(runner, "use crate::targets::bundled::Bundled;").is_some());
-        assert!(layer_complaint(runner, "use crate::targets::registry::resolve;").is_some());
-        assert!(layer_complaint(runner, "#[cfg(test)]\nmod fakes;\nuse crate::faults;").is_some());
         assert!(special_case(runner, "if let Act::Kill(nodes) = act {").is_some());
         assert!(
             special_case("harness/src/faults/kill.rs", "use crate::targets::yaml::Definition;")
                 .is_some()
-        );
-        assert!(
-            layer_complaint("harness/src/plan/compat.rs", "use crate::faults::registry;").is_none()
         );
     }
 
@@ -324,15 +272,6 @@ mod tests {
         assert_eq!(edge_complaints("store", ships).len(), 1);
         let other = "[dev-dependencies]\nstore.workspace = true\n";
         assert_eq!(edge_complaints("checker", other).len(), 1);
-    }
-
-    #[test]
-    fn a_layer_that_imports_a_later_one_is_named() {
-        let source = "//! See crate::cli::main.\nuse crate::run::Run;\n";
-        let complaint = layer_complaint("harness/src/plan/seed.rs", source);
-        assert!(complaint.is_some_and(|told| told.contains("`plan` must not import `run`")));
-        assert_eq!(layer_complaint("harness/src/trials/mod.rs", source), None);
-        assert_eq!(layer_complaint("results/src/plan/seed.rs", source), None);
     }
 
     #[test]

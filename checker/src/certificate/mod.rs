@@ -33,6 +33,7 @@ mod closure;
 mod elements;
 mod exhaust;
 mod initial;
+mod issue;
 mod object;
 mod pieces;
 mod progress;
@@ -42,10 +43,10 @@ mod verify;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use closure::closed;
-pub(crate) use exhaust::Time;
+use closure::closed;
+use exhaust::Time;
 pub use object::Kind;
-pub(crate) use verify::checked;
+use verify::checked;
 pub use verify::{Refuted, verify};
 
 use crate::algorithms::isolation::bank_setup::BankSetup;

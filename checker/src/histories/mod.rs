@@ -10,6 +10,7 @@ pub mod ledger;
 pub(crate) mod mixed_types;
 pub(crate) mod number;
 pub(crate) mod numbering;
+pub(crate) mod objects;
 pub mod operation;
 pub(crate) mod pairing;
 pub(crate) mod pipeline;

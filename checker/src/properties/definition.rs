@@ -1,6 +1,5 @@
 //! The columns of the table of properties.
 
-use super::Promise;
 use crate::checkers::objects::{CheckKey, PerKey};
 use crate::keyspace::Keyspace;
 use crate::properties::terms::Terms;
@@ -42,7 +41,7 @@ impl Definition {
         Definition { alias: alias.into(), ..self }
     }
 
-    /// Limits the property to some datatypes; see [`Promise::applies_to`].
+    /// Limits the property to some datatypes; see [`super::Promise::applies_to`].
     pub(super) fn on(self, datatypes: &'static [&'static str]) -> Definition {
         Definition { datatypes: Some(datatypes), ..self }
     }
@@ -70,7 +69,7 @@ impl Definition {
 
 /// The inputs from which a checker is built.
 pub(super) struct Context<'t> {
-    pub(super) property: Promise,
+    pub(super) name: &'static str,
     pub(super) keyspace: Keyspace,
     /// The number of copies of each key, or 0 if it is not known.
     pub(super) replicas: usize,
@@ -80,6 +79,6 @@ pub(super) struct Context<'t> {
 
 impl Context<'_> {
     pub(super) fn per_key(self, check_key: CheckKey) -> PerKey {
-        PerKey { property: self.property, keyspace: self.keyspace, check_key }
+        PerKey { name: self.name, keyspace: self.keyspace, check_key }
     }
 }

@@ -14,6 +14,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use self::definition::{Class, Context, Definition, named};
+use self::terms::Terms;
 use crate::checkers::{
     Availability, Causal, Convergence, Eventual, FalseSiblings, Liveness, LostWrites, Overdrafts,
     Resurrection, Sequential, Service, Sessions, SetFull, StaleReads, Staleness, Uninterrupted,
@@ -57,8 +58,8 @@ macro_rules! define_properties {
             }
         }
 
-        fn build_checker(context: Context<'_>) -> Box<dyn Checker> {
-            match (context.property, context) {
+        fn build_checker(property: Promise, context: Context<'_>) -> Box<dyn Checker> {
+            match (property, context) {
                 $($((Promise::$variant, $cx) => $checker,)*)*
                 (Promise::Isolation(level), cx) => Box::new(cx.terms.transactions(cx.keyspace, level)),
             }
@@ -92,16 +93,31 @@ impl Promise {
         self.definition().datatypes.is_none_or(|datatypes| datatypes.contains(&datatype))
     }
 
+    /// Returns the checker of this property, for all keys.
+    pub fn checker(self, terms: &Terms) -> Box<dyn Checker> {
+        let checker = self.strict_checker(terms);
+        if self.definition().has_initial_values { terms.excusing(checker) } else { checker }
+    }
+
+    /// Returns the checker for all keys, which excuses nothing with unknown initial values.
+    pub(crate) fn strict_checker(self, terms: &Terms) -> Box<dyn Checker> {
+        match self {
+            // Only a run must have replica reads.
+            Promise::Resurrection => Box::new(Resurrection::new(Keyspace::all())),
+            _ => self.checker_of(Keyspace::all(), 0, terms),
+        }
+    }
+
     /// Returns the checker of this property for one keyspace of a run, whose keys start without a
     /// value and have `replicas` copies each (0: not known).
     pub fn checker_of(
         self,
         keyspace: Keyspace,
         replicas: usize,
-        terms: &crate::Terms,
+        terms: &Terms,
     ) -> Box<dyn Checker> {
         let budget = terms.budget.clone();
-        build_checker(Context { property: self, keyspace, replicas, budget, terms })
+        build_checker(self, Context { name: self.name(), keyspace, replicas, budget, terms })
     }
 
     /// Returns what the property means for `history`: of transactions, `causal` is an isolation level.

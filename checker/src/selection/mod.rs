@@ -1,9 +1,12 @@
 //! Chooses the checkers that fit a history, and runs them.
 
+mod objects;
+
 use std::collections::BTreeSet;
 
+use self::objects::infer_properties;
 use crate::checkers::objects::counter::InferredCounter;
-use crate::checkers::objects::{infer_properties, queue};
+use crate::checkers::objects::queue;
 use crate::checkers::{
     Activity, Convergence, Crashes, Eventual, FalseSiblings, Faults, LostWrites, Overdrafts,
     Pipelines, Quiescence, Reaping, Resurrection, Scaling, Service, SetFull, Starvation,

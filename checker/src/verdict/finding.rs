@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::compat::by_name;
+use super::compat as by_name;
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::level::Level;

@@ -5,21 +5,19 @@
 //! only if there is no shorter anomaly, and one of hundreds may be too long for a certificate.
 
 use crate::algorithms::isolation::{Analysis, Table, Unwritten};
-use crate::certificate::{Certificate, Kind};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::histories::prose::{count, enumerate};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::level::Level;
-use crate::properties::Promise;
 use crate::search::Budget;
 
 /// Checks that transactions on lists and registers keep an isolation level.
 pub struct Transactions {
     keyspace: Keyspace,
-    level: Level,
-    budget: Budget,
-    is_initial_unknown: bool,
+    pub(crate) level: Level,
+    pub(crate) budget: Budget,
+    pub(crate) is_initial_unknown: bool,
 }
 
 impl Transactions {
@@ -48,25 +46,13 @@ impl Transactions {
             .is_ok_and(|it| it.has_predicates())
     }
 
-    /// Returns a certificate that proves the verdict. *Requires* that all keys are checked.
-    pub(crate) fn certificate(&self, history: &History) -> Certificate {
-        let analysis = self.analyse(history);
-        let finding = self.finding(&analysis);
-        let execution = || analysis.ok()?.execution(self.level, &self.budget);
-        let promise = Promise::Isolation(self.level);
-        let mut certificate =
-            Certificate::unverified(promise, history, finding, || execution().unwrap_or_default());
-        certificate.keys[0].model = (!self.is_initial_unknown).then_some(Kind::Register);
-        certificate.verified(history)
-    }
-
-    fn analyse<'h>(&self, history: &'h History) -> Result<Analysis<'h>, String> {
+    pub(crate) fn analyse<'h>(&self, history: &'h History) -> Result<Analysis<'h>, String> {
         let unwritten = Unwritten::of(history, self.is_initial_unknown);
         let table = Table::of(history.ledger(), &self.keyspace, unwritten)?;
         Ok(Analysis::of(table, self.level, &self.budget))
     }
 
-    fn finding(&self, analysis: &Result<Analysis<'_>, String>) -> Finding {
+    pub(crate) fn finding(&self, analysis: &Result<Analysis<'_>, String>) -> Finding {
         let finding = |verdict, summary| {
             Finding::new(self.name(), verdict, summary).in_keyspace(&self.keyspace)
         };

@@ -8,9 +8,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::checkers::objects::{Effect, object_effect};
 use crate::event::Function;
 use crate::finding::{Checker, Finding, Verdict};
+use crate::histories::objects::{Effect, object_effect};
 use crate::histories::prose::{count, grouped};
 use crate::history::History;
 use crate::keyspace::Keyspace;

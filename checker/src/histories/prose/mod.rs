@@ -11,8 +11,8 @@ pub(crate) mod steps;
 
 use std::collections::BTreeMap;
 
-use crate::checkers::objects::object_operation;
 use crate::event::{Function, Value};
+use crate::histories::objects::object_operation;
 use crate::operation::{Operation, Outcome};
 
 /// Longer sets are abbreviated to their first and last elements.

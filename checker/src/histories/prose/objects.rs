@@ -1,4 +1,4 @@
-//! Formats the arguments and results of operations on [object types](crate::checkers::objects).
+//! Formats the arguments and results of operations on [object types](crate::histories::objects).
 
 use super::steps::{key, shown, shown_around};
 use crate::event::Value;

@@ -22,11 +22,11 @@ pub(super) struct Key<'l> {
 }
 
 /// The result for one key.
-pub(super) struct Ruling {
-    pub(super) judgement: Judgement,
+pub(crate) struct Ruling {
+    pub(crate) judgement: Judgement,
     pub(super) by: By,
     /// Numbers of the entries in a valid order, if one was requested and exists.
-    pub(super) order: Option<Vec<u32>>,
+    pub(crate) order: Option<Vec<u32>>,
 }
 
 impl Ruling {

@@ -23,7 +23,6 @@ use rayon::prelude::*;
 
 use self::key::{Key, Ruling};
 use self::way::how;
-use crate::certificate::{self, Certificate, Claim, Kind, Time, checked};
 use crate::event::Function;
 use crate::finding::{Checker, Finding};
 use crate::history::History;
@@ -33,16 +32,14 @@ use crate::model::{
     Counter, FailedCas, Foreign, KeyValue, Lock, ModelHints, ModelName, Register, Set, Taken, Text,
     UnorderedQueue, lacks_values,
 };
-use crate::operation::Operation;
-use crate::properties::Promise;
 use crate::search::Budget;
-use crate::verdict::tally::{Judgement, Tally};
+use crate::verdict::tally::Tally;
 
 /// Checks that every key is linearizable.
 pub struct Linearizability {
     /// The model of all keys; if `None`, it is guessed from the functions of each keyspace.
     model: Option<ModelName>,
-    failed_cas: FailedCas,
+    pub(crate) failed_cas: FailedCas,
     keyspace: Keyspace,
     budget: Budget,
 }
@@ -81,54 +78,8 @@ impl Linearizability {
         Linearizability { failed_cas, ..self }
     }
 
-    /// Returns a certificate with a claim for each key: a valid order, or the operations that show
-    /// that there is none.
-    pub fn certificate(&self, history: &History) -> Certificate {
-        let ledger = history.ledger();
-        let keys = self.keys(ledger);
-        let models = self.models(ledger, &keys);
-        let keys = keys.par_iter().zip(models);
-        let claims: Vec<certificate::OfKey> =
-            keys.map(|(of, model)| self.claim(ledger, of, model)).collect();
-        Certificate {
-            promise: Promise::Linearizability,
-            operations: ledger.entries().len(),
-            keys: claims,
-            ..Certificate::default()
-        }
-    }
-
-    fn claim(&self, ledger: &Ledger, of: &OfKey, taken: Taken) -> certificate::OfKey {
-        let ruling = self.judge(ledger, &of.entries, taken, true);
-        let line = |number: u32| ledger.entry(number).invoked as usize + 1;
-        let is_broken = matches!(ruling.judgement, Judgement::Broken(_));
-        let model = self.kind(taken, is_broken);
-        let initial = ledger.value(ledger.initial(of.key));
-        let key = of.key.map(|key| ledger.words().str(key).to_owned());
-        let said = |claim| certificate::OfKey { key, model, initial: initial.clone(), claim };
-        match (ruling.judgement, ruling.order) {
-            (Judgement::Kept, Some(order)) => {
-                said(Claim::Valid { order: order.into_iter().map(line).collect() })
-            }
-            (Judgement::Kept, None) => {
-                let why = "the search for the certificate's order exceeded its budget".to_owned();
-                said(Claim::Unknown { why })
-            }
-            (Judgement::Open(why), _) => said(Claim::Unknown { why }),
-            (Judgement::Broken(mut anomalies), _) => {
-                let anomaly = anomalies.swap_remove(0);
-                let all: Vec<Operation> =
-                    of.entries.iter().map(|number| ledger.operation(*number)).collect();
-                let kind = model.expect("an invalid key was checked against a model");
-                let witness =
-                    certificate::closed(kind, &initial, Time::Real, &all, &anomaly.witness);
-                checked(Time::Real, &all, said(Claim::Invalid { anomaly: anomaly.name, witness }))
-            }
-        }
-    }
-
     /// Returns the keys with at least one answered operation, without reads of single replicas.
-    fn keys(&self, ledger: &Ledger) -> Vec<OfKey> {
+    pub(crate) fn keys(&self, ledger: &Ledger) -> Vec<OfKey> {
         let mut keys = ledger.by_key(&self.keyspace);
         if ledger.functions().contains(&Function::ReadReplica) {
             let replica =
@@ -143,7 +94,7 @@ impl Linearizability {
 
     /// Guesses the model of each keyspace. All keys of a keyspace get the same model, because a key
     /// that was only read does not reveal its own.
-    fn models(&self, ledger: &Ledger, keys: &[OfKey]) -> Vec<Taken> {
+    pub(crate) fn models(&self, ledger: &Ledger, keys: &[OfKey]) -> Vec<Taken> {
         if lacks_values(ledger) {
             return vec![Taken::Foreign(Foreign::NoValues); keys.len()];
         }
@@ -167,32 +118,13 @@ impl Linearizability {
         keys.iter().map(|of| models[&space(of)]).collect()
     }
 
-    /// Returns the name of the model in certificates. A queue of unspecified order that is invalid
-    /// is so even as an unordered queue.
-    fn kind(&self, taken: Taken, is_broken: bool) -> Option<Kind> {
-        let model = match taken {
-            Taken::For(model) => model,
-            Taken::DrainedQueue => ModelName::UnorderedQueue,
-            Taken::Queue if is_broken => ModelName::UnorderedQueue,
-            Taken::Queue => ModelName::FifoQueue,
-            Taken::Siblings => ModelName::Register,
-            Taken::Foreign(_) => return None,
-        };
-        Some(match (model, self.failed_cas) {
-            (ModelName::Register, FailedCas::ObservedDifference) => Kind::RegisterObserved,
-            (ModelName::Register, FailedCas::DidNotHappen) => Kind::Register,
-            (ModelName::KeyValue, _) => Kind::Kv,
-            (ModelName::Set, _) => Kind::Set,
-            (ModelName::Counter | ModelName::GrowOnlyCounter, _) => Kind::Counter,
-            (ModelName::FifoQueue, _) => Kind::Queue,
-            (ModelName::UnorderedQueue, _) => Kind::UnorderedQueue,
-            (ModelName::UniqueIds, _) => Kind::UniqueIds,
-            (ModelName::Lock, _) => Kind::Lock,
-            (ModelName::Mutex, _) => Kind::Mutex,
-        })
-    }
-
-    fn judge(&self, ledger: &Ledger, entries: &[u32], taken: Taken, wants_order: bool) -> Ruling {
+    pub(crate) fn judge(
+        &self,
+        ledger: &Ledger,
+        entries: &[u32],
+        taken: Taken,
+        wants_order: bool,
+    ) -> Ruling {
         let key = Key { ledger, entries, budget: &self.budget, wants_order };
         let model = match taken {
             Taken::For(model) => model,

@@ -5,7 +5,7 @@
 
 use super::parse::Counter;
 use super::{Window, for_each_read};
-use crate::checkers::Linearizability;
+use crate::checkers::consistency::linearizability::Linearizability;
 use crate::checkers::objects::frontier::{Frontier, Mark};
 use crate::checkers::objects::values::show;
 use crate::checkers::objects::{Decided, PerKey, Report};
@@ -13,7 +13,6 @@ use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::Entry;
-use crate::properties::Promise;
 use crate::search::Budget;
 
 const CONFIGURATIONS_MIN: usize = 100_000;
@@ -27,7 +26,7 @@ pub(crate) struct InferredCounter {
 
 impl Checker for InferredCounter {
     fn name(&self) -> &'static str {
-        Promise::Linearizability.name()
+        "linearizability"
     }
 
     fn checks_linearizability(&self) -> bool {
@@ -39,12 +38,12 @@ impl Checker for InferredCounter {
         if searched.verdict != Verdict::Unknown {
             return searched;
         }
-        let check = |property, check_key| {
-            PerKey { property, keyspace: self.keyspace.clone(), check_key }.check(history)
+        let check = |name, check_key| {
+            PerKey { name, keyspace: self.keyspace.clone(), check_key }.check(history)
         };
-        let mut sums = check(Promise::Counter, super::check);
+        let mut sums = check("counter", super::check);
         if sums.verdict == Verdict::Valid {
-            let order = check(Promise::Linearizability, observed_adds_stay);
+            let order = check(self.name(), observed_adds_stay);
             if order.verdict == Verdict::Invalid {
                 return order;
             }

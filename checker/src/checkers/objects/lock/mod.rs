@@ -6,7 +6,6 @@
 //! release {owner}           -> whether the owner still held the lock
 //! ```
 
-pub(super) mod operations;
 mod parse;
 mod tenure;
 

@@ -9,7 +9,6 @@
 mod consumer;
 mod contents;
 mod end;
-pub(super) mod operations;
 mod parse;
 mod partition;
 mod transactions;
@@ -18,6 +17,7 @@ use hashbrown::{HashMap, HashSet};
 
 use self::contents::Contents;
 use self::end::LOST;
+pub(crate) use self::parse::is_log_operation;
 use self::partition::{Partition, Poll, Rebalance, Record, Start};
 use super::frontier::Mark;
 use super::values::show;

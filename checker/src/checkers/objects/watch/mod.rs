@@ -5,7 +5,6 @@
 //! that were not acknowledged.
 
 mod inference;
-pub(super) mod operations;
 mod parse;
 mod previous;
 mod stream;

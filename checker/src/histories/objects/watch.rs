@@ -1,17 +1,13 @@
-//! Recognizes, classifies and describes the operations on keys with revisions.
+//! Classifies and describes the operations on keys with revisions.
 
-use super::is_watch;
-use crate::checkers::objects::{Effect, ObjectType};
+use super::object_type::{Effect, ObjectType};
 use crate::event::Value;
 use crate::histories::prose::objects::{field, head, items};
 use crate::histories::prose::steps::shown;
 use crate::operation::Operation;
-use crate::properties::Promise;
 
-pub(crate) const TYPE: ObjectType = ObjectType {
+pub(super) const TYPE: ObjectType = ObjectType {
     effects: &[("watch", Effect::Read), ("read-at", Effect::Read), ("compact", Effect::Neither)],
-    inferred_from: &["watch"],
-    infer: |ledger, entry| if is_watch(ledger, entry) { &[Promise::Watch] } else { &[] },
     describe,
 };
 

@@ -1,23 +1,11 @@
-//! Recognizes, classifies and describes the operations on leased locks.
+//! Classifies and describes the operations on leased locks.
 
-use super::{has_token, is_leased};
-use crate::checkers::objects::{Effect, ObjectType};
+use super::object_type::{Effect, ObjectType};
 use crate::event::Value;
 use crate::histories::prose::objects::field;
 use crate::operation::Operation;
-use crate::properties::Promise;
 
-pub(crate) const TYPE: ObjectType = ObjectType {
-    effects: &[("renew", Effect::Neither)],
-    inferred_from: &["acquire"],
-    // A token that is no integer makes `fencing` unknown, which is better than unchecked.
-    infer: |ledger, entry| match (is_leased(ledger, entry), has_token(entry)) {
-        (true, true) => &[Promise::Leases, Promise::Fencing],
-        (true, false) => &[Promise::Leases],
-        (false, _) => &[],
-    },
-    describe,
-};
+pub(super) const TYPE: ObjectType = ObjectType { effects: &[("renew", Effect::Neither)], describe };
 
 fn describe(operation: &Operation) -> Option<String> {
     let f @ ("acquire" | "renew" | "release") = operation.f.name() else { return None };

@@ -1,19 +1,13 @@
-//! Recognizes, classifies and describes the operations on logs.
+//! Classifies and describes the operations on logs.
 
-use super::parse::is_log_operation;
-use crate::checkers::objects::{Effect, ObjectType};
+use super::object_type::{Effect, ObjectType};
 use crate::event::Value;
 use crate::histories::prose::objects::{field, head, items};
 use crate::histories::prose::steps::{key, shown};
 use crate::operation::Operation;
-use crate::properties::Promise;
 
-pub(crate) const TYPE: ObjectType = ObjectType {
-    effects: &[("send", Effect::Update), ("poll", Effect::Read)],
-    inferred_from: &["send", "poll", "txn"],
-    infer: |ledger, entry| if is_log_operation(ledger, entry) { &[Promise::Log] } else { &[] },
-    describe,
-};
+pub(super) const TYPE: ObjectType =
+    ObjectType { effects: &[("send", Effect::Update), ("poll", Effect::Read)], describe };
 
 fn describe(operation: &Operation) -> Option<String> {
     let (f, reply) = (operation.f.name(), operation.reply());

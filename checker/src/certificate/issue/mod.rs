@@ -1,0 +1,54 @@
+//! Builds certificates from the results of checkers. Verification uses nothing in this folder.
+
+mod linearizability;
+mod sequential;
+mod transactions;
+
+use super::Certificate;
+use crate::algorithms::orders::causes_first;
+use crate::checkers::{Guess, Sequential, UnknownInitial};
+use crate::history::History;
+use crate::keyspace::Keyspace;
+use crate::properties::Promise;
+use crate::properties::terms::Terms;
+
+impl Promise {
+    /// Returns a certificate that proves the verdict on `history`, or `None` if the promise is not
+    /// [certified](Promise::is_certified).
+    pub fn certificate(self, history: &History, terms: &Terms) -> Option<Certificate> {
+        let certificate = self.certificate_of(history, terms)?;
+        if !terms.is_initial_unknown || !certificate.accuses() {
+            return Some(certificate);
+        }
+        let guesses = UnknownInitial(self.strict_checker(terms)).excuses(history);
+        if guesses.is_empty() {
+            return Some(certificate);
+        }
+        let again = self.certificate_of(&Guess::applied(&guesses, history), terms)?;
+        let why = Guess::told(&guesses, history.ledger());
+        Some(certificate.where_also(again, &why))
+    }
+
+    fn certificate_of(self, history: &History, terms: &Terms) -> Option<Certificate> {
+        let all = Keyspace::all;
+        let order = || match self {
+            Promise::Causal | Promise::Sessions => causes_first(history.ledger()),
+            _ => Vec::new(),
+        };
+        match self {
+            Promise::Linearizability => Some(terms.linearizability(all()).certificate(history)),
+            Promise::Sequential => {
+                Some(Sequential::new(all()).within(terms.budget.clone()).certificate(history))
+            }
+            Promise::Isolation(level) => {
+                Some(terms.transactions(all(), level).certificate(history))
+            }
+            _ if self.is_certified() => {
+                let finding = self.strict_checker(terms).check(history);
+                let certificate = Certificate::unverified(self, history, finding, order);
+                Some(Certificate { bank: terms.bank.clone(), ..certificate }.verified(history))
+            }
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! Recognizes the datatypes that no linearizability model describes.
+
+use crate::checkers::objects::{lock, log, watch};
+use crate::event::Function;
+use crate::keyspace::Keyspace;
+use crate::ledger::{Entry, Ledger};
+use crate::properties::Promise;
+
+/// Recognizes one datatype.
+struct Rule {
+    /// The operations that `infer` can recognize. Histories without them are not scanned.
+    inferred_from: &'static [&'static str],
+    /// Returns the properties that an operation suggests. The longest result in a keyspace is used.
+    infer: fn(&Ledger, &Entry) -> &'static [Promise],
+}
+
+/// The first rule that recognizes an operation of a keyspace applies.
+const RULES: &[Rule] = &[
+    Rule {
+        inferred_from: &["send", "poll", "txn"],
+        infer: |ledger, entry| {
+            if log::is_log_operation(ledger, entry) { &[Promise::Log] } else { &[] }
+        },
+    },
+    Rule {
+        inferred_from: &["watch"],
+        infer: |ledger, entry| if watch::is_watch(ledger, entry) { &[Promise::Watch] } else { &[] },
+    },
+    Rule {
+        inferred_from: &["acquire"],
+        // A token that is no integer makes `fencing` unknown, which is better than unchecked.
+        infer: |ledger, entry| match (lock::is_leased(ledger, entry), lock::has_token(entry)) {
+            (true, true) => &[Promise::Leases, Promise::Fencing],
+            (true, false) => &[Promise::Leases],
+            (false, _) => &[],
+        },
+    },
+];
+
+/// Returns the properties of the object type that `keyspace` holds, if it holds one.
+pub(super) fn infer_properties(ledger: &Ledger, keyspace: &Keyspace) -> &'static [Promise] {
+    let entries = ledger.entries().iter().filter(|entry| keyspace.covers(ledger.key(entry)));
+    let inferred = RULES.iter().find_map(|rule| {
+        ledger.functions().iter().find(|f| rule.inferred_from.contains(&f.name()))?;
+        let suggested = entries.clone().map(|entry| (rule.infer)(ledger, entry));
+        suggested
+            .filter(|properties| !properties.is_empty())
+            .max_by_key(|properties| properties.len())
+    });
+    // These properties would reject such operations, which a model can check.
+    let needs_model = |entry: &Entry| {
+        matches!(ledger.function(entry), Function::Read | Function::Cas)
+            || lock::is_plain_release(ledger, entry)
+    };
+    inferred.filter(|_| !entries.clone().any(needs_model)).unwrap_or_default()
+}
