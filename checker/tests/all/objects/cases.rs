@@ -113,6 +113,15 @@ fn the_consumers_of_a_kafka_history_continue_where_they_left_off() {
         G1c-realtime = 2 txn [[:send 8 1] [:poll]]; 3 poll [[:poll]] > ok [[:poll {8 [[0 1]]}]]; 3 send [[:send 9 1]] > ok [[:send 9 [0 1]]]; 2 txn > ok [[:send 8 [0 1]] [:poll {9 [[0 1]]}]]
         precommitted read = 2 txn [[:send 8 1] [:poll]] > ok [[:send 8 [0 1]] [:poll {8 [[0 1]]}]]
         reordered sends = 3 txn [[:send 7 4] [:send 7 5]] > info nil; 1 POLL [2 2] [4 3] [5 5] [6 4] END
+        valid = 3 send [[:send 7 4]] > info nil; 3 send [[:send 7 5]] > ok [[:send 7 [5 5]]]; 1 POLL [2 2] [4 3] [5 5] [6 4] END
+        reordered sends = 3 send [[:send 7 4]] > ok [[:send 7 4]]; 3 send [[:send 7 5]] > info nil; 1 POLL [2 2] [4 3] [5 5] [6 4] END
+        valid = 1 subscribe [7] > ok [7]; 2 subscribe [6] > ok [6]; 2 POLL [2 2] END; 1 POLL [4 3] END
+        valid = 1 subscribe [7] > ok [7]; 1 poll [[:poll]]; 2 subscribe [6] > ok [6]; 2 POLL [2 2] END; 1 poll > ok [[:poll {7 [[4 3]]}]]
+        skipped record = 1 subscribe [7] > ok [7]; 2 subscribe [6] > ok [6]; 1 POLL [4 3] END; 2 POLL [2 2] END
+        skipped record = 1 subscribe [7] > ok [7]; 2 subscribe [6] > ok [6]; 2 assign [7] > ok [7]; 2 POLL [2 2] END; 1 POLL [4 3] END
+        lost record = 1 subscribe [7] > ok [7]; 2 subscribe [6] > ok [6]; 2 POLL [0 1] END; 1 POLL [4 3] END
+        lost record = 2 SEEK; 2 POLL END FINAL; 2 POLL END
+        lost record = 2 SEEK; 2 POLL [0 1] [2 2] [4 3] END; 2 POLL END FINAL; 0 send [[:send 7 4]] > ok [[:send 7 [5 4]]]; 2 POLL END FINAL
         valid = TORN; 2 POLL [2 2] [4 3] END
         lost record = TORN; 2 POLL [2 2] [4 3] [6 5] END";
     let expand = |text: &str| {

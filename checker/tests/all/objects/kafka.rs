@@ -3,12 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::Promise;
+use checker::{Promise, Terms};
 
-use super::Spec;
 use super::log::{Record, format_records, from_offset};
 use super::orders::{final_states, only_if, subsets};
 use super::simulation::{Edn, Op, Outcome, System, World, vector};
+use super::{Spec, history};
 
 const KEYS: [usize; 2] = [0, 1];
 
@@ -120,7 +120,8 @@ impl System for Kafka {
             // The producer of a transaction that timed out is fenced.
             _ if op.outcome == Outcome::Info => {}
             Call::Assign { keys, subscribes, seeks } => {
-                self.assign(world, process, keys, *seeks);
+                let is_whole_topic = *subscribes && world.always("has one topic");
+                self.assign(world, process, if is_whole_topic { &KEYS } else { keys }, *seeks);
                 for key in keys.iter().filter(|_| *subscribes) {
                     self.subscribers[*key].insert(process);
                 }
@@ -129,6 +130,9 @@ impl System for Kafka {
                 self.open.retain(|_, sender| *sender != process);
                 for (key, position) in &self.positions[&process] {
                     self.committed_offsets[*key] = *position;
+                }
+                for key in KEYS.into_iter().filter(|_| world.always("has a group")) {
+                    self.subscribers[key].extend(op.call.batches(key).map(|_| process));
                 }
             }
             Call::Txn { steps, executed, rebalances } => {
@@ -282,9 +286,11 @@ fn consumer_continues(ops: &[Op<Call>], process: usize, key: usize, log: &[Recor
     let (mut possible, mut is_subscribed) = (anywhere.clone(), false);
     for op in ops.iter().filter(|op| op.process == process) {
         let is_peer = |other: &Op<Call>| {
-            matches!(other.call, Call::Assign { keys, subscribes: true, .. } if keys.contains(&key))
+            let names_key = other.outcome != Outcome::Fail
+                && matches!(other.call, Call::Assign { keys, subscribes: true, .. } if keys.contains(&key));
+            // In a group, all but the final polls are by subscribers.
+            (names_key || !other.is_final && !other.call.polled(key).is_empty())
                 && other.process != process
-                && other.outcome != Outcome::Fail
                 && other.invoked_ms < op.completed_ms
         };
         if is_subscribed && ops.iter().any(is_peer) {
@@ -329,9 +335,35 @@ fn log_matches_the_oracle_and_simulator_of_kafka() {
     ];
     Spec::<Kafka> {
         property: Promise::Log,
-        allowed: &["has a group"],
+        allowed: &["has a group", "has one topic"],
         defects,
         oracle: is_read_committed,
     }
     .test();
+}
+
+fn summary_after_a_send(operations: &str) -> String {
+    let history = history(&format!("0 send [[:send 7 1]] > ok [[:send 7 [0 1]]]{operations}"));
+    Promise::Log.checker(&Terms::default()).check(&history).summary
+}
+
+#[test]
+fn empty_polls_from_one_position_are_stored_once() {
+    let read = "; 1 assign [7 8 9] :seek-to-beginning? true > ok [7 8 9]
+        ; 1 poll [[:poll]] > ok [[:poll {7 [[0 1]]}]]";
+    let idle = "; 1 poll [[:poll]] > ok [[:poll {}]]".repeat(50);
+    assert_eq!(summary_after_a_send(&format!("{read}{idle}")), "3 keys, 5 operations: all valid");
+}
+
+#[test]
+fn records_that_two_transactions_process_are_counted() {
+    let process = |id, outcome| {
+        format!(
+            "; {id} subscribe [7] > ok [7]; {id} txn [[:poll]] > {outcome} [[:poll {{7 [[0 1]]}}]]"
+        )
+    };
+    for (outcome, end) in [("ok", "several committed transactions: 1"), ("fail", "all valid")] {
+        let summary = summary_after_a_send(&(process(1, outcome) + &process(2, "ok")));
+        assert!(summary.ends_with(end), "{summary}");
+    }
 }

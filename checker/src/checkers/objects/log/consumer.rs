@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::partition::{Pass, Rebalance, Start};
+use super::partition::{Pass, Poll, Rebalance, Start};
 use crate::ledger::Entry;
 
 #[derive(Clone, Default)]
@@ -22,6 +22,38 @@ pub(super) struct Cursor<'h> {
     pub(super) start: Start<'h>,
     pub(super) rebalance: Rebalance,
     pub(super) pass: Pass,
+    /// The index among the log's polls of the last empty one from here that was not final.
+    empty_poll: Option<usize>,
+    /// The index of the last empty one that was final.
+    empty_final_poll: Option<usize>,
+}
+
+impl<'h> Cursor<'h> {
+    pub(super) fn at(offset: i64) -> Cursor<'h> {
+        Cursor { start: Start::Requested(offset), ..Cursor::default() }
+    }
+
+    /// Returns a poll from this position, without records.
+    pub(super) fn poll(&self, entry: &'h Entry, pass: Pass, rank: usize) -> Poll<'h> {
+        let Cursor { start, rebalance, .. } = *self;
+        let pass = pass.max(self.pass);
+        Poll { entry, rank, is_by_subscriber: false, start, rebalance, pass, records: Vec::new() }
+    }
+
+    /// Adds an empty poll, if it shows where the log ends. It replaces an earlier one from the same
+    /// position, which shows no more. Otherwise memory would grow with logs times polls.
+    pub(super) fn add_empty_poll(&mut self, polls: &mut Vec<Poll<'h>>, poll: Poll<'h>) {
+        let earlier = match (poll.pass, poll.rebalance) {
+            (Pass::Ordinary, _) | (_, Rebalance::Anywhere) => return,
+            (Pass::Reread, _) => &mut self.empty_poll,
+            (Pass::Final, _) => &mut self.empty_final_poll,
+        };
+        let index = *earlier.get_or_insert(polls.len());
+        match polls.get_mut(index) {
+            Some(earlier) => *earlier = poll,
+            None => polls.push(poll),
+        }
+    }
 }
 
 impl<'h> Consumer<'h> {
@@ -45,8 +77,8 @@ impl<'h> Consumer<'h> {
     /// Moves behind `offset`, which `poll` returned. Returns the position before that.
     pub(super) fn advance(&mut self, log: usize, poll: &'h Entry, offset: i64) -> Cursor<'h> {
         let cursor = self.cursors.entry(log).or_default();
-        let (start, rebalance) = (Start::After { poll, offset }, Rebalance::Impossible);
-        std::mem::replace(cursor, Cursor { start, rebalance, pass: cursor.pass })
+        let start = Start::After { poll, offset };
+        std::mem::replace(cursor, Cursor { start, pass: cursor.pass, ..Cursor::default() })
     }
 
     /// Allows the next poll of `log` to begin where such a rebalance leaves it.

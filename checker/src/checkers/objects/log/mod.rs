@@ -91,6 +91,7 @@ impl Log {
             poll_is_contiguous(report, &contents, poll);
         }
         consumers_pass_no_record(report, &contents, &log.polls);
+        count_reprocessed_records(report, &log.polls, proven);
         end::check(report, &contents, log)?;
         contents.writers.require_unique(report.ledger)?;
         self.require_polls(report, &contents)
@@ -121,14 +122,20 @@ fn polled_records_are_committed(report: &mut Report<'_>, contents: &Contents<'_>
     }
 }
 
-/// A record follows its producer's earlier ones, and all that were known when its send began.
+/// A record follows the earlier ones of its transaction, its producer's acknowledged ones, and all
+/// that were known when its send began.
 fn sends_append(report: &mut Report<'_>, contents: &Contents<'_>) {
-    let mut last_sends = HashMap::new();
+    let mut last_acked = HashMap::new();
+    let mut previous = None;
     for send in &contents.committed_sends {
         let polled = contents.by_value.get(&send.value).filter(|_| contents.writers.are_unique());
         let Some(offset) = send.offset.or(polled.map(|it| it.record.offset)) else { continue };
-        let own =
-            last_sends.insert(send.entry.process, Mark { entry: send.entry, position: offset });
+        let mark = Mark { entry: send.entry, position: offset };
+        let sibling = previous.replace(mark).filter(|it| it.entry == send.entry);
+        let own = sibling.or(last_acked.get(&send.entry.process).copied());
+        if send.entry.is_ok() {
+            last_acked.insert(send.entry.process, mark);
+        }
         let known =
             contents.end.reached_before(send.entry).filter(|_| report.ledger.has_real_time());
         if let Some(earlier) = own.into_iter().chain(known).find(|mark| mark.position > offset) {
@@ -184,6 +191,23 @@ fn poll_is_contiguous(report: &mut Report<'_>, contents: &Contents<'_>, poll: &P
             )
         });
     }
+}
+
+/// Processing a record twice is a bug only if both transactions committed its offset for one group.
+/// A history records neither groups nor offset commits, so this is no anomaly.
+fn count_reprocessed_records(report: &mut Report<'_>, polls: &[Poll<'_>], proven: &HashSet<u32>) {
+    let mut first_readers = HashMap::new();
+    let mut repeated = HashSet::new();
+    for Poll { entry, records, .. } in polls.iter().filter(|poll| poll.is_by_subscriber) {
+        let is_committed = entry.is_ok() || proven.contains(&entry.invoked);
+        if is_committed && report.ledger.function(entry).name() == "txn" {
+            let offsets = records.iter().map(|record| record.offset);
+            repeated
+                .extend(offsets.filter(|it| *first_readers.entry(*it).or_insert(entry) != entry));
+        }
+    }
+    report
+        .count("records that subscribers polled in several committed transactions", repeated.len());
 }
 
 /// Consumers, whose positions the system chooses, together leave out no record.

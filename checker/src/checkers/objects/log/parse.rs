@@ -13,7 +13,7 @@
 use hashbrown::{HashMap, HashSet};
 
 use super::consumer::{Consumer, Cursor};
-use super::partition::{Partition, Pass, Poll, Rebalance, Record, Send, Start};
+use super::partition::{Partition, Pass, Poll, Rebalance, Record, Send};
 use crate::checkers::objects::values::{field, members, name, pair, unsupported};
 use crate::checkers::objects::{Decided, Report};
 use crate::histories::prose::steps;
@@ -33,8 +33,9 @@ struct Parser<'h> {
     indexes: HashMap<LogKey, usize>,
     /// By process and the key of the event.
     consumers: HashMap<(u32, Option<Text>), Consumer<'h>>,
-    /// For each log, the first subscriptions of up to two processes.
-    subscriptions: HashMap<usize, Vec<&'h Entry>>,
+    /// For each log, the first operations that show up to two processes in its consumer group.
+    group_members: HashMap<usize, Vec<&'h Entry>>,
+    poll_steps: usize,
 }
 
 /// Whether `entry` can only be an operation on a log.
@@ -66,12 +67,16 @@ pub(super) fn partitions<'h>(
     keyspace: &Keyspace,
 ) -> Decided<Vec<Partition<'h>>> {
     let ledger = report.ledger;
-    let (partitions, indexes, consumers, subscriptions) = Default::default();
-    let mut parser = Parser { ledger, partitions, indexes, consumers, subscriptions };
+    let mut parser = Parser {
+        ledger,
+        partitions: Vec::new(),
+        indexes: HashMap::new(),
+        consumers: HashMap::new(),
+        group_members: HashMap::new(),
+        poll_steps: 0,
+    };
     let entries = ledger.entries().iter().filter(|entry| keyspace.covers(ledger.key(entry)));
-    for entry in entries.clone().filter(|entry| ledger.function(entry).name() == "subscribe") {
-        parser.add_subscription(entry);
-    }
+    parser.find_group_members(entries.clone());
     for entry in entries {
         let pass = if report.is_final(entry) { Pass::Final } else { Pass::Ordinary };
         parser.add(entry, pass).ok_or_else(|| unsupported(ledger, entry))?;
@@ -85,6 +90,9 @@ pub(super) fn partitions<'h>(
         ));
     }
     parser.partitions.retain(|log| !log.sends.is_empty() || !log.polls.is_empty());
+    for log in &mut parser.partitions {
+        log.polls.sort_by_key(|poll| poll.rank);
+    }
     Ok(parser.partitions)
 }
 
@@ -94,6 +102,16 @@ fn records(ledger: &Ledger, list: Datum) -> Option<Vec<Record>> {
         Some(Record { offset: offset.number().filter(|offset| *offset < i64::MAX)?, value })
     };
     ledger.words().members(list)?.iter().map(record).collect()
+}
+
+/// Returns the keys of which the poll steps of `entry` returned records.
+fn polled_keys(ledger: &Ledger, entry: &Entry) -> impl Iterator<Item = Datum> {
+    let steps = members(ledger, entry.reply).iter().filter_map(|step| pair(ledger, *step));
+    steps
+        .filter(|[f, _]| name(ledger, *f) == Some("poll"))
+        .flat_map(|[_, batches]| members(ledger, batches))
+        .filter_map(|batch| pair(ledger, *batch))
+        .filter_map(|[key, records]| (!members(ledger, records).is_empty()).then_some(key))
 }
 
 impl<'h> Parser<'h> {
@@ -117,12 +135,31 @@ impl<'h> Parser<'h> {
         Some(keys.iter().map(|key| self.index(entry, *key)).collect())
     }
 
-    fn add_subscription(&mut self, entry: &'h Entry) {
-        let logs = self.indexes(entry, entry.argument).filter(|_| entry.may_have_happened());
-        for log in logs.unwrap_or_default() {
-            let known = self.subscriptions.entry(log).or_default();
-            if known.len() < 2 && known.iter().all(|first| first.process != entry.process) {
-                known.push(entry);
+    /// A subscription names keys, but covers their whole topics. Only polls show the other keys.
+    fn find_group_members(&mut self, entries: impl Iterator<Item = &'h Entry>) {
+        let ledger = self.ledger;
+        let mut subscribers = HashSet::new();
+        for entry in entries {
+            let id = (entry.process, entry.key);
+            let logs = match ledger.function(entry).name() {
+                "subscribe" if entry.may_have_happened() => {
+                    subscribers.insert(id);
+                    self.indexes(entry, entry.argument).unwrap_or_default()
+                }
+                "assign" if entry.is_ok() => {
+                    subscribers.remove(&id);
+                    continue;
+                }
+                _ if subscribers.contains(&id) => {
+                    polled_keys(ledger, entry).map(|key| self.index(entry, key)).collect()
+                }
+                _ => continue,
+            };
+            for log in logs {
+                let known = self.group_members.entry(log).or_default();
+                if known.len() < 2 && known.iter().all(|first| first.process != entry.process) {
+                    known.push(entry);
+                }
             }
         }
     }
@@ -143,13 +180,15 @@ impl<'h> Parser<'h> {
                 self.add_steps(&mut consumer, entry, pass)?;
             }
             ("poll", Datum::Int(offset)) => {
-                let cursor = Cursor { start: Start::Requested(offset), ..Cursor::default() };
+                let cursor = Cursor::at(offset);
                 let log = self.index(entry, Datum::Nil);
                 if pass == Pass::Final {
                     self.partitions[log].final_start.get_or_insert(entry);
                 }
                 if let Some(result) = entry.replied() {
-                    self.add_poll(log, entry, cursor, pass, records(self.ledger, result)?);
+                    let records = records(self.ledger, result)?;
+                    let poll = Poll { records, ..cursor.poll(entry, pass, self.poll_steps) };
+                    self.partitions[log].polls.push(poll);
                 }
             }
             ("crash", _) => consumer.cursors.clear(),
@@ -190,12 +229,12 @@ impl<'h> Parser<'h> {
         if !consumer.is_subscribed {
             return;
         }
-        let is_peer = |subscribe: &&Entry| {
-            subscribe.process != entry.process
-                && (subscribe.invoked < entry.completed || !self.ledger.has_real_time())
+        let is_peer = |member: &&Entry| {
+            member.process != entry.process
+                && (member.invoked < entry.completed || !self.ledger.has_real_time())
         };
         for (log, cursor) in &mut consumer.cursors {
-            if self.subscriptions.get(log).is_some_and(|known| known.iter().any(is_peer)) {
+            if self.group_members.get(log).is_some_and(|known| known.iter().any(is_peer)) {
                 cursor.rebalance = Rebalance::Anywhere;
             }
         }
@@ -278,36 +317,23 @@ impl<'h> Parser<'h> {
         batches: Datum,
     ) -> Option<Vec<usize>> {
         let mut polled = Vec::new();
+        self.poll_steps += 1;
         for batch in self.ledger.words().members(batches)? {
             let [key, pairs] = pair(self.ledger, *batch)?;
             let (log, records) = (self.index(entry, key), records(self.ledger, pairs)?);
             let Some(last) = records.last() else { continue };
-            self.add_poll(log, entry, consumer.advance(log, entry, last.offset), pass, records);
+            let poll = consumer.advance(log, entry, last.offset).poll(entry, pass, self.poll_steps);
+            let is_by_subscriber = consumer.is_subscribed;
+            self.partitions[log].polls.push(Poll { is_by_subscriber, records, ..poll });
             polled.push(log);
         }
         // A poll with records may have had no room for the other logs.
         if polled.is_empty() && entry.is_ok() {
-            for (&log, &cursor) in &consumer.cursors {
-                if pass.max(cursor.pass) != Pass::Ordinary
-                    && cursor.rebalance != Rebalance::Anywhere
-                {
-                    self.add_poll(log, entry, cursor, pass, Vec::new());
-                }
+            for (&log, cursor) in &mut consumer.cursors {
+                let poll = cursor.poll(entry, pass, self.poll_steps);
+                cursor.add_empty_poll(&mut self.partitions[log].polls, poll);
             }
         }
         Some(polled)
-    }
-
-    fn add_poll(
-        &mut self,
-        log: usize,
-        entry: &'h Entry,
-        cursor: Cursor<'h>,
-        pass: Pass,
-        records: Vec<Record>,
-    ) {
-        let Cursor { start, rebalance, .. } = cursor;
-        let pass = pass.max(cursor.pass);
-        self.partitions[log].polls.push(Poll { entry, start, rebalance, pass, records });
     }
 }

@@ -28,6 +28,9 @@ pub(super) struct Record {
 /// A poll with a result. It may belong to a transaction that did not commit.
 pub(super) struct Poll<'h> {
     pub(super) entry: &'h Entry,
+    /// Its rank among the poll steps of the history.
+    pub(super) rank: usize,
+    pub(super) is_by_subscriber: bool,
     pub(super) start: Start<'h>,
     pub(super) rebalance: Rebalance,
     pub(super) pass: Pass,
