@@ -1,8 +1,8 @@
 //! Reads a history from files or standard input, and measures the time and bytes.
 
 use std::fs::File;
-use std::io::{BufReader, IsTerminal, Read};
-use std::path::PathBuf;
+use std::io::{BufRead, BufReader, IsTerminal, Read};
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
@@ -19,6 +19,9 @@ const LARGE_OPERATIONS: usize = 50_000;
 
 /// The path that stands for standard input.
 const STANDARD_INPUT: &str = "-";
+
+/// Stands between concatenated files, so that each line belongs to one.
+const SEPARATOR: &[u8] = b"\n";
 
 /// A history, with the bytes and the time that reading it took.
 pub(super) struct Reading {
@@ -74,11 +77,33 @@ fn read_in(
     let mut counting = ProgressReader { source: open(files)?, bytes: 0, told: began };
     let options = Options { format, name: Some(&name), independent, order };
     let history = History::read(BufReader::with_capacity(1 << 16, &mut counting), &options)
-        .with_context(|| format!("failed to read {name} as a history"))?;
+        .map_err(|error| locate(error, files))?;
     if history.ledger().entries().len() > LARGE_OPERATIONS {
         profile::warn_about_large_history();
     }
     Ok(Reading { history, bytes: counting.bytes, took: began.elapsed() })
+}
+
+/// Names the file that has `error`, and converts its line in the concatenation to one of that file.
+fn locate(mut error: HistoryError, mut files: &[PathBuf]) -> anyhow::Error {
+    if let HistoryError::Read { line, .. }
+    | HistoryError::Syntax { line, .. }
+    | HistoryError::Truncated { line } = &mut error
+    {
+        while let [first, _, ..] = files
+            && let Some(lines) = count_lines(first).ok().filter(|lines| *lines < *line)
+        {
+            *line -= lines;
+            files = &files[1..];
+        }
+    }
+    anyhow::Error::new(error).context(format!("failed to read {} as a history", files[0].display()))
+}
+
+/// Returns how many lines `file` adds to a concatenation.
+fn count_lines(file: &Path) -> std::io::Result<usize> {
+    let mut lines = BufReader::new(File::open(file)?.chain(SEPARATOR)).split(b'\n');
+    lines.try_fold(0, |count, line| line.map(|_| count + 1))
 }
 
 fn open(files: &[PathBuf]) -> Result<Box<dyn Read>> {
@@ -91,7 +116,7 @@ fn open(files: &[PathBuf]) -> Result<Box<dyn Read>> {
             Box::new(File::open(file).with_context(|| format!("failed to open {name}"))?)
         };
         all = Some(match all {
-            Some(before) => Box::new(before.chain(source)),
+            Some(before) => Box::new(before.chain(SEPARATOR).chain(source)),
             None => source,
         });
     }
