@@ -10,6 +10,7 @@ use std::sync::{Arc, OnceLock};
 
 use crate::event::{Event, FINAL, Function, Kind, Note, Process, Value};
 use crate::fault::{self, FaultWindow};
+use crate::histories::etcd::EtcdReport;
 use crate::histories::pairing::Pairing;
 use crate::ledger::{Datum, Entry, Ledger, Text};
 use crate::operation::{Operation, Outcome};
@@ -30,6 +31,7 @@ pub struct History {
     warnings: Vec<String>,
     times_go_back: bool,
     revisions: Option<Arc<History>>,
+    etcd_report: Option<Arc<EtcdReport>>,
     events: OnceLock<Vec<Event>>,
     operations: OnceLock<Vec<Operation>>,
 }
@@ -101,12 +103,21 @@ impl History {
         History { warnings, ..self }
     }
 
-    pub(crate) fn with_revisions(self, revisions: History) -> History {
-        History { revisions: Some(Arc::new(revisions)), ..self }
+    pub(crate) fn with_etcd_report(self, report: EtcdReport, revisions: History) -> History {
+        History {
+            etcd_report: Some(Arc::new(report)),
+            revisions: Some(Arc::new(revisions)),
+            ..self
+        }
+    }
+
+    /// Returns the whole requests and responses, if the history was read from an etcd report.
+    pub(crate) fn etcd_report(&self) -> Option<&EtcdReport> {
+        self.etcd_report.as_deref()
     }
 
     /// Returns the updates and watches of an etcd report with their revisions, for the `watch`
-    /// checker. The other checkers see the report's keys as registers.
+    /// checker. The history itself has the report's keys as registers.
     pub(crate) fn revisions(&self) -> Option<&History> {
         self.revisions.as_deref()
     }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use self::objects::infer_properties;
 use crate::checkers::objects::counter::InferredCounter;
+use crate::checkers::objects::etcd::EtcdModel;
 use crate::checkers::objects::queue;
 use crate::checkers::{
     Activity, Convergence, Crashes, Eventual, FalseSiblings, Faults, LostWrites, Overdrafts,
@@ -58,6 +59,7 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
     for keyspace in keyspaces(history) {
         checkers.extend(for_keyspace(&keyspace, history, terms));
     }
+    checkers.extend(implied_checker(history, Promise::Linearizability, terms));
     if let Some(revisions) = history.revisions() {
         let properties = infer_properties(revisions.ledger(), &Keyspace::all());
         checkers.extend(properties.iter().map(|property| property.checker(terms)));
@@ -88,6 +90,17 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
         checkers.push(Box::new(Starvation));
     }
     checkers
+}
+
+/// Returns the checker that `property` needs on `history` besides its own. The linearizability of
+/// an etcd report includes guards, lists and revisions, which its registers do not show.
+pub fn implied_checker(
+    history: &History,
+    property: Promise,
+    terms: &Terms,
+) -> Option<Box<dyn Checker>> {
+    history.etcd_report().filter(|_| property == Promise::Linearizability)?;
+    Some(Box::new(EtcdModel(terms.budget.clone())))
 }
 
 /// Returns the keyspaces that are checked separately: one for all keys if any key has none.

@@ -310,10 +310,6 @@ fn a_request_to_etcd_becomes_what_it_did_to_each_key() {
     1 delete k nil -> info
     3 write k "hash 2733113373" -> info
     "#);
-    assert_eq!(
-        history.warnings(),
-        ["reads of many keys are not checked (1): each key is a register"]
-    );
     let foreign = of_etcd(r#"{"Op":0,"Key":"x"}"#, "{}", 10);
     let refused = History::read(foreign.as_bytes(), &Options::default()).unwrap_err().to_string();
     assert!(refused.contains("missing field `Type`: only the Porcupine operations"), "{refused}");

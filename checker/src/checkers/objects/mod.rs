@@ -1,11 +1,12 @@
-//! Checkers of logs, watches, queues, counters and leased locks. None searches for an order of the
-//! operations.
+//! Checkers of logs, watches, queues, counters, leased locks and etcd's reports. None searches for
+//! an order of the acknowledged operations.
 //!
 //! Each parses a history into named structs, and checks one guarantee per function.
 //! `docs/reference/objects.md` defines the properties, and `tests/all/objects` has a brute-force
 //! oracle and a simulator for each.
 
 pub(crate) mod counter;
+pub(crate) mod etcd;
 mod frontier;
 pub(crate) mod lock;
 pub(crate) mod log;

@@ -4,13 +4,13 @@
 //! etcd's own validation replays a member's write-ahead log. Here the clients' records stand in for
 //! it, so an unanswered update counts only where a read or a watch shows it.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use super::deeds::{KeyOperations, When};
-use super::etcd::{EventType, Pair, Put, Step, StepType, Stored, Watch, WatchEvent};
 use crate::format::history_importer::HistoryImporter;
 use crate::format::syntax::Form;
 use crate::format::tuples::Independent;
+use crate::histories::etcd::{Pair, Put, Step, Stored, Watch, WatchEvent, WatchResponse};
 use crate::history::{History, HistoryError};
 
 /// The records of all clients so far.
@@ -20,9 +20,8 @@ pub(super) struct Revisions {
     leases: BTreeMap<String, KeyLeases>,
     revocations: Vec<Revocation>,
     /// The versions that reads have returned: key, revision and value.
-    read: HashSet<(String, i64, String)>,
+    read: HashSet<(String, i64, Stored)>,
     branches: Vec<Branch>,
-    watches: Vec<Watch>,
 }
 
 /// Puts that take effect together.
@@ -84,9 +83,10 @@ impl Revisions {
 
     /// Adds a version that a read returned, unless another has.
     pub(super) fn read(&mut self, when: When, pair: &Pair) {
-        let (key, revision, value) = (&pair.key, pair.mod_revision, pair.value.clone().form());
-        if revision > 0 && self.read.insert((key.clone(), revision, value.to_string())) {
-            self.operations.push(when, "read-change", key.clone(), Form::Int(revision), value);
+        let Pair { key, value, mod_revision, .. } = pair;
+        if *mod_revision > 0 && self.read.insert((key.clone(), *mod_revision, value.clone())) {
+            let revision = Form::Int(*mod_revision);
+            self.operations.push(when, "read-change", key.clone(), revision, value_form(value));
         }
     }
 
@@ -101,21 +101,17 @@ impl Revisions {
 
     /// Adds the puts in one branch of a transaction.
     pub(super) fn puts(&mut self, commit: Commit, steps: &[Step]) {
-        let puts = steps.iter().filter(|step| matches!(step.r#type, StepType::Put));
-        self.branches.push(Branch { commit, puts: puts.map(|step| step.put.clone()).collect() });
-    }
-
-    pub(super) fn watch(&mut self, watch: Watch) {
-        self.watches.push(watch);
+        let puts = steps.iter().filter_map(Step::as_put).cloned().collect();
+        self.branches.push(Branch { commit, puts });
     }
 
     /// `end` is the time of the last operation.
-    pub(super) fn finish(mut self, end: u64) -> Result<History, HistoryError> {
-        self.add_puts(end);
+    pub(super) fn finish(mut self, watches: &[Watch], end: u64) -> Result<History, HistoryError> {
+        self.add_puts(watches, end);
         self.add_lease_deletes();
         // Newer reports omit the flag where it is false, and the oldest have none.
-        let has_create_flags = self.events().any(|event| event.is_create.is_some());
-        for watch in std::mem::take(&mut self.watches) {
+        let has_create_flags = events(watches).any(|event| event.is_create.is_some());
+        for watch in watches {
             self.add_watch(watch, has_create_flags, end);
         }
         let mut importer = HistoryImporter::new(Independent::No);
@@ -123,21 +119,16 @@ impl Revisions {
         importer.finish()
     }
 
-    fn events(&self) -> impl Iterator<Item = &WatchEvent> {
-        let responses = self.watches.iter().flat_map(|watch| watch.responses.iter().flatten());
-        responses.flat_map(|response| response.events.iter().flatten())
-    }
-
     /// If an event identifies one of several unanswered puts, they all committed at its revision.
-    fn add_puts(&mut self, end: u64) {
-        let id = |key: &str, value: &Stored| (key.to_owned(), value.clone().form());
-        let mut writers = BTreeMap::new();
+    fn add_puts(&mut self, watches: &[Watch], end: u64) {
+        let id = |key: &str, value: &Stored| (key.to_owned(), value.clone());
+        let mut writers = HashMap::new();
         for put in self.branches.iter().flat_map(|branch| &branch.puts) {
             *writers.entry(id(&put.key, &put.value)).or_insert(0) += 1;
         }
-        let events = self.events().filter(|event| matches!(event.r#type, EventType::PutOperation));
-        let mut revisions: BTreeMap<_, _> =
-            events.map(|it| (id(&it.key, &it.value), it.revision)).collect();
+        let mut revisions: HashMap<_, _> = events(watches)
+            .filter_map(|event| Some((id(&event.key, event.written()?), event.revision)))
+            .collect();
         revisions.retain(|id, _| writers.get(id) == Some(&1));
         for Branch { mut commit, puts } in std::mem::take(&mut self.branches) {
             if !commit.is_known()
@@ -148,7 +139,7 @@ impl Revisions {
                 commit = Commit { when: When { answered: Some(end), ..commit.when }, revision };
             }
             for put in puts {
-                self.update(commit, &put.key, put.value.form(), put.lease);
+                self.update(commit, &put.key, value_form(&put.value), put.lease);
             }
         }
     }
@@ -179,57 +170,70 @@ impl Revisions {
         }
     }
 
-    fn add_watch(&mut self, watch: Watch, has_create_flags: bool, end: u64) {
-        let (request, responses) = (watch.request, watch.responses.unwrap_or_default());
+    fn add_watch(&mut self, watch: &Watch, has_create_flags: bool, end: u64) {
+        let request = &watch.request;
+        let responses = watch.responses();
         // A report records neither when a watch began, nor its client.
         let times = || responses.iter().map(|response| response.time);
         let answered = times().max().filter(|time| *time > 0).or(Some(end));
         let when = When { client: 0, call: times().min().unwrap_or(end), answered };
-        // A watch from revision 0 starts wherever the server was.
-        let mut start = (request.revision != 0).then_some(request.revision);
         let mut notifications = Vec::new();
         for (number, response) in (0..).zip(responses) {
-            for event in response.events.into_iter().flatten() {
-                start.get_or_insert(event.revision);
+            for event in response.events() {
                 notifications.push(notification(event, number, response.time, has_create_flags));
             }
             if response.is_progress_notify {
-                start.get_or_insert(response.revision.saturating_add(1));
                 notifications.push(Form::List(vec![Form::Int(response.revision)]));
             }
         }
         let argument = Form::Map(vec![
-            field("revision", Form::Int(start.unwrap_or_default())),
+            field("revision", Form::Int(watch.start().unwrap_or_default())),
             field("prefix", Form::Bool(request.with_prefix)),
             field("gapless", Form::Bool(request.with_prefix && request.key.is_empty())),
         ]);
-        self.operations.push(when, "watch", request.key, argument, Form::List(notifications));
+        self.operations.push(
+            when,
+            "watch",
+            request.key.clone(),
+            argument,
+            Form::List(notifications),
+        );
     }
 }
 
+/// A text counts as a number only if formatting the number yields the same text.
+pub(super) fn value_form(value: &Stored) -> Form<'static> {
+    let Stored::Text(text) = value else { return Form::Text(value.to_string().into()) };
+    let number = text.parse::<i64>().ok().filter(|number| number.to_string() == *text);
+    number.map_or_else(|| Form::Text(text.clone().into()), Form::Int)
+}
+
+fn events(watches: &[Watch]) -> impl Iterator<Item = &WatchEvent> {
+    watches.iter().flat_map(Watch::responses).flat_map(WatchResponse::events)
+}
+
 fn notification(
-    event: WatchEvent,
+    event: &WatchEvent,
     response: i64,
     time: u64,
     has_create_flags: bool,
 ) -> Form<'static> {
-    let mut details =
-        vec![field("key", Form::Text(event.key.into())), field("response", Form::Int(response))];
+    let mut details = vec![
+        field("key", Form::Text(event.key.clone().into())),
+        field("response", Form::Int(response)),
+    ];
     if time > 0 {
         details.push(field("time", Form::Int(time.cast_signed())));
     }
     if has_create_flags {
         details.push(field("created", Form::Bool(event.is_create == Some(true))));
     }
-    if let Some(Pair { value, mod_revision, version, .. }) = event.prev_value {
+    if let Some(Pair { ref value, mod_revision, version, .. }) = event.prev_value {
         let if_recorded = |number| if number == 0 { Form::Nil } else { Form::Int(number) };
-        let previous = vec![value.form(), if_recorded(mod_revision), if_recorded(version)];
+        let previous = vec![value_form(value), if_recorded(mod_revision), if_recorded(version)];
         details.push(field("previous", Form::List(previous)));
     }
-    let value = match event.r#type {
-        EventType::PutOperation => event.value.form(),
-        EventType::DeleteOperation => Form::Nil,
-    };
+    let value = event.written().map_or(Form::Nil, value_form);
     Form::List(vec![Form::Int(event.revision), value, Form::Map(details)])
 }
 

@@ -12,7 +12,6 @@
 //! are many keys.
 
 mod deeds;
-mod etcd;
 mod etcd_revisions;
 mod event;
 mod form;

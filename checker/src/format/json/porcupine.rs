@@ -7,24 +7,24 @@
 //!  "Output":{"Txn":{"Results":[{}]},"Revision":5}}
 //! ```
 //!
-//! Each key is checked as a separate register. A transaction becomes separate reads and writes,
-//! each with the begin and the end of the transaction. Its conditions are left out. This accuses no
-//! correct store: if one order explains all keys together, it also explains each of them. Updates of unknown outcome (after an error, or by a lease that
-//! deletes its keys) may happen at any time. Reads of many keys or of old revisions say nothing
-//! about the current value of one register, so they are only counted, and named in a warning.
+//! The history has each key as a register: a transaction becomes separate reads and writes, each
+//! with the begin and the end of the transaction. If one order explains all keys together, it also
+//! explains each of them. Updates of unknown outcome (after an error, or by a lease that deletes
+//! its keys) may happen at any time.
 //!
-//! The objects of `watch.json` may follow. They go to [`Revisions`], as do the updates.
+//! The objects of `watch.json` may follow. They go to [`Revisions`], as do the updates. Guards,
+//! lists and reads of old revisions are checked on the [`EtcdReport`], which has all objects whole.
 //!
 //! Source: etcd, `tests/robustness/report/client.go` and `tests/robustness/model/types.go`.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 
 use super::deeds::{KeyOperations, When};
-use super::etcd::{Found, Operation, Put, Range, Results, StepType, Transaction};
-use super::etcd_revisions::{Commit, Revisions};
+use super::etcd_revisions::{Commit, Revisions, value_form};
 use super::form::mistake;
 use crate::format::history_importer::HistoryImporter;
 use crate::format::syntax::Form;
+use crate::histories::etcd::{EtcdReport, Found, Operation, Put, Range, StepType};
 use crate::history::{History, HistoryError};
 
 /// The operations of a file.
@@ -34,8 +34,7 @@ pub(super) struct Operations {
     /// The keys that are deleted when each lease ends.
     leased: HashMap<i64, BTreeSet<String>>,
     revoked: Vec<(When, i64)>,
-    /// For each kind of request that is not checked, how many there were.
-    unjudged: BTreeMap<&'static str, usize>,
+    report: EtcdReport,
     revisions: Revisions,
     /// The latest time of any operation.
     end: u64,
@@ -45,7 +44,7 @@ impl Operations {
     /// Adds an operation or a watch. An error has its offset in `text`, and a message.
     pub(super) fn take(&mut self, text: &[u8]) -> Result<(), (usize, String)> {
         if is_watch(text) {
-            self.revisions.watch(serde_json::from_slice(text).map_err(|error| {
+            self.report.watches.push(serde_json::from_slice(text).map_err(|error| {
                 let (at, what) = mistake(text, &error);
                 (at, format!("{what}, in a watch"))
             })?);
@@ -55,98 +54,82 @@ impl Operations {
             let (at, what) = mistake(text, &error);
             (at, format!("{what}: only the Porcupine operations of etcd's tests are supported"))
         })?;
-        let Operation { client_id: client, input, call, output, r#return } = operation;
-        // A rejected request had no effect.
-        if !output.client_error.is_empty() {
-            return Ok(());
+        if !operation.is_rejected() {
+            self.split(&operation).map_err(|message| (0, message))?;
         }
-        let is_answered = output.error.is_empty() && !output.persisted;
-        let answered = u64::try_from(r#return).ok().filter(|_| is_answered);
-        let when = When { client, call, answered };
-        let commit = Commit { when, revision: output.revision };
-        self.end = self.end.max(answered.unwrap_or(call));
-        match (input.r#type.as_str(), input.range, input.txn, input.lease_revoke) {
+        self.report.operations.push(operation);
+        Ok(())
+    }
+
+    /// Adds what `operation` does to each key.
+    fn split(&mut self, operation: &Operation) -> Result<(), String> {
+        let Operation { client_id, input, call, output, .. } = operation;
+        let when = When { client: *client_id, call: *call, answered: operation.answered() };
+        let commit = Commit { when, revision: operation.revision().unwrap_or(0) };
+        self.end = self.end.max(when.answered.unwrap_or(*call));
+        match (input.r#type.as_str(), &input.range, &input.txn, &input.lease_revoke) {
             ("range", Some(range), ..) => {
-                if range.revision == 0 {
+                if range.requested_revision().is_none() {
                     self.revisions.latest(commit, &range.start);
                 }
-                self.read(when, range, output.range.unwrap_or_default());
+                self.read(when, range, output.range.as_ref());
             }
-            ("txn", _, Some(Transaction { ops: Some(_), .. }), _) => {
+            ("txn", _, Some(txn), _) if txn.ops.is_some() => {
                 let why = "a transaction with `Ops`, as etcd's tests stored it in early 2023: only the later form with \
                            `OperationsOnSuccess` is known";
-                return Err((0, why.to_owned()));
+                return Err(why.to_owned());
             }
-            ("txn", _, Some(txn), _) => {
-                self.transaction(commit, txn, output.txn.unwrap_or_default());
-            }
+            ("txn", _, Some(_), _) => self.transaction(commit, operation),
             ("leaseRevoke", _, _, Some(lease)) => {
                 self.revoked.push((when, lease.id));
                 self.revisions.revoke(commit, lease.id);
             }
             ("leaseGrant" | "defragment" | "compact", ..) => {}
-            (other, ..) => return Err((0, format!("a request of the unknown type {other:?}"))),
+            (other, ..) => return Err(format!("a request of the unknown type {other:?}")),
         }
         Ok(())
     }
 
-    fn transaction(&mut self, commit: Commit, txn: Transaction, output: Results) {
+    fn transaction(&mut self, commit: Commit, operation: &Operation) {
         let when = commit.when;
-        if txn.conditions.is_some_and(|conditions| !conditions.is_empty()) {
-            *self.unjudged.entry("conditions of transactions").or_default() += 1;
-        }
-        let success = txn.operations_on_success.unwrap_or_default();
-        let failure = txn.operations_on_failure.unwrap_or_default();
         let branches = match when.answered {
-            Some(_) if output.failure => vec![failure],
-            Some(_) => vec![success],
-            // Either branch may have run, depending on the conditions.
-            None => vec![success, failure],
+            Some(_) => vec![operation.steps()],
+            // Either branch may have run, depending on the guard.
+            None => vec![operation.input.branch(false), operation.input.branch(true)],
         };
         for branch in &branches {
             self.revisions.puts(commit, branch);
         }
-        let mut results = output.results.unwrap_or_default().into_iter();
-        for step in branches.into_iter().flatten() {
-            let found = results.next().unwrap_or_default();
+        for (number, step) in branches.into_iter().flatten().enumerate() {
+            let found = operation.results().get(number);
             match step.r#type {
-                StepType::Put => self.put(when, step.put),
+                StepType::Put => self.put(when, &step.put),
                 StepType::Delete => {
-                    self.revisions.delete(commit, &step.delete.key, found.deleted);
-                    self.deeds.push(when, "delete", step.delete.key, Form::Nil, Form::Nil);
+                    let key = &step.delete.key;
+                    self.revisions.delete(commit, key, found.map_or(0, |found| found.deleted));
+                    self.deeds.push(when, "delete", key.clone(), Form::Nil, Form::Nil);
                 }
-                StepType::Range => self.read(when, step.range, found),
+                StepType::Range => self.read(when, &step.range, found),
             }
         }
     }
 
-    fn put(&mut self, when: When, put: Put) {
+    fn put(&mut self, when: When, put: &Put) {
         if put.lease != 0 {
             self.leased.entry(put.lease).or_default().insert(put.key.clone());
         }
-        let value = put.value.form();
-        self.deeds.push(when, "write", put.key, value.clone(), value);
+        let value = value_form(&put.value);
+        self.deeds.push(when, "write", put.key.clone(), value.clone(), value);
     }
 
-    fn read(&mut self, when: When, range: Range, found: Found) {
-        for pair in found.pairs.iter().flatten().filter(|_| !range.keys_only) {
+    fn read(&mut self, when: When, range: &Range, found: Option<&Found>) {
+        let Some(found) = found.filter(|_| when.answered.is_some()) else { return };
+        for pair in found.pairs().iter().filter(|_| !range.keys_only) {
             self.revisions.read(when, pair);
         }
-        let unjudged = match range {
-            Range { keys_only: true, .. } => Some("reads without values"),
-            Range { revision: 1.., .. } => Some("reads of old revisions"),
-            Range { end, .. } if !end.is_empty() => Some("reads of many keys"),
-            // A read without an answer has no information.
-            Range { .. } if when.answered.is_none() => None,
-            Range { start, .. } => {
-                let pair = found.pairs.unwrap_or_default().into_iter().next();
-                let value = pair.map_or(Form::Nil, |pair| pair.value.form());
-                self.deeds.push(when, "read", start, Form::Nil, value);
-                None
-            }
-        };
-        if let Some(what) = unjudged {
-            *self.unjudged.entry(what).or_default() += 1;
+        if range.is_register_read() {
+            let value = found.pairs().first().map_or(Form::Nil, |pair| value_form(&pair.value));
+            self.deeds.push(when, "read", range.start.clone(), Form::Nil, value);
         }
     }
 
@@ -159,11 +142,10 @@ impl Operations {
                 self.deeds.push(when, "delete", key.clone(), Form::Nil, Form::Nil);
             }
         }
-        for (what, count) in &self.unjudged {
-            importer.warn(format!("{what} are not checked ({count}): each key is a register"));
-        }
         self.deeds.write(&mut importer)?;
-        Ok(importer.finish()?.with_revisions(self.revisions.finish(self.end)?))
+        let revisions = self.revisions.finish(&self.report.watches, self.end)?;
+        self.report.operations.sort_by_key(|operation| operation.call);
+        Ok(importer.finish()?.with_etcd_report(self.report, revisions))
     }
 }
 

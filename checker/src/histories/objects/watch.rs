@@ -2,6 +2,7 @@
 
 use super::object_type::{Effect, ObjectType};
 use crate::event::Value;
+use crate::histories::etcd::REQUEST;
 use crate::histories::prose::objects::{field, head, items};
 use crate::histories::prose::steps::shown;
 use crate::operation::Operation;
@@ -18,6 +19,7 @@ fn describe(operation: &Operation) -> Option<String> {
             let result = reply.map(|reply| format!(" → {}", shown(reply))).unwrap_or_default();
             format!("read at {} and write {}{result}", field("read_revision")?, field("value")?)
         }
+        (REQUEST, Value::Text(description), _) => description.clone(),
         ("watch", _, Some(result)) => {
             format!("watch from {} → {}", field("revision")?, head(&without_details(result)))
         }

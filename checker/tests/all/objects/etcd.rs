@@ -49,7 +49,11 @@ fn check(watches: &str) -> String {
         return "refused".into();
     };
     let terms = Terms { is_initial_unknown: true, ..Terms::default() };
-    let findings = checker::check_all(&history, &checker::for_history(&history, &terms));
+    let mut findings = checker::check_all(&history, &checker::for_history(&history, &terms));
+    // The model finds some of the same violations.
+    if findings.last().is_some_and(|watch| !watch.anomalies.is_empty()) {
+        findings.retain(|finding| finding.checker != "etcd-model");
+    }
     assert_eq!(findings.last(), Some(&Promise::Watch.checker(&terms).check(&history)));
     outcome(&findings)
 }

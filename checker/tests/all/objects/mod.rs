@@ -6,6 +6,7 @@
 mod cases;
 mod counter;
 mod etcd;
+mod etcd_model;
 mod kafka;
 mod lock;
 mod log;

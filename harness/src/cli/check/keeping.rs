@@ -21,11 +21,13 @@ pub(super) fn certify(
     if let [OfKey { key: None, claim: Claim::Unknown { why }, .. }] = &certificate.keys[..] {
         print_error(&format!("warning: the certificate proves nothing about {promise}: {why}"));
     }
+    let implied = checker::selection::implied_checker(history, promise, terms).map(|it| it.name());
+    let mut violations = findings.iter().filter(|it| it.verdict == Verdict::Invalid);
     let is_violated =
-        findings.iter().any(|it| it.checker == promise.name() && it.verdict == Verdict::Invalid);
+        violations.any(|it| it.checker == promise.name() || implied == Some(&it.checker));
     anyhow::ensure!(
         !is_violated || certificate.keys.iter().any(|it| !matches!(it.claim, Claim::Valid { .. })),
-        "no certificate exists for this violation: it depends on mismatches or final values, which only the run's workload checks"
+        "no certificate exists for this violation: it depends on mismatches or final values, which only the run's workload checks, or on etcd's model"
     );
     let text = serde_json::to_vec(&certificate).context("failed to write a certificate")?;
     std::fs::write(path, text).with_context(|| format!("failed to write {}", path.display()))

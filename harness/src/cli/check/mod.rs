@@ -237,8 +237,11 @@ fn findings(
         // Checkers that search run last, because they may use up the time limit.
         let mut promises: Vec<_> = arguments.promises.iter().map(|it| it.property).collect();
         promises.sort_by_key(|it| matches!(it, Promise::Linearizability | Promise::Sequential));
-        let judges: Vec<_> =
-            promises.iter().map(|promise| promise.applied_to(history).checker(terms)).collect();
+        let implied = promises
+            .iter()
+            .filter_map(|it| checker::selection::implied_checker(history, *it, terms));
+        let named = promises.iter().map(|it| it.applied_to(history).checker(terms));
+        let judges: Vec<_> = implied.chain(named).collect();
         let mut findings = checker::check_all(history, &judges);
         findings.extend(checker::selection::inactivity(history, &promises));
         return Ok(findings);

@@ -114,6 +114,11 @@ fn the_clients_of_an_etcd_report_are_judged_together() {
     let workspace = files(&[
         ("missed/client-1/watch.json", watch),
         ("missed/client-2/operations.json", &wrote),
+        ("damaged/client-1/operations.json", &wrote),
+        ("damaged/client-1/watch.json", &format!("{watch}\n")),
+        ("damaged/client-2/watch.json", &format!("{watch}\n{}", watch.replace("true", "7"))),
+        ("miscounted/client-1/operations.json", &wrote),
+        ("miscounted/client-2/operations.json", &read.replace(r#""Count":1"#, r#""Count":2"#)),
         ("fine/client-1/watch.json.gz", ""),
         ("fine/client-1/operations.json", &wrote),
         ("fine/client-2/operations.json", &read),
@@ -126,6 +131,10 @@ fn the_clients_of_an_etcd_report_are_judged_together() {
     }
     workspace.schism("check missed", 1);
     workspace.schism("check lost", 1);
+    workspace.schism("check miscounted -p linearizability", 1);
+    let refused = workspace.schism("check damaged", 254).err;
+    assert_has(&refused, "client-2/watch.json");
+    assert_has(&refused, "line 2,");
     let printed = workspace.schism("check fine/client-2/operations.json", 254);
     assert!(printed.err.contains("only one client") && printed.err.contains("fine"));
 }
