@@ -61,6 +61,8 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
     }
     checkers.extend(implied_checker(history, Promise::Linearizability, terms));
     if let Some(revisions) = history.revisions() {
+        // etcd's model implies this property, which is unknown without an acknowledged delete.
+        checkers.retain(|checker| checker.name() != Promise::Resurrection.name());
         let properties = infer_properties(revisions.ledger(), &Keyspace::all());
         checkers.extend(properties.iter().map(|property| property.checker(terms)));
     }

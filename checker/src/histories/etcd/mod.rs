@@ -51,8 +51,8 @@ impl Operation {
 
     /// Returns when the client received a successful response.
     pub(crate) fn answered(&self) -> Option<u64> {
-        let Response { error, persisted, partial_response, .. } = &self.output;
-        let is_answered = error.is_empty() && !persisted && !partial_response;
+        let Response { error, persisted, is_partial, .. } = &self.output;
+        let is_answered = error.is_empty() && !persisted && !is_partial;
         self.returned().filter(|_| is_answered && !self.is_rejected())
     }
 

@@ -16,7 +16,8 @@ pub(crate) struct Response {
     /// Set by etcd's validation for a request whose client got no response.
     pub(super) persisted: bool,
     /// The earlier name of `persisted`.
-    pub(super) partial_response: bool,
+    #[serde(rename = "PartialResponse")]
+    pub(super) is_partial: bool,
     /// At most an echo of the request.
     lease_grant: IgnoredAny,
     #[serde(rename = "member-id", alias = "MemberID")]

@@ -19,12 +19,12 @@ const SEARCH_STEPS: usize = 100_000;
 
 /// Why a report is not valid.
 pub(super) enum Stop<'r> {
-    Invalid(Box<Violation<'r>>),
+    Invalid(Violation<'r>),
     Unknown(String),
 }
 
-impl<'r> From<Box<Violation<'r>>> for Stop<'r> {
-    fn from(violation: Box<Violation<'r>>) -> Stop<'r> {
+impl<'r> From<Violation<'r>> for Stop<'r> {
+    fn from(violation: Violation<'r>) -> Stop<'r> {
         Stop::Invalid(violation)
     }
 }
@@ -201,7 +201,7 @@ impl<'r> Replay<'_, 'r> {
         Err(Stop::Unknown(format!("the replay gave up {spent}")))
     }
 
-    fn unexplained(&self, revision: i64, slot: &Revision<'r>) -> Box<Violation<'r>> {
+    fn unexplained(&self, revision: i64, slot: &Revision<'r>) -> Violation<'r> {
         let mark = self.index.first_to_reach(revision);
         let changes: Vec<_> = slot.sightings.iter().map(describe_sighting).collect();
         let with = if changes.is_empty() { "" } else { " with " };

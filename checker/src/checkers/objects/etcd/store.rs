@@ -270,7 +270,7 @@ impl<'r> Store<'r> {
         key: &'r str,
         operation: &'r Operation,
         claim: &str,
-    ) -> Box<Violation<'r>> {
+    ) -> Violation<'r> {
         let describe = |state: &State<'_>| state.map_or("no value".to_owned(), |it| it.describe());
         let states: Vec<_> = self.states(key).iter().map(describe).collect();
         let had = abbreviate(&format!("{key:?} had {}", states.join(" or ")));

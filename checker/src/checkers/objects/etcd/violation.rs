@@ -7,7 +7,7 @@ use crate::histories::etcd::{Found, Guard, Operation, REQUEST, Range, Step, Step
 use crate::histories::prose::{LabelledOperations, abbreviate, count};
 use crate::operation::{self, Outcome};
 
-pub(super) type Checked<'r> = Result<(), Box<Violation<'r>>>;
+pub(super) type Checked<'r> = Result<(), Violation<'r>>;
 
 /// Reads as "Then `fact`, as `evidence` shows. However `subject` `claim`".
 pub(super) struct Violation<'r> {
@@ -26,8 +26,8 @@ impl<'r> Violation<'r> {
     }
 
     /// Adds the fact that the claim contradicts.
-    pub(super) fn given(self, evidence: Option<Source<'r>>, fact: String) -> Box<Self> {
-        Box::new(Violation { fact, evidence, ..self })
+    pub(super) fn given(self, evidence: Option<Source<'r>>, fact: String) -> Self {
+        Violation { fact, evidence, ..self }
     }
 
     pub(super) fn anomaly(&self) -> Anomaly {

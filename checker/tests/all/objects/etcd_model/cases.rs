@@ -117,3 +117,10 @@ fn a_counterexample_has_both_requests() {
     let finding = check_model(&report("put a > 2; put a if 2 > 3; put a if 2 > 4"));
     insta::assert_snapshot!(finding.anomalies[0].because, @r#"Let O1 = process 0 runs if mod("a") = 2 then put "a" "x", revision 3 (2.000–2.500 ms) and O2 = process 0 runs if mod("a") = 2 then put "a" "x", revision 4 (3.000–3.500 ms). Then at revision 3 "a" had "x" (mod revision 3, version 2), as O1 shows. However O2 found its guard true: a contradiction."#);
 }
+
+#[test]
+fn a_report_without_an_acknowledged_delete_is_valid() {
+    let history = super::parse(&report("put a > 2; revoke > 3; list 0 > 3"));
+    let checkers = checker::for_history(&history, &checker::Terms::default());
+    assert_eq!(outcome(&checker::check_all(&history, &checkers)), "valid");
+}
