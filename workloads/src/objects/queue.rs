@@ -1,20 +1,29 @@
 //! Queues of unique values, which are drained at the end.
 //!
 //! The drain consists of single dequeues, so that a timeout in it leaves only one value in doubt.
+//! Each indeterminate dequeue can excuse a loss in its queue for good, so that queue is then replaced.
 
-use checker::{Budget, Checker, Function, History, Outcome, Terms, Value};
+use std::collections::BTreeMap;
+
+use checker::{Budget, Checker, Event, Function, History, Kind, Outcome, Terms, Value};
 use rand::RngExt;
 
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
 
+/// A queue stays in use until it has this many acknowledged values, and two for each indeterminate
+/// dequeue. Otherwise an outage would leave many short queues whose verdict is unknown.
+const ACKED_MIN: u64 = 20;
+
 key_options! {
     #[non_exhaustive]
     QueueOptions, "queue", "Queues that must deliver every acknowledged value.",
     checkers: [AtLeastOnce],
-    /// The number of queues.
+    /// How many queues are in use at a time.
     keys as "keys": u64 = 1 in 1..=1_000_000,
+    /// Dequeues with an unknown outcome before a queue is replaced.
+    infos_per_key as "infos-per-key": u64 = 1 in 1..=1_000_000,
     /// The share of dequeues among all operations. Below 0.5, a backlog is exposed to the faults.
     read_ratio as "read-ratio": f64 = 0.4 in 0.0..=1.0,
 }
@@ -44,7 +53,7 @@ impl Workload for QueueOptions {
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
         let keys = ActiveKeys::new(&self.keyspace, self.keys as usize, u64::MAX);
-        Box::new(QueueGenerator { rng, keys, read_ratio: self.read_ratio })
+        Box::new(QueueGenerator { rng, keys, options: self.clone(), counts: BTreeMap::new() })
     }
 
     fn start_drain(&self, history: &History) -> Vec<Invocation> {
@@ -77,17 +86,40 @@ impl Workload for QueueOptions {
 struct QueueGenerator {
     rng: ChaCha8Rng,
     keys: ActiveKeys,
-    read_ratio: f64,
+    options: QueueOptions,
+    counts: BTreeMap<String, Counts>,
+}
+
+/// The outcomes on one queue.
+#[derive(Default)]
+struct Counts {
+    acked_enqueues: u64,
+    indeterminate_dequeues: u64,
 }
 
 impl Generator for QueueGenerator {
     fn next(&mut self, _worker: u32) -> Option<Invocation> {
         let key = self.keys.pick(&mut self.rng);
-        let (f, value) = if self.rng.random_bool(self.read_ratio) {
+        let (f, value) = if self.rng.random_bool(self.options.read_ratio) {
             (Function::Dequeue, Value::Nil)
         } else {
             (Function::Enqueue, Value::Int(key.next_value()))
         };
         Some(Invocation { f, key: key.name.clone(), value })
+    }
+
+    fn observe(&mut self, event: &Event) {
+        let Some(key) = event.key.as_deref().and_then(|name| self.keys.find(name)) else { return };
+        let counts = self.counts.entry(key.name.clone()).or_default();
+        match (&event.f, event.kind) {
+            (Function::Enqueue, Kind::Ok) => counts.acked_enqueues += 1,
+            (Function::Dequeue, Kind::Info) => counts.indeterminate_dequeues += 1,
+            _ => {}
+        }
+        if counts.indeterminate_dequeues >= self.options.infos_per_key
+            && counts.acked_enqueues >= ACKED_MIN + 2 * counts.indeterminate_dequeues
+        {
+            key.retire();
+        }
     }
 }

@@ -1,7 +1,10 @@
 //! Tests the client protocol for counters, ids, queues, locks, logs and multi-value registers.
 
 use checker::{Function, Value};
-use workloads::Invocation;
+use rand::SeedableRng;
+use serde_json::json;
+use workloads::objects::QueueOptions;
+use workloads::{ChaCha8Rng, Invocation, Workload};
 
 use crate::multiplexing::{LONG, connect};
 
@@ -31,5 +34,24 @@ async fn a_reply_is_a_result_an_error_or_the_clients_mistake() {
         let invocation = Invocation { f: Function::named(f), key: "k:0".into(), value: Value::Nil };
         let completion = connect(workload, &script, LONG).await.invoke(&invocation).await;
         assert!(format!("{completion:?}").contains(expected), "{f}, {reply}: {completion:?}");
+    }
+}
+
+#[test]
+fn a_queue_with_enough_values_is_replaced_after_a_dequeue_timed_out() {
+    let mut generator = QueueOptions::default().generator(ChaCha8Rng::seed_from_u64(1));
+    let mut key = "queue:0";
+    for (times, f, kind, expected) in [
+        (100, "enqueue", "ok", "queue:0"),
+        (9, "enqueue", "info", "queue:0"),
+        (1, "dequeue", "info", "queue:1"),
+        (9, "dequeue", "info", "queue:1"),
+        (40, "enqueue", "ok", "queue:2"),
+    ] {
+        let event = json!({"time": 0, "process": 0, "type": kind, "f": f, "key": key});
+        let event = serde_json::from_value(event).unwrap();
+        (0..times).for_each(|_| generator.observe(&event));
+        assert_eq!(generator.next(0).unwrap().key, expected);
+        key = expected;
     }
 }
