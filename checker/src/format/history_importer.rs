@@ -3,13 +3,11 @@
 //! The order of events is that of the file. If a time is missing or goes backwards, the last one is
 //! used, because threads take the time before they queue for the file. In a file of several joined
 //! logs the order of lines means nothing, so events can also be sorted by time. Values of clients may be
-//! maps. Events of a foreign nemesis are stored as notes. They cannot be confused with those of
-//! schism's nemesis (`begin`, `end`, `crash`, …), which always have a map: the names of all others
-//! keep the colon of their keyword.
+//! maps. Events of a foreign nemesis are stored as notes.
 
 use std::collections::BTreeSet;
 
-use crate::event::{Event, Function, Kind, Process, Value};
+use crate::event::{Event, Function, Kind, Process};
 use crate::fault;
 use crate::format::event_interner::EventInterner;
 use crate::format::options::Order;
@@ -21,10 +19,6 @@ use crate::history::{History, HistoryError};
 
 /// The most events that are buffered until it is known whether values are tuples.
 const PATIENCE: usize = 1 << 16;
-
-/// The events of schism's own nemesis, which always have a map.
-const OURS: [&str; 9] =
-    ["begin", "end", "phase", "crash", "quiesce", "reaped", "starved", "failover", "scale"];
 
 /// Builds a history from events.
 pub(super) struct HistoryImporter {
@@ -213,12 +207,11 @@ pub(super) fn cut_short(line: usize) -> String {
     format!("line {line} is truncated and was ignored")
 }
 
-/// Converts an event of the nemesis to a note.
+/// Converts an event of the nemesis to a note. A colon is put before the name of a client's
+/// operation, or of a malformed fault or phase.
 pub(super) fn note(event: ParsedEvent<'_>, time: u64) -> Event {
     let value = event.value.value();
-    let is_ours = matches!(value, Value::Note(_)) && OURS.contains(&event.f.as_ref());
-    let is_free = !OURS.contains(&event.f.as_ref())
-        && matches!(Function::named(&event.f), Function::Other(_));
+    let is_free = matches!(Function::named(&event.f), Function::Other(_));
     let mut event = Event {
         time,
         process: Process::Nemesis,
@@ -231,7 +224,7 @@ pub(super) fn note(event: ParsedEvent<'_>, time: u64) -> Event {
         error: event.error.map(Into::into),
         waited: 0,
     };
-    if !(is_free || is_ours) || fault::well_formed(&event).is_err() {
+    if !is_free || fault::well_formed(&event).is_err() {
         event.f = Function::Other(format!(":{}", event.f.name()));
     }
     event

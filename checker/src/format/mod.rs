@@ -82,6 +82,7 @@ pub(crate) fn read(reader: impl Read, options: &Options<'_>) -> Result<History, 
     let (kind, cut) = (json::kind_of(&input.head), input.cut());
     let is_numbered = memchr::memmem::find(&input.head, b":index ").is_some();
     let (whole, independent) = (input.into_reader(), options.independent);
+    let has_own_format = matches!((format, &kind), (Format::JsonLines, json::Kind::Own));
     let history = match (format, kind) {
         (Format::JsonLines, json::Kind::Operations) => json::read_operations(whole),
         (Format::JsonLines, json::Kind::Spans) => json::read_spans(whole),
@@ -107,5 +108,5 @@ pub(crate) fn read(reader: impl Read, options: &Options<'_>) -> Result<History, 
         }
         warnings.push("the compressed file is truncated: checked up to that point".to_owned());
     }
-    Ok(history.with_warnings(warnings))
+    Ok(history.without_foreign_notes(has_own_format).with_warnings(warnings))
 }

@@ -23,6 +23,7 @@ use hashbrown::HashMap;
 use crate::event::{FINAL, Function, Kind, Process};
 use crate::format::syntax::{Form, ParsedEvent, written};
 use crate::format::usual::{FastEvent, Plain, Syntax};
+use crate::histories::synonyms::standard_function;
 
 /// Whether the values of clients are `[key value]` tuples.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -188,7 +189,8 @@ pub fn tells(event: &ParsedEvent<'_>) -> Option<bool> {
     if is_triple && Function::named(&event.f) == Function::Cas {
         return Some(true);
     }
-    match (Function::named(event.f.trim_end_matches(FINAL)), pair) {
+    let name = event.f.trim_end_matches(FINAL);
+    match (standard_function(name).unwrap_or_else(|| Function::named(name)), pair) {
         (Function::Txn, Some((_, value))) => Some(value.is_transaction()),
         (Function::Transfer | Function::Other(_), _) | (_, None) => Some(false),
         (Function::Read | Function::ReadReplica, Some((_, value))) => Some(*value == Form::Nil),

@@ -12,6 +12,7 @@ use crate::event::{Event, FINAL, Function, Kind, Note, Process, Value};
 use crate::fault::{self, FaultWindow};
 use crate::histories::etcd::EtcdReport;
 use crate::histories::pairing::Pairing;
+use crate::histories::{harness_notes, results, synonyms};
 use crate::ledger::{Datum, Entry, Ledger, Text};
 use crate::operation::{Operation, Outcome};
 
@@ -96,6 +97,32 @@ impl History {
         let (ledger, nemesis) = pairing.finish();
         let (nemesis_lines, nemesis) = nemesis.into_iter().unzip();
         History { ledger, nemesis, nemesis_lines, lines, ..History::default() }
+    }
+
+    /// Hides the events that look like notes of the harness, unless schism recorded this history.
+    /// A run that was converted to another format still names the node of every operation.
+    pub(crate) fn without_foreign_notes(mut self, has_own_format: bool) -> History {
+        let is_own = self.nemesis.iter().any(harness_notes::identifies_run)
+            && (has_own_format || self.ledger.entries().iter().all(|entry| entry.node.is_some()));
+        if !is_own {
+            self.nemesis.iter_mut().for_each(harness_notes::escape);
+        }
+        self
+    }
+
+    /// Translates `increment`, `decrement`, `lock` and `unlock` to the operations of the built-in
+    /// models, on the keys where their meaning is clear. `schism check` does this to every file.
+    #[must_use]
+    pub fn with_standard_operations(mut self) -> History {
+        synonyms::translate(&mut self.ledger);
+        History { events: OnceLock::new(), operations: OnceLock::new(), ..self }
+    }
+
+    /// Reduces the optional results of updates, such as totals and tokens, to acknowledgements.
+    #[must_use]
+    pub fn without_update_results(mut self) -> History {
+        results::erase(&mut self.ledger);
+        History { events: OnceLock::new(), operations: OnceLock::new(), ..self }
     }
 
     /// Returns this history with the warnings of the parser.

@@ -2,8 +2,9 @@
 
 use crate::checkers::objects::{lock, log, watch};
 use crate::event::Function;
+use crate::histories::results::returns_number;
 use crate::keyspace::Keyspace;
-use crate::ledger::{Entry, Ledger};
+use crate::ledger::{Datum, Entry, Ledger};
 use crate::properties::Promise;
 
 /// Recognizes one datatype.
@@ -53,4 +54,17 @@ pub(super) fn infer_properties(ledger: &Ledger, keyspace: &Keyspace) -> &'static
             || lock::is_plain_release(ledger, entry)
     };
     inferred.filter(|_| !entries.clone().any(needs_model)).unwrap_or_default()
+}
+
+/// Whether the acquires of locks without leases return numbers that are neither a status code nor
+/// the client's own number.
+pub(super) fn has_fencing_tokens(ledger: &Ledger, keyspace: &Keyspace) -> bool {
+    let grants = || {
+        let entries = ledger.entries().iter().filter(|entry| keyspace.covers(ledger.key(entry)));
+        entries.filter(|entry| returns_number(ledger, entry, &Function::Acquire))
+    };
+    let may_be_no_tokens = grants().all(|grant| matches!(grant.reply, Datum::Int(0 | 1)))
+        || grants().all(|grant| grant.reply == Datum::Int(grant.process.into()));
+    let is_ascending = grants().is_sorted_by(|one, next| one.reply.number() < next.reply.number());
+    grants().next().is_some() && (is_ascending || !may_be_no_tokens)
 }

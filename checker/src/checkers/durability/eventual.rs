@@ -1,21 +1,20 @@
 //! Checks that the final reads return every acknowledged update.
 //!
-//! This is the promise of a counter or a set whose replicas converge: while updates are running,
-//! reads may miss any of them and may disagree. Only reads marked as final (`:final? true`) are
-//! checked, which ran after all was at rest. Each must return every update that had been
-//! acknowledged when it began, and beyond that only updates without an answer. So final reads
-//! agree, except about unanswered updates; if they differ in those, the verdict is unknown.
+//! This is the property of a counter or a set whose replicas converge. While updates are running,
+//! reads may miss any of them, but must invent none. A read that is marked as final (`:final? true`)
+//! must return every update that was acknowledged, or shown by an earlier read that is not final. If
+//! final reads differ in the remaining indeterminate updates, the verdict is unknown.
 //!
 //! Source: Maelstrom's `pn-counter` and `g-set`. Difference: there final reads need not agree.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::algorithms::durability::{Act, Key, Role};
 use crate::checkers::objects::{Decided, Report, counter};
 use crate::finding::{Checker, Finding};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::ledger::Datum;
+use crate::ledger::{Datum, Entry};
 use crate::model::{ModelName, Taken};
 
 /// Checks that counters and sets converge.
@@ -37,17 +36,21 @@ impl Checker for Eventual {
 
     fn check(&self, history: &History) -> Finding {
         let mut report = Report::new(history);
+        let is_counter = |key: Key<'_>| key.taken() == Taken::For(ModelName::Counter);
+        let has_counters = Key::all(history, &self.keyspace).into_iter().any(is_counter);
         for key in Key::all(history, &self.keyspace) {
-            let decided = check_key(&mut report, &key);
+            let decided = check_key(&mut report, &key, has_counters);
             report.finish_key(key.name(), key.len(), decided);
         }
         report.finding(self.name(), &self.keyspace, "with every update in the final reads")
     }
 }
 
-fn check_key(report: &mut Report<'_>, key: &Key<'_>) -> Decided {
+fn check_key(report: &mut Report<'_>, key: &Key<'_>, has_counters: bool) -> Decided {
     let model = match key.taken() {
         Taken::For(model @ (ModelName::Counter | ModelName::Set)) => model,
+        // A counter that was only read looks like a register.
+        Taken::For(ModelName::Register) if has_counters => ModelName::Counter,
         Taken::Foreign(foreign) => return Err(foreign.why().to_owned()),
         other => {
             return Err(format!(
@@ -57,16 +60,16 @@ fn check_key(report: &mut Report<'_>, key: &Key<'_>) -> Decided {
     };
     let is_final_read = |act: &Act<'_>| act.role == Role::Read && act.is_ok() && act.is_final();
     let reads: Vec<Act<'_>> = key.acts().filter(is_final_read).collect();
-    let first = reads.first().ok_or("no answered read is marked as final (:final? true)")?;
     let is_known = |act: &Act<'_>| matches!(act.role, Role::Read | Role::ReplicaRead | Role::Add);
     if let Some(unknown) = key.acts().find(|act| act.may_have_happened() && !is_known(act)) {
         return Err(format!("the effect of {} on it is unknown", unknown.function()));
     }
     if model == ModelName::Counter {
-        counter::check_final_reads(report, &key.acts().map(|act| act.entry).collect::<Vec<_>>())?;
+        counter::check_eventual(report, &key.acts().map(|act| act.entry).collect::<Vec<_>>())?;
     } else {
-        reads.iter().try_for_each(|read| read_has_the_added_elements(report, key, read))?;
+        check_set(report, key)?;
     }
+    let first = reads.first().ok_or("no answered read is marked as final (:final? true)")?;
     let result = |read: &Act<'_>| {
         let mut members = read.shown().to_vec();
         members.sort_unstable();
@@ -78,30 +81,59 @@ fn check_key(report: &mut Report<'_>, key: &Key<'_>) -> Decided {
     Ok(())
 }
 
-fn read_has_the_added_elements(report: &mut Report<'_>, key: &Key<'_>, read: &Act<'_>) -> Decided {
-    let elements = read.members().ok_or("a final read returned neither a number nor a set")?;
-    let elements: BTreeSet<Datum> = elements.iter().copied().collect();
-    let adds = key
-        .acts()
-        .filter(|add| add.role == Role::Add && add.may_have_happened() && add.begin() < read.end());
-    let mut due = adds.clone().filter(|add| add.precedes(read));
-    if let Some(lost) = due.find(|add| !elements.contains(&add.entry.argument)) {
-        let element = lost.value(lost.entry.argument);
-        report.add("lost element", [lost.entry, read.entry], |[add, read]| {
-            format!(
-                "Then {add} was acknowledged before {read} began, and nothing removes {element}. \
-                 However {read} misses {element} in the quiescent cluster"
-            )
-        });
-    } else if let Some(phantom) =
-        elements.difference(&adds.map(|add| add.entry.argument).collect()).next()
-    {
-        let phantom = read.value(*phantom);
-        report.add("read of a value never written", [read.entry], |[read]| {
-            format!(
-                "Then {read} returned {phantom}. However no operation can have added it by then"
-            )
-        });
+/// Checks the reads of a set in order of completion.
+fn check_set(report: &mut Report<'_>, key: &Key<'_>) -> Decided {
+    let mut first_adds = BTreeMap::new();
+    // The first operation to complete that acknowledged or showed each element.
+    let mut known = BTreeMap::new();
+    for add in key.acts().filter(|act| act.role == Role::Add && act.may_have_happened()) {
+        first_adds.entry(add.entry.argument).or_insert(add.entry.invoked);
     }
-    Ok(())
+    let mut acts: Vec<_> =
+        key.acts().filter(|act| act.is_ok() && act.role != Role::ReplicaRead).collect();
+    acts.sort_by_key(|act| act.entry.completed);
+    let mut decided = Ok(());
+    for act in acts {
+        if act.role == Role::Add {
+            known.entry(act.entry.argument).or_insert(act.entry);
+            continue;
+        }
+        let Some(elements) = act.members() else {
+            decided = Err("a read returned neither a number nor a set".to_owned());
+            continue;
+        };
+        if act.is_final() {
+            known_elements_are_read(report, &known, &act);
+        }
+        for &element in elements {
+            if first_adds.get(&element).is_none_or(|line| *line > act.entry.completed) {
+                let phantom = act.value(element);
+                report.add("read of a value never written", [act.entry], |[read]| {
+                    format!("Then {read} returned {phantom}. However no operation can have added it by then")
+                });
+            } else if !act.is_final() {
+                known.entry(element).or_insert(act.entry);
+            }
+        }
+    }
+    decided
+}
+
+fn known_elements_are_read(
+    report: &mut Report<'_>,
+    known: &BTreeMap<Datum, &Entry>,
+    read: &Act<'_>,
+) {
+    let elements: BTreeSet<_> = read.shown().iter().collect();
+    let mut due = known.iter().filter(|(_, proof)| proof.precedes(read.entry));
+    let Some((element, proof)) = due.find(|(element, _)| !elements.contains(element)) else {
+        return;
+    };
+    let element = read.value(*element);
+    report.add("lost element", [proof, read.entry], |[proof, read]| {
+        format!(
+            "Then {proof} was acknowledged before {read} began, and nothing removes {element}. \
+             However {read} misses {element} in the quiescent cluster"
+        )
+    });
 }

@@ -96,7 +96,7 @@ impl<'h> Report<'h> {
     }
 
     /// Whether the harness recorded the history, and reached its final reads.
-    pub(super) fn is_run(&self) -> bool {
+    pub(crate) fn is_run(&self) -> bool {
         self.final_phase.is_some()
     }
 

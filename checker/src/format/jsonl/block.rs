@@ -163,11 +163,11 @@ fn slow(
     Line::of(process, &event, f, words).map(|line| Some(ParsedLine::Client(line))).map_err(order)
 }
 
-/// Whether a line has something that schism never writes: a map or a fraction as a value, or a
-/// field of Jepsen that affects the verdict.
+/// Whether a line has something that schism never writes: a map or a fraction as a value, a
+/// field of Jepsen that affects the verdict, or an event of a foreign nemesis.
 fn needs_any_layout(event: &serde_json::Result<Event>, text: &[u8]) -> bool {
     match event {
-        Ok(event) if event.process == Process::Nemesis => false,
+        Ok(event) if event.process == Process::Nemesis => crate::fault::well_formed(event).is_err(),
         Ok(event) => {
             let fields = ["\"final?\"", "\"seek-to-beginning?\"", "\"rebalance-log\""];
             matches!(event.value, Value::Note(_))

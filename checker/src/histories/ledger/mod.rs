@@ -117,6 +117,22 @@ impl Ledger {
         )
     }
 
+    /// Returns the names of the fields of a map, without the colons of keywords.
+    pub(crate) fn field_names(&self, map: Datum) -> impl Iterator<Item = &str> {
+        self.words.members(map).into_iter().flatten().filter_map(|field| {
+            let [name, _] = self.words.members(*field)? else { return None };
+            Some(self.words.str(name.spelling()?).trim_start_matches(':'))
+        })
+    }
+
+    /// Whether `datum` is a number of any size or precision.
+    pub(crate) fn is_number(&self, datum: Datum) -> bool {
+        match datum {
+            Datum::Literal(text) => !self.words.str(text).starts_with(':'),
+            other => other.number().is_some(),
+        }
+    }
+
     /// Whether `entry` certainly changed nothing: it failed, or it was a conditional operation (a
     /// compare-and-set, a lock) with the reply `false`.
     pub fn was_declined(&self, entry: &Entry) -> bool {

@@ -122,6 +122,9 @@ pub(crate) fn phrase(operation: &Operation) -> String {
     let deed = match (&operation.f, operation.reply()) {
         (Function::Write, _) => format!("writes {argument}{at}{}", instead(operation)),
         (Function::Delete, _) => format!("deletes{at}{}", instead(operation)),
+        (Function::Add, Some(total @ Value::Int(_))) if *total != operation.argument => {
+            format!("adds {argument} and gets {total}{at}")
+        }
         (Function::Add, _) => format!("adds {argument}{at}"),
         (Function::Cas, reply) => {
             let verb = if reply == Some(&Value::Bool(false)) { "fails to swap" } else { "swaps" };

@@ -18,7 +18,9 @@ pub(crate) fn history(text: &str) -> History {
             ));
         }
     }
-    History::read(lines.concat().as_bytes(), &Options::default()).unwrap()
+    History::read(lines.concat().as_bytes(), &Options::default())
+        .unwrap()
+        .with_standard_operations()
 }
 
 /// Returns the names of the anomalies, or else the verdict.
@@ -29,7 +31,7 @@ pub(super) fn outcome(findings: &[Finding]) -> String {
 }
 
 /// Checks `prefix` followed by each line of `cases`: `EXPECTED = OPERATIONS`. `None` infers the property.
-fn assert_cases(property: Option<Promise>, prefix: &str, cases: &str) {
+pub(super) fn assert_cases(property: Option<Promise>, prefix: &str, cases: &str) {
     for (expected, operations) in cases.lines().map(|it| it.split_once('=').unwrap()) {
         let (history, terms) = (history(&format!("{prefix}{operations}")), Terms::default());
         let checkers = property
@@ -185,6 +187,7 @@ fn duplicates_and_order_are_separate_properties_of_a_queue() {
         reordered dequeue = 0 enqueue 4 > ok 4; 2 dequeue nil > info nil; 1 dequeue nil > ok 4; 1 drain nil > ok [1 2]
         read of a value never written = 1 drain nil > ok [1 9]
         reordered dequeue = 1 dequeue nil > ok 2; 2 dequeue nil > info nil; 1 dequeue nil > ok 1
+        reordered dequeue = 1 dequeue nil > ok 2; 2 dequeue nil > info 1; 1 dequeue nil > ok 1
         reordered dequeue = 1 dequeue nil > ok 3; 1 dequeue nil > ok 2; 1 dequeue nil > ok 1
         valid = 2 dequeue nil > info nil; 1 dequeue nil > ok 2; 1 dequeue nil > ok 1
         reordered dequeue = 1 dequeue nil > ok 2; 1 dequeue nil > ok 1; 2 dequeue nil > info nil
@@ -204,6 +207,7 @@ fn a_counter_stays_within_its_possible_sums() {
         impossible sum = 2 read nil > ok 10.5
         valid = 2 add 0.1 > ok nil; 2 add 0.2 > ok nil; 2 read nil > ok 10.299999999999999
         impossible sum = 2 add 0.1 > ok nil; 2 add 0.2 > ok nil; 2 read nil > ok 10.29
+        new-old inversion = 2 read nil > ok 8; 2 read nil > ok 13
         counter below its adds = 2 read nil > ok 7
         counter below its adds = 1 add > ok 3; 2 read nil > ok 10
         counter above its adds = 2 read nil > ok 14; 2 add 1 > ok 1",

@@ -1,23 +1,28 @@
-//! A counter, and an oracle that tries every subset of the adds for each read.
+//! A counter, and oracles that try every subset or order of its adds.
 
 use checker::{Budget, Promise, Terms, Verdict};
 
 use super::Spec;
-use super::orders::subsets;
+use super::orders::{final_states, only_if, subsets};
 use super::simulation::{Edn, Op, Outcome, System, World, parse, simulate, to_edn};
 
 const ALLOWED: &[&str] = &["subtracts", "has fractions"];
-const DEFECTS: &[&str] = &["loses adds", "repeats adds"];
+const DEFECTS: &[&str] = &["loses adds", "repeats adds", "rolls back timeouts"];
 
 /// Amounts are in quarters.
 #[derive(Clone, Copy)]
 enum Call {
-    Add(i64),
+    /// The amount, and the total that it returned.
+    Add(i64, Option<i64>),
     Read(i64),
 }
 
 #[derive(Default)]
-struct Counter(i64);
+struct Counter {
+    applied: Vec<i64>,
+    /// The sum of the adds that arrived after their timeout.
+    unacked: i64,
+}
 
 impl System for Counter {
     type Call = Call;
@@ -25,17 +30,43 @@ impl System for Counter {
     fn request(&mut self, world: &mut World, _: usize) -> Call {
         let sign = if world.sometimes("subtracts") { -1 } else { 1 };
         let unit = if world.sometimes("has fractions") { 1 } else { 4 };
-        if world.chance(0.6) { Call::Add(sign * unit * world.between(0, 5)) } else { Call::Read(0) }
+        // Reads alone would not show that the key is a counter.
+        if world.now_ms == 0 || world.chance(0.6) {
+            Call::Add(sign * unit * world.between(0, 5), None)
+        } else {
+            Call::Read(0)
+        }
     }
 
     fn apply(&mut self, world: &mut World, op: &mut Op<Call>) -> bool {
+        let lag = if matches!(op.call, Call::Add(..)) && world.always("returns stale totals") {
+            "returns stale totals"
+        } else {
+            "lags"
+        };
+        let seen: i64 = self.applied.iter().filter(|_| op.is_final || !world.sometimes(lag)).sum();
         match &mut op.call {
-            Call::Add(_) if world.sometimes("loses adds") => {}
-            Call::Add(amount) if world.sometimes("repeats adds") => self.0 += 2 * *amount,
-            Call::Add(amount) => self.0 += *amount,
-            Call::Read(sum) => *sum = self.0,
+            Call::Read(sum) => *sum = seen,
+            Call::Add(amount, total) => {
+                if world.always("returns new values") {
+                    *total = Some(seen + *amount);
+                } else if world.always("returns old values") {
+                    *total = Some(seen);
+                }
+                self.applied.extend((!world.sometimes("loses adds")).then_some(*amount));
+                self.applied.extend(world.sometimes("repeats adds").then_some(*amount));
+                if op.outcome == Outcome::Info {
+                    self.unacked += *amount;
+                }
+            }
         }
         true
+    }
+
+    fn restart(&mut self, world: &mut World) {
+        if world.always("rolls back timeouts") {
+            self.applied.push(-std::mem::take(&mut self.unacked));
+        }
     }
 
     fn final_request(so_far: &[Op<Call>]) -> Option<Call> {
@@ -43,48 +74,128 @@ impl System for Counter {
     }
 
     fn garble(call: &mut Call, world: &mut World) {
-        if let Call::Read(sum) = call {
-            *sum += world.pick(&[-8, -4, -1, 1, 4, 8]);
+        if let Call::Read(sum) | Call::Add(_, Some(sum)) = call {
+            let unit = if world.sometimes("has fractions") { 1 } else { 4 };
+            *sum += unit * world.pick(&[-2, -1, 1, 2]);
         }
     }
 
     fn format(op: &Op<Call>) -> Edn {
         match op.call {
-            Call::Add(amount) => Edn::new("add", &(amount as f64 / 4.0), &"nil"),
+            Call::Add(amount, total) => {
+                let total =
+                    total.map_or("nil".to_owned(), |total| (total as f64 / 4.0).to_string());
+                Edn::new("add", &(amount as f64 / 4.0), &total)
+            }
             Call::Read(sum) => Edn::new("read", &"nil", &(sum as f64 / 4.0)),
         }
     }
 }
 
-fn is_possible(ops: &[Op<Call>], read: &Op<Call>) -> bool {
-    let (Call::Read(sum), Outcome::Ok) = (read.call, read.outcome) else { return true };
+fn possible_sums(ops: &[Op<Call>], read: &Op<Call>) -> Vec<i64> {
     let (mut due, mut optional) = (0, Vec::new());
     for add in ops.iter().filter(|add| add.outcome != Outcome::Fail && !read.precedes(add)) {
         match add.call {
-            Call::Add(amount) if add.precedes(read) => due += amount,
-            Call::Add(amount) => optional.push(amount),
+            Call::Add(amount, _) if add.precedes(read) => due += amount,
+            Call::Add(amount, _) => optional.push(amount),
             Call::Read(_) => {}
         }
     }
-    subsets(&optional).any(|subset| due + subset.iter().sum::<i64>() == sum)
+    subsets(&optional).map(|subset| due + subset.iter().sum::<i64>()).collect()
+}
+
+fn result(op: &Op<Call>) -> Option<i64> {
+    let Call::Read(sum) = op.call else { return None };
+    op.is_ok().then_some(sum)
+}
+
+fn amount(op: &Op<Call>) -> i64 {
+    if let Call::Add(amount, _) = op.call { amount } else { 0 }
+}
+
+/// What `earlier` returned beyond the acknowledged adds must be added to some sum that `later` can have.
+fn keeps_observed_adds(ops: &[Op<Call>], earlier: &Op<Call>, later: &Op<Call>) -> bool {
+    let (Some(first), Some(second)) = (result(earlier), result(later)) else { return true };
+    let acked: Vec<_> = ops.iter().filter(|op| op.is_ok()).cloned().collect();
+    [1, -1].iter().all(|sign| {
+        let excess = possible_sums(&acked, earlier).iter().map(|sum| sign * (first - sum)).min();
+        possible_sums(ops, later).iter().any(|sum| Some(sign * (second - sum)) >= excess)
+    })
 }
 
 #[test]
 fn counter_matches_its_oracle_and_simulator() {
-    let oracle = |ops: &[Op<Call>]| ops.iter().all(|read| is_possible(ops, read));
+    let oracle = |ops: &[Op<Call>]| {
+        ops.iter().all(|read| {
+            let mut earlier = ops.iter().filter(|op| op.precedes(read));
+            result(read).is_none_or(|sum| possible_sums(ops, read).contains(&sum))
+                && earlier.all(|earlier| keeps_observed_adds(ops, earlier, read))
+        })
+    };
     Spec::<Counter> { property: Promise::Counter, allowed: ALLOWED, defects: DEFECTS, oracle }
         .test();
 }
 
+/// Whether some adds took effect, of which the final read has all and each other read some.
+fn converges(ops: &[Op<Call>]) -> bool {
+    let adds = |outcome| ops.iter().filter(move |op| op.outcome == outcome && amount(op) != 0);
+    subsets(&adds(Outcome::Info).collect::<Vec<_>>()).any(|mut applied| {
+        applied.extend(adds(Outcome::Ok));
+        ops.iter().filter(|op| result(op).is_some()).all(|read| {
+            let begun = applied.iter().filter(|add| !read.precedes(add));
+            subsets(&begun.map(|add| amount(add)).collect::<Vec<_>>()).any(|seen| {
+                (!read.is_final || seen.len() == applied.len())
+                    && result(read) == Some(seen.iter().sum())
+            })
+        })
+    })
+}
+
 #[test]
 fn eventual_matches_its_oracle_and_simulator() {
-    // Reads alone do not show that the key is a counter.
-    let oracle = |ops: &[Op<Call>]| {
-        ops.iter().all(|op| matches!(op.call, Call::Read(_)))
-            || is_possible(ops, ops.last().unwrap())
-    };
-    Spec::<Counter> { property: Promise::Eventual, allowed: ALLOWED, defects: DEFECTS, oracle }
+    let allowed = &["subtracts", "has fractions", "lags"];
+    Spec::<Counter> { property: Promise::Eventual, allowed, defects: DEFECTS, oracle: converges }
         .test();
+}
+
+/// Totals may all be new values or all old ones. Echoes and a constant 0 or 1 prove nothing.
+fn is_linearizable(ops: &[Op<Call>]) -> bool {
+    let total = |op: &Op<Call>| match op.call {
+        Call::Add(amount, total) if op.is_ok() => total.filter(|total| *total != amount),
+        _ => None,
+    };
+    let is_status = [0, 4].iter().any(|code| ops.iter().filter_map(total).all(|it| it == *code));
+    [0, 1].iter().any(|own| {
+        let step = |sum: i64, op: &Op<Call>| {
+            let fits = is_status || total(op).is_none_or(|total| total == sum + own * amount(op));
+            only_if(fits && result(op).is_none_or(|read| read == sum), sum + amount(op))
+        };
+        !final_states(ops, &step).is_empty()
+    })
+}
+
+#[test]
+fn the_totals_of_adds_match_their_oracle_and_simulator() {
+    Spec::<Counter> {
+        property: Promise::Linearizability,
+        allowed: &["subtracts", "returns new values", "returns old values"],
+        defects: &["loses adds", "returns stale totals"],
+        oracle: is_linearizable,
+    }
+    .test();
+}
+
+#[test]
+fn correct_totals_satisfy_the_weaker_properties() {
+    for (property, extra) in [(Promise::Counter, "has fractions"), (Promise::Eventual, "lags")] {
+        for seed in test_size::sample(0..1000) {
+            let allowed = ["subtracts", "returns new values", "returns old values", extra];
+            let ops = simulate::<Counter>(&mut World::new(seed, &allowed), 40);
+            let finding =
+                property.checker(&Terms::default()).check(&parse(&to_edn::<Counter>(&ops)));
+            assert_eq!(finding.verdict, Verdict::Valid, "seed {seed}: {finding:#?}");
+        }
+    }
 }
 
 fn check_without_search(history: &checker::History) -> checker::Finding {

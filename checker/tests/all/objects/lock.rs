@@ -1,10 +1,10 @@
 //! A lock service with leases and fencing tokens, and oracles for its properties.
 
-use checker::Promise;
+use checker::{Promise, Terms, Verdict};
 
 use super::Spec;
 use super::orders::{final_states, only_if};
-use super::simulation::{CLIENTS, Edn, Op, Outcome, System, World};
+use super::simulation::{CLIENTS, Edn, Op, Outcome, System, World, parse, simulate, to_edn};
 
 #[derive(Clone, Copy, PartialEq)]
 enum Action {
@@ -229,4 +229,27 @@ fn mutual_exclusion_matches_its_oracle_and_simulator() {
         oracle: one_client_relies_at_a_time,
     }
     .test();
+}
+
+#[test]
+fn tokens_are_checked_without_leases_and_owners() {
+    for hidden in [":lease_ms", ":owner"] {
+        let verdict = |seed, defect| {
+            let mut world = World::new(seed, &["blocks"]);
+            world.defect = defect;
+            let text =
+                to_edn::<LockService<false>>(&simulate::<LockService<false>>(&mut world, 60));
+            let history = parse(&text.replace(hidden, ":other"));
+            Promise::Fencing.checker(&Terms::default()).check(&history).verdict
+        };
+        for seed in test_size::sample(0..1000) {
+            assert_eq!(verdict(seed, None), Verdict::Valid, "seed {seed} without {hidden}");
+        }
+        for defect in ["lowers tokens", "repeats tokens"] {
+            assert!(
+                (0..20).any(|seed| verdict(seed, Some(defect)) == Verdict::Invalid),
+                "{defect}"
+            );
+        }
+    }
 }

@@ -12,6 +12,7 @@ mod lock;
 mod log;
 mod orders;
 mod queue;
+mod selection;
 mod simulation;
 mod watch;
 

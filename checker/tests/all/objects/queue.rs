@@ -6,7 +6,7 @@ use checker::Promise;
 
 use super::Spec;
 use super::orders::{final_states, only_if};
-use super::simulation::{Edn, Op, System, World, or_nil};
+use super::simulation::{Edn, Op, Outcome, System, World, or_nil};
 
 #[derive(Clone, Copy, PartialEq)]
 enum Call {
@@ -75,11 +75,15 @@ impl System for Broker {
     fn format(op: &Op<Call>) -> Edn {
         match op.call {
             Call::Enqueue(value) => Edn::new("enqueue", &value, &value),
-            Call::Dequeue(value) => {
-                Edn::new("dequeue", &"nil", &or_nil(value.filter(|_| op.is_ok())))
-            }
+            Call::Dequeue(_) => Edn::new("dequeue", &"nil", &or_nil(recorded_value(op))),
         }
     }
+}
+
+/// Every other process also records the value of a dequeue that timed out.
+fn recorded_value(op: &Op<Call>) -> Option<i64> {
+    let Call::Dequeue(value) = op.call else { return None };
+    value.filter(|_| op.is_ok() || op.process.is_multiple_of(2))
 }
 
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
@@ -112,6 +116,8 @@ fn has_order(
         }
         Call::Dequeue(_) if !op.is_ok() => {
             let taken = model.waiting.iter().filter(|value| may_return(&model, op, Some(**value)));
+            let taken =
+                taken.filter(|value| recorded_value(op).is_none_or(|named| named == **value));
             taken.map(|value| model.clone().deliver(*value)).collect()
         }
         Call::Dequeue(value) => {
@@ -124,9 +130,15 @@ fn has_order(
 fn loses_nothing(ops: &[Op<Call>]) -> bool {
     let finals = ops.iter().rev().filter(|op| op.is_final && op.is_ok());
     let end = finals.take_while(|op| op.call == Call::Dequeue(None)).last();
+    let is_named = |value: &i64| {
+        ops.iter().any(|op| op.outcome == Outcome::Info && recorded_value(op) == Some(*value))
+    };
     has_order(ops, false, |model, op, value| match value {
         Some(value) => model.waiting.contains(&value) || model.delivered.contains(&value),
-        None => end.is_none_or(|end| op.invoked_ms != end.invoked_ms) || model.waiting.is_empty(),
+        None => {
+            end.is_none_or(|end| op.invoked_ms != end.invoked_ms)
+                || model.waiting.iter().all(is_named)
+        }
     })
 }
 

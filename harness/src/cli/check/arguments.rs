@@ -39,6 +39,9 @@ pub(crate) struct CheckArguments {
     /// Accept a log whose last records no poll reached
     #[arg(long, conflicts_with = "verify")]
     allow_unpolled: bool,
+    /// Treat the results of updates as plain acknowledgements
+    #[arg(long)]
+    ignore_results: bool,
     /// Execute the checker commands of a run directory that you trust
     #[arg(long, conflicts_with_all = ["promises", "verify"])]
     pub(super) run_checkers: bool,
@@ -63,8 +66,8 @@ pub(crate) struct CheckArguments {
     /// Print only stable identifiers, as JSON for snapshot tests
     #[arg(long, alias = "normalised", conflicts_with_all = ["json", "verify"])]
     pub(super) normalized: bool,
-    /// Write a certificate that proves the verdict on one property (-p; if omitted,
-    /// linearizability, or for transactions strict-serializable), for --verify
+    /// Write a proof of the verdict on one property, for --verify (default:
+    /// linearizability, or strict-serializable for transactions)
     #[arg(long, value_name = "FILE")]
     pub(super) certificate: Option<PathBuf>,
     /// Verify this certificate against the history, and do nothing else
@@ -170,8 +173,14 @@ fn accounts(text: &str) -> Result<BTreeSet<String>, &'static str> {
 }
 
 impl CheckArguments {
-    /// Returns `history` with the initial value of `--initial`, if that was given.
-    pub(super) fn starting(&self, history: History) -> History {
+    /// Returns `history` as the options ask to check it. The checkers of a plan get operations as recorded.
+    pub(super) fn prepare(&self, mut history: History, has_plan: bool) -> History {
+        if !has_plan || !self.promises.is_empty() {
+            history = history.with_standard_operations();
+        }
+        if self.ignore_results {
+            history = history.without_update_results();
+        }
         match &self.initial {
             Some(value) => history.starting_with(value),
             None => history,

@@ -158,7 +158,7 @@ fn check_one<'a>(path: &'a Path, arguments: &CheckArguments) -> Result<Judged<'a
     }
     let (format, tuples) = (arguments.format.map(Format::from), arguments.tuples.into());
     let mut reading = reading::read(&source.files, format, tuples).map_err(Failure::usage)?;
-    reading.history = arguments.starting(reading.history);
+    reading.history = arguments.prepare(reading.history, source.run.is_some());
     let mut warnings = reading.history.warnings().to_vec();
     warnings.extend(
         source.unread.iter().map(|file| format!("{} is empty or was not read", file.display())),
@@ -180,7 +180,8 @@ fn check_one<'a>(path: &'a Path, arguments: &CheckArguments) -> Result<Judged<'a
     if worst(&findings) == Verdict::Invalid && reading.history.times_go_back() {
         // What is broken in the order of the lines may be whole in that of the times.
         let sorted = reading::sorted(&source.files, format, tuples).map_err(Failure::usage)?;
-        let sorted = Reading { history: arguments.starting(sorted.history), ..sorted };
+        let sorted =
+            Reading { history: arguments.prepare(sorted.history, source.run.is_some()), ..sorted };
         let by_times = judge(&sorted.history)?;
         if worst(&by_times) != Verdict::Invalid {
             (reading, findings) = (sorted, by_times);
@@ -244,6 +245,7 @@ fn findings(
         let judges: Vec<_> = implied.chain(named).collect();
         let mut findings = checker::check_all(history, &judges);
         findings.extend(checker::selection::inactivity(history, &promises));
+        findings.extend(checker::selection::unchecked_results(history, &promises));
         return Ok(findings);
     }
     if let Some(directory) = run {

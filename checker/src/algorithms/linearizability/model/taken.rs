@@ -9,6 +9,7 @@ use std::fmt::{Display, Formatter};
 use hashbrown::HashSet;
 
 use crate::event::Function;
+use crate::histories::results::returns_number;
 use crate::ledger::{Datum, Entry, Ledger, Text};
 use crate::model::ModelName;
 
@@ -137,6 +138,8 @@ pub(crate) struct ModelHints<'l> {
     asked: Vec<bool>,
     reads_number: bool,
     reads_list: bool,
+    /// Whether an add returned a number other than its argument.
+    add_returns_number: bool,
     /// Whether some update replied with the values that its client had read before.
     replies_context: bool,
     is_map: bool,
@@ -164,6 +167,7 @@ impl<'l> ModelHints<'l> {
             asked,
             reads_number: false,
             reads_list: false,
+            add_returns_number: false,
             replies_context: false,
             is_map: false,
             is_group: false,
@@ -187,6 +191,7 @@ impl<'l> ModelHints<'l> {
         }
         self.is_group |= self.is_group_of_calls(entry.argument);
         self.see_lock(entry);
+        self.add_returns_number |= returns_number(self.ledger, entry, &Function::Add);
         if matches!(self.ledger.function(entry), Function::Add | Function::Enqueue) {
             self.batched.extend(self.members(entry.argument).unwrap_or_default());
         }
@@ -211,7 +216,7 @@ impl<'l> ModelHints<'l> {
                 }
                 Function::Dequeue => self.takes_list = true,
                 Function::Write | Function::Delete => {
-                    self.replies_context |= reply != entry.argument;
+                    self.replies_context |= reply != entry.argument && !self.is_named(reply);
                 }
                 _ => {}
             },
@@ -320,7 +325,9 @@ impl<'l> ModelHints<'l> {
             ModelName::Mutex
         } else if asks(Function::Generate) {
             ModelName::UniqueIds
-        } else if self.drains {
+        } else if self.drains
+            && [Function::Enqueue, Function::Dequeue, Function::Drain].into_iter().any(asks)
+        {
             return Taken::DrainedQueue;
         } else if self.takes_list && self.batched.is_empty() || self.splits_batch {
             return Taken::Foreign(Foreign::Batches);
@@ -331,7 +338,8 @@ impl<'l> ModelHints<'l> {
         } else if asks(Function::Remove) {
             ModelName::Set
         } else if asks(Function::Add) {
-            if self.reads_number { ModelName::Counter } else { ModelName::Set }
+            let is_sum = self.reads_number || self.add_returns_number && !self.reads_list;
+            if is_sum { ModelName::Counter } else { ModelName::Set }
         } else if asks(Function::Write) || asks(Function::Cas) || asks(Function::Delete) {
             return self.overwritten();
         } else if self.reads_list && asks(Function::ReadReplica) {

@@ -5,9 +5,12 @@ use crate::algorithms::linearizability::explanation::{Explained, explain};
 use crate::algorithms::linearizability::fifo::QueueHistory;
 use crate::algorithms::linearizability::naming::{DOUBLE_DEQUEUE, lost};
 use crate::algorithms::linearizability::origin;
+use crate::checkers::objects::counter;
+use crate::event::Function;
 use crate::finding::Anomaly;
+use crate::histories::results::returns_number;
 use crate::ledger::Ledger;
-use crate::model::{FailedCas, Queue, Register, UnorderedQueue};
+use crate::model::{Counter, FailedCas, Queue, Register, UnorderedQueue};
 use crate::search::{Budget, Found, observed, order, recorded, search};
 use crate::verdict::tally::Judgement;
 use crate::zones::{self, Zoned};
@@ -64,6 +67,30 @@ impl Key<'_> {
                 let order = self.wants_order.then(|| zones.order());
                 Ruling { judgement: Judgement::Kept, by: By::Zones, order }
             }
+        }
+    }
+
+    /// Checks a counter, with the totals that its adds returned.
+    pub(super) fn check_counter(&self, model: Counter) -> Ruling {
+        let entries: Vec<_> =
+            self.entries.iter().map(|number| self.ledger.entry(*number)).collect();
+        if !entries.iter().any(|entry| returns_number(self.ledger, entry, &Function::Add))
+            || model.only_grows && recorded(&model, self.ledger, self.entries).is_err()
+        {
+            return self.judge(&model);
+        }
+        match counter::linearize(self.ledger, &entries, self.budget) {
+            Err(why) => Ruling::open(why),
+            Ok(None) if self.wants_order => self.judge(&model),
+            Ok(None) => Ruling { judgement: Judgement::Kept, by: By::Sight, order: None },
+            // A violation among the reads alone has a minimal counterexample, and a certificate.
+            Ok(Some(anomaly)) => match self.judge(&model) {
+                ruling @ Ruling { judgement: Judgement::Broken(_), .. } => ruling,
+                _ if self.wants_order => {
+                    Ruling::open("certificates do not cover the totals of adds".to_owned())
+                }
+                _ => Ruling::broken(anomaly, By::Sight),
+            },
         }
     }
 

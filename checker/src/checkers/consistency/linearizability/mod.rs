@@ -156,7 +156,7 @@ impl Linearizability {
                         );
                     }
                 };
-                key.judge(&Counter { only_grows, initial })
+                key.check_counter(Counter { only_grows, initial })
             }
             ModelName::FifoQueue => key.judge_fifo_queue(),
             ModelName::UnorderedQueue => key.judge_as(UnorderedQueue::of(ledger, entries)),

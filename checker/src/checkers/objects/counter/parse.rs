@@ -35,14 +35,43 @@ pub(super) struct Read<'h> {
     pub(super) entry: &'h Entry,
     /// The sums that the result can mean. `low` exceeds `high` if it lies between two steps.
     pub(super) sum: Bounds,
+    /// Nonzero for the result of an add. `sum` is then the value before that add.
+    pub(super) own_amount: i128,
+}
+
+/// What the numbers mean that adds return.
+#[derive(Clone, Copy)]
+pub(super) struct Totals {
+    /// Whether a total includes its own add, as with Redis's `INCRBY` and unlike fetch-and-add.
+    pub(super) include_own_add: bool,
+    /// Whether a number that equals the amount is a total too.
+    pub(super) include_echoes: bool,
+}
+
+impl Totals {
+    fn has_total(self, ledger: &Ledger, add: &Entry) -> bool {
+        add.is_ok()
+            && ledger.is_number(add.reply)
+            && (self.include_echoes || add.reply != add.argument)
+    }
 }
 
 impl<'h> Counter<'h> {
-    pub(super) fn parse(ledger: &Ledger, entries: &[&'h Entry]) -> Decided<Counter<'h>> {
+    /// With `totals`, an add that returns a number is also a read.
+    pub(super) fn parse(
+        ledger: &Ledger,
+        entries: &[&'h Entry],
+        totals: Option<Totals>,
+    ) -> Decided<Counter<'h>> {
         let (mut adds, mut reads) = (Vec::new(), Vec::<&Entry>::new());
         for &entry in entries.iter().filter(|entry| entry.may_have_happened()) {
             match ledger.function(entry) {
-                Function::Add if !entry.argument.is_nil() => adds.push(entry),
+                Function::Add if !entry.argument.is_nil() => {
+                    adds.push(entry);
+                    reads.extend(
+                        totals.is_some_and(|it| it.has_total(ledger, entry)).then_some(entry),
+                    );
+                }
                 Function::Read => reads.extend(entry.is_ok().then_some(entry)),
                 Function::ReadReplica => {}
                 _ => return Err(unsupported(ledger, entry)),
@@ -69,9 +98,12 @@ impl<'h> Counter<'h> {
             add.amount /= step;
         }
         let reads = reads.into_iter().map(|entry| {
-            let sum = number(entry, entry.reply)? - initial;
+            let is_add = *ledger.function(entry) == Function::Add;
+            let own = if is_add { number(entry, entry.argument)? } else { 0 };
+            let included = if totals.is_some_and(|it| it.include_own_add) { own } else { 0 };
+            let sum = number(entry, entry.reply)? - initial - included;
             let (low, high) = (-(error - sum).div_euclid(step), (sum + error).div_euclid(step));
-            Ok(Read { entry, sum: Bounds { low, high } })
+            Ok(Read { entry, sum: Bounds { low, high }, own_amount: own / step })
         });
         Ok(Counter { adds, reads: reads.collect::<Decided<_>>()?, places, step, initial })
     }

@@ -4,13 +4,17 @@
 //! ranges. Beyond a limit on the work, only the lowest and the highest sum are kept.
 
 /// The integers from `low` to `high`, both included.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Bounds {
     pub(super) low: i128,
     pub(super) high: i128,
 }
 
 impl Bounds {
+    pub(super) fn contains(self, value: i128) -> bool {
+        (self.low..=self.high).contains(&value)
+    }
+
     pub(super) fn shifted_by(self, amount: i128) -> Bounds {
         Bounds { low: self.low + amount, high: self.high + amount }
     }

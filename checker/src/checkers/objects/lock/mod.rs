@@ -5,6 +5,8 @@
 //! renew   {owner, lease_ms} -> whether the owner still held the lock
 //! release {owner}           -> whether the owner still held the lock
 //! ```
+//!
+//! Only `leases` needs the arguments.
 
 mod parse;
 mod tenure;
@@ -45,6 +47,7 @@ pub(crate) fn check_leases(report: &mut Report<'_>, entries: &[&Entry]) -> Decid
         return Err("leases cannot be checked in a history without times".to_owned());
     }
     let lock = Lock::parse(report.ledger, entries)?;
+    lock.require_leases(report.ledger)?;
     leases_do_not_overlap(report, &lock.holds)?;
     lock.require_known_holders()?;
     if !lock.holds.is_empty() && !lock.holds.iter().any(arrived_in_time) {

@@ -1,4 +1,6 @@
 //! Groups the requests to a lock by the successful acquire that they belong to.
+//!
+//! Unless every request names an owner, each process is one.
 
 use hashbrown::HashMap;
 
@@ -14,6 +16,7 @@ pub(super) struct Lock<'h> {
     /// The acquires that were not granted.
     pub(super) attempts: Vec<Request<'h>>,
     has_unknown_holder: bool,
+    first_without_lease: Option<&'h Entry>,
 }
 
 /// A successful acquire, and its owner's further requests in order of invocation.
@@ -26,7 +29,7 @@ pub(super) struct Hold<'h> {
 #[derive(Clone, Copy)]
 pub(super) struct Request<'h> {
     pub(super) entry: &'h Entry,
-    /// Zero for a release.
+    /// Zero for a release, and for a lock without leases.
     pub(super) lease_ms: u64,
     pub(super) outcome: Outcome,
 }
@@ -58,6 +61,8 @@ impl Request<'_> {
 struct Owner<'h> {
     /// The index of its latest hold.
     hold: Option<usize>,
+    /// How often it has acquired that hold again, with the same token, and not released it.
+    reentries: usize,
     /// Such a release can also end a later hold.
     indeterminate_release: Option<Request<'h>>,
     /// If so, the reply to a release may be about a hold that the history does not show.
@@ -69,16 +74,23 @@ struct Owner<'h> {
 impl<'h> Lock<'h> {
     pub(super) fn parse(ledger: &Ledger, entries: &[&'h Entry]) -> Decided<Lock<'h>> {
         let (mut lock, mut owners) = (Lock::default(), HashMap::<Datum, Owner<'h>>::new());
+        let has_owners = entries.iter().all(|it| field(ledger, it.argument, "owner").is_some());
         for &entry in entries {
-            let malformed = || unsupported(ledger, entry) + "; expected `owner` and `lease_ms`";
-            let owner = field(ledger, entry.argument, "owner").ok_or_else(malformed)?;
-            let (owner, f) = (owners.entry(owner).or_default(), ledger.function(entry).name());
+            let named = field(ledger, entry.argument, "owner").filter(|_| has_owners);
+            let owner =
+                owners.entry(named.unwrap_or(Datum::Int(entry.process.into()))).or_default();
+            let f = ledger.function(entry).name();
             let lease_ms = if f == "release" { Some(0) } else { lease_ms(ledger, entry) };
-            let lease_ms = lease_ms.ok_or_else(malformed)?;
+            let lease_ms = named.and(lease_ms);
+            if lease_ms.is_none() {
+                lock.first_without_lease.get_or_insert(entry);
+            }
+            let lease_ms = lease_ms.unwrap_or(0);
             let request = Request { entry, lease_ms, outcome: outcome(ledger, entry)? };
             match f {
                 "acquire" => lock.add_acquire(owner, request)?,
                 "renew" => lock.add_renewal(owner, request),
+                "release" if owner.reentries > 0 && request.has_succeeded() => owner.reentries -= 1,
                 "release" => lock.add_release(owner, request),
                 _ => return Err(unsupported(ledger, entry)),
             }
@@ -94,14 +106,24 @@ impl<'h> Lock<'h> {
             self.attempts.push(acquire);
             return Ok(());
         }
-        if let Some(previous) = owner.hold.replace(self.holds.len())
-            && self.holds[previous]
-                .releases
-                .iter()
-                .all(|release| release.outcome == Outcome::Failed)
+        if let Some(Hold { acquire: previous, releases, .. }) = owner.hold.map(|it| &self.holds[it])
         {
-            return Err("an owner acquired it twice; use unique owners".to_owned());
+            let is_leased = acquire.lease_ms > 0;
+            if is_leased && releases.iter().all(|release| release.outcome == Outcome::Failed) {
+                return Err("an owner acquired it twice; use unique owners".to_owned());
+            }
+            let is_held = !releases.iter().any(Request::has_succeeded);
+            if !is_leased
+                && is_held
+                && acquire.entry.reply.number().is_some()
+                && previous.entry.reply == acquire.entry.reply
+            {
+                owner.reentries += 1;
+                return Ok(());
+            }
         }
+        owner.hold = Some(self.holds.len());
+        owner.reentries = 0;
         let releases = owner.indeterminate_release.into_iter().collect();
         self.holds.push(Hold { acquire, renewals: Vec::new(), releases });
         Ok(())
@@ -138,6 +160,12 @@ impl<'h> Lock<'h> {
         hold.releases.push(release);
     }
 
+    /// Fails unless all requests have owners and leases.
+    pub(super) fn require_leases(&self, ledger: &Ledger) -> Decided {
+        let Some(entry) = self.first_without_lease else { return Ok(()) };
+        Err(unsupported(ledger, entry) + "; expected `owner` and `lease_ms`")
+    }
+
     /// Fails if a confirmed renewal or release belongs to no hold.
     pub(super) fn require_known_holders(&self) -> Decided {
         if self.has_unknown_holder {
@@ -171,6 +199,7 @@ fn ambiguous(ledger: &Ledger, entry: &Entry) -> String {
 
 pub(super) fn token(ledger: &Ledger, acquire: &Entry) -> Option<i128> {
     match acquire.reply {
+        echo if echo == acquire.argument => None,
         Datum::Literal(digits) => ledger.words().str(digits).parse().ok(),
         reply => reply.number().map(i128::from),
     }
@@ -193,7 +222,7 @@ fn outcome(ledger: &Ledger, entry: &Entry) -> Decided<Outcome> {
         }
         ("renew", Some(reply)) if is_echo || matches!(reply, Datum::Int(1..)) => Outcome::Confirmed,
         // Nil is success to Jepsen's clients, and a refusal to Redis's `SET NX`.
-        ("acquire", Some(token)) if !token.is_nil() => Outcome::Confirmed,
+        ("acquire", Some(token)) if is_echo || !token.is_nil() => Outcome::Confirmed,
         _ => return Err(ambiguous(ledger, entry)),
     })
 }

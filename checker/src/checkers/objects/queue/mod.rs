@@ -1,7 +1,8 @@
-//! Checks the delivery guarantees of a queue with unique values: no loss, no duplicates, and order.
+//! Checks the delivery guarantees of a queue: no loss, no duplicates, and order.
 //!
 //! Brokers hide a message while it is being delivered, so an empty dequeue proves nothing before
-//! the final drain. An indeterminate dequeue may take one value, at any time after it began.
+//! the final drain. An indeterminate dequeue may take one value, at any time after it began. If its
+//! completion names a value, it can have taken only that one.
 
 mod parse;
 
@@ -11,11 +12,9 @@ use self::parse::{Delivery, Queue};
 use super::frontier::{Frontier, Mark};
 use super::values::show;
 use super::{Decided, PerKey, Report};
-use crate::event::Function;
 use crate::finding::{AwaitedData, Checker, Finding};
 use crate::histories::prose::count;
 use crate::history::History;
-use crate::keyspace::Keyspace;
 use crate::ledger::Entry;
 
 const LOST: &str = "lost element";
@@ -44,13 +43,16 @@ impl Checker for Drained {
 pub(crate) fn check_at_least_once(report: &mut Report<'_>, entries: &[&Entry]) -> Decided {
     let queue = Queue::parse(report, entries)?;
     delivered_values_were_enqueued(report, &queue);
-    report.count("redeliveries", queue.deliveries.len() - first_deliveries(&queue).len());
+    if queue.writers.are_unique() {
+        report.count("redeliveries", queue.deliveries.len() - first_deliveries(&queue).len());
+    }
     acked_values_are_delivered(report, &queue)
 }
 
 pub(crate) fn check_at_most_once(report: &mut Report<'_>, entries: &[&Entry]) -> Decided {
     let queue = Queue::parse(report, entries)?;
     delivered_values_were_enqueued(report, &queue);
+    queue.writers.require_unique(report.ledger)?;
     values_are_delivered_once(report, &queue);
     require_delivery(&queue)
 }
@@ -58,25 +60,10 @@ pub(crate) fn check_at_most_once(report: &mut Report<'_>, entries: &[&Entry]) ->
 pub(crate) fn check_fifo(report: &mut Report<'_>, entries: &[&Entry]) -> Decided {
     let queue = Queue::parse(report, entries)?;
     delivered_values_were_enqueued(report, &queue);
+    queue.writers.require_unique(report.ledger)?;
     no_value_is_overtaken(report, &queue)?;
     require_ordered_drains(report, &queue)?;
     require_delivery(&queue)
-}
-
-/// Whether `keyspace` has drained queues whose broker may have hidden and redelivered values. A
-/// correct broker is then not linearizable.
-pub(crate) fn may_redeliver(history: &History, keyspace: &Keyspace) -> bool {
-    let (ledger, report) = (history.ledger(), Report::new(history));
-    let mut has_signs = false;
-    for key in ledger.by_key(keyspace) {
-        let entries: Vec<_> = key.entries.iter().map(|number| ledger.entry(*number)).collect();
-        let Ok(queue) = Queue::parse(&report, &entries) else { return false };
-        let is_interrupted =
-            |entry: &&Entry| !entry.is_ok() && *ledger.function(entry) != Function::Enqueue;
-        has_signs |= entries.iter().any(is_interrupted)
-            || first_deliveries(&queue).len() < queue.deliveries.len();
-    }
-    has_signs
 }
 
 fn delivered_values_were_enqueued(report: &mut Report<'_>, queue: &Queue<'_>) {
@@ -86,9 +73,12 @@ fn delivered_values_were_enqueued(report: &mut Report<'_>, queue: &Queue<'_>) {
 }
 
 fn acked_values_are_delivered(report: &mut Report<'_>, queue: &Queue<'_>) -> Decided {
-    let delivered: HashSet<_> = queue.deliveries.iter().map(|delivery| delivery.value).collect();
     let mut missing = queue.acked_enqueues.clone();
-    missing.retain(|enqueue| !delivered.contains(&enqueue.argument));
+    missing.sort_by_key(|enqueue| enqueue.completed);
+    remove_delivered(&mut missing, &queue.deliveries);
+    let before = missing.len();
+    remove_delivered(&mut missing, &queue.named_timeouts);
+    report.count("values delivered only to indeterminate dequeues", before - missing.len());
     if missing.is_empty() {
         return Ok(());
     }
@@ -125,6 +115,19 @@ fn acked_values_are_delivered(report: &mut Report<'_>, queue: &Queue<'_>) -> Dec
     report.excuse(what, due.len(), queue.acked_enqueues.len())
 }
 
+/// Removes one enqueue for each delivery of its value.
+fn remove_delivered(enqueues: &mut Vec<&Entry>, deliveries: &[Delivery<'_>]) {
+    let mut unmatched = HashMap::<_, isize>::new();
+    for delivery in deliveries {
+        *unmatched.entry(delivery.value).or_default() += 1;
+    }
+    enqueues.retain(|enqueue| {
+        let left = unmatched.entry(enqueue.argument).or_default();
+        *left -= 1;
+        *left < 0
+    });
+}
+
 fn values_are_delivered_once(report: &mut Report<'_>, queue: &Queue<'_>) {
     let (ledger, mut delivered) = (report.ledger, HashMap::new());
     for &Delivery { dequeue, value } in &queue.deliveries {
@@ -149,7 +152,14 @@ struct Overtaken<'h> {
 
 /// Each overtaken value needs its own indeterminate dequeue, which began before the overtaking.
 fn no_value_is_overtaken(report: &mut Report<'_>, queue: &Queue<'_>) -> Decided {
-    let overtaken = overtaken_values(report.ledger.entries(), queue);
+    let mut overtaken = overtaken_values(report.ledger.entries(), queue);
+    let earliest: HashMap<_, _> =
+        queue.named_timeouts.iter().rev().map(|it| (it.value, it.dequeue)).collect();
+    overtaken.retain(|value| {
+        earliest
+            .get(&value.enqueue.argument)
+            .is_none_or(|named| value.newer_dequeue.precedes(named))
+    });
     for (taken, value) in overtaken.iter().enumerate() {
         let is_in_time = |taker: &Entry| !value.newer_dequeue.precedes(taker);
         if queue.indeterminate_dequeues.get(taken).copied().is_some_and(is_in_time) {

@@ -16,7 +16,10 @@ pub(super) struct Queue<'h> {
     pub(super) writers: Writers<'h>,
     pub(super) acked_enqueues: Vec<&'h Entry>,
     pub(super) deliveries: Vec<Delivery<'h>>,
+    /// The indeterminate dequeues that may have taken any value.
     pub(super) indeterminate_dequeues: Vec<&'h Entry>,
+    /// The indeterminate dequeues that name the value that they received.
+    pub(super) named_timeouts: Vec<Delivery<'h>>,
     pub(super) first_indeterminate_drain: Option<&'h Entry>,
     drain_ends: BTreeMap<Option<Text>, DrainEnd<'h>>,
     /// The latest line at which an enqueue so far is acknowledged.
@@ -76,9 +79,18 @@ impl<'h> Queue<'h> {
                 _ => return Err(unsupported(ledger, entry)),
             }
         }
-        queue.writers.require_unique(ledger)?;
+        queue.separate_named_timeouts();
         queue.require_single_values(ledger)?;
         Ok(queue)
+    }
+
+    /// A completion may also hold the argument, or an error such as `:timeout`.
+    fn separate_named_timeouts(&mut self) {
+        let named = self.indeterminate_dequeues.extract_if(.., |dequeue| {
+            dequeue.reply != dequeue.argument && self.writers.of(dequeue.reply).is_some()
+        });
+        self.named_timeouts =
+            named.map(|dequeue| Delivery { dequeue, value: dequeue.reply }).collect();
     }
 
     fn add_dequeue(&mut self, entry: &'h Entry, is_final: bool) {

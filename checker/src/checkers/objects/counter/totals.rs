@@ -1,0 +1,182 @@
+//! Checks the totals that adds return.
+
+use std::cell::Cell;
+
+use super::parse::{Counter, Totals};
+use super::sums::Bounds;
+use crate::checkers::objects::values::operation;
+use crate::checkers::objects::{Decided, Report};
+use crate::event::Function;
+use crate::finding::Anomaly;
+use crate::histories::prose::LabelledOperations;
+use crate::histories::results::returns_number;
+use crate::ledger::{Datum, Entry, Ledger};
+use crate::search::{Automaton, Budget, Found, Interval, Meter, Stuck, metered};
+
+/// The most results that a counterexample of the search shows.
+const RESULTS_SHOWN: usize = 4;
+
+/// Parses a counter. A history does not say what the results of its adds mean, so this returns an
+/// interpretation under which the property `holds`, or else one that shows the violation.
+pub(super) fn interpret<'h>(
+    ledger: &Ledger,
+    entries: &[&'h Entry],
+    holds: &dyn Fn(&Counter<'_>) -> bool,
+) -> Decided<Counter<'h>> {
+    let mut results = entries.iter().filter(|add| returns_number(ledger, add, &Function::Add));
+    let plain = Counter::parse(ledger, entries, None)?;
+    if results.clone().next().is_none() {
+        return Ok(plain);
+    }
+    let parse = |include_own_add, include_echoes| {
+        Counter::parse(ledger, entries, Some(Totals { include_own_add, include_echoes }))
+    };
+    for include_own_add in [true, false] {
+        let counter = parse(include_own_add, true)?;
+        if holds(&counter) {
+            return Ok(counter);
+        }
+    }
+    let with_new_values = parse(true, false)?;
+    let with_old_values = parse(false, false)?;
+    let first = results.clone().next().map(|add| add.reply);
+    let may_be_status =
+        matches!(first, Some(Datum::Int(0 | 1))) && results.all(|add| Some(add.reply) == first);
+    if holds(&with_new_values) || holds(&with_old_values) || may_be_status && holds(&plain) {
+        return Err("the results of its adds are wrong as totals, but could be echoes or status \
+                    codes; pass --ignore-results if they are"
+            .to_owned());
+    }
+    let mut first_adds =
+        with_old_values.reads.iter().filter(|read| read.own_amount != 0).take(RESULTS_SHOWN);
+    let returns_old_values = first_adds.any(|add| add.sum.contains(0));
+    Ok(if may_be_status {
+        plain
+    } else if returns_old_values {
+        with_old_values
+    } else {
+        with_new_values
+    })
+}
+
+/// Checks that no two adds moved the counter through the same values, if all have the same sign.
+pub(super) fn totals_are_distinct(report: &mut Report<'_>, counter: &Counter<'_>) {
+    let sign = if counter.adds.iter().any(|add| add.amount < 0) { -1 } else { 1 };
+    if counter.adds.iter().any(|add| sign * add.amount < 0) {
+        return;
+    }
+    let mut adds = counter.reads.clone();
+    adds.retain(|add| add.own_amount != 0 && add.sum.low == add.sum.high);
+    adds.sort_by_key(|add| sign * add.sum.low);
+    for [first, second] in adds.array_windows() {
+        let reached = first.sum.low + first.own_amount;
+        if sign * second.sum.low < sign * reached {
+            report.add("lost update", [first.entry, second.entry], |[one, other]| {
+                let [from, to, found] =
+                    [first.sum.low, reached, second.sum.low].map(|sum| counter.show(sum));
+                format!(
+                    "Then {one} moved the counter from {from} to {to}, and no add moves it back. \
+                     However {other} was applied to {found}"
+                )
+            });
+        }
+    }
+}
+
+/// A counter whose operations read and add in one step.
+struct FetchAndAdd;
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Call {
+    found: Option<Bounds>,
+    amount: i128,
+}
+
+impl Automaton for FetchAndAdd {
+    type Call = Call;
+    type State = i128;
+
+    fn init(&self) -> i128 {
+        0
+    }
+
+    fn step(&self, sum: &i128, call: &Call) -> Option<i128> {
+        call.found.is_none_or(|found| found.contains(*sum)).then_some(sum + call.amount)
+    }
+
+    fn weight(&self, _: &i128) -> usize {
+        0
+    }
+
+    fn is_read(&self, call: &Call) -> bool {
+        call.amount == 0
+    }
+
+    fn is_total(&self, call: &Call) -> bool {
+        call.found.is_none()
+    }
+}
+
+/// Searches for a linearization that explains the totals too, and returns the anomaly if none exists.
+pub(crate) fn linearize(
+    ledger: &Ledger,
+    entries: &[&Entry],
+    budget: &Budget,
+) -> Decided<Option<Anomaly>> {
+    let accepted = Cell::new(None);
+    let counter = interpret(ledger, entries, &|counter| {
+        let found = search(counter, budget);
+        let may_hold = !matches!(found, Found::None(_));
+        accepted.set(may_hold.then_some(found));
+        may_hold
+    })?;
+    match accepted.take().unwrap_or_else(|| search(&counter, budget)) {
+        Found::Order => Ok(None),
+        Found::Spent(spent, _) => Err(format!("the search gave up {spent}; -p counter needs none")),
+        Found::None(stuck) => Ok(Some(explain(ledger, &counter, &stuck))),
+    }
+}
+
+fn search(counter: &Counter<'_>, budget: &Budget) -> Found<i128> {
+    let reads = counter
+        .reads
+        .iter()
+        .map(|read| (read.entry, Call { found: Some(read.sum), amount: read.own_amount }));
+    let adds = counter.adds.iter().filter(|add| add.amount != 0);
+    let adds = adds.map(|add| (add.entry, Call { found: None, amount: add.amount }));
+    let intervals = (0..).zip(reads.chain(adds)).map(|(number, (entry, call))| Interval {
+        call,
+        entry: number,
+        invoked: entry.invoked,
+        returned: entry.returned().unwrap_or(Entry::NEVER),
+    });
+    // An add with a total is in both lists, and the stable sort keeps its read first.
+    let mut intervals: Vec<_> = intervals.collect();
+    intervals.sort_by_key(|interval| interval.invoked);
+    intervals.dedup_by_key(|interval| interval.invoked);
+    metered(&FetchAndAdd, &intervals, budget, &mut Meter::default())
+}
+
+fn explain(ledger: &Ledger, counter: &Counter<'_>, stuck: &Stuck<i128>) -> Anomaly {
+    let mut results: Vec<_> = counter.reads.iter().map(|read| read.entry).collect();
+    results.retain(|entry| entry.invoked < stuck.line);
+    results.sort_by_key(|entry| entry.completed.abs_diff(stuck.line));
+    let nearest: Vec<_> =
+        results.iter().take(RESULTS_SHOWN).map(|it| operation(ledger, it)).collect();
+    let labelled = LabelledOperations::new(&nearest);
+    let because = format!(
+        "{} Then some order of all operations must explain every total that was returned. However \
+         none gets past {}, and one of the longest leaves the counter at {}: a contradiction.",
+        labelled.introduction(),
+        labelled.label(&nearest[0]),
+        counter.show(stuck.state),
+    );
+    let key = nearest[0].key.clone();
+    Anomaly {
+        name: "not linearizable".to_owned(),
+        key,
+        witness: labelled.witness(),
+        because,
+        cycle: Vec::new(),
+    }
+}

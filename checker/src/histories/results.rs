@@ -1,0 +1,79 @@
+//! Finds the updates that return more than an acknowledgement.
+//!
+//! Checkers either interpret the result of a read or report it as unsupported. They need no result
+//! from an update, so one that is there could go unnoticed.
+
+use hashbrown::HashSet;
+
+use crate::event::Function;
+use crate::ledger::{Datum, Entry, Ledger};
+
+const ACKNOWLEDGEMENTS: [&str; 7] = ["", "ok", "done", "success", "acquired", "released", "stored"];
+
+/// Whether `entry` returned something other than an acknowledgement or its argument.
+pub(crate) fn has_result(ledger: &Ledger, entry: &Entry) -> bool {
+    match entry.replied().filter(|reply| *reply != entry.argument) {
+        None | Some(Datum::Nil | Datum::Bool(true)) => false,
+        Some(Datum::Text(text) | Datum::Literal(text)) => {
+            let word = ledger.words().str(text).trim_start_matches(':');
+            !ACKNOWLEDGEMENTS.iter().any(|known| word.eq_ignore_ascii_case(known))
+        }
+        Some(_) => true,
+    }
+}
+
+/// Whether `entry` is an `f` that returned a number other than its argument.
+pub(crate) fn returns_number(ledger: &Ledger, entry: &Entry, f: &Function) -> bool {
+    has_result(ledger, entry) && ledger.function(entry) == f && ledger.is_number(entry.reply)
+}
+
+/// Returns the numbers of the updates with a result that their datatype does not need.
+pub(crate) fn optional_results(ledger: &Ledger) -> Vec<u32> {
+    let keyspace = |entry| ledger.key(entry).split_once(':').map(|(name, _)| name);
+    let mut watched = HashSet::new();
+    if ledger.functions().iter().any(|f| f.name() == "watch") {
+        let watches = ledger.entries().iter().filter(|it| ledger.function(it).name() == "watch");
+        watched.extend(watches.map(keyspace));
+    }
+    let optional = (0..).zip(ledger.entries()).filter(|(_, entry)| {
+        // The updates of watched keys return revisions.
+        has_result(ledger, entry)
+            && is_optional(ledger, entry)
+            && !watched.contains(&keyspace(entry))
+    });
+    optional.map(|(number, _)| number).collect()
+}
+
+/// The match is exhaustive, so that a new operation must be classified.
+fn is_optional(ledger: &Ledger, entry: &Entry) -> bool {
+    match ledger.function(entry) {
+        // A list holds the replaced siblings, or the steps of a transaction.
+        Function::Write | Function::Delete => {
+            !matches!(entry.reply, Datum::List(_))
+                || ledger.field_names(entry.reply).next().is_some()
+        }
+        Function::Cas => {
+            let old_and_new = ledger.words().members(entry.argument).unwrap_or_default();
+            !ledger.was_declined(entry) && !old_and_new.contains(&entry.reply)
+        }
+        Function::Acquire | Function::Release => !ledger.was_declined(entry),
+        Function::Add | Function::Remove | Function::Append | Function::Enqueue => true,
+        // A client may choose the transfer itself, and record it only in the completion.
+        Function::Transfer => !entry.argument.is_nil(),
+        Function::Read
+        | Function::ReadReplica
+        | Function::Dequeue
+        | Function::Drain
+        | Function::Generate
+        | Function::Txn
+        | Function::Other(_) => false,
+    }
+}
+
+/// Replaces each optional result by the operation's argument.
+pub(super) fn erase(ledger: &mut Ledger) {
+    for number in optional_results(ledger) {
+        let entry = ledger.entry_mut(number);
+        entry.reply = entry.argument;
+    }
+}

@@ -1,0 +1,217 @@
+//! Chooses the properties of one keyspace from its datatype.
+//!
+//! Final reads show that a store may lag, so a weaker property decides the verdict. The stronger ones
+//! are still checked and reported.
+
+use super::counter::InferredCounter;
+use super::objects::{has_fencing_tokens, infer_properties};
+use super::survey::{Optional, Strength, survey};
+use crate::checkers::objects::Report;
+use crate::checkers::{
+    Activity, Convergence, LostWrites, Overdrafts, Pipelines, Resurrection, SetFull,
+};
+use crate::event::Function;
+use crate::finding::Checker;
+use crate::history::History;
+use crate::keyspace::Keyspace;
+use crate::level::{ClientOrder, Level};
+use crate::model::{Foreign, ModelHints, ModelName, Taken};
+use crate::pipeline;
+use crate::properties::Promise;
+use crate::properties::terms::Terms;
+
+/// The configurations for each operation that a search may visit before `counter` decides instead.
+const COUNTER_EFFORT: usize = 50;
+/// The configurations for each operation that the search of an optional property may visit.
+const OPTIONAL_EFFORT: usize = 10;
+/// A shorter key gets the budget of this many operations.
+const BUDGETED_OPERATIONS_MIN: usize = 2_000;
+/// The most operations for which an optional property with a superlinear cost is checked.
+const COSTLY_OPERATIONS_MAX: usize = 2_000;
+
+type Checkers = Vec<Box<dyn Checker>>;
+
+/// Returns the property for operations that use several keys at once, or `None` for any others.
+pub(super) fn of_several_keys(taken: Taken, hints: &ModelHints<'_>) -> Option<Promise> {
+    match taken {
+        Taken::Foreign(Foreign::Transactions | Foreign::GroupReads) => {
+            let order =
+                if hints.has_real_time() { ClientOrder::RealTime } else { ClientOrder::Process };
+            Some(Promise::Isolation(Level { order, ..Level::STRICT_SERIALIZABLE }))
+        }
+        Taken::Foreign(Foreign::Balances) if hints.asks(&Function::Transfer) => Some(Promise::Bank),
+        _ => None,
+    }
+}
+
+pub(super) fn for_keyspace(keyspace: &Keyspace, history: &History, terms: &Terms) -> Checkers {
+    let keys = history.ledger().by_key(keyspace);
+    let lengths = keys.iter().map(|key| key.entries.len());
+    let operations = lengths.clone().sum();
+    let longest_key = lengths.fold(0, usize::max);
+    let hints = ModelHints::of(history.ledger(), keys.into_iter().flat_map(|key| key.entries));
+    Selector { keyspace, history, hints, operations, longest_key, terms }.checkers()
+}
+
+struct Selector<'a> {
+    keyspace: &'a Keyspace,
+    history: &'a History,
+    hints: ModelHints<'a>,
+    operations: usize,
+    longest_key: usize,
+    terms: &'a Terms,
+}
+
+impl Selector<'_> {
+    fn checkers(&self) -> Checkers {
+        let Selector { hints, terms, .. } = self;
+        let ledger = self.history.ledger();
+        let mut activity = Activity::new(self.keyspace.clone());
+        let of_objects =
+            if terms.model.is_none() { infer_properties(ledger, self.keyspace) } else { &[] };
+        let is_pipelined = hints.asks(&pipeline::function())
+            && hints.asks_only(&[pipeline::function(), pipeline::observe(), Function::ReadReplica]);
+        let mut checkers = if is_pipelined {
+            vec![terms.excusing(Box::new(Pipelines::new(self.keyspace.clone())))]
+        } else if of_objects.is_empty() {
+            let model = terms.model.map_or_else(|| hints.taken(), Taken::For);
+            if terms.model.is_none() && of_several_keys(model, hints).is_none() {
+                activity = activity.taking(model);
+            }
+            self.for_model(model)
+        } else {
+            of_objects.iter().map(|property| self.for_object(*property)).collect()
+        };
+        checkers.insert(0, Box::new(activity));
+        if hints.asks(&Function::ReadReplica) {
+            checkers.push(terms.excusing(Box::new(Convergence::new(self.keyspace.clone()))));
+        }
+        if self.history.faults().iter().any(|fault| fault.begin.is_some()) {
+            checkers.push(self.required(Promise::Service));
+        }
+        checkers
+    }
+
+    fn for_object(&self, property: Promise) -> Box<dyn Checker> {
+        let required = self.required(property);
+        match property {
+            Promise::Leases => survey(required, vec![self.optional(Promise::MutualExclusion)]),
+            _ => required,
+        }
+    }
+
+    fn for_model(&self, model: Taken) -> Checkers {
+        let asks = |f| self.hints.asks(&f);
+        if model == Taken::For(ModelName::Set) && !asks(Function::Remove) {
+            return vec![self.for_grow_only_set()];
+        }
+        let is_siblings = model == Taken::Siblings;
+        let mut checkers = if is_siblings { Vec::new() } else { vec![self.for_consistency(model)] };
+        if asks(Function::Acquire) && has_fencing_tokens(self.history.ledger(), self.keyspace) {
+            checkers.push(self.required(Promise::Fencing));
+        }
+        if is_siblings || asks(Function::ReadReplica) {
+            checkers.push(self.lost_writes());
+        }
+        if is_siblings && !asks(Function::Cas) {
+            checkers.push(self.required(Promise::FalseSiblings));
+        }
+        // `Resurrection` knows no compare-and-set of registers, and linearizability implies it anyway.
+        let is_register = model == Taken::For(ModelName::Register);
+        if is_siblings || is_register && asks(Function::Delete) && !asks(Function::Cas) {
+            checkers.push(self.terms.excusing(Box::new(Resurrection::new(self.keyspace.clone()))));
+        }
+        checkers
+    }
+
+    fn for_consistency(&self, model: Taken) -> Box<dyn Checker> {
+        match (of_several_keys(model, &self.hints), model) {
+            (Some(Promise::Bank), _) => {
+                let bank = self.terms.bank(self.keyspace.clone());
+                self.terms.excusing(Box::new(bank.where_overdrafts_are(Overdrafts::Unknown)))
+            }
+            (Some(level), _) => self.required(level),
+            (_, Taken::For(ModelName::Counter)) if self.terms.model.is_none() => self.for_counter(),
+            (_, Taken::Queue | Taken::DrainedQueue) => self.for_queue(model),
+            (_, Taken::For(ModelName::Register)) if self.terms.model.is_none() => {
+                let weaker = [Promise::Sequential, Promise::Causal, Promise::Sessions];
+                let weaker = weaker.map(|property| self.costly(property).weaker());
+                survey(self.required(Promise::Linearizability), weaker.into())
+            }
+            _ => self.required(Promise::Linearizability),
+        }
+    }
+
+    fn for_counter(&self) -> Box<dyn Checker> {
+        let sums = self.optional(Promise::Counter);
+        if self.hints.has_final_reads() {
+            let stronger =
+                vec![sums.stronger(), self.optional(Promise::Linearizability).stronger()];
+            return survey(self.required(Promise::Eventual), stronger);
+        }
+        let search = self.build(Promise::Linearizability, &self.bounded(COUNTER_EFFORT));
+        survey(Box::new(InferredCounter { keyspace: self.keyspace.clone(), search }), vec![sums])
+    }
+
+    fn for_queue(&self, model: Taken) -> Box<dyn Checker> {
+        let is_drained = model == Taken::DrainedQueue
+            || self.hints.has_final_reads()
+            || Report::new(self.history).is_run();
+        let (required, other) = if is_drained {
+            (Promise::AtLeastOnce, self.costly(Promise::Linearizability).stronger())
+        } else {
+            (Promise::Linearizability, self.optional(Promise::AtLeastOnce))
+        };
+        let optional =
+            vec![self.optional(Promise::AtMostOnce), self.optional(Promise::Fifo), other];
+        survey(self.required(required), optional)
+    }
+
+    fn for_grow_only_set(&self) -> Box<dyn Checker> {
+        let mut optional = Vec::new();
+        if self.hints.has_final_reads() {
+            optional.push(self.optional(Promise::Eventual).forbidding(&["lost element"]));
+        }
+        let required = if self.hints.asks(&Function::ReadReplica) {
+            // The replicas show whether an element that the last clients missed is really lost.
+            optional
+                .push(self.optional(Promise::Set).stronger().forbidding(&["duplicated element"]));
+            self.lost_writes()
+        } else {
+            self.terms.excusing(Box::new(SetFull::new(self.keyspace.clone()).of_inserts()))
+        };
+        optional.push(self.costly(Promise::Linearizability).stronger());
+        survey(required, optional)
+    }
+
+    fn lost_writes(&self) -> Box<dyn Checker> {
+        self.terms.excusing(Box::new(LostWrites::new(self.keyspace.clone())))
+    }
+
+    fn required(&self, property: Promise) -> Box<dyn Checker> {
+        self.build(property, self.terms)
+    }
+
+    fn optional(&self, property: Promise) -> Optional {
+        let checker = Some(self.build(property, &self.bounded(OPTIONAL_EFFORT)));
+        Optional { property, checker, strength: Strength::Independent, forbidden: &[] }
+    }
+
+    fn costly(&self, property: Promise) -> Optional {
+        let mut optional = self.optional(property);
+        optional.checker.take_if(|_| self.operations > COSTLY_OPERATIONS_MAX);
+        optional
+    }
+
+    /// Returns the options with a budget in proportion to the history.
+    fn bounded(&self, effort: usize) -> Terms {
+        let mut terms = self.terms.clone();
+        let limit = effort * self.longest_key.max(BUDGETED_OPERATIONS_MIN);
+        terms.budget.configurations = limit.min(terms.budget.configurations);
+        terms
+    }
+
+    fn build(&self, property: Promise, terms: &Terms) -> Box<dyn Checker> {
+        terms.excusing(property.checker_of(self.keyspace.clone(), 0, terms))
+    }
+}

@@ -1,0 +1,95 @@
+//! Checks the property that decides the verdict, and reports which others of the datatype hold.
+
+use crate::finding::{AwaitedData, Checker, Finding, Verdict};
+use crate::history::History;
+use crate::properties::Promise;
+
+/// A property that the history need not have.
+pub(super) struct Optional {
+    pub(super) property: Promise,
+    /// `None` if the history is too long to check it without being asked.
+    pub(super) checker: Option<Box<dyn Checker>>,
+    pub(super) strength: Strength,
+    /// Those of its anomalies that no correct implementation of the datatype shows.
+    pub(super) forbidden: &'static [&'static str],
+}
+
+/// How an optional property compares with the required one.
+#[derive(PartialEq)]
+pub(super) enum Strength {
+    /// It is checked only after a violation.
+    Weaker,
+    /// It is left out if it fares better, because it then ignores some of the evidence.
+    Stronger,
+    Independent,
+}
+
+impl Optional {
+    pub(super) fn stronger(self) -> Optional {
+        Optional { strength: Strength::Stronger, ..self }
+    }
+
+    pub(super) fn weaker(self) -> Optional {
+        Optional { strength: Strength::Weaker, ..self }
+    }
+
+    pub(super) fn forbidding(self, forbidden: &'static [&'static str]) -> Optional {
+        Optional { forbidden, ..self }
+    }
+}
+
+struct Survey {
+    required: Box<dyn Checker>,
+    optional: Vec<Optional>,
+}
+
+/// Returns a checker of `required` whose summary ends with the results of `optional`.
+pub(super) fn survey(required: Box<dyn Checker>, optional: Vec<Optional>) -> Box<dyn Checker> {
+    Box::new(Survey { required, optional })
+}
+
+impl Checker for Survey {
+    fn name(&self) -> &'static str {
+        self.required.name()
+    }
+
+    fn awaited_data(&self) -> Option<AwaitedData> {
+        self.required.awaited_data()
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let mut finding = self.required.check(history);
+        let is_violated = finding.verdict == Verdict::Invalid;
+        let mut results = Vec::new();
+        for Optional { property, checker, strength, forbidden } in &self.optional {
+            if *strength == Strength::Weaker && !is_violated || property.name() == finding.checker {
+                continue;
+            }
+            let Some(other) = checker.as_ref().map(|it| it.check(history)) else {
+                results.push((Verdict::Unknown, property.to_string()));
+                continue;
+            };
+            if !is_violated && other.anomalies.iter().any(|it| forbidden.contains(&&*it.name)) {
+                return other;
+            }
+            if *strength == Strength::Stronger && other.verdict < finding.verdict {
+                continue;
+            }
+            let anomaly = other.anomalies.first().map(|it| format!(" ({})", it.name));
+            results.push((other.verdict, format!("{property}{}", anomaly.unwrap_or_default())));
+        }
+        let violated = if is_violated { "also violated" } else { "violated but not required" };
+        for (verdict, label) in [
+            (Verdict::Valid, "satisfied"),
+            (Verdict::Invalid, violated),
+            (Verdict::Unknown, "undecided"),
+        ] {
+            let names = results.iter().filter(|(own, _)| *own == verdict);
+            let names: Vec<_> = names.map(|(_, name)| name.as_str()).collect();
+            if !names.is_empty() {
+                finding.summary.extend(["; ", label, ": ", &names.join(", ")]);
+            }
+        }
+        finding
+    }
+}
