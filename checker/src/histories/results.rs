@@ -3,6 +3,8 @@
 //! Checkers either interpret the result of a read or report it as unsupported. They need no result
 //! from an update, so one that is there could go unnoticed.
 
+use std::cell::LazyCell;
+
 use hashbrown::HashSet;
 
 use crate::event::Function;
@@ -32,25 +34,31 @@ pub(crate) fn optional_results(ledger: &Ledger) -> Vec<u32> {
     let keyspace = |entry| ledger.key(entry).split_once(':').map(|(name, _)| name);
     let mut watched = HashSet::new();
     if ledger.functions().iter().any(|f| f.name() == "watch") {
-        let watches = ledger.entries().iter().filter(|it| ledger.function(it).name() == "watch");
-        watched.extend(watches.map(keyspace));
+        let requests = ledger.entries().iter().filter(|it| ledger.function(it).name() == "watch");
+        watched.extend(requests.map(keyspace));
     }
+    let registers = LazyCell::new(|| {
+        let reads =
+            ledger.entries().iter().filter(|it| returns_number(ledger, it, &Function::Read));
+        reads.map(|read| read.key).collect::<HashSet<_>>()
+    });
     let optional = (0..).zip(ledger.entries()).filter(|(_, entry)| {
         // The updates of watched keys return revisions.
         has_result(ledger, entry)
-            && is_optional(ledger, entry)
+            && is_optional(ledger, entry, || registers.contains(&entry.key))
             && !watched.contains(&keyspace(entry))
     });
     optional.map(|(number, _)| number).collect()
 }
 
 /// The match is exhaustive, so that a new operation must be classified.
-fn is_optional(ledger: &Ledger, entry: &Entry) -> bool {
+fn is_optional(ledger: &Ledger, entry: &Entry, is_register: impl Fn() -> bool) -> bool {
     match ledger.function(entry) {
         // A list holds the replaced siblings, or the steps of a transaction.
         Function::Write | Function::Delete => {
             !matches!(entry.reply, Datum::List(_))
                 || ledger.field_names(entry.reply).next().is_some()
+                || is_register()
         }
         Function::Cas => {
             let old_and_new = ledger.words().members(entry.argument).unwrap_or_default();

@@ -69,8 +69,14 @@ fn translate_entry(ledger: &mut Ledger, number: u32, only_echoes: bool) {
         Datum::Int(amount) => Datum::Int(sign * amount),
         other => other,
     };
-    let is_echo = only_echoes && old.reply == old.argument && !old.reply.is_nil();
-    let reply = if is_echo { argument } else { old.reply };
+    let reply = match old.reply {
+        Datum::Int(_) if only_echoes && old.reply == old.argument => argument,
+        // As an `Int`, this total would look like an echo of the translated argument.
+        Datum::Int(1) if old.reply == argument && old.argument.is_nil() => {
+            Datum::Literal(ledger.words_mut().text("1"))
+        }
+        other => other,
+    };
     if let Some(f) = ledger.number_of(&function, ledger.is_final(&old)) {
         *ledger.entry_mut(number) = Entry { f, argument, reply, ..old };
     }

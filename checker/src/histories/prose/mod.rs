@@ -122,8 +122,10 @@ pub(crate) fn phrase(operation: &Operation) -> String {
     let deed = match (&operation.f, operation.reply()) {
         (Function::Write, _) => format!("writes {argument}{at}{}", instead(operation)),
         (Function::Delete, _) => format!("deletes{at}{}", instead(operation)),
-        (Function::Add, Some(total @ Value::Int(_))) if *total != operation.argument => {
-            format!("adds {argument} and gets {total}{at}")
+        (Function::Add, Some(total @ (Value::Int(_) | Value::Literal(_))))
+            if *total != operation.argument =>
+        {
+            format!("adds {argument} and gets {}{at}", shorten(total))
         }
         (Function::Add, _) => format!("adds {argument}{at}"),
         (Function::Cas, reply) => {

@@ -157,6 +157,8 @@ fn synonyms_are_translated_where_their_meaning_is_clear() {
         valid = 0 incr 4 > ok 4; 0 decr 2 > ok 2; 0 decr nil > ok nil; 0 read nil > ok 1
         valid = 0 incr nil > ok 1; 0 incr nil > ok 2; 0 decr 1 > ok 1
         lost update = 0 increment [:k 4] > ok [:k 4]; 0 read [:k nil] FINAL > ok [:k 0]
+        unknown = 0 incr nil > ok 1; 0 incr nil > ok 1; 0 read nil > ok 2
+        not linearizable = 0 incr nil > ok 1; 0 incr nil > ok 1; 0 incr nil > ok 3
         unknown = 0 inc 7 > ok {7 1}; 0 read nil > ok {7 1}
         valid = 0 lock [:a nil] > ok [:a nil]; 1 lock [:b nil] > ok [:b nil]
         unknown = 0 lock :a > ok :a; 1 lock :b > ok :b",
@@ -178,7 +180,7 @@ fn a_result_that_no_checker_reads_is_unknown_unless_it_is_ignored() {
                 "{text}"
             );
         }
-        for result in ["7", ":full", "{:revision 3}"] {
+        for result in ["7", ":full", "[1 17]", "{:revision 3}"] {
             let history = history(&text.replace("RESULT", result));
             assert_eq!(outcome(&check(&history)), "unknown", "{text}");
             let finding = unchecked_results(&history, &[Promise::Linearizability]);

@@ -360,7 +360,9 @@ impl<'l> ModelHints<'l> {
             || self.asks(&Function::ReadReplica)
             || self.asks(&Function::Delete);
         match (self.reads_list, has_siblings) {
-            (false, _) if !self.replies_context => Taken::For(ModelName::Register),
+            (false, _) if self.reads_number || !self.replies_context => {
+                Taken::For(ModelName::Register)
+            }
             (_, true) => Taken::Siblings,
             (_, false) => Taken::Foreign(Foreign::Inserts),
         }

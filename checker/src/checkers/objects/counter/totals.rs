@@ -4,13 +4,13 @@ use std::cell::Cell;
 
 use super::parse::{Counter, Totals};
 use super::sums::Bounds;
-use crate::checkers::objects::values::operation;
+use crate::checkers::objects::values::{operation, show};
 use crate::checkers::objects::{Decided, Report};
 use crate::event::Function;
 use crate::finding::Anomaly;
 use crate::histories::prose::LabelledOperations;
 use crate::histories::results::returns_number;
-use crate::ledger::{Datum, Entry, Ledger};
+use crate::ledger::{Entry, Ledger};
 use crate::search::{Automaton, Budget, Found, Interval, Meter, Stuck, metered};
 
 /// The most results that a counterexample of the search shows.
@@ -40,8 +40,8 @@ pub(super) fn interpret<'h>(
     let with_new_values = parse(true, false)?;
     let with_old_values = parse(false, false)?;
     let first = results.clone().next().map(|add| add.reply);
-    let may_be_status =
-        matches!(first, Some(Datum::Int(0 | 1))) && results.all(|add| Some(add.reply) == first);
+    let may_be_status = first.is_some_and(|code| matches!(&*show(ledger, code), "0" | "1"))
+        && results.all(|add| Some(add.reply) == first);
     if holds(&with_new_values) || holds(&with_old_values) || may_be_status && holds(&plain) {
         return Err("the results of its adds are wrong as totals, but could be echoes or status \
                     codes; pass --ignore-results if they are"
