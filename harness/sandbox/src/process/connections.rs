@@ -6,8 +6,8 @@
 //! The server is stopped meanwhile. If it closed a socket while the duplicate is open, epoll would keep reporting
 //! that socket, which no real reset causes and a correct server need not survive.
 
-use std::net::{IpAddr, SocketAddr, TcpStream};
-use std::time::Duration;
+use std::net::{IpAddr, Shutdown, SocketAddr, TcpStream};
+use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use nix::sys::signal::Signal;
@@ -18,6 +18,9 @@ use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 use serde::{Deserialize, Serialize};
 
 use super::{NodeProcess, proc_stat, signal_each};
+
+/// How long the threads of a server may take to stop. One that waits for a disk stops only afterwards.
+const STOP_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Selects connections to reset.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -50,6 +53,12 @@ impl NodeProcess {
         let running: Vec<_> = processes.iter().copied().filter(is_running).collect();
         signal_each(&running, Signal::SIGSTOP)?;
         tokio::time::sleep(stall).await;
+        // On a busy machine a thread may still run, and would see a socket that is half aborted.
+        let deadline = Instant::now() + STOP_TIMEOUT;
+        let is_awake = |pid: &Pid| proc_stat::states(*pid).is_ok_and(|it| it.contains(['R', 'S']));
+        while running.iter().any(is_awake) && Instant::now() < deadline {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
         let mut evidence = ResetEvidence::default();
         let result = processes.into_iter().try_for_each(|pid| selected.reset(pid, &mut evidence));
         signal_each(&running, Signal::SIGCONT).and(result).map(|()| evidence)
@@ -78,7 +87,7 @@ impl Connections {
             let (Ok(local), Ok(peer)) = (socket.local_addr(), socket.peer_addr()) else { continue };
             if self.includes(local, peer) && sockopt::socket_type(&socket)? == SocketType::STREAM {
                 let unread = rustix::io::ioctl_fionread(&socket)?;
-                if connect_unspec(&socket).is_ok() {
+                if abort(&socket).is_ok() {
                     evidence.connections += 1;
                     evidence.discarded_bytes += unread;
                 }
@@ -92,3 +101,15 @@ impl Connections {
             && self.port.is_none_or(|it| it == local.port() || it == peer.port())
     }
 }
+
+/// Sends RST to the peer, and leaves `socket` as if it had received one.
+fn abort(socket: &TcpStream) -> io::Result<()> {
+    connect_unspec(socket)?;
+    // Otherwise the socket never becomes readable, and reads fail with ENOTCONN where the stream should
+    // end. The call reports ENOTCONN too, but takes effect.
+    let _ = socket.shutdown(Shutdown::Both);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;
