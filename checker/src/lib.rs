@@ -32,6 +32,7 @@
 //! Uninterrupted      are clients always answered?                    service
 //! Pipelines          did pipelined commands take effect in order?
 //! Recovery           did the cluster recover after the last fault?
+//! CorruptValues      did a client report a corrupt value?
 //! Crashes            did any node end by itself?
 //! Quiescence         were the replicas at rest before they were read?
 //! Faults, Activity   did faults take effect; were there operations to check?
@@ -73,10 +74,10 @@ pub use algorithms::linearizability::custom::{
 pub use algorithms::linearizability::{model, pbs, search, zones};
 pub use algorithms::orders::sessions::promises::Promise as SessionPromise;
 pub use checkers::{
-    Activity, Assertions, Availability, Bank, Causal, Commands, Convergence, Crashes, Distribution,
-    Eventual, FalseSiblings, Faults, Linearizability, Liveness, LostWrites, Overdrafts, Pipelines,
-    Quiescence, Reaping, Recovery, Resurrection, Scaling, Sequential, Service, Sessions, SetFull,
-    StaleReads, Staleness, Starvation, Transactions, Uninterrupted,
+    Activity, Assertions, Availability, Bank, Causal, Commands, Convergence, CorruptValues,
+    Crashes, Distribution, Eventual, FalseSiblings, Faults, Linearizability, Liveness, LostWrites,
+    Overdrafts, Pipelines, Quiescence, Reaping, Recovery, Resurrection, Scaling, Sequential,
+    Service, Sessions, SetFull, StaleReads, Staleness, Starvation, Transactions, Uninterrupted,
 };
 #[doc(hidden)]
 pub use compat::{judge, panel, promise};

@@ -13,7 +13,7 @@ use self::objects::infer_properties;
 use self::unchecked::UncheckedResults;
 use crate::checkers::objects::etcd::EtcdModel;
 use crate::checkers::{
-    Activity, Assertions, Crashes, Faults, Quiescence, Reaping, Scaling, Starvation,
+    Activity, Assertions, CorruptValues, Crashes, Faults, Quiescence, Reaping, Scaling, Starvation,
 };
 use crate::event::Function;
 use crate::finding::{Checker, Finding, Verdict};
@@ -60,6 +60,9 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
     ];
     for (note, checker) in by_note {
         checkers.extend(history.notes(note).next().map(|_| checker));
+    }
+    if CorruptValues::violation(history).is_some() {
+        checkers.push(Box::new(CorruptValues));
     }
     let checks_tokens = checkers.iter().any(|checker| checker.name() == Promise::Fencing.name());
     let results = UncheckedResults { checks_tokens };

@@ -16,7 +16,9 @@ var (
 	// errRejected means that the operation certainly had no effect.
 	errRejected = errors.New("rejected")
 	// errMismatch means that a compare-and-set found another value or none. It is checked like a read.
-	errMismatch     = errors.New("another value")
+	errMismatch = errors.New("another value")
+	// errCorrupt means that the server returned data that no client can have written. This is a violation.
+	errCorrupt      = errors.New("not a value")
 	errNotSupported = errors.New("not implemented")
 )
 
@@ -70,6 +72,7 @@ func serve() {
 		}
 		if err != nil {
 			reply = map[string]any{"type": "error", "code": errorCode(err), "text": err.Error()}
+			reply["corrupt"] = errors.Is(err, errCorrupt)
 		}
 		reply["in_reply_to"] = r.ID
 		if err := output.Encode(reply); err != nil {

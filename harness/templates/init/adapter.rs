@@ -13,6 +13,8 @@ pub enum Error {
     Rejected(String),
     /// A compare-and-set found another value or none. This is checked like a read.
     Mismatch,
+    /// The server returned data that no client can have written. This is a violation.
+    Corrupt(String),
     /// The operation may have had an effect. `?` turns every error into this.
     Indefinite(String),
 }
@@ -65,14 +67,15 @@ pub fn serve<C: Connection>() -> io::Result<()> {
     for line in io::stdin().lines() {
         let request: Value = serde_json::from_str(&line?)?;
         let mut reply = invoke(&mut client, &request).unwrap_or_else(|error| {
+            let is_corrupt = matches!(error, Error::Corrupt(_));
             // Maelstrom's error codes.
             let (code, text) = match error {
                 Error::NotSupported => (10, format!("{} is not implemented", request["type"])),
                 Error::Rejected(text) => (11, text),
-                Error::Indefinite(text) => (13, text),
+                Error::Indefinite(text) | Error::Corrupt(text) => (13, text),
                 Error::Mismatch => (22, "another value".to_owned()),
             };
-            json!({ "type": "error", "code": code, "text": text })
+            json!({ "type": "error", "code": code, "text": text, "corrupt": is_corrupt })
         });
         reply["in_reply_to"] = request["msg_id"].clone();
         writeln!(io::stdout(), "{reply}")?;

@@ -1,13 +1,15 @@
 // Connects schism to your server. Edit the type client; adapter.go needs no changes.
 //
 // Return errRejected if an operation certainly had no effect. After any other error, it may have had
-// one. Standard output carries the replies to schism, so print to standard error.
+// one. Return errCorrupt for data that no client can have written, which is a violation.
+// Standard output carries the replies to schism, so print to standard error.
 package main
 
 import (
 	"bufio"
 	"fmt"
 	"net"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -32,7 +34,7 @@ func (c *client) read(key string) (*int64, error) {
 	return parseValue(c.call("GET " + key))
 }
 
-// readReplica returns this node's own copy. If your server has no such read, call read.
+// readReplica returns this node's own copy. If your server has no local reads, return errNotSupported.
 func (c *client) readReplica(key string) (*int64, error) {
 	return parseValue(c.call("LOCAL " + key))
 }
@@ -78,12 +80,21 @@ func (c *client) call(request string) (string, error) {
 	return strings.TrimSpace(reply), err
 }
 
+// errorReply matches an empty reply, and one whose first word is in capitals, such as UNKNOWN.
+var errorReply = regexp.MustCompile(`^$|^[A-Z_]+([ :]|$)`)
+
 func parseValue(reply string, err error) (*int64, error) {
 	if err != nil || reply == "null" {
 		return nil, err
 	}
+	if errorReply.MatchString(reply) {
+		return nil, fmt.Errorf("error reply %q", reply)
+	}
 	value, err := strconv.ParseInt(reply, 10, 64)
-	return &value, err
+	if err != nil {
+		return nil, fmt.Errorf("%q is %w", reply, errCorrupt)
+	}
+	return &value, nil
 }
 
 func main() {

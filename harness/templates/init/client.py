@@ -1,14 +1,16 @@
 """Connects schism to your server. Edit the class `Client`; adapter.py needs no changes.
 
 Raise `Definite` if an operation certainly had no effect. After any other exception, it may have
-had one. Each connection has its own thread. Standard output carries the replies to schism, so
-print to standard error.
+had one. Raise `Corrupt` for data that no client can have written, which is a violation. Each
+connection has its own thread. Standard output carries the replies to schism, so print to standard
+error.
 """
 
+import re
 import socket
 
 import adapter
-from adapter import MISMATCH, Definite, Message
+from adapter import MISMATCH, Corrupt, Definite, Message
 
 
 class Client(adapter.Client):
@@ -20,13 +22,11 @@ class Client(adapter.Client):
 
     def read(self, request: Message) -> Message:
         """Returns the value, which is None if the key does not exist."""
-        reply = self.call(f"GET {request['key']}")
-        return {"value": None if reply == "null" else int(reply)}
+        return parse_value(self.call(f"GET {request['key']}"))
 
     def read_replica(self, request: Message) -> Message:
-        """Returns this node's own copy. If your server has no such read, call `read`."""
-        reply = self.call(f"LOCAL {request['key']}")
-        return {"value": None if reply == "null" else int(reply)}
+        """Returns this node's own copy. If your server has no local reads, delete this method."""
+        return parse_value(self.call(f"LOCAL {request['key']}"))
 
     def write(self, request: Message) -> None:
         if (reply := self.call(f"SET {request['key']} {request['value']}")) != "OK":
@@ -45,10 +45,22 @@ class Client(adapter.Client):
         # With a socket per request, a late reply cannot answer the next request.
         with socket.create_connection(self.address, self.timeout_seconds) as connection:
             connection.sendall(f"{request}\n".encode())
-            reply = connection.makefile().readline().strip()
+            line = connection.makefile("rb").readline().decode(errors="replace")
+        reply = line.strip()
+        if not reply or not line.endswith("\n"):
+            raise ConnectionError(f"incomplete reply {line!r}")
         if reply == "UNAVAILABLE":
             raise Definite(reply)
         return reply
+
+
+def parse_value(reply: str) -> Message:
+    """Parses the reply to a read. A first word in capitals, such as UNKNOWN, is an error."""
+    if re.match(r"[A-Z_]+([ :]|$)", reply):
+        raise RuntimeError(reply)
+    if not re.fullmatch(r"null|-?[0-9]{1,18}", reply):
+        raise Corrupt(repr(reply))
+    return {"value": None if reply == "null" else int(reply)}
 
 
 if __name__ == "__main__":

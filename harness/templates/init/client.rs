@@ -1,7 +1,8 @@
 //! Connects schism to your server. Edit `Client`; adapter.rs needs no changes.
 //!
 //! Return `Error::Rejected` if an operation certainly had no effect. After an error from `?`, it may
-//! have had one. Standard output carries the replies to schism, so print to standard error.
+//! have had one. Return `Error::Corrupt` for data that no client can have written, which is a
+//! violation. Standard output carries the replies to schism, so print to standard error.
 
 mod adapter;
 
@@ -25,12 +26,12 @@ impl Connection for Client {
 
     /// Returns the value, or `None` if the key does not exist.
     fn read(&mut self, key: &str) -> Result<Option<i64>, Error> {
-        Ok(serde_json::from_str(&self.call(&format!("GET {key}\n"))?)?)
+        parse_value(&self.call(&format!("GET {key}\n"))?)
     }
 
-    /// Returns this node's own copy. If your server has no such read, call `read`.
+    /// Returns this node's own copy. If your server has no local reads, return `Error::NotSupported`.
     fn read_replica(&mut self, key: &str) -> Result<Option<i64>, Error> {
-        Ok(serde_json::from_str(&self.call(&format!("LOCAL {key}\n"))?)?)
+        parse_value(&self.call(&format!("LOCAL {key}\n"))?)
     }
 
     fn write(&mut self, key: &str, value: i64) -> Result<(), Error> {
@@ -56,11 +57,23 @@ impl Client {
         let mut stream = TcpStream::connect_timeout(&self.address, self.timeout)?;
         stream.set_read_timeout(Some(self.timeout))?;
         stream.write_all(request.as_bytes())?;
-        let mut line = String::new();
-        BufReader::new(stream).read_line(&mut line)?;
-        let reply = line.trim().to_owned();
+        let mut line = Vec::new();
+        BufReader::new(stream).read_until(b'\n', &mut line)?;
+        let reply = String::from_utf8_lossy(&line).trim().to_owned();
+        if reply.is_empty() || !line.ends_with(b"\n") {
+            return Err(Error::Indefinite(format!("incomplete reply {reply:?}")));
+        }
         if reply == "UNAVAILABLE" { Err(Error::Rejected(reply)) } else { Ok(reply) }
     }
+}
+
+/// Parses the reply to a read. A first word in capitals, such as UNKNOWN, is an error.
+fn parse_value(reply: &str) -> Result<Option<i64>, Error> {
+    let word = reply.split([' ', ':']).next().unwrap_or_default();
+    if !word.is_empty() && word.chars().all(|it| it.is_ascii_uppercase() || it == '_') {
+        return Err(Error::Indefinite(reply.to_owned()));
+    }
+    serde_json::from_str(reply).map_err(|_| Error::Corrupt(format!("{reply:?}")))
 }
 
 fn main() -> io::Result<()> {

@@ -55,3 +55,16 @@ async fn a_protocol_violation_breaks_every_connection() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_corrupt_value_is_reported_whatever_its_error_code() {
+    let script = r#"expect init; reply 0 init_ok
+        expect read; reply 1 error '"code":20,"text":"junk","corrupt":true'; read -r line"#;
+    for workload in ["register:", "counter:"] {
+        let mut client = connect(workload, script, LONG).await;
+        assert_eq!(
+            invoke(&mut client, Function::Read).await,
+            Completion::Fail("CORRUPT_VALUE junk".into())
+        );
+    }
+}

@@ -4,6 +4,7 @@ pub(super) mod activity;
 pub(super) mod assertions;
 pub(super) mod availability;
 pub(super) mod commands;
+pub(super) mod corrupt_values;
 pub(super) mod crashes;
 pub(super) mod faults;
 pub(super) mod liveness;

@@ -245,6 +245,7 @@ fn findings(
         let judges: Vec<_> = implied.chain(named).collect();
         let mut findings = checker::check_all(history, &judges);
         findings.extend(checker::selection::inactivity(history, &promises));
+        findings.extend(checker::CorruptValues::violation(history));
         findings.extend(checker::selection::unchecked_results(history, &promises));
         return Ok(findings);
     }

@@ -302,6 +302,10 @@ impl Server {
                 self.findings.push(finding);
             }
         }
+        if let Some(corruption) = checker::CorruptValues::violation(&history) {
+            lacks_only_data = false;
+            self.findings.push(corruption);
+        }
         let Some(finding) = self.findings.iter().find(|it| it.verdict == Verdict::Invalid) else {
             return Ok(None);
         };

@@ -1,6 +1,6 @@
 //! The replies of a subprocess client.
 
-use checker::Value;
+use checker::{CorruptValues, Value};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value as Json;
 
@@ -34,13 +34,21 @@ pub(crate) struct Reply {
     /// With an error: whether the connection is lost.
     #[serde(default)]
     pub(crate) reconnect: bool,
+    /// With an error: whether the server returned data that no client can have written.
+    #[serde(default)]
+    corrupt: bool,
 }
 
 impl Reply {
     pub(super) fn parse(line: &str) -> Result<Reply, String> {
-        serde_json::from_str(line).map_err(|error| {
+        let mut reply: Reply = serde_json::from_str(line).map_err(|error| {
             format!("wrote {line:?}, where a reply was expected: {error}; log to standard error")
-        })
+        })?;
+        // Whatever its code, such an error is indefinite, and neither a missing key nor a mismatch.
+        if reply.corrupt {
+            reply.code = 0;
+        }
+        Ok(reply)
     }
 
     /// Returns the indefinite error that stands for a missing reply.
@@ -50,8 +58,14 @@ impl Reply {
 
     /// Returns the message of an error, and whether the operation certainly had no effect.
     pub(crate) fn error(&self) -> Option<(String, bool)> {
-        let said = || format!("error {}: {}", self.code, self.text);
-        (self.r#type == "error").then(|| (said(), DEFINITE.contains(&self.code)))
+        let message = || {
+            if self.corrupt {
+                format!("{}{}", CorruptValues::ERROR_PREFIX, self.text)
+            } else {
+                format!("error {}: {}", self.code, self.text)
+            }
+        };
+        (self.r#type == "error").then(|| (message(), DEFINITE.contains(&self.code)))
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod availability;
 mod commands;
+mod corrupt_values;
 mod crashes;
 mod faults;
 mod quiescence;

@@ -3,7 +3,8 @@
 A client subclasses `Client` and has one method for each request type that it supports, such as
 `read` or `txn`. For a request with a `datatype`, the method starts with that name:
 `counter_add`, `queue_enqueue`, `unique_ids_generate`. A method takes the request and returns the
-fields of the reply, or None. Any exception other than `Definite` makes the operation indeterminate.
+fields of the reply, or None. Any exception other than `Definite` makes the operation indeterminate,
+and `Corrupt` also makes the run invalid.
 """
 
 from __future__ import annotations
@@ -36,6 +37,10 @@ class Definite(Exception):
     def __init__(self, reason: object, code: int = UNAVAILABLE) -> None:
         super().__init__(str(reason))
         self.code = code
+
+
+class Corrupt(Exception):
+    """The server returned data that no client can have written. This is a violation."""
 
 
 class Client:
@@ -82,6 +87,8 @@ def invoke(client: Client, request: Message) -> Message:
         return getattr(client, name)(request) or {}
     except Definite as error:
         return {**error_fields(error.code, str(error)), "reconnect": not client.is_connected()}
+    except Corrupt as error:
+        return {**error_fields(INDETERMINATE, str(error)), "corrupt": True}
     except Exception as error:  # noqa: BLE001
         return error_fields(INDETERMINATE, f"{type(error).__name__}: {error}")
 
