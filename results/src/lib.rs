@@ -50,6 +50,7 @@ pub use report::render::{
 };
 pub use report::verdict_text::{brief_verdict_text, findings_text, verdict_text};
 pub use run::directory::{DirectoryError, RunDirectory, mark_as_latest, write_atomically};
+pub use run::exercised::Exercised;
 pub use run::load::LoadSummary;
 pub use run::run_info::RunInfo;
 pub use run::summary::{Counts, FunctionSummary, PhaseSummary, Summary, WorkloadSummary};

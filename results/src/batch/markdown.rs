@@ -21,6 +21,7 @@ impl Report {
             blocks.push(table.markdown().trim_end().to_owned());
             blocks.extend(more);
         }
+        blocks.extend(self.exercised().iter().map(|line| escape(line)));
         blocks.extend(failure_blocks(&self.failures()));
         blocks.join("\n\n") + "\n"
     }

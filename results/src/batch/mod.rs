@@ -27,6 +27,7 @@ pub use totals::Totals;
 
 use crate::report::render::RenderError;
 use crate::run::directory::write_atomically;
+use crate::run::exercised::Exercised;
 use crate::text::plain::shorten;
 use crate::text::quantity::{count, counted};
 use crate::text::table::Table;
@@ -119,6 +120,16 @@ impl Report {
     /// Returns the problems, and then the notes.
     fn remarks(&self) -> Vec<String> {
         [abridged(&self.problems), abridged(&self.notes)].concat()
+    }
+
+    /// Returns a line for each suite on what its runs have exercised together.
+    fn exercised(&self) -> Vec<String> {
+        let line = |suite: &String| {
+            let runs = self.runs.iter().filter(|run| run.suite == *suite);
+            let sum = runs.filter_map(|run| run.exercised.clone()).reduce(Exercised::merge)?;
+            Some(format!("Exercised by {}: {sum}", shorten(suite, NAME_CHARS)))
+        };
+        abridged(&self.suites.keys().filter_map(line).collect::<Vec<_>>())
     }
 
     /// Returns a table of the suites, those with failures first, and a sentence if it leaves some out.

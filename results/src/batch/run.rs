@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{MESSAGE_CHARS, NAME_CHARS};
 use crate::report::verdict_text::findings_text;
+use crate::run::exercised::Exercised;
 use crate::run::summary::Summary;
 use crate::text::plain::{Style, shorten};
 use crate::text::{quantity, wording};
@@ -86,6 +87,9 @@ pub struct Run {
     pub directory: Option<PathBuf>,
     /// The command that repeats the run.
     pub repeat: String,
+    /// What the run has exercised, if it was checked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exercised: Option<Exercised>,
 }
 
 impl Run {
@@ -106,6 +110,7 @@ impl Run {
             file: None,
             directory: None,
             repeat,
+            exercised: None,
         }
     }
 

@@ -36,6 +36,8 @@ impl Report {
             let (table, more) = self.table();
             blocks.push(table.text() + &more.map(|more| more + "\n").unwrap_or_default());
         }
+        let exercised: String = self.exercised().iter().map(remark).collect();
+        blocks.extend(Some(exercised).filter(|it| !it.is_empty()));
         let failures = self.failures();
         for (index, run) in failures.iter().take(FAILURES_MAX).enumerate() {
             let title =

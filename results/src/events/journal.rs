@@ -26,6 +26,7 @@ struct Writer {
     /// The number of resumed processes and new leaders so far.
     epoch: u64,
     identified: Vec<String>,
+    new_leaders: Vec<String>,
 }
 
 #[derive(Default)]
@@ -49,8 +50,14 @@ impl Journal {
             ..NodeState::default()
         };
         let (file, nodes) = (File::create(run.events())?, nodes.iter().map(node).collect());
-        let writer =
-            Writer { file, start: Instant::now(), nodes, epoch: 0, identified: Vec::new() };
+        let writer = Writer {
+            file,
+            start: Instant::now(),
+            nodes,
+            epoch: 0,
+            identified: Vec::new(),
+            new_leaders: Vec::new(),
+        };
         let directory = std::env::current_dir().unwrap_or_default();
         writer.write(
             writer.start,
@@ -96,6 +103,11 @@ impl Journal {
         self.with(|it| it.node(node).is_some_and(|node| node.leads)) == Some(true)
     }
 
+    /// Returns the nodes that have begun to lead since the last call, in order.
+    pub fn take_new_leaders(&self) -> Vec<String> {
+        self.with(|it| std::mem::take(&mut it.new_leaders)).unwrap_or_default()
+    }
+
     /// Returns a number that changes when a leader is likely to step down.
     pub fn epoch(&self) -> u64 {
         self.with(|it| it.epoch).unwrap_or_default()
@@ -135,6 +147,7 @@ impl Writer {
             EventKind::Follower if node.leads => node.leads = false,
             _ => return,
         }
+        self.new_leaders.extend((kind == EventKind::Leader).then(|| name.to_owned()));
         self.epoch += u64::from(matches!(kind, EventKind::Resume | EventKind::Leader));
         // The last output of a process must come before its exit or pause.
         self.stamp_logs();

@@ -34,6 +34,9 @@ pub fn junit(summary: &Summary, findings: &[Finding]) -> Result<String, JunitErr
     suite.add_property(Property::new("tier", run.tier.as_str()));
     suite.add_property(Property::new("started", run.started.to_string()));
     suite.add_property(Property::new("repeat", run.repeat.as_str()));
+    if let Some(exercised) = &summary.exercised {
+        suite.add_property(Property::new("exercised", exercised.to_string()));
+    }
     if run.interrupted {
         suite.add_property(Property::new("interrupted", "true"));
     }

@@ -63,7 +63,11 @@ fn head(summary: &Summary) -> String {
         wording::counts(summary.operations),
         wording::faults(&summary.faults),
     ];
-    lines.iter().fold(String::new(), |text, line| text + "- " + &escape(line) + "\n")
+    let exercised = summary.exercised.as_ref().map(|it| format!("Exercised: {it}"));
+    lines
+        .iter()
+        .chain(&exercised)
+        .fold(String::new(), |text, line| text + "- " + &escape(line) + "\n")
 }
 
 fn levels_section(table: &LevelTable) -> String {

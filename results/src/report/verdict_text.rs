@@ -197,6 +197,9 @@ fn numbers(summary: &Summary, style: Style) -> String {
         wording::faults(&summary.faults),
     );
     let mut text = style.wrap("  ", &replace_control_characters(&head)) + &style.wrap("  ", &body);
+    if let Some(exercised) = &summary.exercised {
+        text += &style.wrap("  Exercised: ", &replace_control_characters(&exercised.to_string()));
+    }
     for shortfall in load::shortfalls(summary) {
         text += &style.wrap("  ", &replace_control_characters(&shortfall));
     }

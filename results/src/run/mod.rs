@@ -1,6 +1,7 @@
 //! The files of a run, and the summary that its reports are rendered from.
 
 pub(crate) mod directory;
+pub(crate) mod exercised;
 pub(crate) mod load;
 pub(crate) mod measured;
 pub(crate) mod not_checked;

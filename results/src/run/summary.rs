@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::latency::quantiles::Quantiles;
 use crate::marks::{self, Marks};
+use crate::run::exercised::Exercised;
 use crate::run::load::LoadSummary;
 use crate::run::measured::{Measured, due, latency};
 use crate::run::run_info::RunInfo;
@@ -45,6 +46,9 @@ pub struct Summary {
     /// What the verdict does not cover.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_checked: Vec<String>,
+    /// What the run has exercised. `None` in the files of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exercised: Option<Exercised>,
 }
 
 /// Numbers of operations by outcome.
@@ -153,6 +157,7 @@ impl Summary {
             faults: history.faults(),
             marks: marks::recorded(history),
             not_checked: not_checked::list(history),
+            exercised: Some(Exercised::of(&info.nodes, history)),
         }
     }
 }

@@ -111,3 +111,17 @@ fn a_violation_that_does_not_fit_still_fails_the_junit_file() {
     assert!(report.markdown().len() < MEBIBYTE && report.junit().unwrap().len() < MEBIBYTE);
     assert_eq!(parsed_junit(&report).failures, 1);
 }
+
+#[test]
+fn a_valid_batch_says_what_its_runs_have_exercised_together() {
+    let runs = ["[ invoke:n1 ok:n1 ] leaders:1", "[ invoke:n2 fail:n2 ] leaders:2"].map(|steps| {
+        let exercised = Some(crate::exercised::exercised(&format!("phase:faults {steps}")));
+        Run { exercised, ..run("a", 1, Status::Valid, "") }
+    });
+    let report = report(Conclusion::Valid, runs.into());
+    let line = "Exercised by a: 3 leader changes · 1 of 2 operations succeeded during faults · no traffic to n3 \
+                · nothing succeeded on n2";
+    for text in [report.text(Style::PLAIN), report.markdown()] {
+        assert!(text.replace('\n', " ").contains(line), "{text}");
+    }
+}

@@ -5,6 +5,8 @@ mod batches;
 #[cfg(test)]
 mod events;
 #[cfg(test)]
+mod exercised;
+#[cfg(test)]
 mod sample;
 #[cfg(test)]
 mod sweeps;

@@ -177,6 +177,7 @@ fn conclude(run: &mut Run, exit: Result<Exit>, keep: Keep) {
         Err(error) => (run.status, run.message) = (Status::Error, format!("The harness {error:#}")),
         Ok(Exit { status, took, results, error, .. }) => {
             (run.status, run.duration_ms) = (status, took.as_millis() as u64);
+            run.exercised = results.as_ref().and_then(|(summary, _)| summary.exercised.clone());
             match (status, results) {
                 (Status::Valid, _) => run.message.clear(),
                 (Status::CutShort, None) => {}

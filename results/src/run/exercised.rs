@@ -1,0 +1,117 @@
+//! Measures what a run has exercised, so that a reader can tell how much its verdict is worth.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::Range;
+
+use checker::{FaultWindow, History};
+use itertools::Itertools as _;
+use serde::{Deserialize, Serialize};
+
+use crate::run::windows;
+use crate::text::quantity::{count, counted};
+
+/// What a run has exercised. Final reads and probes do not count.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Exercised {
+    /// How often another node was seen to lead after the warm-up. `None`: no leader was observed.
+    pub leader_changes: Option<u64>,
+    /// Operations that began while a fault was active.
+    pub sent_during_faults: u64,
+    /// Those of them that succeeded before all faults were healed.
+    pub ok_during_faults: u64,
+    /// Nodes to which no client sent an operation.
+    pub nodes_without_traffic: Vec<String>,
+    /// Nodes that got operations, none of which succeeded.
+    pub nodes_without_success: Vec<String>,
+}
+
+impl Exercised {
+    pub(crate) fn of(nodes: &[String], history: &History) -> Exercised {
+        let mut exercised = Exercised {
+            leader_changes: history.notes("leaders").find_map(|it| it.get("changes")?.as_u64()),
+            ..Exercised::default()
+        };
+        let periods = fault_periods(history);
+        let is_final = |it: &windows::Phase| matches!(&*it.name, "quiesce" | "final reads");
+        let end =
+            windows::phases(history).into_iter().find(is_final).map_or(u64::MAX, |it| it.begin);
+        let mut has_served = BTreeMap::<Option<&str>, bool>::new();
+        for operation in history.operations().iter().filter(|it| it.began < end) {
+            *has_served.entry(operation.node.as_deref()).or_default() |= operation.is_ok();
+            let next = periods.get(periods.partition_point(|it| it.end <= operation.began));
+            if let Some(period) = next.filter(|it| it.contains(&operation.began)) {
+                let is_in_time = operation.ended.is_some_and(|ended| ended <= period.end);
+                exercised.sent_during_faults += 1;
+                exercised.ok_during_faults += u64::from(operation.is_ok() && is_in_time);
+            }
+        }
+        for node in nodes {
+            match has_served.get(&Some(node.as_str())) {
+                None => exercised.nodes_without_traffic.push(node.clone()),
+                Some(false) => exercised.nodes_without_success.push(node.clone()),
+                Some(true) => {}
+            }
+        }
+        exercised
+    }
+
+    /// Returns what two runs of a suite have exercised together.
+    pub(crate) fn merge(mut self, other: Exercised) -> Exercised {
+        self.leader_changes = self.leader_changes.into_iter().chain(other.leader_changes).sum1();
+        self.sent_during_faults += other.sent_during_faults;
+        self.ok_during_faults += other.ok_during_faults;
+        let got_traffic = |node: &mut String| !other.nodes_without_traffic.contains(node);
+        self.nodes_without_success.extend(self.nodes_without_traffic.extract_if(.., got_traffic));
+        let unserving = [other.nodes_without_traffic, other.nodes_without_success].concat();
+        self.nodes_without_success.retain(|node| unserving.contains(node));
+        self
+    }
+}
+
+/// Returns the periods in which at least one fault was active, in order.
+fn fault_periods(history: &History) -> Vec<Range<u64>> {
+    let period = |fault: &FaultWindow| {
+        // Clients may reach a restarted node before the harness notices that it is back.
+        let restart =
+            fault.recalled.filter(|_| fault.evidence.contains_key("ms until it answered"));
+        Some(fault.begin?..restart.or(windows::true_end(fault)).unwrap_or(u64::MAX))
+    };
+    // A scenario only encloses the faults that it starts.
+    let faults = history.faults();
+    let periods = faults.iter().filter(|it| it.kind != "scenario").filter_map(period);
+    let join = |first: Range<u64>, next: Range<u64>| {
+        if next.start <= first.end {
+            Ok(first.start..first.end.max(next.end))
+        } else {
+            Err((first, next))
+        }
+    };
+    periods.sorted_by_key(|it| it.start).coalesce(join).collect()
+}
+
+impl fmt::Display for Exercised {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.leader_changes {
+            None => {}
+            Some(0) => f.write_str("no leader change · ")?,
+            Some(changes) => write!(f, "{} · ", counted(changes, "leader change"))?,
+        }
+        if self.sent_during_faults == 0 {
+            f.write_str("no operations during faults")?;
+        } else {
+            let sent = counted(self.sent_during_faults, "operation");
+            write!(f, "{} of {sent} succeeded during faults", count(self.ok_during_faults))?;
+        }
+        if self.nodes_without_traffic.is_empty() {
+            f.write_str(" · every node got traffic")?;
+        } else {
+            write!(f, " · no traffic to {}", self.nodes_without_traffic.join(", "))?;
+        }
+        if !self.nodes_without_success.is_empty() {
+            write!(f, " · nothing succeeded on {}", self.nodes_without_success.join(", "))?;
+        }
+        Ok(())
+    }
+}
