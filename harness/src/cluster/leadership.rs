@@ -108,12 +108,19 @@ async fn watch_role(probe: Probe, nodes: u32) {
 }
 
 impl Cluster {
+    /// Whether the journal learns of leader changes.
+    pub(crate) fn watches_leaders(&self) -> bool {
+        // Blocked queries would count as evidence that a partition has reached clients.
+        let blocks_clients = self.plan.faults.iter().any(|it| it.act.has(Tag::BlocksClients));
+        self.nodes.len() > 1
+            && !blocks_clients
+            && self.plan.suite.cluster.supports(Capability::Leader)
+    }
+
     /// Records leader changes until the result is dropped.
     pub(crate) fn watch_leaders(&self) -> JoinSet<()> {
         let (mut tasks, nodes) = (JoinSet::default(), self.nodes.len() as u32);
-        // Blocked queries would count as evidence that a partition has reached clients.
-        let blocks_clients = self.plan.faults.iter().any(|it| it.act.has(Tag::BlocksClients));
-        if nodes > 1 && !blocks_clients && self.plan.suite.cluster.supports(Capability::Leader) {
+        if self.watches_leaders() {
             self.nodes.values().for_each(|node| tasks.spawn(watch_role(node.probe.clone(), nodes)));
         }
         tasks

@@ -34,7 +34,7 @@ pub use sandbox::clock::skew;
 pub use sandbox::network::{grudge, impairment};
 pub use sandbox::seed;
 
-pub(crate) use self::promises::promises;
+pub(crate) use self::promises::{checkable_promises, promises};
 
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::Tag;

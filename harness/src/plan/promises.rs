@@ -6,11 +6,26 @@ use super::suite::Suite;
 
 /// Returns the checkers for what `suite` promises. Only these may report a violation.
 pub(crate) fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> {
+    checkable_promises(suite, budget, &[])
+}
+
+/// Returns those of [`promises()`] that can be checked if some keyspaces have no local reads. There an
+/// ordinary read through any node shows the final state, and says nothing about convergence.
+pub(crate) fn checkable_promises(
+    suite: &Suite,
+    budget: &Budget,
+    without_local_reads: &[&str],
+) -> Vec<Box<dyn Checker>> {
     let mut checkers: Vec<Box<dyn Checker>> = Vec::new();
     let target = suite.cluster.database();
     for load in &suite.workloads {
-        let replicas = target.replicas(suite, load.workload.keyspace());
-        checkers.extend(load.workload.checkers(replicas, budget));
+        let keyspace = load.workload.keyspace();
+        if without_local_reads.contains(&keyspace) {
+            let all = load.workload.checkers(1, budget);
+            checkers.extend(all.into_iter().filter(|it| it.name() != "convergence"));
+        } else {
+            checkers.extend(load.workload.checkers(target.replicas(suite, keyspace), budget));
+        }
     }
     checkers.push(Box::new(checker::Crashes));
     if target.is_sandboxed() || !suite.cluster.own_target().fail_on_log.is_empty() {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use checker::{History, Value};
+use checker::{Function, History, Value};
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep};
 use workloads::{
@@ -14,6 +14,7 @@ use workloads::{
 };
 
 use super::bounded_client::BoundedConnector;
+use super::local_reads::{Fallback, LocalReads};
 use super::{GLANCE, owned};
 use crate::cluster::tasks::join_all;
 use crate::plan::Plan;
@@ -31,6 +32,8 @@ pub(crate) struct Clients {
     /// The longest time that the first client of a workload took to start and connect.
     pub(super) connect_time: Duration,
     startup: Duration,
+    /// By keyspace, for the workloads that have both replica reads and ordinary ones.
+    local_reads: BTreeMap<String, Arc<LocalReads>>,
 }
 
 impl Clients {
@@ -42,8 +45,16 @@ impl Clients {
         let serving = plan.suite.client_nodes();
         nodes.retain(|name, _| serving.contains(name));
         let are_built_in = plan.suite.cluster.database().protocol().is_some();
-        let workloads = plan.suite.workloads.iter().map(|load| load.workload.build()).collect();
+        let workloads: Vec<_> =
+            plan.suite.workloads.iter().map(|load| load.workload.build()).collect();
         let (timeout, startup) = (plan.suite.connect_timeout(), plan.suite.timeouts.startup());
+        let local_reads = workloads
+            .iter()
+            .filter(|it| {
+                [Function::Read, Function::ReadReplica].iter().all(|f| it.operations().contains(f))
+            })
+            .map(|it| (it.keyspace().to_owned(), Arc::default()))
+            .collect();
         Clients {
             nodes,
             workloads,
@@ -52,6 +63,7 @@ impl Clients {
             timeout,
             connect_time: Duration::ZERO,
             startup,
+            local_reads,
         }
     }
 
@@ -73,7 +85,16 @@ impl Clients {
     pub(super) fn final_connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
         let nodes = self.addresses();
         let connector = workloads::final_connector(workload, &*self.driver, &nodes);
-        self.bounded(connector)
+        let inner = self.bounded(connector);
+        match self.local_reads.get(workload.keyspace()).cloned() {
+            Some(local_reads) => Arc::new(Fallback { inner, local_reads }),
+            None => inner,
+        }
+    }
+
+    /// Whether the client of `workload` has declined replica reads as unsupported.
+    pub(super) fn lacks_local_reads(&self, workload: &dyn Workload) -> bool {
+        self.local_reads.get(workload.keyspace()).is_some_and(|it| it.are_unsupported())
     }
 
     fn bounded(&self, connector: Result<Arc<dyn Connector>, Unsupported>) -> Arc<dyn Connector> {
@@ -125,12 +146,15 @@ impl Clients {
                 let mut copies = read_copies(&mut clients, &read).await;
                 while !copies.iter().all_equal() {
                     if Instant::now() > deadline {
+                        if self.lacks_local_reads(&**workload) {
+                            break;
+                        }
                         return Err(format!("the copies of {} differ", read.key));
                     }
                     sleep(GLANCE).await;
                     copies = read_copies(&mut clients, &read).await;
                 }
-                has_compared |= copies.len() > 1;
+                has_compared |= copies.len() > 1 && !self.lacks_local_reads(&**workload);
             }
         }
         Ok(has_compared)

@@ -12,7 +12,7 @@ use workloads::{Invocation, OperationKind, Workload};
 use super::evidence::workload_history::WorkloadHistory;
 use super::final_reads::{FinalReads, Unanswered, Unread};
 use super::seat::Node;
-use super::{Conductor, owned};
+use super::{Conductor, local_reads, owned};
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::Tag;
 use crate::plan::suite::Load;
@@ -32,6 +32,9 @@ impl Conductor<'_> {
         {
             let reads = workload.final_reads(&owned(&history.keys(workload.keyspace())));
             self.read_all_nodes(&**workload, load, reads, &history).await?;
+            if self.clients.lacks_local_reads(&**workload) {
+                local_reads::record_unsupported(&self.nemesis, workload.keyspace())?;
+            }
             // A replica that lags would answer a transaction with stale data, which is no violation.
             if is_at_rest {
                 self.read_transactions(&**workload, load, &history).await?;
@@ -54,11 +57,13 @@ impl Conductor<'_> {
     /// earlier operations.
     fn record_refusals(&self, history: &History, start: usize) -> Result<()> {
         let is_refused = |it: &Operation| it.f == Function::ReadReplica && !it.is_ok();
-        if !self.clients.driver.is_direct() && history.operations()[start..].iter().any(is_refused)
+        if !self.clients.driver.is_direct()
+            && local_reads::unsupported_keyspaces(history).is_empty()
+            && history.operations()[start..].iter().any(is_refused)
         {
             self.progress.note(
-                "some replica reads failed. If only the leader can read, let the client send \
-                 `read_replica` there, or leave `lost-writes` and `convergence` out of `checkers`",
+                "some replica reads failed. If the server has no local reads, let the client answer \
+                 `read_replica` with error 10 (not supported)",
             );
         }
         if self.clients.workloads.iter().all(|it| needs_all_replicas(&**it)) {
@@ -129,7 +134,8 @@ impl Conductor<'_> {
     ) -> Vec<String> {
         let past = WorkloadHistory::new(workload, history);
         let serving = past.serving_nodes();
-        let peers = past.peers(&OperationKind::Read);
+        let service = self.service.of(workload);
+        let peers = service.peers(&OperationKind::Read);
         let (placed, _) = self.members_by_placement(load);
         if !placed.iter().any(|(name, _)| serving.contains(&**name)) {
             return Vec::new();
@@ -145,7 +151,8 @@ impl Conductor<'_> {
         invocations: Vec<Invocation>,
         history: &History,
     ) -> Result<()> {
-        let may_refuse = !needs_all_replicas(workload) && !self.clients.driver.is_direct();
+        let may_refuse = self.clients.lacks_local_reads(workload)
+            || !needs_all_replicas(workload) && !self.clients.driver.is_direct();
         let followers =
             if may_refuse { self.followers(workload, load, history) } else { Vec::new() };
         let reads = self.final_reads_of(workload, load, self.members(), invocations);

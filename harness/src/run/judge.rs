@@ -8,10 +8,10 @@ use anyhow::{Context, Result};
 use checker::{Budget, Checker, Finding, History};
 use workloads::CheckerCommand;
 
-use super::evidence;
+use super::{evidence, local_reads};
 use crate::plan::Plan;
+use crate::plan::checkable_promises;
 use crate::plan::configuration;
-use crate::plan::promises;
 
 /// Reads a history from a file of JSON lines.
 pub fn read_history(path: &Path) -> Result<History> {
@@ -25,13 +25,15 @@ pub fn read_history(path: &Path) -> Result<History> {
 /// This starts no program, because the plan may be another person's: checker commands are unknown.
 pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding> {
     let last = configuration::at_end(plan, history);
-    let checkers = promises(&last.applied_to(&plan.suite), budget);
+    let without_local_reads = local_reads::unsupported_keyspaces(history);
+    let checkers = checkable_promises(&last.applied_to(&plan.suite), budget, &without_local_reads);
     let mut findings = checker::check_all(history, &checkers);
     withdraw_unconfirmed_losses(history, &checkers, &mut findings);
     // Assertions are reported exactly if a node recorded some, which the plan cannot tell.
     let assertions = checker::Assertions::default().check(history);
     findings.retain(|finding| *finding != assertions);
     findings.extend(history.notes("assertions").next().map(|_| assertions));
+    findings.extend(checker::CorruptValues::violation(history));
     findings.extend(evidence::assess(plan, history));
     findings
 }

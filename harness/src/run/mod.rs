@@ -26,6 +26,8 @@ pub(crate) mod fault;
 mod final_phase;
 pub mod final_reads;
 pub mod judge;
+mod leader_changes;
+mod local_reads;
 mod members;
 pub mod nemesis;
 mod open_loops;
@@ -62,7 +64,9 @@ use crate::plan::targets::Capability;
 use crate::run::clients::Clients;
 use crate::run::clock::Clock;
 use crate::run::container_workloads::ContainerWorkloads;
+use crate::run::evidence::service_log::ServiceLog;
 use crate::run::failover::Failover;
+use crate::run::leader_changes::LeaderChanges;
 use crate::run::nemesis::Nemesis;
 use crate::run::progress::Progress;
 use crate::run::quiesce::quiesce;
@@ -125,6 +129,8 @@ async fn conduct(
         plan,
         directory,
         progress,
+        service: ServiceLog::new(&clients.workloads),
+        leaders: LeaderChanges::new(journal),
         clients,
         failover: primary.map(Failover::new),
         nemesis: Nemesis::new(recorder.clone()),
@@ -164,6 +170,7 @@ async fn conduct(
     } else if is_at_rest && !conductor.has_load_ended(&containers) {
         conductor.probe_service().await?;
     }
+    conductor.record_leader_changes().await?;
     conductor.record_late_stall()?;
     let Conductor { cluster, recorder, nemesis, clients, is_complete, .. } = &mut conductor;
     progress.phase("stopping");
@@ -214,9 +221,11 @@ struct Conductor<'p> {
     scaling: Option<Scaling>,
     starvation: Starvation,
     recorder: Recorder,
+    service: ServiceLog,
+    leaders: LeaderChanges,
     /// The source of each workload's operations, once the workers have started.
     generators: Vec<SharedGenerator>,
-    /// When the workers and the last fault ended, once they have.
+    /// From when `timeouts.recovery` counts, once the faults have ended.
     recovery_start: Instant,
     /// The longest latency with which a server began to answer again after that.
     slowest_answer: Duration,

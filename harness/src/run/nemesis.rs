@@ -356,20 +356,25 @@ impl Nemesis {
     }
 
     fn record(&self, kind: Kind, f: &str, note: Note) -> Result<()> {
-        let mut event = Event {
-            time: 0,
-            process: Process::Nemesis,
-            kind,
-            f: Function::Other(f.to_owned()),
-            key: None,
-            value: Value::Note(note),
-            node: None,
-            version: None,
-            error: None,
-            waited: 0,
-        };
-        Ok(self.recorder.record(&mut event)?)
+        record_event(&self.recorder, kind, f, note)
     }
+}
+
+/// Records an event of the process `nemesis`.
+pub(super) fn record_event(recorder: &Recorder, kind: Kind, f: &str, note: Note) -> Result<()> {
+    let mut event = Event {
+        time: 0,
+        process: Process::Nemesis,
+        kind,
+        f: Function::Other(f.to_owned()),
+        key: None,
+        value: Value::Note(note),
+        node: None,
+        version: None,
+        error: None,
+        waited: 0,
+    };
+    Ok(recorder.record(&mut event)?)
 }
 
 /// Returns whether a fault may still end by itself: a node of it runs, or the cluster goes on with a

@@ -61,7 +61,7 @@ struct Tape {
     processes: u32,
     /// Why no more events can be recorded.
     closed: Option<Closed>,
-    observer: Option<Weak<Mutex<dyn Observer>>>,
+    observers: Vec<Weak<Mutex<dyn Observer>>>,
 }
 
 #[derive(Clone, Copy)]
@@ -135,7 +135,7 @@ impl Recorder {
             oldest: None,
             processes: 0,
             closed: None,
-            observer: None,
+            observers: Vec::new(),
         });
         let (path, counters) = (path.to_owned(), Counters::default());
         Recorder { shared: Arc::new(Shared { clock, path, tape, counters }) }
@@ -154,9 +154,11 @@ impl Recorder {
         Ok(())
     }
 
-    /// Shows all further events to `observer`, until it is dropped or replaced.
+    /// Shows all further events to `observer`, until it is dropped.
     pub(crate) fn observe(&self, observer: Weak<Mutex<dyn Observer>>) {
-        self.lock().observer = Some(observer);
+        let mut tape = self.lock();
+        tape.observers.retain(|it| it.strong_count() > 0);
+        tape.observers.push(observer);
     }
 
     /// Writes everything recorded to the file, so that it can be read.
@@ -219,7 +221,7 @@ impl Tape {
         if let Some(closed) = self.closed {
             return Err(closed);
         }
-        if let Some(observer) = self.observer.as_ref().and_then(Weak::upgrade) {
+        for observer in self.observers.iter().filter_map(Weak::upgrade) {
             observer.lock().unwrap_or_else(PoisonError::into_inner).observe(event);
         }
         vm::guest::mark_history_line();

@@ -80,6 +80,11 @@ impl Conductor<'_> {
         working
     }
 
+    /// Whether the workload with this index has workers left. Each holds its generator until that is exhausted.
+    pub(super) fn has_workers(&self, index: usize) -> bool {
+        Arc::strong_count(&self.generators[index]) > 1
+    }
+
     /// Returns the source of operations for each workload: one script for all, or generators.
     fn new_generators(&self, script: Option<Script>) -> Vec<SharedGenerator> {
         if let Some(script) = script {

@@ -1,14 +1,17 @@
 //! The phases in which clients work: follows the plan's timeline from the warm-up to the recovery.
 //!
 //! The timeline stands still while its next step has to wait, for the first acknowledged updates or
-//! for the end of a quiet period. So all later steps keep their distances.
+//! for the end of a quiet period. So all later steps keep their distances. After its last step, clients
+//! continue until the cluster has served them for the length of the phase `recovery`.
 
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use checker::Budget;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 
+use super::evidence::recovery_phase::Recovery;
 use super::evidence::warm_up::WarmUp;
 use super::open_loops::OpenLoops;
 use super::quiet::QuietPeriods;
@@ -21,6 +24,8 @@ use crate::plan::timeline::{Phase, Step, Timeline};
 const FAST_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// A longer delay of the timeline is announced.
 const SILENT_DELAY_MAX: Duration = Duration::from_secs(1);
+/// Bounds the history of clients without a rate, while they wait for the cluster to serve.
+const EXTRA_OPERATIONS_MAX: u64 = 200_000;
 
 /// The state of the working phases.
 struct Work {
@@ -46,6 +51,7 @@ impl<'p> Conductor<'p> {
     /// Runs the clients while the timeline is executed.
     pub(super) async fn work(&mut self) -> Result<()> {
         let warm_up = WarmUp::watch(self.plan, &self.recorder);
+        self.service.follow(&self.recorder);
         let quiet = QuietPeriods::listen(&self.clients.workloads)?;
         let seats = self.take_seats().await;
         let delays = self.cluster.watch_delays(self.directory.path()).await?;
@@ -59,13 +65,18 @@ impl<'p> Conductor<'p> {
         // Heals what a failed step has left active, and waits for nodes that were restarted.
         let healed = self.nemesis.heal(&mut self.cluster).await;
         followed.and(healed)?;
+        self.recovery_start = Instant::now();
+        let has_recovered = self.extend_recovery(&mut work).await?;
+        self.phase(Phase::Over.name())?;
         let end = Instant::now();
         stop.send_replace(true);
         drop(work.quiet);
         while let Some(ended) = work.workers.join_next().await {
             ended.context("a worker panicked")??;
         }
-        self.recovery_start = Instant::now();
+        // The time that clients have waited in vain counts against `timeouts.recovery`.
+        self.recovery_start =
+            if has_recovered { Instant::now() } else { self.recovery_start + end.elapsed() };
         self.nemesis.arrivals(open.finish(self.plan, end).await)?;
         self.starvation.delays = delays.finish().await?;
         self.starvation.stall = Some(self.stalls.longest());
@@ -74,6 +85,46 @@ impl<'p> Conductor<'p> {
         wan.map_or(Ok(()), |wan| {
             self.nemesis.wan(fault::measure_wan(&wan, &self.cluster.links().carried())?)
         })
+    }
+
+    /// Lets the clients work until the cluster has served them for the whole phase `recovery`.
+    /// Returns false if it has not served them in time.
+    async fn extend_recovery(&mut self, work: &mut Work) -> Result<bool> {
+        let suite = &self.plan.suite;
+        let length = suite.phases.recovery;
+        if self.plan.faults.is_empty() || !self.plan.script.is_empty() || !suite.expects_recovery()
+        {
+            return Ok(true);
+        }
+        // `liveness` has a deadline of its own, and any later success would satisfy it.
+        let checkers = crate::plan::promises(suite, &Budget::default());
+        let may_wait = !length.is_zero() && checkers.iter().all(|it| it.name() != "liveness");
+        let operations_max = self.recorder.tally().invoked + EXTRA_OPERATIONS_MAX;
+        let mut retries = self.retries();
+        while !self.nemesis.has_seen_crash() && !self.nemesis.has_late_change() {
+            match self.recovery() {
+                Recovery::ServingSince(time) => {
+                    let end =
+                        self.recorder.clock().beginning() + Duration::from_nanos(time) + length;
+                    if Instant::now() >= end {
+                        break;
+                    }
+                    sleep_until(end.min(Instant::now() + GLANCE)).await;
+                }
+                Recovery::Awaiting(what) => {
+                    let gap = format!("no {what} has succeeded since the last fault");
+                    let has_room = self.recorder.tally().invoked < operations_max;
+                    if !(may_wait && has_room && self.may_retry(&mut retries, &gap).await?) {
+                        self.nemesis.not_checked(&format!(
+                            "traffic after the recovery: the clients stopped before any {what} succeeded again"
+                        ))?;
+                        return Ok(false);
+                    }
+                }
+            }
+            self.poll(work).await?;
+        }
+        Ok(true)
     }
 
     /// Executes every step of the timeline at its time.
@@ -89,7 +140,14 @@ impl<'p> Conductor<'p> {
 
     async fn step(&mut self, step: Step, work: &mut Work) -> Result<()> {
         match step {
-            Step::Phase(phase) => self.phase(phase.name()),
+            // The recovery may have to be extended first.
+            Step::Phase(Phase::Over) => Ok(()),
+            Step::Phase(phase) => {
+                if phase == Phase::Faults {
+                    self.leaders.start(self.plan.suite.node_names());
+                }
+                self.phase(phase.name())
+            }
             Step::Begin(number) => {
                 let fault = self.planned(number)?;
                 if work.quiet.admit(fault)? {
@@ -170,8 +228,9 @@ impl<'p> Conductor<'p> {
         self.cluster.apply_restart_policies().await?;
         self.nemesis.look(&mut self.cluster).await?;
         self.fail_over().await?;
-        let is_warming_up = work.timeline.next_step() == Some(Step::Phase(Phase::Faults));
-        if let Some(scaling) = self.scaling.as_mut().filter(|_| !is_warming_up) {
+        let may_scale =
+            work.timeline.next_step().is_some_and(|it| it != Step::Phase(Phase::Faults));
+        if let Some(scaling) = self.scaling.as_mut().filter(|_| may_scale) {
             scaling.look(work.position(), &mut self.cluster, &mut self.nemesis).await?;
         }
         if work.quiet.is_requested()? {

@@ -37,23 +37,31 @@ impl Draws {
     pub(super) fn kinds_until(mut self, last: &OperationKind) -> BTreeSet<OperationKind> {
         let mut kinds = BTreeSet::new();
         self.find(|kind, _| {
-            kinds.insert(kind.clone());
-            kind == last
+            kinds.extend(kind.cloned());
+            kind == Some(last)
         });
         kinds
     }
 
-    /// Returns the next operation of one kind. Its outcome belongs in [`Draws::report`].
+    /// Returns the next operation of one kind or function. Its outcome belongs in [`Draws::report`].
     pub(super) fn next_of(&mut self, wanted: &OperationKind) -> Option<Invocation> {
         let mut tried = std::mem::take(&mut self.tried_keys);
         // A custom operation may be refused by design, such as the second write of an immutable key.
         let prefers_new_key = self.workload.datatype() == Datatype::Custom;
-        let on_new_key = |kind: &OperationKind, key: &str| {
-            stands_for(kind, wanted) && (!prefers_new_key || tried.insert(key.to_owned()))
+        let is_wanted = |kind: Option<&OperationKind>, next: &Invocation| {
+            kind.is_some_and(|kind| stands_for(kind, wanted)) || is_call_of(next, wanted)
         };
-        let next = self.find(on_new_key).or_else(|| self.find(|kind, _| stands_for(kind, wanted)));
+        let on_new_key = |kind: Option<&OperationKind>, next: &Invocation| {
+            is_wanted(kind, next) && (!prefers_new_key || tried.insert(next.key.clone()))
+        };
+        let next = self.find(on_new_key).or_else(|| self.find(is_wanted));
         self.tried_keys = tried;
         next
+    }
+
+    /// Returns the next operation that calls `function` or may change data.
+    pub(super) fn next_of_or_update(&mut self, function: &OperationKind) -> Option<Invocation> {
+        self.find(|kind, next| is_call_of(next, function) || kind != Some(&OperationKind::Read))
     }
 
     /// Shows the outcome of the last operation to the generator.
@@ -67,21 +75,22 @@ impl Draws {
 
     fn find(
         &mut self,
-        mut is_wanted: impl FnMut(&OperationKind, &str) -> bool,
+        mut is_wanted: impl FnMut(Option<&OperationKind>, &Invocation) -> bool,
     ) -> Option<Invocation> {
         self.workers.first()?;
         for _ in 0..DRAWS_MAX {
             self.workers.rotate_left(1);
             let Some(next) = lock(&self.generator).next(self.workers[0]) else { continue };
-            if self
-                .workload
-                .classify(&next.f, &next.key, &next.value)
-                .is_some_and(|kind| is_wanted(&kind, &next.key))
-            {
+            if is_wanted(self.workload.classify(&next.f, &next.key, &next.value).as_ref(), &next) {
                 return Some(next);
             }
             self.report(&next, Completion::Fail("not sent".to_owned()));
         }
         None
     }
+}
+
+/// Whether `function` names the function of `invocation`.
+pub(super) fn is_call_of(invocation: &Invocation, function: &OperationKind) -> bool {
+    matches!(function, OperationKind::Named(name) if name == invocation.f.name())
 }

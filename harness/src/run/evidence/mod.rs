@@ -4,11 +4,14 @@
 //!
 //! 1. There was something to lose: each workload had an update acknowledged before the first fault.
 //! 2. The faults reached the servers. Each fault measures that itself, and [`checker::Faults`] sums it up.
-//! 3. The cluster served afterwards: each workload completed a read and an update after the last fault.
+//! 3. The cluster served afterwards: each workload completed a read and an update after the last fault,
+//!    and so did each function and each of several nodes that had worked before the first.
 //!
 //! Missing evidence makes a run Unknown. The decision depends only on the plan and the history;
-//! `warm_up` and `service_probe` wait for the evidence during the run.
+//! `warm_up`, `recovery_phase` and `service_probe` wait for the evidence during the run.
 
+pub(super) mod recovery_phase;
+pub(super) mod service_log;
 pub(super) mod service_probe;
 pub(super) mod slow_start;
 pub(super) mod warm_up;

@@ -5,11 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
+use checker::{CorruptValues, Kind};
+use serde_json::json;
 use tokio::time::{Instant, sleep};
 use workloads::{BrokenClient, Client, Completion, Connector, Invocation};
 
 use crate::cluster::starvation::{Counts, longest_wait};
 use crate::run::Conductor;
+use crate::run::nemesis::record_event;
 use crate::run::recorder::Recorder;
 use crate::run::rest::extension;
 use crate::run::seat::Node;
@@ -29,8 +32,9 @@ pub(super) struct ProbeClient {
     timeout_max: Duration,
     /// The latency of the last successful operation.
     pub(super) latency: Duration,
-    /// `None`: operations stay out of the history.
-    pub(super) recorder: Option<Recorder>,
+    recorder: Recorder,
+    /// Whether operations enter the history. A corrupt value is reported in any case.
+    pub(super) is_recording: bool,
 }
 
 impl ProbeClient {
@@ -67,13 +71,26 @@ impl ProbeClient {
         if client.is_read_only() && !invocation.is_read_only() {
             return Ok(Completion::Fail("it is a replica".to_owned()));
         }
-        let process = self.recorder.as_ref().map_or(0, Recorder::fresh_process);
+        let recorder = self.is_recording.then_some(&self.recorder);
+        let process = recorder.map_or(0, Recorder::fresh_process);
         let mut event = invoked(process, name, invocation);
-        self.recorder.iter().try_for_each(|it| it.record(&mut event))?;
+        recorder.iter().try_for_each(|it| it.record(&mut event))?;
         let start = Instant::now();
         let completion = client.invoke(invocation).await;
         complete(&mut event, completion.clone());
-        self.recorder.iter().try_for_each(|it| it.record(&mut event))?;
+        recorder.iter().try_for_each(|it| it.record(&mut event))?;
+        let is_corrupt =
+            event.error.as_ref().is_some_and(|it| it.starts_with(CorruptValues::ERROR_PREFIX));
+        if is_corrupt && !self.is_recording {
+            let note =
+                json!({"node": name, "operation": event.f, "key": event.key, "error": event.error});
+            record_event(
+                &self.recorder,
+                Kind::Info,
+                "corrupt-value",
+                serde_json::from_value(note)?,
+            )?;
+        }
         client.broken().cloned().map_or(Ok(()), Err)?;
         // A new connection may succeed where this one keeps failing.
         if client.is_usable() && matches!(completion, Completion::Ok(..)) {
@@ -98,17 +115,22 @@ impl Conductor<'_> {
     pub(super) fn probe_client(&self, connector: Arc<dyn Connector>) -> ProbeClient {
         let suite = &self.plan.suite;
         let timeouts = suite.workloads.iter().map(|load| load.timeout);
+        // After the deadline there is no time for a slow server's timeout to grow step by step.
+        let is_late = self.recovery_start.elapsed() >= suite.recovery_timeout();
+        let late = is_late.then(|| suite.recovery_timeout() / 10);
+        let timeouts = timeouts.chain(late).chain([self.slowest_answer * 2]);
         ProbeClient {
             connector,
             connections: BTreeMap::new(),
             timeout: timeouts.fold(self.clients.timeout, Duration::max),
             timeout_max: suite.recovery_timeout() / 4,
             latency: Duration::ZERO,
-            recorder: None,
+            recorder: self.recorder.clone(),
+            is_recording: false,
         }
     }
 
-    /// Begins a wait. All waits share `timeouts.recovery`, which counts from the end of clients and faults.
+    /// Begins a wait. All waits share `timeouts.recovery`, which counts from the end of the planned phases.
     /// Other steps may have used that up, so each wait gets at least a tenth.
     pub(in crate::run) fn retries(&self) -> Retries {
         let (start, timeout) = (Instant::now(), self.plan.suite.recovery_timeout());

@@ -5,16 +5,19 @@
 //! has no final reads. Otherwise a probe is recorded, and so checked, whenever the clients have
 //! completed nothing like it since the last fault.
 
+mod former_service;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use anyhow::Result;
-use checker::{Function, History, Operation};
+use checker::{Function, History, Operation, Value};
 use itertools::Itertools as _;
-use workloads::{Completion, Datatype, Invocation, OperationKind, Workload};
+use workloads::{Completion, Invocation, OperationKind, Workload};
 
 use super::draws::Draws;
 use super::probe_client::ProbeClient;
+use super::service_log::{Service, shows_function};
 use super::workload_history::{
     ProbeResult, WorkloadHistory, is_in, is_test_command, probed_after_faults,
 };
@@ -32,12 +35,15 @@ struct Probes<'a, 'p> {
     workload: Arc<dyn Workload>,
     history: &'a History,
     past: WorkloadHistory<'a>,
+    service: Service,
     client: ProbeClient,
     draws: Draws,
     /// The nodes of which one must serve.
     nodes: Vec<Node>,
     /// The members outside the workload's placement.
     others: Vec<Node>,
+    /// The nodes whose last probe of a function followed other updates.
+    prepared: BTreeSet<String>,
 }
 
 /// What a probe sends.
@@ -45,13 +51,15 @@ struct Probes<'a, 'p> {
 enum Request<'a> {
     Repeat(&'a Invocation),
     Draw(&'a OperationKind),
+    /// A call of the function that an [`OperationKind::Named`] names.
+    Function(&'a OperationKind),
 }
 
 impl<'a> Request<'a> {
     fn kind(self) -> &'a OperationKind {
         match self {
             Request::Repeat(_) => &OperationKind::Read,
-            Request::Draw(kind) => kind,
+            Request::Draw(kind) | Request::Function(kind) => kind,
         }
     }
 }
@@ -103,9 +111,22 @@ impl Conductor<'_> {
             }
             let draws = Draws::new(plan, index, generator);
             let client = self.probe_client(self.clients.connector(&*workload));
-            Probes { run: self, workload, history, past, client, draws, nodes, others }
-                .probe_all(&kinds)
-                .await?;
+            let service = self.service.of(&*workload);
+            let prepared = BTreeSet::new();
+            Probes {
+                run: self,
+                workload,
+                history,
+                past,
+                service,
+                client,
+                draws,
+                nodes,
+                others,
+                prepared,
+            }
+            .probe_all(&kinds)
+            .await?;
         }
         self.record_crashes()
     }
@@ -142,27 +163,17 @@ impl Probes<'_, '_> {
                 return Ok(());
             }
         }
-        if let Some(outage) = self.past.partial_outage() {
-            self.run
-                .nemesis
-                .not_checked(&format!("whether all of the cluster recovered: {outage}"))?;
-        }
         let is_drawn = |kind: &&OperationKind| {
             !is_test_command(kind) && (**kind != OperationKind::Read || reads.is_empty())
         };
         let drawn = kinds.iter().filter(is_drawn).map(Request::Draw);
         let requests = reads.iter().map(Request::Repeat).chain(drawn).collect_vec();
-        if self.run.plan.suite.must_recover {
-            self.probe_each_node(&requests).await
-        } else {
-            Ok(())
-        }
+        self.probe_former_service(&requests).await
     }
 
     /// A script's history must stay minimal, and its probes repeat values that it has written.
     fn set_recording(&mut self, is_wanted: bool) {
-        let is_recording = is_wanted && self.run.plan.script.is_empty();
-        self.client.recorder = is_recording.then(|| self.run.recorder.clone());
+        self.client.is_recording = is_wanted && self.run.plan.script.is_empty();
     }
 
     fn has_final_reads(&self) -> bool {
@@ -200,7 +211,7 @@ impl Probes<'_, '_> {
     async fn probe(&mut self, request: Request<'_>) -> Result<bool> {
         let (kind, operation) = match request {
             Request::Repeat(read) => (&OperationKind::Read, format!("read of {}", read.key)),
-            Request::Draw(kind) => (kind, kind.to_string()),
+            Request::Draw(kind) | Request::Function(kind) => (kind, kind.to_string()),
         };
         let refusal = match self.retry(&self.nodes.clone(), request).await? {
             Outcome::NothingToSend => return Ok(true),
@@ -220,50 +231,12 @@ impl Probes<'_, '_> {
         };
         // What has never worked says more about the client or the suite than about recovery. So does
         // a custom operation that the healthy server refused too.
-        let is_routine = self.workload.datatype() == Datatype::Custom
-            && !self.past.selective_nodes(kind).is_empty();
-        if served_by.is_none() && !is_routine && self.past.has_worked(kind) {
+        let has_worked = matches!(request, Request::Function(_)) || self.past.has_worked(kind);
+        if served_by.is_none() && has_worked && !self.service.is_refused_by_design(kind) {
             self.record_outage(kind, &refusal)?;
         }
         self.record_result(operation, Some(refusal.describe()), served_by)?;
         Ok(false)
-    }
-
-    /// Records an outage if a node that must serve keeps refusing one of `requests`.
-    async fn probe_each_node(&mut self, requests: &[Request<'_>]) -> Result<()> {
-        if !self.run.plan.suite.cluster.supports(Capability::ReplicaReads) {
-            let gap = "whether every node serves clients again: only the primary does";
-            return self.run.nemesis.not_checked(gap);
-        }
-        self.set_recording(false);
-        let members = self.run.members();
-        for node @ (name, _) in members.iter().filter(|_| members.len() > 1) {
-            for &request in requests {
-                let node = std::slice::from_ref(node);
-                let Outcome::Refused(Refusal { error: Some(error), .. }) =
-                    self.try_each(node, request).await?
-                else {
-                    continue;
-                };
-                if !self.must_serve(name, request) {
-                    self.run.nemesis.not_checked(&format!(
-                        "whether {name} has recovered: it refuses requests, but may be a follower ({error})"
-                    ))?;
-                    break;
-                }
-                if let Outcome::Refused(refusal) = self.retry(node, request).await? {
-                    return self.record_outage(request.kind(), &refusal);
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// The built-in clients read through any node. Otherwise only the history tells which nodes serve.
-    fn must_serve(&self, node: &str, request: Request<'_>) -> bool {
-        let is_built_in = self.run.clients.are_built_in && self.run.clients.driver.is_direct();
-        is_built_in && matches!(request, Request::Repeat(_))
-            || self.past.peers(request.kind()).contains(node)
     }
 
     async fn retry(&mut self, nodes: &[Node], request: Request<'_>) -> Result<Outcome> {
@@ -275,12 +248,23 @@ impl Probes<'_, '_> {
             return self.try_each(nodes, request).await;
         }
         let mut retries = self.run.retries();
+        let mut last: Option<Refusal> = None;
         loop {
-            let outcome = self.try_each(nodes, request).await?;
-            let Outcome::Refused(refusal) = &outcome else { return Ok(outcome) };
+            // Between its errors, a broken function may not come up, or find nothing to change.
+            let error =
+                last.filter(|it| it.error.is_some() && matches!(request, Request::Function(_)));
+            let refusal = match (self.try_each(nodes, request).await?, error) {
+                (
+                    Outcome::NothingToSend | Outcome::Refused(Refusal { error: None, .. }),
+                    Some(it),
+                )
+                | (Outcome::Refused(it), _) => it,
+                (outcome, _) => return Ok(outcome),
+            };
             if !self.run.may_retry(&mut retries, &refusal.describe()).await? {
-                return Ok(outcome);
+                return Ok(Outcome::Refused(refusal));
             }
+            last = Some(refusal);
         }
     }
 
@@ -288,17 +272,22 @@ impl Probes<'_, '_> {
     async fn try_each(&mut self, nodes: &[Node], request: Request<'_>) -> Result<Outcome> {
         let mut refusals = Vec::new();
         for node @ (name, _) in nodes {
-            let (invocation, kind) = match request {
-                Request::Repeat(read) => (Some(read.clone()), &OperationKind::Read),
-                Request::Draw(kind) => (self.draws.next_of(kind), kind),
+            let invocation = match request {
+                Request::Repeat(read) => Some(read.clone()),
+                Request::Draw(kind) => self.draws.next_of(kind),
+                Request::Function(function) => self.draw_function(node, function).await?,
             };
             let Some(invocation) = invocation else { break };
             let completion = self.client.send(node, &invocation).await?;
-            if matches!(request, Request::Draw(_)) {
+            if !matches!(request, Request::Repeat(_)) {
                 self.draws.report(&invocation, completion.clone());
             }
+            let is_evidence = |reply: &Value| match request {
+                Request::Function(_) => shows_function(&*self.workload, &invocation.f, reply),
+                _ => request.kind().is_shown_by(&invocation.f, reply),
+            };
             let error = match completion {
-                Completion::Ok(reply, _) if kind.is_shown_by(&invocation.f, &reply) => {
+                Completion::Ok(reply, _) if is_evidence(&reply) => {
                     return Ok(Outcome::ServedBy(name.clone()));
                 }
                 Completion::Ok(..) => None,

@@ -14,12 +14,13 @@ use super::service_probe::repeatable;
 use super::workload_history::WorkloadHistory;
 use crate::plan::targets::Capability;
 use crate::run::final_phase::needs_all_replicas;
+use crate::run::local_reads::NOT_SUPPORTED;
 use crate::run::seat::Node;
 use crate::run::{Conductor, owned};
 
 /// The beginnings of errors that no wait changes: the node has no copy of the key, or the subprocess
 /// client does not support the operation.
-const PERMANENT: [&str; 2] = ["NOTREPLICA", "error 10:"];
+const PERMANENT: [&str; 2] = ["NOTREPLICA", NOT_SUPPORTED];
 
 impl Conductor<'_> {
     /// Waits until the nodes that the final reads need answer them, for at most `timeouts.recovery`.
@@ -52,7 +53,7 @@ impl Conductor<'_> {
     async fn await_success(&mut self, index: usize, kind: &OperationKind) -> Result<()> {
         let mut draws = Draws::new(self.plan, index, Some(self.generators[index].clone()));
         let mut client = self.probe_client(self.clients.connector(&*self.clients.workloads[index]));
-        client.recorder = Some(self.recorder.clone());
+        client.is_recording = true;
         let (placed, others) = self.members_by_placement(&self.plan.suite.workloads[index]);
         let has_leader = self.plan.suite.cluster.supports(Capability::Leader);
         let mut retries = self.retries();
@@ -82,8 +83,16 @@ impl Conductor<'_> {
         let mut reads = workload.final_reads(&owned(&history.keys(workload.keyspace())));
         reads.truncate(1);
         if needs_all_replicas(workload) && reads.iter().any(|it| it.f == Function::ReadReplica) {
-            for node in self.members().into_iter().filter(|(name, _)| !serving.contains(&**name)) {
-                self.await_any_answer(workload, &[node], &reads).await?;
+            let (ready, silent): (Vec<_>, Vec<_>) =
+                self.members().into_iter().partition(|(name, _)| serving.contains(&**name));
+            if !silent.is_empty() && !self.clients.driver.is_direct() {
+                // This shows whether the client has local reads. Without them, one node is enough.
+                self.await_any_answer(workload, &[ready, silent.clone()].concat(), &reads).await?;
+            }
+            for node in silent {
+                if !self.clients.lacks_local_reads(workload) {
+                    self.await_any_answer(workload, &[node], &reads).await?;
+                }
             }
         } else if serving.is_empty() {
             reads.extend(workload.final_transactions(history).into_iter().take(1));

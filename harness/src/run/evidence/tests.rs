@@ -12,15 +12,16 @@ faults: [kill: { at: 0s, lasting: 1s }]
 phases: { warm-up: 1s, faults: 2s, recovery: 1s, quiesce: 1s }
 ";
 
-/// Returns the finding on a history in which `write` succeeds, `write!` fails, `cas?` answers false,
-/// `[` and `]` enclose a fault, and `probe` is the final probe of an update.
-fn assess_steps(suite: &str, steps: &str) -> Finding {
+/// Returns a history in which `write` succeeds, `write!` fails, `cas?` answers false, `read@n2` goes to
+/// n2, `[` and `]` enclose a fault, and `probe` is the final probe of an update.
+pub(super) fn history_of(steps: &str) -> History {
     let nemesis = |f, value| json!({"process": "nemesis", "type": "info", "f": f, "value": value});
     let events = steps.split(' ').flat_map(|step| {
+        let (step, node) = step.split_once('@').unwrap_or((step, "n1"));
         let f = step.trim_end_matches(['!', '?']);
         let error = step.ends_with('!').then_some("disk is gone");
         let client = |kind, value, error: Option<&str>| {
-            json!({"process": 0, "type": kind, "f": f, "key": "register:0", "node": "n1", "value": value, "error": error})
+            json!({"process": 0, "type": kind, "f": f, "key": "register:0", "node": node, "value": value, "error": error})
         };
         let argument = if f == "cas" { json!([1, 2]) } else { json!(1) };
         let reply = if step.ends_with('?') { json!(false) } else { argument.clone() };
@@ -37,7 +38,11 @@ fn assess_steps(suite: &str, steps: &str) -> Finding {
         event["time"] = json!(time);
         event
     });
-    let history = History::parse(lines.join("\n").as_bytes()).unwrap();
+    History::parse(lines.join("\n").as_bytes()).unwrap()
+}
+
+fn assess_steps(suite: &str, steps: &str) -> Finding {
+    let history = history_of(steps);
     let plan = Plan::resolve(Suite::parse("suite.yaml", suite).unwrap(), 1);
     assess(&plan, &history).into_iter().find(|it| it.checker == "evidence").unwrap()
 }

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use checker::{History, Operation};
-use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 use workloads::{OperationKind, Workload};
 
@@ -173,34 +172,6 @@ impl<'h> WorkloadHistory<'h> {
     /// Whether `node` has ever served this workload.
     pub(in crate::run) fn was_served_by(&self, node: &str) -> bool {
         self.successes().any(|it| it.node() == node)
-    }
-
-    /// Returns the nodes that served `kind` side by side before the faults. Where only a leader serves
-    /// there are none, and a node that refuses later may just be a follower.
-    pub(in crate::run) fn peers(&self, kind: &OperationKind) -> BTreeSet<&str> {
-        // Reads may be too rare to tell, and a node that takes updates takes reads unless it refuses one.
-        let counts = |it: &&Attempt<'_>| it.kind == *kind || *kind == OperationKind::Read;
-        let answers = self.attempts.iter().filter(counts);
-        let answers = answers.filter(|it| it.operation.is_ok() && self.is_before_faults(it));
-        // Successive leaders have one turn each.
-        let alternating: BTreeSet<_> = answers.map(Attempt::node).dedup().duplicates().collect();
-        let mut peers = &alternating - &self.selective_nodes(kind);
-        let latest = |node| self.before_faults(kind).rfind(|it| it.node() == node);
-        peers.retain(|node| latest(*node).is_none_or(|it| it.operation.is_ok()));
-        if peers.len() > 1 { peers } else { BTreeSet::new() }
-    }
-
-    /// Returns the nodes that served `kind` and then refused it, without any fault.
-    pub(super) fn selective_nodes(&self, kind: &OperationKind) -> BTreeSet<&str> {
-        let (mut serving, mut refusing) = (BTreeSet::new(), BTreeSet::new());
-        for attempt in self.before_faults(kind) {
-            if attempt.operation.is_ok() {
-                serving.insert(attempt.node());
-            } else if serving.contains(attempt.node()) {
-                refusing.insert(attempt.node());
-            }
-        }
-        refusing
     }
 
     /// Describes an operation that only failed, on one key or on all, while updates succeeded again after the faults.

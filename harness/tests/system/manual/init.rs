@@ -40,7 +40,8 @@ fn a_failed_build_ends_the_run_without_a_verdict() {
     assert_has(&here.schism("run built.yaml", 255).err, "42 errors");
 }
 
-/// Runs the project as generated, and then with the tutorial's server, whose bug the client must expose.
+/// Runs the project as generated, with the tutorial's bug, and with a server that answers some reads
+/// with errors or with junk.
 fn assert_project_works(language: &str, compiler: &str) {
     require::target(&["python3", compiler]);
     let here = Workspace::new();
@@ -51,6 +52,17 @@ fn assert_project_works(language: &str, compiler: &str) {
     here.schism("init buggy --tutorial", 0);
     here.write("server.py", &here.read("buggy/server.py"));
     assert_has(&run(1).out, "stale read");
+
+    let suite = here.read("suite.yaml").replace("faults: 6s", "faults: 0s");
+    here.write("suite.yaml", suite.split_once("\nfaults:").unwrap().0);
+    let server = here.read("server.py");
+    let serve = "def serve(request: str) -> str:";
+    for (replies, code) in [("['UNKNOWN', 'ERR busy', '']", 0), ("['7#junk']", 1)] {
+        let patch =
+            format!("{serve}\n    if request.startswith('GET') and replies: return replies.pop()");
+        here.write("server.py", &server.replace(serve, &format!("replies = {replies}\n{patch}")));
+        assert_eq!(run(code).out.contains("corrupt value"), code == 1);
+    }
 }
 
 #[test]

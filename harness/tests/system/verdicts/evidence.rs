@@ -31,7 +31,7 @@ pub(super) fn workspace(suite: &Value) -> Workspace {
 
 /// Runs `suite`, and returns its output without line breaks.
 #[track_caller]
-fn run(suite: &Value, code: i32) -> String {
+pub(super) fn run(suite: &Value, code: i32) -> String {
     workspace(suite).schism("run suite.yaml --seed 1", code).out.split_whitespace().join(" ")
 }
 
@@ -114,17 +114,6 @@ fn crash_points_cuts_the_power_and_demands_recovery_by_default() {
     let output = workspace(&suite).schism("crash-points suite.yaml --depth 1", 1).out;
     assert_has(&output, "power loss");
     assert_has(&output, "OUTAGE");
-}
-
-#[test]
-#[ignore = "slow tier"]
-fn a_node_that_served_beside_another_must_recover() {
-    let mut suite = suite("queue", &["later:enqueue:inf"]);
-    (suite["cluster"]["nodes"], suite["must-recover"]) = (json!(2), json!(true));
-    (suite["timeouts"], suite["phases"]["warm-up"]) = (json!({"recovery": "1s"}), json!("3s"));
-    let load = &mut suite["workloads"][0];
-    (load["clients"], load["placement"]) = (json!(2), json!("per-node"));
-    assert_has(&run(&suite, 1), "every update through n1 failed");
 }
 
 #[test]

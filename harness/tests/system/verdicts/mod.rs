@@ -4,6 +4,7 @@ mod agreement;
 mod calibration;
 mod evidence;
 pub(crate) mod own_checkers;
+mod recovery;
 mod servers;
 mod templates;
 

@@ -6,7 +6,9 @@
 start, and `later:...` after a restart. With `forgets`, a restart loses all data. With
 `needs-config`, it needs a file that the first start wrote without an fsync. Its errors are
 indeterminate with `vague`, and ask for a new connection with `redirects`. With `writes-once`, it
-refuses to overwrite a register. With `hides`, the first dequeue finds the queue empty.
+refuses to overwrite a register. With `hides`, the first dequeue finds the queue empty. With
+`drops-writes`, it acknowledges writes after a restart and ignores them. With `no-local-reads`, it
+does not support `read_replica`. With `corrupts`, the first write after a `read_replica` gets junk.
 """
 
 import json
@@ -30,6 +32,7 @@ if "needs-config" in habits:
 lines = [] if "forgets" in habits else log_path.read_text().split("\n")[:-1]
 values = dict(json.loads(line) for line in lines)
 mutex, first_request = threading.Lock(), []
+seen: set[str] = set()
 
 
 def is_refused(operation):
@@ -41,10 +44,22 @@ def is_refused(operation):
 
 def serve(request):
     operation, key = request["type"], request["key"]
+    seen.add(operation)
+    if "no-local-reads" in habits and operation == "read_replica":
+        return {"type": "error", "code": 10}
+    if "corrupts" in habits and operation == "write" and "read_replica" in seen:
+        habits.remove("corrupts")
+        return {"type": "error", "corrupt": True, "text": "#junk"}
     if is_refused(operation) or ("writes-once" in habits and operation == "write" and key in values):
         return {"type": "error", "code": 13 if "vague" in habits else 11, "text": "OUTAGE", "reconnect": "redirects" in habits}
     result = old = values.get(key)
     match operation:
+        case "write" if "drops-writes" in habits and life == "later":
+            pass
+        case "cas" if old != request["from"]:
+            return {"type": "error", "code": 22}
+        case "cas":
+            values[key] = request["to"]
         case "write":
             values[key] = request["value"]
         case "add" | "enqueue":

@@ -1,0 +1,233 @@
+//! Follows which nodes serve which operations, before the first fault and since the last.
+//!
+//! It observes events as they are recorded, so it can be asked while the clients work. It decides
+//! what a run waits for and probes; the verdict depends only on the history.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use checker::{Event, Function, Kind, Process, Value};
+use workloads::{Datatype, OperationKind, Workload};
+
+use super::workload_history::{is_in, is_test_command};
+use crate::run::recorder::{Observer, Recorder};
+
+/// A node with fewer successes for each refusal may serve only the keys that it leads.
+const SUCCESSES_PER_REFUSAL_MIN: u64 = 8;
+
+/// The service that each workload of a run has got.
+pub(in crate::run) struct ServiceLog(Arc<Mutex<Vec<Service>>>);
+
+/// The service that one workload has got. Times are nanoseconds since the run began.
+#[derive(Clone)]
+pub(in crate::run) struct Service {
+    workload: Arc<dyn Workload>,
+    has_faults: bool,
+    /// When the last fault ended.
+    pub(super) healed: u64,
+    /// All operations that have a kind.
+    pub(super) all: Series,
+    /// Reads, updates, and each function as [`OperationKind::Named`].
+    pub(super) by_kind: BTreeMap<OperationKind, Series>,
+    /// The kinds of the operations in flight, except those that began before the last fault ended.
+    in_flight: BTreeMap<Process, Option<OperationKind>>,
+}
+
+/// The operations of one kind.
+#[derive(Clone, Default)]
+pub(super) struct Series {
+    pub(super) cluster: Resumption,
+    nodes: BTreeMap<String, NodeService>,
+    last_server: String,
+}
+
+/// What one node did before the faults, and since.
+#[derive(Clone, Default)]
+struct NodeService {
+    successes: u64,
+    /// Successes that did not follow one of its own. Successive leaders have one turn each.
+    turns: u64,
+    /// Errors after its first success.
+    refusals: u64,
+    has_refused_last: bool,
+    resumption: Resumption,
+}
+
+/// The operations that began after the last fault.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Resumption {
+    pub(super) first_attempt: Option<u64>,
+    pub(super) first_success: Option<u64>,
+    pub(super) last_event: Option<u64>,
+    /// Whether the latest completion is a success.
+    pub(super) is_serving: bool,
+}
+
+impl ServiceLog {
+    pub(in crate::run) fn new(workloads: &[Arc<dyn Workload>]) -> ServiceLog {
+        ServiceLog(Arc::new(Mutex::new(workloads.iter().cloned().map(Service::new).collect())))
+    }
+
+    /// Observes all further events.
+    pub(in crate::run) fn follow(&self, recorder: &Recorder) {
+        recorder.observe(Arc::<Mutex<Vec<Service>>>::downgrade(&self.0));
+    }
+
+    /// Returns a snapshot. *Panics* if `workload` is not one of the run.
+    pub(in crate::run) fn of(&self, workload: &dyn Workload) -> Service {
+        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let service = all.iter().find(|it| it.workload.keyspace() == workload.keyspace());
+        service.expect("every workload is observed").clone()
+    }
+}
+
+impl Observer for Vec<Service> {
+    fn observe(&mut self, event: &Event) {
+        for service in self {
+            service.observe(event);
+        }
+    }
+}
+
+impl Service {
+    pub(super) fn new(workload: Arc<dyn Workload>) -> Service {
+        Service {
+            workload,
+            has_faults: false,
+            healed: 0,
+            all: Series::default(),
+            by_kind: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn observe(&mut self, event: &Event) {
+        match (event.process, event.f.name(), &event.key) {
+            (Process::Nemesis, "begin", _) => self.has_faults = true,
+            (Process::Nemesis, "end", _) => self.restart_at(event.time),
+            (_, _, Some(key))
+                if is_in(self.workload.keyspace(), key) && event.f != Function::ReadReplica =>
+            {
+                self.observe_operation(key, event);
+            }
+            _ => {}
+        }
+    }
+
+    fn restart_at(&mut self, healed: u64) {
+        self.healed = healed;
+        self.in_flight.clear();
+        for series in self.by_kind.values_mut().chain([&mut self.all]) {
+            series.cluster = Resumption::default();
+            series.nodes.values_mut().for_each(|it| it.resumption = Resumption::default());
+        }
+    }
+
+    fn observe_operation(&mut self, key: &str, event: &Event) {
+        let kind = if event.kind == Kind::Invoke {
+            let kind = self.workload.classify(&event.f, key, &event.value);
+            // A test command chooses its nodes, and checks its results itself.
+            if kind.as_ref().is_some_and(is_test_command) {
+                return;
+            }
+            self.in_flight.insert(event.process, kind.clone());
+            kind
+        } else {
+            let Some(kind) = self.in_flight.remove(&event.process) else { return };
+            kind
+        };
+        if kind.is_some() {
+            self.all.observe(event, self.has_faults);
+        }
+        if event.kind == Kind::Ok && !shows_function(&*self.workload, &event.f, &event.value) {
+            return;
+        }
+        let function = OperationKind::Named(event.f.name().to_owned());
+        for kind in kind.filter(|it| *it != function).into_iter().chain([function]) {
+            self.by_kind.entry(kind).or_default().observe(event, self.has_faults);
+        }
+    }
+
+    /// Returns the kinds and functions that worked before the faults, and so must work after them.
+    pub(super) fn required(&self) -> impl Iterator<Item = (&OperationKind, &Series)> {
+        self.by_kind.iter().filter(|(kind, series)| {
+            series.nodes.values().any(|it| it.successes > 0) && !self.is_refused_by_design(kind)
+        })
+    }
+
+    /// Whether `kind` is a custom operation that the healthy server both served and refused.
+    pub(super) fn is_refused_by_design(&self, kind: &OperationKind) -> bool {
+        let has_refusals = |series: &Series| series.nodes.values().any(|it| it.refusals > 0);
+        self.workload.datatype() == Datatype::Custom
+            && self.by_kind.get(kind).is_some_and(has_refusals)
+    }
+
+    /// Returns the nodes that served `kind` side by side before the faults. Where only a leader serves
+    /// there are none, and a node that refuses later may just be a follower.
+    pub(in crate::run) fn peers(&self, kind: &OperationKind) -> BTreeSet<&str> {
+        let series = self.by_kind.get(kind);
+        // Reads may be too rare to tell, and a node that takes updates takes reads unless it refuses one.
+        let turns = if *kind == OperationKind::Read { Some(&self.all) } else { series };
+        turns.map(|it| it.peers(series)).unwrap_or_default()
+    }
+}
+
+impl Series {
+    fn observe(&mut self, event: &Event, has_faults: bool) {
+        let Some(name) = &event.node else { return };
+        let node = self.nodes.entry(name.clone()).or_default();
+        self.cluster.observe(event);
+        node.resumption.observe(event);
+        if has_faults || event.kind == Kind::Invoke {
+            return;
+        }
+        node.has_refused_last = event.kind != Kind::Ok;
+        if node.has_refused_last {
+            node.refusals += u64::from(node.successes > 0);
+        } else {
+            node.successes += 1;
+            node.turns += u64::from(self.last_server != *name);
+            self.last_server.clone_from(name);
+        }
+    }
+
+    /// Returns the nodes that took turns in this series, and seldom refused an operation of `refusals`.
+    pub(super) fn peers(&self, refusals: Option<&Series>) -> BTreeSet<&str> {
+        let is_reliable = |name: &str| {
+            refusals.and_then(|it| it.nodes.get(name)).is_none_or(|node| {
+                !node.has_refused_last
+                    && node.successes >= node.refusals * SUCCESSES_PER_REFUSAL_MIN
+            })
+        };
+        let peers = self.nodes.iter().filter(|(name, node)| node.turns > 1 && is_reliable(name));
+        let peers: BTreeSet<_> = peers.map(|(name, _)| name.as_str()).collect();
+        if peers.len() > 1 { peers } else { BTreeSet::new() }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.nodes.is_empty()
+    }
+
+    pub(super) fn through(&self, node: &str) -> Resumption {
+        self.nodes.get(node).map(|it| it.resumption).unwrap_or_default()
+    }
+}
+
+impl Resumption {
+    fn observe(&mut self, event: &Event) {
+        self.first_attempt.get_or_insert(event.time);
+        self.last_event = Some(event.time);
+        if event.kind != Kind::Invoke {
+            self.is_serving = event.kind == Kind::Ok;
+        }
+        if self.is_serving {
+            self.first_success.get_or_insert(event.time);
+        }
+    }
+}
+
+/// Whether `reply` shows that the function `f` works. A mismatch does not show that a compare-and-set
+/// can write, but a custom workload may have no way to produce a match.
+pub(super) fn shows_function(workload: &dyn Workload, f: &Function, reply: &Value) -> bool {
+    *f != Function::Cas || *reply != Value::Bool(false) || workload.datatype() == Datatype::Custom
+}

@@ -1,0 +1,106 @@
+//! Sends ordinary reads in the place of replica reads that a client does not support.
+//!
+//! Their results can show a lost write, but not that replicas agree, so `convergence` is not checked.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::Duration;
+
+use anyhow::Result;
+use checker::{Function, History};
+use serde_json::json;
+use workloads::{BoxFuture, BrokenClient, Client, Completion, Connector, Invocation};
+
+use super::nemesis::Nemesis;
+
+/// The beginning of the error with which a client declines an operation that it does not support.
+pub(super) const NOT_SUPPORTED: &str = "error 10:";
+/// Marks a result in the history as no local copy.
+const VERSION: &str = "INFERRED from an ordinary read";
+/// The field of the event `limits` that names a keyspace without replica reads.
+const FIELD: &str = "no local reads";
+
+/// What the replies to one workload's replica reads have shown.
+#[derive(Default)]
+pub(super) struct LocalReads {
+    was_declined: AtomicBool,
+    /// If only some nodes decline, the others must still be compared.
+    was_answered: AtomicBool,
+}
+
+impl LocalReads {
+    pub(super) fn are_unsupported(&self) -> bool {
+        self.was_declined.load(Relaxed) && !self.was_answered.load(Relaxed)
+    }
+}
+
+/// Records that the client of `keyspace` has no replica reads.
+pub(super) fn record_unsupported(nemesis: &Nemesis, keyspace: &str) -> Result<()> {
+    let gap = format!("{keyspace}: convergence, because the client has no local reads");
+    nemesis.event("limits", &json!({FIELD: keyspace, "not checked": [gap]}))
+}
+
+/// Returns the keyspaces for which [`record_unsupported`] was called.
+pub(super) fn unsupported_keyspaces(history: &History) -> Vec<&str> {
+    history.notes("limits").filter_map(|it| it.get(FIELD)?.as_str()).collect()
+}
+
+/// A connector or a client that falls back to ordinary reads.
+pub(super) struct Fallback<T> {
+    pub(super) inner: T,
+    pub(super) local_reads: Arc<LocalReads>,
+}
+
+impl Connector for Fallback<Arc<dyn Connector>> {
+    fn connect(
+        &self,
+        address: SocketAddr,
+        timeout: Duration,
+    ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
+        Box::pin(async move {
+            let inner = self.inner.connect(address, timeout).await?;
+            Ok(Box::new(Fallback { inner, local_reads: Arc::clone(&self.local_reads) }) as _)
+        })
+    }
+}
+
+impl Fallback<Box<dyn Client>> {
+    async fn read_replica(&mut self, invocation: &Invocation) -> Completion {
+        let completion = self.inner.invoke(invocation).await;
+        let is_declined =
+            matches!(&completion, Completion::Fail(it) if it.starts_with(NOT_SUPPORTED));
+        self.local_reads.was_declined.fetch_or(is_declined, Relaxed);
+        self.local_reads.was_answered.fetch_or(matches!(completion, Completion::Ok(..)), Relaxed);
+        if !is_declined || !self.local_reads.are_unsupported() || !self.inner.is_usable() {
+            return completion;
+        }
+        match self.inner.invoke(&Invocation { f: Function::Read, ..invocation.clone() }).await {
+            Completion::Ok(value, _) => Completion::Ok(value, Some(VERSION.to_owned())),
+            failure => failure,
+        }
+    }
+}
+
+impl Client for Fallback<Box<dyn Client>> {
+    fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> BoxFuture<'a, Completion> {
+        if invocation.f == Function::ReadReplica {
+            Box::pin(self.read_replica(invocation))
+        } else {
+            self.inner.invoke(invocation)
+        }
+    }
+
+    fn broken(&self) -> Option<&BrokenClient> {
+        self.inner.broken()
+    }
+
+    fn is_read_only(&self) -> bool {
+        self.inner.is_read_only()
+    }
+
+    fn is_usable(&self) -> bool {
+        self.inner.is_usable()
+    }
+}

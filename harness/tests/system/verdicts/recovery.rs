@@ -1,0 +1,76 @@
+//! Tests what a run demands of a cluster after its faults, and what clients can report, with `outages.py`.
+
+use serde_json::{Value, json};
+
+use super::evidence::{run, suite};
+use crate::workspace::assert_has;
+
+/// Gives `suite` a second node, and a client on each.
+fn with_two_nodes(mut suite: Value) -> Value {
+    suite["cluster"]["nodes"] = json!(2);
+    suite["workloads"][0]["clients"] = json!(2);
+    suite["workloads"][0]["placement"] = json!("per-node");
+    suite
+}
+
+/// Expects `missing` in an unknown verdict, and `outage` in an invalid one under `must-recover`.
+fn assert_outage(mut suite: Value, missing: &str, outage: &str) {
+    suite["phases"]["warm-up"] = json!("3s");
+    suite["timeouts"] = json!({"recovery": "2s"});
+    assert_has(&run(&suite, 2), missing);
+    suite["must-recover"] = json!(true);
+    assert_has(&run(&suite, 1), outage);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn writes_are_checked_after_an_outage_that_outlasts_the_recovery_phase() {
+    for (habit, code) in [("keeps-writes", 0), ("drops-writes", 1)] {
+        let mut suite = suite("register", &["later:write:3", habit]);
+        suite["phases"]["recovery"] = json!("500ms");
+        assert_eq!(run(&suite, code).contains("lost acknowledged write"), code == 1);
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_function_that_worked_must_work_again() {
+    let broken = suite("cas-register", &["later:cas:inf"]);
+    assert_outage(
+        broken,
+        "no `cas` succeeded after the last fault",
+        "every `cas` through n1 failed",
+    );
+    let mut slow = suite("cas-register", &["later:cas:3"]);
+    slow["must-recover"] = json!(true);
+    run(&slow, 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_node_that_served_beside_another_must_recover() {
+    let broken = with_two_nodes(suite("queue", &["later:enqueue:inf"]));
+    assert_outage(broken, "no update through n1 succeeded", "every update through n1 failed");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn without_local_reads_convergence_is_not_checked_but_a_loss_is_found() {
+    let follower = "first:read|add:{{ 0 if number == 1 else 'inf' }}";
+    for (memory, code) in [("remembers", 0), ("forgets", 1)] {
+        let mut suite = with_two_nodes(suite("set", &[follower, "no-local-reads", memory]));
+        suite["cluster"]["target"]["leader"] = json!({"command": ["test", "{{node}}", "=", "n1"]});
+        let output = run(&suite, code);
+        assert_has(&output, "set: convergence, because the client has no local reads");
+        assert_has(&output, "Exercised: no leader change");
+        assert_eq!(output.contains("Invalid lost-writes"), code == 1, "{output}");
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_corrupt_value_is_a_violation_even_if_only_a_probe_sees_it() {
+    let output = run(&suite("register", &["corrupts"]), 1);
+    assert_has(&output, "corrupt value of register:");
+    assert_has(&output, "#junk");
+}
