@@ -19,6 +19,8 @@ workloads:
     rate: 200
 
 phases: { warm-up: 200ms, faults: 500ms, recovery: 2s, quiesce: 20s }
+# With the bug, the final probes would wait out the whole minute.
+timeouts: { recovery: 5s }
 
 faults:
   - clock: { skews: [{ offset: { by: 60s } }], at: 0s, lasting: 500ms }

@@ -21,6 +21,9 @@ pub struct Exercised {
     pub sent_during_faults: u64,
     /// Those of them that succeeded before all faults were healed.
     pub ok_during_faults: u64,
+    /// False if test programs chose their own nodes, or no operation was recorded. The lists of nodes
+    /// are then empty.
+    pub traffic_observed: bool,
     /// Nodes to which no client sent an operation.
     pub nodes_without_traffic: Vec<String>,
     /// Nodes that got operations, none of which succeeded.
@@ -47,7 +50,9 @@ impl Exercised {
                 exercised.ok_during_faults += u64::from(operation.is_ok() && is_in_time);
             }
         }
-        for node in nodes {
+        let has_programs = history.operations().iter().any(|it| it.f.name() == "run");
+        exercised.traffic_observed = !has_programs && !has_served.is_empty();
+        for node in nodes.iter().filter(|_| exercised.traffic_observed) {
             match has_served.get(&Some(node.as_str())) {
                 None => exercised.nodes_without_traffic.push(node.clone()),
                 Some(false) => exercised.nodes_without_success.push(node.clone()),
@@ -60,6 +65,7 @@ impl Exercised {
     /// Returns what two runs of a suite have exercised together.
     pub(crate) fn merge(mut self, other: Exercised) -> Exercised {
         self.leader_changes = self.leader_changes.into_iter().chain(other.leader_changes).sum1();
+        self.traffic_observed &= other.traffic_observed;
         self.sent_during_faults += other.sent_during_faults;
         self.ok_during_faults += other.ok_during_faults;
         let got_traffic = |node: &mut String| !other.nodes_without_traffic.contains(node);
@@ -104,7 +110,9 @@ impl fmt::Display for Exercised {
             let sent = counted(self.sent_during_faults, "operation");
             write!(f, "{} of {sent} succeeded during faults", count(self.ok_during_faults))?;
         }
-        if self.nodes_without_traffic.is_empty() {
+        if !self.traffic_observed {
+            f.write_str(" · traffic by node was not observed")?;
+        } else if self.nodes_without_traffic.is_empty() {
             f.write_str(" · every node got traffic")?;
         } else {
             write!(f, " · no traffic to {}", self.nodes_without_traffic.join(", "))?;
