@@ -83,11 +83,12 @@ impl Conductor<'_> {
         let mut reads = workload.final_reads(&owned(&history.keys(workload.keyspace())));
         reads.truncate(1);
         if needs_all_replicas(workload) && reads.iter().any(|it| it.f == Function::ReadReplica) {
-            let (ready, silent): (Vec<_>, Vec<_>) =
+            let (answering, silent): (Vec<_>, Vec<_>) =
                 self.members().into_iter().partition(|(name, _)| serving.contains(&**name));
             if !silent.is_empty() && !self.clients.driver.is_direct() {
                 // This shows whether the client has local reads. Without them, one node is enough.
-                self.await_any_answer(workload, &[ready, silent.clone()].concat(), &reads).await?;
+                self.await_any_answer(workload, &[answering, silent.clone()].concat(), &reads)
+                    .await?;
             }
             for node in silent {
                 if !self.clients.lacks_local_reads(workload) {
