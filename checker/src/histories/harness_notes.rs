@@ -10,9 +10,11 @@ use crate::event::{Event, Function, Value};
 const NAMES: &[&str] = &[
     "arrivals",
     "assertions",
+    "corrupt-value",
     "crash",
     "failover",
     "followers",
+    "leaders",
     "limits",
     "marks",
     "phase",
