@@ -5,7 +5,7 @@
 
 use std::cell::LazyCell;
 
-use hashbrown::HashSet;
+use hashbrown::{HashMap, HashSet};
 
 use crate::event::Function;
 use crate::ledger::{Datum, Entry, Ledger};
@@ -42,13 +42,32 @@ pub(crate) fn optional_results(ledger: &Ledger) -> Vec<u32> {
             ledger.entries().iter().filter(|it| returns_number(ledger, it, &Function::Read));
         reads.map(|read| read.key).collect::<HashSet<_>>()
     });
+    let cas_echoes = LazyCell::new(|| keys_with_cas_echoes(ledger));
     let optional = (0..).zip(ledger.entries()).filter(|(_, entry)| {
         // The updates of watched keys return revisions.
         has_result(ledger, entry)
             && is_optional(ledger, entry, || registers.contains(&entry.key))
+            && !(*ledger.function(entry) == Function::Cas && cas_echoes.contains(ledger.key(entry)))
             && !watched.contains(&keyspace(entry))
     });
     optional.map(|(number, _)| number).collect()
+}
+
+/// Returns the keys on which all results of `cas` repeat the old value, or all the new one.
+fn keys_with_cas_echoes(ledger: &Ledger) -> HashSet<&str> {
+    let mut repeated = HashMap::new();
+    for entry in ledger.entries() {
+        if *ledger.function(entry) == Function::Cas
+            && has_result(ledger, entry)
+            && !ledger.was_declined(entry)
+        {
+            let operands = ledger.words().members(entry.argument).unwrap_or_default();
+            let [old, new] = repeated.entry(ledger.key(entry)).or_insert([true; 2]);
+            *old &= operands.first() == Some(&entry.reply);
+            *new &= operands.last() == Some(&entry.reply);
+        }
+    }
+    repeated.into_iter().filter_map(|(key, [old, new])| (old || new).then_some(key)).collect()
 }
 
 /// The match is exhaustive, so that a new operation must be classified.
@@ -60,11 +79,7 @@ fn is_optional(ledger: &Ledger, entry: &Entry, is_register: impl Fn() -> bool) -
                 || ledger.field_names(entry.reply).next().is_some()
                 || is_register()
         }
-        Function::Cas => {
-            let old_and_new = ledger.words().members(entry.argument).unwrap_or_default();
-            !ledger.was_declined(entry) && !old_and_new.contains(&entry.reply)
-        }
-        Function::Acquire | Function::Release => !ledger.was_declined(entry),
+        Function::Cas | Function::Acquire | Function::Release => !ledger.was_declined(entry),
         Function::Add | Function::Remove | Function::Append | Function::Enqueue => true,
         // A client may choose the transfer itself, and record it only in the completion.
         Function::Transfer => !entry.argument.is_nil(),

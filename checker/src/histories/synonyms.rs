@@ -3,20 +3,22 @@
 //! Parsers keep these names, because custom models use them too. Some tests also pass a key as the
 //! argument of `inc` or `lock`, so a key is translated only if all its operations fit.
 
+use hashbrown::HashMap;
+
 use crate::event::Function;
 use crate::histories::results::has_result;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger};
 
+const INCREMENTS: [&str; 3] = ["increment", "incr", "inc"];
 const DECREMENTS: [&str; 3] = ["decrement", "decr", "dec"];
 
 /// Returns the operation for which `name` is a synonym.
 pub(crate) fn standard_function(name: &str) -> Option<Function> {
     match name {
-        "increment" | "incr" | "inc" => Some(Function::Add),
         "lock" => Some(Function::Acquire),
         "unlock" => Some(Function::Release),
-        _ => DECREMENTS.contains(&name).then_some(Function::Add),
+        _ => (INCREMENTS.contains(&name) || DECREMENTS.contains(&name)).then_some(Function::Add),
     }
 }
 
@@ -28,6 +30,7 @@ pub(super) fn translate(ledger: &mut Ledger) {
         let entries = || key.entries.iter().map(|number| ledger.entry(*number));
         let first_argument = entries().map(|entry| entry.argument).find(|value| !value.is_nil());
         if entries().all(|entry| fits_counter(ledger, entry))
+            && !counts_per_argument(ledger, &key.entries)
             || entries().all(|entry| fits_lock(ledger, entry, first_argument))
         {
             let only_echoes = entries()
@@ -49,6 +52,26 @@ fn fits_counter(ledger: &Ledger, entry: &Entry) -> bool {
     let is_add = *f == Function::Add || standard_function(f.name()) == Some(Function::Add);
     (is_add && has_clear_amount || *f == Function::Read && entry.argument.is_nil())
         && !matches!(entry.replied(), Some(Datum::List(_)))
+}
+
+/// Whether the arguments seem to be keys: no result exceeds the number of calls with its argument.
+fn counts_per_argument(ledger: &Ledger, numbers: &[u32]) -> bool {
+    let entries = || numbers.iter().map(|number| ledger.entry(*number));
+    let mut calls = HashMap::<_, i64>::new();
+    for entry in entries().filter(|entry| entry.may_have_happened()) {
+        if !INCREMENTS.contains(&ledger.function(entry).name())
+            || !matches!(entry.argument, Datum::Int(0..))
+        {
+            return false;
+        }
+        *calls.entry(entry.argument).or_default() += 1;
+    }
+    let acked = || entries().filter(|entry| entry.is_ok());
+    let is_count = |entry: &Entry| {
+        entry.reply.number().is_some_and(|count| (1..=calls[&entry.argument]).contains(&count))
+    };
+    acked().zip(acked().skip(1)).any(|(one, next)| one.argument != next.argument)
+        && acked().all(is_count)
 }
 
 /// Arguments that vary could name different locks, unless they name an owner.

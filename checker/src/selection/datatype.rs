@@ -5,6 +5,7 @@
 
 use super::counter::InferredCounter;
 use super::objects::{has_fencing_tokens, infer_properties};
+use super::queue::InferredQueue;
 use super::survey::{Optional, Strength, survey};
 use crate::checkers::objects::Report;
 use crate::checkers::{
@@ -154,17 +155,25 @@ impl Selector<'_> {
     }
 
     fn for_queue(&self, model: Taken) -> Box<dyn Checker> {
-        let is_drained = model == Taken::DrainedQueue
-            || self.hints.has_final_reads()
-            || Report::new(self.history).is_run();
-        let (required, other) = if is_drained {
-            (Promise::AtLeastOnce, self.costly(Promise::Linearizability).stronger())
+        let has_final_reads = self.hints.has_final_reads() || Report::new(self.history).is_run();
+        let is_drained = model == Taken::DrainedQueue || has_final_reads;
+        let required = if has_final_reads {
+            self.required(Promise::AtLeastOnce)
         } else {
-            (Promise::Linearizability, self.optional(Promise::AtLeastOnce))
+            Box::new(InferredQueue {
+                keyspace: self.keyspace.clone(),
+                at_least_once: is_drained.then(|| self.required(Promise::AtLeastOnce)),
+                search: self.required(Promise::Linearizability),
+            })
+        };
+        let other = if is_drained {
+            self.costly(Promise::Linearizability).stronger()
+        } else {
+            self.optional(Promise::AtLeastOnce)
         };
         let optional =
             vec![self.optional(Promise::AtMostOnce), self.optional(Promise::Fifo), other];
-        survey(self.required(required), optional)
+        survey(required, optional)
     }
 
     fn for_grow_only_set(&self) -> Box<dyn Checker> {

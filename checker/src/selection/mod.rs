@@ -3,6 +3,7 @@
 mod counter;
 mod datatype;
 mod objects;
+mod queue;
 mod survey;
 mod unchecked;
 

@@ -1,5 +1,7 @@
 //! Recognizes the datatypes that no linearizability model describes.
 
+use hashbrown::HashSet;
+
 use crate::checkers::objects::{lock, log, watch};
 use crate::event::Function;
 use crate::histories::results::returns_number;
@@ -59,9 +61,16 @@ pub(super) fn infer_properties(ledger: &Ledger, keyspace: &Keyspace) -> &'static
 /// Whether the acquires of locks without leases return numbers that are neither a status code nor
 /// the client's own number.
 pub(super) fn has_fencing_tokens(ledger: &Ledger, keyspace: &Keyspace) -> bool {
+    let entries = ledger.entries().iter().filter(|entry| keyspace.covers(ledger.key(entry)));
+    let results = entries.filter(|entry| returns_number(ledger, entry, &Function::Acquire));
+    let keys: HashSet<_> = results.map(|entry| entry.key).collect();
+    // On these keys, a number that equals the argument is no echo either.
     let grants = || {
-        let entries = ledger.entries().iter().filter(|entry| keyspace.covers(ledger.key(entry)));
-        entries.filter(|entry| returns_number(ledger, entry, &Function::Acquire))
+        ledger.entries().iter().filter(|entry| {
+            keys.contains(&entry.key)
+                && *ledger.function(entry) == Function::Acquire
+                && entry.replied().is_some_and(|reply| ledger.is_number(reply))
+        })
     };
     let may_be_no_tokens = grants().all(|grant| matches!(grant.reply, Datum::Int(0 | 1)))
         || grants().all(|grant| grant.reply == Datum::Int(grant.process.into()));

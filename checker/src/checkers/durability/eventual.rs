@@ -70,6 +70,10 @@ fn check_key(report: &mut Report<'_>, key: &Key<'_>, has_counters: bool) -> Deci
         check_set(report, key)?;
     }
     let first = reads.first().ok_or("no answered read is marked as final (:final? true)")?;
+    let last = reads.iter().max_by_key(|read| read.entry.completed).unwrap_or(first);
+    if key.acts().any(|act| act.role == Role::Add && act.is_ok() && last.precedes(&act)) {
+        return Err("it has no final read after its last add".into());
+    }
     let result = |read: &Act<'_>| {
         let mut members = read.shown().to_vec();
         members.sort_unstable();

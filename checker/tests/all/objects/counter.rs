@@ -158,13 +158,31 @@ fn eventual_matches_its_oracle_and_simulator() {
         .test();
 }
 
+/// Whether results vary, and one of the first four or a majority is within the counter's bounds.
+fn resembles_totals(ops: &[Op<Call>], own: i64) -> bool {
+    let mut results = Vec::new();
+    for (index, op) in ops.iter().enumerate().filter(|(_, op)| op.is_ok()) {
+        let Call::Add(amount, Some(total)) = op.call else { continue };
+        let sums = possible_sums(&[&ops[..index], &ops[index + 1..]].concat(), op);
+        let found = total - own * amount;
+        results.push((
+            total,
+            sums.iter().any(|sum| *sum <= found) && sums.iter().any(|sum| *sum >= found),
+        ));
+    }
+    let fitting = |first| results.iter().take(first).filter(|(_, fits)| *fits).count();
+    (results.len() < 3 || results.iter().any(|(total, _)| *total != results[0].0))
+        && (fitting(4) > 0 || 2 * fitting(results.len()) > results.len())
+}
+
 /// Totals may all be new values or all old ones. Echoes and a constant 0 or 1 prove nothing.
 fn is_linearizable(ops: &[Op<Call>]) -> bool {
     let total = |op: &Op<Call>| match op.call {
         Call::Add(amount, total) if op.is_ok() => total.filter(|total| *total != amount),
         _ => None,
     };
-    let is_status = [0, 4].iter().any(|code| ops.iter().filter_map(total).all(|it| it == *code));
+    let is_status = [0, 4].iter().any(|code| ops.iter().filter_map(total).all(|it| it == *code))
+        || ![0, 1].iter().any(|own| resembles_totals(ops, *own));
     [0, 1].iter().any(|own| {
         let step = |sum: i64, op: &Op<Call>| {
             let fits = is_status || total(op).is_none_or(|total| total == sum + own * amount(op));
@@ -223,6 +241,7 @@ fn an_add_that_was_read_must_stay_even_without_a_search() {
     for text in [
         "0 add 2 > info 2; 1 read nil > ok 2; 1 add 3 > ok 3; 1 read nil > ok 3",
         "0 add 2; 1 read nil > ok 2; 1 read nil > ok 0; 0 add > ok 2",
+        "0 add 2; 1 read nil > ok 2; 1 read nil > ok 0; 0 add > ok 2; 0 add -1 > ok -1",
     ] {
         assert_eq!(check_without_search(&super::history(text)).verdict, Verdict::Invalid, "{text}");
     }

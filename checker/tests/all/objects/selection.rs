@@ -58,7 +58,8 @@ fn final_reads_allow_only_what_a_converging_counter_can_do() {
         lost update = 3 add 7 > info 7; 1 read nil > ok 6; 1 read nil FINAL > ok 8
         lost update = 3 add -3 > info -3; 1 read nil > ok -2; 1 read nil FINAL > ok 1
         valid = 0 add 1 > ok 2; 1 add 1 > ok 2; 1 read nil FINAL > ok 3
-        impossible sum = 0 add 1 > ok 99; 1 read nil FINAL > ok 2",
+        impossible sum = 0 add 1 > ok 99; 1 read nil FINAL > ok 2
+        unknown = 1 read nil FINAL > ok 1; 0 add 2 > ok 2; 1 read nil > ok 1",
     );
     let timeouts: Vec<_> = (1..=30).map(|process| format!("{process} add 1 > info 1;")).collect();
     assert_cases(
@@ -75,6 +76,13 @@ fn the_totals_of_adds_are_checked_by_every_property() {
         valid = 0 add 1 > ok 1; 1 add 1 > ok 1; 0 read nil > ok 2
         unknown = 0 add 5 > ok 1; 1 add 3 > ok 1; 0 read nil > ok 8
         unknown = 0 add 1 > ok 1; 1 add 1 > ok 1; 0 add 1 > ok 3
+        unknown = 0 add 3 > ok 200; 1 add 2 > ok 200; 0 read nil > ok 5
+        unknown = 0 add 150 > ok 200; 1 add 50 > ok 200; 1 add 2 > ok 200
+        unknown = 0 add 1 > ok 101; 0 add 1 > ok 104; 0 read nil > ok 2
+        TWICE = 0 add 9 > ok 9; 1 add 5; 0 add 5 > ok 14; 1 add > ok 14; 0 add -1 > ok 18
+        TWICE = 0 add -1 > ok -1; 1 add 5; 0 add 5 > ok 4; 1 add > ok 4
+        valid = 0 add 9 > ok 9; 1 add 5; 0 add 5 > ok 14; 0 add -5 > ok 9; 1 add > ok 14
+        valid = 0 add 9 > ok 9; 2 add -5 > info -5; 0 add 5 > ok 14; 1 add 5 > ok 14
         STALE = 0 add 1 > ok 1; 1 add 1 > ok 2; 0 add 1 > ok 2; 0 read nil > ok 3
         TWICE = 0 add 1 > ok 1; 1 add 1; 0 add 1 > ok 2; 1 add > ok 2; 0 read nil > ok 3
         TWICE = 0 add -1 > ok -1; 1 add -1; 0 add -1 > ok -2; 1 add > ok -2";
@@ -92,6 +100,8 @@ fn a_drained_queue_must_deliver_at_least_once() {
         valid = 0 enqueue 1 > ok 1; 1 drain nil > ok [1 2 1]
         lost element = 0 enqueue 1 > ok 1; 1 drain nil > ok [1 2]
         lost element = 2 dequeue nil > info 1; 1 drain nil > ok [1]
+        unknown = 2 dequeue nil > info 99; 1 drain nil > ok [1]
+        unknown = 0 enqueue 3 > fail 3; 2 dequeue nil > info 3; 1 drain nil > ok [1 2]
         valid = 2 dequeue nil > info 2; 1 drain nil > ok [1]
         valid = 2 dequeue nil > info :timeout; 1 drain nil > ok [1]",
     );
@@ -159,6 +169,8 @@ fn synonyms_are_translated_where_their_meaning_is_clear() {
         lost update = 0 increment [:k 4] > ok [:k 4]; 0 read [:k nil] FINAL > ok [:k 0]
         unknown = 0 incr nil > ok 1; 0 incr nil > ok 1; 0 read nil > ok 2
         not linearizable = 0 incr nil > ok 1; 0 incr nil > ok 1; 0 incr nil > ok 3
+        unknown = 0 inc 3 > ok 1; 0 inc 4 > ok 1; 0 inc 3 > ok 2
+        unknown = 0 inc 1 > ok 1; 0 inc 4 > ok 1; 0 inc 1 > ok 2
         unknown = 0 inc 7 > ok {7 1}; 0 read nil > ok {7 1}
         valid = 0 lock [:a nil] > ok [:a nil]; 1 lock [:b nil] > ok [:b nil]
         unknown = 0 lock :a > ok :a; 1 lock :b > ok :b",
@@ -192,4 +204,46 @@ fn a_result_that_no_checker_reads_is_unknown_unless_it_is_ignored() {
     let token = history("0 acquire nil > ok 5");
     assert_eq!(unchecked_results(&token, &[Promise::Fencing]), None);
     assert_eq!(unchecked_results(&token, &[Promise::Leases]).unwrap().verdict, Verdict::Valid);
+}
+
+#[test]
+fn values_that_no_drain_follows_may_stay_in_the_queue() {
+    assert_cases(None, "",
+        "valid = 0 enqueue [1 1] > ok [1 1]; 0 enqueue [2 5] > ok [2 5]; 0 drain [2 nil] > ok [2 [5]]
+        valid = 0 enqueue 1 > ok 1; 0 drain nil > ok [1]; 0 enqueue 2 > ok 2; 0 enqueue 3 > ok 3; 0 dequeue nil > ok 2
+        lost element = 0 enqueue 1 > ok 1; 0 drain nil > ok []; 0 enqueue 2 > ok 2
+        unknown = 0 enqueue 1 > ok 1; 0 drain nil > ok [1]; 0 enqueue 2 > ok 2; 0 drain nil > info nil
+        unknown = 0 enqueue 1 > ok 1; 0 dequeue nil > ok 1; 0 dequeue nil > info 99",
+    );
+}
+
+#[test]
+fn echoes_are_recognized_per_key() {
+    assert_cases(
+        None,
+        "0 write 1 > ok 1;",
+        "valid = 0 cas [1 2] > ok 1; 0 cas [2 3] > ok 2; 0 read nil > ok 3
+        valid = 0 cas [1 2] > ok 2; 0 cas [2 3] > ok 3; 0 read nil > ok 3
+        unknown = 0 cas [1 2] > ok 2; 0 cas [2 3] > ok 2; 0 read nil > ok 3",
+    );
+    assert_cases(
+        None,
+        "",
+        "valid = 0 acquire 1 > ok 1; 0 release 1 > ok 1; 0 acquire 1 > ok 3
+        valid = 0 acquire 2 > ok 2; 0 release 2 > ok 2; 1 acquire 1 > ok 1
+        unknown = 0 acquire 1 > ok 1; 0 release 1 > ok 1; 1 acquire 2 > ok 1
+        nonmonotonic fencing token = 0 acquire 1 > ok 5; 0 release 1 > ok 1; 1 acquire 2 > ok 2",
+    );
+}
+
+#[test]
+fn a_new_process_may_continue_the_session_of_one_that_timed_out() {
+    assert_cases(
+        None,
+        "1 acquire nil > fail nil; 0 acquire nil > ok 5; 0 release nil > info nil;",
+        "unknown = 5 acquire nil > ok 5; 5 release nil > ok nil; 1 acquire nil > ok 6
+        unknown = 5 acquire nil > ok 5; 5 release nil > info nil; 10 acquire nil > ok 5
+        duplicate fencing token = 1 acquire nil > ok 5
+        nonmonotonic fencing token = 5 acquire nil > ok 4",
+    );
 }

@@ -58,22 +58,20 @@ impl<'h> Observed<'h> {
     }
 }
 
-/// Checks that a counter without decrements does not fall.
+/// Checks that a counter falls only where a decrement can have happened.
 pub(super) fn reads_never_fall(report: &mut Report<'_>, counter: &Counter<'_>) {
-    if counter.adds.iter().any(|add| add.amount < 0) {
-        return;
-    }
-    let marks = counter
-        .reads
-        .iter()
-        .map(|read| Mark { entry: read.entry, position: read.sum.low + read.own_amount });
-    let highest = Frontier::new(marks.collect());
-    for read in &counter.reads {
-        if let Some(earlier) = highest.reached_before(read.entry)
-            && read.sum.high < earlier.position
-        {
-            let bound = format!("at least {}", counter.show(earlier.position));
-            report_inversion(report, INVERSION, earlier.entry, read.entry, &bound);
+    for reads in counter.monotonic_groups(1) {
+        let marks = reads
+            .iter()
+            .map(|read| Mark { entry: read.entry, position: read.sum.low + read.own_amount });
+        let highest = Frontier::new(marks.collect());
+        for read in &reads {
+            if let Some(earlier) = highest.reached_before(read.entry)
+                && read.sum.high < earlier.position
+            {
+                let bound = format!("at least {}", counter.show(earlier.position));
+                report_inversion(report, INVERSION, earlier.entry, read.entry, &bound);
+            }
         }
     }
 }

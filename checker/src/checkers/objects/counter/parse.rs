@@ -2,6 +2,8 @@
 //!
 //! A step is the greatest common divisor of the amounts: 0.5 for adds of 5 and 0.5.
 
+use std::collections::BTreeMap;
+
 use super::sums::Bounds;
 use crate::checkers::objects::Decided;
 use crate::checkers::objects::values::unsupported;
@@ -106,6 +108,22 @@ impl<'h> Counter<'h> {
             Ok(Read { entry, sum: Bounds { low, high }, own_amount: own / step })
         });
         Ok(Counter { adds, reads: reads.collect::<Decided<_>>()?, places, step, initial })
+    }
+
+    /// Groups the reads between which the counter can move only in the direction of `sign`.
+    pub(super) fn monotonic_groups(&self, sign: i128) -> Vec<Vec<Read<'h>>> {
+        let opposite: Vec<_> = self.adds.iter().filter(|add| sign * add.amount < 0).collect();
+        let mut acks: Vec<_> = opposite.iter().filter_map(|add| add.entry.returned()).collect();
+        acks.sort_unstable();
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for read in &self.reads {
+            let begun = opposite.partition_point(|add| !read.entry.precedes(add.entry));
+            let finished = acks.partition_point(|ack| *ack < read.entry.invoked);
+            if begun == finished {
+                groups.entry(begun).or_default().push(*read);
+            }
+        }
+        groups.into_values().collect()
     }
 
     /// Formats the value of the counter after this many steps.

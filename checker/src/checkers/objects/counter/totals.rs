@@ -2,8 +2,9 @@
 
 use std::cell::Cell;
 
-use super::parse::{Counter, Totals};
+use super::parse::{Counter, Read, Totals};
 use super::sums::Bounds;
+use super::window::for_each_read;
 use crate::checkers::objects::values::{operation, show};
 use crate::checkers::objects::{Decided, Report};
 use crate::event::Function;
@@ -15,6 +16,10 @@ use crate::search::{Automaton, Budget, Found, Interval, Meter, Stuck, metered};
 
 /// The most results that a counterexample of the search shows.
 const RESULTS_SHOWN: usize = 4;
+/// A lost add shifts all later totals, so one that fits among this many first ones is enough.
+const EARLY_RESULTS: usize = 4;
+/// If this many adds return a number, and all the same one, it may be a status code.
+const CONSTANT_RESULTS_MIN: usize = 3;
 
 /// Parses a counter. A history does not say what the results of its adds mean, so this returns an
 /// interpretation under which the property `holds`, or else one that shows the violation.
@@ -31,26 +36,31 @@ pub(super) fn interpret<'h>(
     let parse = |include_own_add, include_echoes| {
         Counter::parse(ledger, entries, Some(Totals { include_own_add, include_echoes }))
     };
+    let mut fits = false;
     for include_own_add in [true, false] {
         let counter = parse(include_own_add, true)?;
         if holds(&counter) {
             return Ok(counter);
         }
+        fits = fits || resembles_totals(ledger, &counter);
     }
     let with_new_values = parse(true, false)?;
     let with_old_values = parse(false, false)?;
     let first = results.clone().next().map(|add| add.reply);
     let may_be_status = first.is_some_and(|code| matches!(&*show(ledger, code), "0" | "1"))
         && results.all(|add| Some(add.reply) == first);
-    if holds(&with_new_values) || holds(&with_old_values) || may_be_status && holds(&plain) {
-        return Err("the results of its adds are wrong as totals, but could be echoes or status \
+    let may_be_no_totals = may_be_status || !fits;
+    if holds(&with_new_values) || holds(&with_old_values) || may_be_no_totals && holds(&plain) {
+        return Err(
+            "the results of its adds are wrong as totals, but could be echoes, ids or status \
                     codes; pass --ignore-results if they are"
-            .to_owned());
+                .to_owned(),
+        );
     }
     let mut first_adds =
         with_old_values.reads.iter().filter(|read| read.own_amount != 0).take(RESULTS_SHOWN);
     let returns_old_values = first_adds.any(|add| add.sum.contains(0));
-    Ok(if may_be_status {
+    Ok(if may_be_no_totals {
         plain
     } else if returns_old_values {
         with_old_values
@@ -59,13 +69,43 @@ pub(super) fn interpret<'h>(
     })
 }
 
-/// Checks that no two adds moved the counter through the same values, if all have the same sign.
-pub(super) fn totals_are_distinct(report: &mut Report<'_>, counter: &Counter<'_>) {
-    let sign = if counter.adds.iter().any(|add| add.amount < 0) { -1 } else { 1 };
-    if counter.adds.iter().any(|add| sign * add.amount < 0) {
-        return;
+/// Whether an early result of an add, or most of them, lie within the bounds of the counter.
+fn resembles_totals(ledger: &Ledger, counter: &Counter<'_>) -> bool {
+    let mut fits = Vec::new();
+    let mut results = Vec::new();
+    for_each_read(counter, &mut |window| {
+        let Read { entry, sum, .. } = window.read;
+        if *ledger.function(entry) == Function::Add {
+            let low = window.acked().low + window.indeterminate.bounds().low;
+            let high = window.acked().high + window.indeterminate.bounds().high;
+            fits.push((entry.invoked, low <= sum.high && sum.low <= high));
+            results.push(entry.reply);
+        }
+    });
+    if results.len() >= CONSTANT_RESULTS_MIN && results.iter().all(|it| *it == results[0]) {
+        return false;
     }
-    let mut adds = counter.reads.clone();
+    fits.sort_unstable();
+    fits.iter().take(EARLY_RESULTS).any(|(_, fits)| *fits)
+        || 2 * fits.iter().filter(|(_, fits)| *fits).count() > fits.len()
+}
+
+/// Checks that no two adds moved the counter through the same values, unless an opposite add can
+/// fall between them.
+pub(super) fn totals_are_distinct(report: &mut Report<'_>, counter: &Counter<'_>) {
+    for sign in [1, -1] {
+        for group in counter.monotonic_groups(sign) {
+            adds_do_not_overlap(report, counter, group, sign);
+        }
+    }
+}
+
+fn adds_do_not_overlap(
+    report: &mut Report<'_>,
+    counter: &Counter<'_>,
+    mut adds: Vec<Read<'_>>,
+    sign: i128,
+) {
     adds.retain(|add| add.own_amount != 0 && add.sum.low == add.sum.high);
     adds.sort_by_key(|add| sign * add.sum.low);
     for [first, second] in adds.array_windows() {
@@ -75,8 +115,8 @@ pub(super) fn totals_are_distinct(report: &mut Report<'_>, counter: &Counter<'_>
                 let [from, to, found] =
                     [first.sum.low, reached, second.sum.low].map(|sum| counter.show(sum));
                 format!(
-                    "Then {one} moved the counter from {from} to {to}, and no add moves it back. \
-                     However {other} was applied to {found}"
+                    "Then {one} moved the counter from {from} to {to}, and no add in between \
+                     moves it back. However {other} was applied to {found}"
                 )
             });
         }

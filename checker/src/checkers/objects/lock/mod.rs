@@ -66,12 +66,13 @@ pub(crate) fn check_fencing(report: &mut Report<'_>, entries: &[&Entry]) -> Deci
                     check only `leases` if the lock has none"
             .to_owned());
     }
-    Ok(())
+    lock.require_known_sessions()
 }
 
 pub(crate) fn check_mutual_exclusion(report: &mut Report<'_>, entries: &[&Entry]) -> Decided {
     let lock = Lock::parse(report.ledger, entries)?;
     one_client_relies_on_the_lock(report, &lock.holds)?;
+    lock.require_known_sessions()?;
     lock.require_known_holders()
 }
 
@@ -149,6 +150,9 @@ struct Grant<'h> {
 /// Tokens must increase even where leases fail. So a lease orders owners only if nothing
 /// contradicts it, and overlapping owners are ordered by their acquires alone.
 fn grants_by_token<'h>(ledger: &Ledger, holds: &[Hold<'h>]) -> Vec<Grant<'h>> {
+    if !holds.iter().any(|hold| has_token(hold.acquire.entry)) {
+        return Vec::new();
+    }
     let tenure = |hold: &Hold<'h>| {
         let expiry = expiry(hold);
         let is_denied = hold.renewals.iter().chain(&hold.releases).any(|request| {

@@ -6,6 +6,8 @@ use hashbrown::HashMap;
 
 use crate::checkers::objects::Decided;
 use crate::checkers::objects::values::{field, name, show, unsupported};
+use crate::event::Function;
+use crate::histories::results::returns_number;
 use crate::ledger::{Datum, Entry, Ledger};
 
 /// The requests to one lock.
@@ -16,6 +18,8 @@ pub(super) struct Lock<'h> {
     /// The acquires that were not granted.
     pub(super) attempts: Vec<Request<'h>>,
     has_unknown_holder: bool,
+    /// Whether a new process was taken for the session of one that timed out.
+    has_resumed_session: bool,
     first_without_lease: Option<&'h Entry>,
 }
 
@@ -59,6 +63,8 @@ impl Request<'_> {
 /// The parser's state for one owner.
 #[derive(Default)]
 struct Owner<'h> {
+    /// The line of its first request.
+    first_invoked: u32,
     /// The index of its latest hold.
     hold: Option<usize>,
     /// How often it has acquired that hold again, with the same token, and not released it.
@@ -71,14 +77,22 @@ struct Owner<'h> {
     has_failed_acquire: bool,
 }
 
+/// An indeterminate request by the process of a hold. Its client continues as a new process.
+struct Timeout {
+    hold: usize,
+    invoked: u32,
+}
+
 impl<'h> Lock<'h> {
     pub(super) fn parse(ledger: &Ledger, entries: &[&'h Entry]) -> Decided<Lock<'h>> {
         let (mut lock, mut owners) = (Lock::default(), HashMap::<Datum, Owner<'h>>::new());
         let has_owners = entries.iter().all(|it| field(ledger, it.argument, "owner").is_some());
+        let mut timeouts_by_token = HashMap::new();
         for &entry in entries {
             let named = field(ledger, entry.argument, "owner").filter(|_| has_owners);
-            let owner =
-                owners.entry(named.unwrap_or(Datum::Int(entry.process.into()))).or_default();
+            let owner = owners
+                .entry(named.unwrap_or(Datum::Int(entry.process.into())))
+                .or_insert_with(|| Owner { first_invoked: entry.invoked, ..Owner::default() });
             let f = ledger.function(entry).name();
             let lease_ms = if f == "release" { Some(0) } else { lease_ms(ledger, entry) };
             let lease_ms = named.and(lease_ms);
@@ -87,6 +101,19 @@ impl<'h> Lock<'h> {
             }
             let lease_ms = lease_ms.unwrap_or(0);
             let request = Request { entry, lease_ms, outcome: outcome(ledger, entry)? };
+            if let Some(hold) = owner.hold {
+                if !has_owners && request.outcome == Outcome::Indeterminate {
+                    let timeout = Timeout { hold, invoked: entry.invoked };
+                    timeouts_by_token.insert(lock.holds[hold].acquire.entry.reply, timeout);
+                }
+            } else if returns_number(ledger, entry, &Function::Acquire)
+                && let Some(timeout) = timeouts_by_token.remove(&entry.reply)
+                && timeout.invoked < owner.first_invoked
+                && lock.may_last_until(timeout.hold, entry)
+            {
+                owner.hold = Some(timeout.hold);
+                lock.has_resumed_session = true;
+            }
             match f {
                 "acquire" => lock.add_acquire(owner, request)?,
                 "renew" => lock.add_renewal(owner, request),
@@ -97,6 +124,14 @@ impl<'h> Lock<'h> {
         }
         lock.holds.sort_by_key(|hold| hold.acquire.entry.completed);
         Ok(lock)
+    }
+
+    /// Whether the hold at `index` was neither released nor followed by another before `entry`.
+    fn may_last_until(&self, index: usize, entry: &Entry) -> bool {
+        let hold = &self.holds[index];
+        let mut later = self.holds[index..].iter().map(|other| other.acquire.entry);
+        !hold.releases.iter().any(Request::has_succeeded)
+            && !later.any(|other| hold.acquire.entry.precedes(other) && other.precedes(entry))
     }
 
     fn add_acquire(&mut self, owner: &mut Owner<'h>, acquire: Request<'h>) -> Decided {
@@ -166,6 +201,16 @@ impl<'h> Lock<'h> {
         Err(unsupported(ledger, entry) + "; expected `owner` and `lease_ms`")
     }
 
+    /// Fails if a repeated token may be either a reentry or a duplicate.
+    pub(super) fn require_known_sessions(&self) -> Decided {
+        if self.has_resumed_session {
+            return Err("a new process got the token of one that timed out, and may be the same \
+                        session; record an `owner`"
+                .to_owned());
+        }
+        Ok(())
+    }
+
     /// Fails if a confirmed renewal or release belongs to no hold.
     pub(super) fn require_known_holders(&self) -> Decided {
         if self.has_unknown_holder {
@@ -199,7 +244,6 @@ fn ambiguous(ledger: &Ledger, entry: &Entry) -> String {
 
 pub(super) fn token(ledger: &Ledger, acquire: &Entry) -> Option<i128> {
     match acquire.reply {
-        echo if echo == acquire.argument => None,
         Datum::Literal(digits) => ledger.words().str(digits).parse().ok(),
         reply => reply.number().map(i128::from),
     }

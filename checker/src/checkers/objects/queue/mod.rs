@@ -12,6 +12,7 @@ use self::parse::{Delivery, Queue};
 use super::frontier::{Frontier, Mark};
 use super::values::show;
 use super::{Decided, PerKey, Report};
+use crate::event::Function;
 use crate::finding::{AwaitedData, Checker, Finding};
 use crate::histories::prose::count;
 use crate::history::History;
@@ -46,7 +47,24 @@ pub(crate) fn check_at_least_once(report: &mut Report<'_>, entries: &[&Entry]) -
     if queue.writers.are_unique() {
         report.count("redeliveries", queue.deliveries.len() - first_deliveries(&queue).len());
     }
-    acked_values_are_delivered(report, &queue)
+    acked_values_are_delivered(report, &queue)?;
+    queue.require_known_timeouts(report.ledger)
+}
+
+/// Checks what the models of queues leave open: the values that timeouts name, and the delivery of
+/// those that were acknowledged before the last attempt to drain.
+pub(crate) fn check_up_to_last_drain(report: &mut Report<'_>, entries: &[&Entry]) -> Decided {
+    let ledger = report.ledger;
+    let last_drain = entries.iter().rfind(|entry| {
+        *ledger.function(entry) == Function::Drain || ledger.is_itemized_drain(entry)
+    });
+    let mut queue = match Queue::parse(report, entries) {
+        Err(_) if last_drain.is_none() => return Ok(()),
+        parsed => parsed?,
+    };
+    queue.acked_enqueues.retain(|enqueue| last_drain.is_some_and(|drain| enqueue.precedes(drain)));
+    acked_values_are_delivered(report, &queue)?;
+    queue.require_known_timeouts(ledger)
 }
 
 pub(crate) fn check_at_most_once(report: &mut Report<'_>, entries: &[&Entry]) -> Decided {
@@ -54,6 +72,7 @@ pub(crate) fn check_at_most_once(report: &mut Report<'_>, entries: &[&Entry]) ->
     delivered_values_were_enqueued(report, &queue);
     queue.writers.require_unique(report.ledger)?;
     values_are_delivered_once(report, &queue);
+    queue.require_known_timeouts(report.ledger)?;
     require_delivery(&queue)
 }
 
@@ -63,6 +82,7 @@ pub(crate) fn check_fifo(report: &mut Report<'_>, entries: &[&Entry]) -> Decided
     queue.writers.require_unique(report.ledger)?;
     no_value_is_overtaken(report, &queue)?;
     require_ordered_drains(report, &queue)?;
+    queue.require_known_timeouts(report.ledger)?;
     require_delivery(&queue)
 }
 

@@ -1,10 +1,11 @@
 //! Sorts the operations on a queue into enqueues, deliveries and the final drain.
 
 use std::collections::BTreeMap;
+use std::mem::discriminant;
 
 use hashbrown::HashSet;
 
-use crate::checkers::objects::values::{members, name, operation, pair, unsupported};
+use crate::checkers::objects::values::{members, name, operation, pair, show, unsupported};
 use crate::checkers::objects::writers::Writers;
 use crate::checkers::objects::{Decided, Report};
 use crate::event::Function;
@@ -91,6 +92,24 @@ impl<'h> Queue<'h> {
         });
         self.named_timeouts =
             named.map(|dequeue| Delivery { dequeue, value: dequeue.reply }).collect();
+    }
+
+    /// Fails if an indeterminate dequeue names what looks like a value, but was not enqueued. That is
+    /// no anomaly, because it could be an error code.
+    pub(super) fn require_known_timeouts(&self, ledger: &Ledger) -> Decided {
+        let kind = |value: Datum| (!ledger.is_number(value)).then_some(discriminant(&value));
+        let kinds: HashSet<_> = self.writers.values().map(kind).collect();
+        let named = self.named_timeouts.iter().map(|timeout| &timeout.dequeue);
+        let phantom = named.chain(&self.indeterminate_dequeues).find(|dequeue| {
+            dequeue.reply != dequeue.argument
+                && kinds.contains(&kind(dequeue.reply))
+                && !self.writers.of(dequeue.reply).is_some_and(Entry::may_have_happened)
+        });
+        let Some(phantom) = phantom else { return Ok(()) };
+        Err(format!(
+            "an indeterminate dequeue names {}, which was not enqueued; record errors as `error`",
+            show(ledger, phantom.reply)
+        ))
     }
 
     fn add_dequeue(&mut self, entry: &'h Entry, is_final: bool) {
