@@ -23,7 +23,7 @@ use crate::command::{self, cargo};
 const CRATES: [&str; 5] = ["store", "checker", "workloads", "results", "harness"];
 
 /// The commits whose public items must keep working. Only the first has exceptions.
-const BASELINES: [&str; 3] = ["f72168b", "97ef80c", "3c3ef07"];
+const BASELINES: [&str; 4] = ["f72168b", "97ef80c", "3c3ef07", "f65f71c"];
 
 const EXCEPTIONS: &str = "ci/semver-exceptions.txt";
 

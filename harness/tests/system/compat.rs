@@ -8,6 +8,9 @@ mod paths_3c3ef07;
 #[path = "../compat/97ef80c/paths.rs"]
 mod paths_97ef80c;
 #[rustfmt::skip]
+#[path = "../compat/f65f71c/paths.rs"]
+mod paths_f65f71c;
+#[rustfmt::skip]
 #[path = "../compat/f72168b/paths.rs"]
 mod paths_f72168b;
 
@@ -20,7 +23,7 @@ use itertools::Itertools as _;
 use crate::require;
 use crate::workspace::{Workspace, assert_has, expect, project};
 
-const RELEASES: [&str; 3] = ["f72168b", "97ef80c", "3c3ef07"];
+const RELEASES: [&str; 4] = ["f72168b", "97ef80c", "3c3ef07", "f65f71c"];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     project("harness/tests/compat").join(release).join(name)
@@ -59,10 +62,26 @@ fn a_run_directory_is_checked_and_reported_again() {
 
 #[test]
 fn a_backup_is_read() {
-    let backup = fixture("3c3ef07", "store.backup");
-    let lines = expect(Workspace::new().command("store export").arg(backup), 0).out;
-    assert_has(&lines, r#"{"key":"cas:ttl1","values":["1"],"expires_at_ms":4102444801000}"#);
-    assert_has(&lines, r#"{"key":"vec:110","values":["v110"]}"#);
+    for release in ["3c3ef07", "f65f71c"] {
+        let backup = fixture(release, "store.backup");
+        let lines = expect(Workspace::new().command("store export").arg(backup), 0).out;
+        assert_has(&lines, r#"{"key":"cas:ttl1","values":["1"],"expires_at_ms":4102444801000}"#);
+        assert_has(&lines, r#"{"key":"vec:110","values":["v110"]}"#);
+    }
+}
+
+#[test]
+fn a_journal_and_its_logs_are_printed() {
+    assert_has(&copy_of(&fixture("f65f71c", "run")).schism("logs .", 0).out, "serving");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_crash_test_and_its_saved_state_still_fail() {
+    require::fuse();
+    let here = copy_of(&fixture("f65f71c", "crash"));
+    here.schism("replay cause-1", 1);
+    here.schism("crash-points overwrite.yaml", 1);
 }
 
 #[test]

@@ -72,7 +72,11 @@ async fn every_key_of_the_old_directories_is_read() {
 #[tokio::test]
 #[ignore = "slow tier"]
 async fn directories_of_format_6_keep_consensus_keys_and_expiry_times() {
-    let fleet = assert_opens_whole("format-6", 1).await;
+    tokio::join!(assert_keeps_added_keys("format-6"), assert_keeps_added_keys("format-6-f65f71c"));
+}
+
+async fn assert_keeps_added_keys(fixture: &str) {
+    let fleet = assert_opens_whole(fixture, 1).await;
     let keys: BTreeMap<String, (Held, i64)> =
         serde_yaml::from_str(include_str!("../../../testdata/format-6/added-keys.json")).unwrap();
     assert_eq!(keys.len(), 400);
