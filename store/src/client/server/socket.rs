@@ -160,7 +160,8 @@ impl Socket {
         self.outgoing.len() >= FLUSH_BYTES
     }
 
-    /// Sends all replies.
+    /// Sends all replies, or drops them if the client has closed: the requests that have arrived from it
+    /// are still executed, and the connection ends with the last of them.
     pub(super) async fn flush(&mut self) -> Result<(), SocketError> {
         self.is_out_of_step = true;
         let mut sent = 0;
@@ -169,6 +170,7 @@ impl Socket {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                     Box::pin(self.read_ahead_until_writable()).await?;
                 }
+                Err(error) if is_closed_by_client(&error) => break,
                 count => sent += count?,
             }
         }
@@ -210,6 +212,7 @@ impl Socket {
         self.backlog.push_back(chunk);
         match count {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(true),
+            Err(error) if is_closed_by_client(&error) => Ok(false),
             count => Ok(count? > 0),
         }
     }
@@ -226,4 +229,8 @@ impl Socket {
             let _ = self.stream.try_write(&self.outgoing);
         }
     }
+}
+
+fn is_closed_by_client(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset)
 }

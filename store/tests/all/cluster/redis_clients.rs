@@ -116,3 +116,19 @@ CLIENT PIPELINE fast -> ERR syntax";
     play(&fleet, 1, "k", script).await;
     fleet.until_info(1, "redis_version", "7.0.0").await;
 }
+
+#[tokio::test]
+async fn a_pipeline_is_executed_although_its_client_closes_without_reading() {
+    let fleet = Fleet::start(
+        1,
+        "default: { policy: consensus, n: 1, r: 1, w: 1 }\nlimits: { deadline-ms: 30000 }",
+    )
+    .await;
+    fleet.ask(1, &["SET", "large", &"x".repeat(9000)]).await;
+    // The replies need several writes, of which the second fails.
+    let pipeline = "GET large\r\nINCR n\r\n".repeat(40);
+    let mut client = std::net::TcpStream::connect(fleet.client(1)).unwrap();
+    std::io::Write::write_all(&mut client, pipeline.as_bytes()).unwrap();
+    drop(client);
+    fleet.until(1, &["GET", "n"], |reply| *reply == Reply::bulk("40")).await;
+}
