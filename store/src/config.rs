@@ -96,6 +96,10 @@ pub struct Config {
     #[serde(default, skip_serializing_if = "is_default")]
     #[serde(deserialize_with = "security::not_null")]
     pub tls: Tls,
+    /// Whether an empty directory is certain to begin a new cluster, and not to replace a lost disk. No
+    /// file can say this, because it would outlive the first start.
+    #[serde(skip)]
+    pub is_new_cluster: bool,
 }
 
 /// The longest key or value, so that a record fits into a message between nodes.

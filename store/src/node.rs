@@ -21,6 +21,7 @@ mod error;
 mod fail_stop;
 mod figures;
 mod front;
+mod gate;
 mod incarnation;
 mod info;
 mod join;
@@ -133,7 +134,7 @@ impl Node {
         let engine = open::engine(&config, machine.disk.clone()).await.map_err(unusable)?;
         let is_new = settings.found.as_ref().is_none_or(Identity::is_unproven);
         if config.join && is_new && settings.map.is_none() {
-            settings.map = Some(join::ask(&config, &transport).await?);
+            settings.map = Some(join::ask(&config, &transport, settings.found.as_ref()).await?);
         }
         let active = settings.config(&config);
         let opened = open::coordinator(
@@ -145,7 +146,7 @@ impl Node {
             &mut random,
         )
         .await;
-        let (coordinator, identity) = opened.map_err(unusable)?;
+        let open::Opened { coordinator, identity, gate } = opened.map_err(unusable)?;
         identity.read(|identity| warnings::log(&config, identity));
         // The actual addresses: with port 0 the operating system chose the ports.
         let at = clients.local_addr().unwrap_or(me.client);
@@ -156,7 +157,8 @@ impl Node {
         let anti_entropy = Arc::new(anti_entropy);
         let requests = Arc::new(Requests::new(active.keyspaces.keys()));
         let identity = anti_entropy.identity.clone();
-        let maps = maps::Maps::new(config.clone(), coordinator.clone(), identity, requests.clone());
+        let maps =
+            maps::Maps::new(config.clone(), coordinator.clone(), identity, gate, requests.clone());
         let maps = Arc::new(maps);
         let serving = stop.child_token();
         loops.spawn(fail_stop::watch(engine.clone(), serving.clone()));
@@ -360,7 +362,13 @@ fn begin(
         maps: maps.clone(),
         deadline_ms: AtomicU64::new(limits.deadline_ms),
     });
-    loops.spawn(listen_with(peers.transport().clone(), nodes, asks, stop.clone()));
+    loops.spawn(listen_with(
+        peers.transport().clone(),
+        peers.reconnect_signal(),
+        nodes,
+        asks,
+        stop.clone(),
+    ));
     loops.spawn(maps.clone().run(ChaCha8Rng::from_rng(random), stop.clone()));
     loops.spawn(gossip::run(
         Duration::from_millis(limits.gossip_every_ms),

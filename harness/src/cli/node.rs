@@ -58,6 +58,9 @@ pub(crate) struct NodeArguments {
     /// For `schism store up`: shut down when standard input closes
     #[arg(long, hide = true)]
     supervised: bool,
+    /// For `schism store up`: an empty directory begins a new cluster, whichever nodes dial it
+    #[arg(long, hide = true)]
+    new_cluster: bool,
 }
 
 /// Runs the node until SIGTERM or SIGINT.
@@ -65,7 +68,7 @@ pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
     allocator::set();
     super::bugs::check_available(arguments.bug.is_some())?;
     let config = match &arguments.config {
-        Some(path) => read_config(path)?,
+        Some(path) => store::Config { is_new_cluster: arguments.new_cluster, ..read_config(path)? },
         None => single(arguments),
     };
     let filter = log_filter(&std::env::var("SCHISM_LOG").unwrap_or_else(|_| "info".to_owned()));
@@ -160,6 +163,7 @@ fn single(arguments: &NodeArguments) -> store::Config {
         join: false,
         replaces: None,
         accept_loss: false,
+        is_new_cluster: false,
         listen: store::config::Listen::default(),
         auth: None,
         tls: store::config::Tls::default(),

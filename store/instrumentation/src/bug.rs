@@ -298,6 +298,11 @@ bugs! {
     PipelineUnordered "pipeline-unordered"
         "Pipelined commands on different linearizable keys run concurrently: another client sees a lock released before the write in front of it."
         "this store, at commit 3c3ef07"
+
+    // Directories of other clusters.
+    AnyCluster "any-cluster"
+        "Members accept a node whose data directory is from another cluster of the same name: its records replace theirs."
+        "this store, at commit f65f71c"
 }
 
 impl Bug {

@@ -19,6 +19,8 @@ const DENIED: &str = "UNAVAILABLE nodes in this node's file do not list it as a 
 const SPLIT: &str = "UNAVAILABLE the cluster has members that this node does not know: list all of them in \
     `members:` of its file, or stop those that were removed (its log names them), and restart it. After an \
     online change without them, it needs `schism store salvage` and an empty directory";
+const RESTORED: &str = "UNAVAILABLE this node's data directory is a copy that its cluster has yet to admit: \
+    start an intact member or else all members (its log names them), or stop it and run `schism store recover`";
 
 /// The placement that a node uses now. Clones share it.
 #[derive(Clone, Debug)]
@@ -31,6 +33,7 @@ pub struct CurrentPlacement {
     is_outvoted: Arc<AtomicBool>,
     is_denied: Arc<AtomicBool>,
     is_split: Arc<AtomicBool>,
+    is_restored: Arc<AtomicBool>,
     old_member: Arc<ArcSwapOption<NodeId>>,
 }
 
@@ -45,6 +48,7 @@ impl From<Arc<Placement>> for CurrentPlacement {
             is_outvoted: Arc::default(),
             is_denied: Arc::default(),
             is_split: Arc::default(),
+            is_restored: Arc::default(),
             old_member: Arc::default(),
         }
     }
@@ -92,7 +96,16 @@ impl CurrentPlacement {
 
     /// The error for all requests while this is known not to be the ring of the cluster.
     pub(crate) fn read_refusal(&self) -> Option<&'static str> {
-        self.is_split.load(Ordering::Relaxed).then_some(SPLIT)
+        self.is_split.load(Ordering::Relaxed).then_some(SPLIT).or(self.admission_refusal())
+    }
+
+    /// The error for all commands on data while the node's restored directory is not admitted.
+    pub(crate) fn admission_refusal(&self) -> Option<&'static str> {
+        self.is_restored.load(Ordering::Relaxed).then_some(RESTORED)
+    }
+
+    pub(crate) fn set_restored(&self, is_restored: bool) {
+        self.is_restored.store(is_restored, Ordering::Relaxed);
     }
 
     /// Notes whether the cluster has members that this placement lacks.

@@ -5,6 +5,7 @@
 //! # DIR/identity.yaml, written by every start
 //! format: 2                       # 3 if the cluster was changed while it worked
 //! cluster: demo
+//! origin: { id: 6f1c0a93d27be458, founders: 3 }
 //! node: n1
 //! born: 1766268000000000
 //! boot: 1766271600000000
@@ -49,6 +50,7 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::agreement::Votes;
 use crate::cluster::keyspaces::StoredKeyspaces;
 use crate::cluster::map::ClusterMap;
+use crate::cluster::origin::{Origin, UNKNOWN_ANCESTOR};
 use crate::cluster::ring::NodeId;
 use crate::cluster::roster::{Checkpoint, Roster};
 use crate::cluster::topology::{Loss, Topology};
@@ -84,11 +86,15 @@ fn format_of(topology: &Topology) -> u32 {
 
 /// The identity of a data directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent fields of a file")]
 pub struct Identity {
     /// The format of the directory.
     pub format: u32,
     /// The name of the cluster it belongs to.
     pub cluster: String,
+    /// Which cluster of that name; `None` if an earlier release wrote the directory.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<Origin>,
     /// The node it belongs to.
     pub node: NodeId,
     /// The number of the node's first start with this directory; 1 if that was before directories
@@ -155,6 +161,9 @@ pub struct Identity {
     /// Whether the directory began empty and has only had the settings of its file, which may be outdated.
     #[serde(default, skip_serializing_if = "is_false")]
     pub provisional: bool,
+    /// Whether the directory is a copy that its cluster has yet to admit. It serves no node and no client.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub restored: bool,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it with a reference")]
@@ -201,6 +210,8 @@ impl Identity {
             addresses: Vec::new(),
             roster: Roster::default(),
             provisional: false,
+            restored: false,
+            origin: None,
             format: format_of(&topologies[0]),
             cluster,
             node,
@@ -261,6 +272,7 @@ impl Identity {
             self.state = State::New;
             // Members take it for a new directory, also if it is an old copy.
             (self.checkpoint, self.copied_at) = (None, None);
+            self.restored = false;
             self.provisional = false;
         }
         self.boot = boot;
@@ -274,6 +286,13 @@ impl Identity {
     pub fn distrust(&mut self) {
         (self.state, self.abstains, self.previous_boot) = (State::New, true, None);
         self.provisional = false;
+    }
+
+    /// Gives a directory of an earlier release its origin.
+    pub(crate) fn migrate_origin(&mut self) {
+        let directory = self.checkpoint.map_or(UNKNOWN_ANCESTOR, |it| it.directory);
+        let ancestor = (!self.is_unproven()).then_some(directory);
+        self.origin.get_or_insert(Origin { ancestor, ..Origin::default() });
     }
 
     /// Whether the directory is provisional, and has yet to catch up with the members of its file.

@@ -7,6 +7,7 @@ pub mod incomplete;
 pub mod keyspaces;
 pub mod map;
 pub mod membership;
+pub mod origin;
 pub mod owners;
 pub mod placement;
 pub mod ring;

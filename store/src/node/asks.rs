@@ -8,6 +8,8 @@ use bytes::Bytes;
 
 use crate::bug::Bug;
 use crate::cluster::identity::{Identity, IdentityFile, State};
+use crate::cluster::origin::Credentials;
+use crate::cluster::origin::credentials::Relation;
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::Topology;
 use crate::peer::frame::{Hello, OUTDATED};
@@ -22,8 +24,8 @@ use crate::replication::coordinator::Coordinator;
 use crate::replication::settle::Settling;
 use crate::replication::version::Record;
 
-use super::directory;
 use super::maps::{Maps, blocking};
+use super::{directory, gate};
 
 /// Handles the requests of other nodes.
 pub(super) struct Asks {
@@ -46,9 +48,14 @@ impl Handler for Asks {
         if Bug::RemovedStillServed.is_planted() {
             return hello.refusal_to_join(&self.cluster, self.me().as_str());
         }
-        if hello.cluster == self.cluster
-            && let Some(why) = self.maps.refusal(&hello.from, hello.epoch)
-        {
+        if let Some(refusal) = hello.refusal_to_join(&self.cluster, self.me().as_str()) {
+            return Some(refusal);
+        }
+        let delay = match self.maps.gate.check_hello(hello) {
+            Ok(delay) => delay,
+            Err(foreign) => return Some(foreign),
+        };
+        if let Some(why) = self.maps.refusal(&hello.from, hello.epoch) {
             let way_on = "start it with an empty directory and `join: true` to add it";
             return Some(format!("{OUTDATED}{why} of the cluster any more: {way_on}"));
         }
@@ -68,7 +75,12 @@ impl Handler for Asks {
                  one of them only)",
                 hello.from
             )
-        }).or_else(|| self.maps.vet(hello))
+        }).or_else(|| self.maps.vet(hello, delay))
+    }
+
+    fn credentials(&self, hello: &Hello) -> Option<Credentials> {
+        let is_addressed = hello.refusal_to_join(&self.cluster, self.me().as_str()).is_none();
+        self.maps.gate.credentials(&hello.from).filter(|_| is_addressed)
     }
 
     fn born(&self) -> u64 {
@@ -79,6 +91,16 @@ impl Handler for Asks {
         let me = self.coordinator.placement.me().as_str();
         if let Some(refusal) = hello.refusal_to_join(&self.cluster, me) {
             return Err(refusal);
+        }
+        if let Some(other) = hello.credentials()
+            && self.maps.gate.relation_to(&hello.from, other) == Some(Relation::Foreign)
+        {
+            return Err(gate::describe_foreign(
+                &hello.from,
+                &other.origin,
+                me,
+                &self.maps.origin(),
+            ));
         }
         if hello.joins.as_ref().is_none_or(String::is_empty) {
             return self.maps.answer_query(hello).await;

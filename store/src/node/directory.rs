@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::bug::Bug;
-use crate::cluster::identity::{Identity, IdentityFile, State};
+use crate::cluster::identity::{Identity, IdentityError, IdentityFile, State, read_spare};
 use crate::cluster::placement::Placement;
 use crate::cluster::ring::NodeId;
 use crate::cluster::roster::{Checkpoint, push_latest};
@@ -20,7 +20,7 @@ use crate::storage::lsm::Lsm;
 
 use super::incarnation::Incarnation;
 use super::settings::{Settings, own_entry};
-use super::{claim, seal};
+use super::{claim, gate, seal};
 
 /// Refuses the identity of another node.
 pub(super) fn check_owner(identity: &Identity, config: &Config) -> Result<(), ReplicaError> {
@@ -37,15 +37,16 @@ pub(super) fn check_files(
     identity: &mut Identity,
     engine: &Lsm,
     sync: Sync,
-) -> Result<(), EngineError> {
+) -> Result<(), ReplicaError> {
+    let is_other_directory = claim::load(engine, layout::BORN)? != Some(identity.born);
+    if is_other_directory {
+        check_origin_of_files(identity, engine)?;
+    }
     // With another mode, a power loss may take the record of the last start.
     let is_older = sync == Sync::Always && claim::load(engine, layout::BOOT)? < Some(identity.boot);
     let generation = claim::load(engine, layout::GENERATION)?;
     let expected = std::mem::replace(&mut identity.generation, generation);
-    if is_older
-        || generation < expected
-        || claim::load(engine, layout::BORN)? != Some(identity.born)
-    {
+    if is_older || generation < expected || is_other_directory {
         tracing::warn!(
             "the data files are not those that identity.yaml was written for: the node catches up with the other replicas"
         );
@@ -54,6 +55,17 @@ pub(super) fn check_files(
         let checkpoint = identity.checkpoint.map(|it| Checkpoint::new(it.directory));
         identity.checkpoint = if is_empty(engine)? { None } else { checkpoint };
         identity.copied_at = identity.checkpoint;
+        identity.restored = !is_empty(engine)?;
+    }
+    Ok(())
+}
+
+/// Refuses data files that were copied from another cluster, without their `identity.yaml`.
+fn check_origin_of_files(identity: &Identity, engine: &Lsm) -> Result<(), ReplicaError> {
+    let own = identity.origin.clone().unwrap_or_default();
+    let files = read_spare(engine)?.and_then(|it| it.origin).unwrap_or_default();
+    if own.has_id() && files.has_id() && own.id != files.id {
+        return Err(IdentityError::ForeignFiles { files: files.id, identity: own.id }.into());
     }
     Ok(())
 }
@@ -67,7 +79,7 @@ pub(super) async fn enter(
     config: &Config,
     engine: &Arc<Lsm>,
     now: Topology,
-    Settings { found, map, keyspaces, .. }: Settings,
+    Settings { found, map, keyspaces, origin, .. }: Settings,
     Incarnation { epoch, boot }: Incarnation,
 ) -> Result<(IdentityFile, Identity), ReplicaError> {
     let is_first = found.is_none();
@@ -79,8 +91,10 @@ pub(super) async fn enter(
         let state = if was_whole { State::Settled } else { State::New };
         let me = NodeId::new(&config.node).expect("the names were validated");
         let provisional = is_empty(&**engine)?;
-        Identity { provisional, ..Identity::first(&config.cluster, me, state, now.clone()) }
+        let origin = provisional.then_some(origin);
+        Identity { provisional, origin, ..Identity::first(&config.cluster, me, state, now.clone()) }
     };
+    identity.migrate_origin();
     if config.join && map.is_some() && identity.is_unproven() {
         // It ran with the members of its file before it joined. Those that are not in the map never were
         // members, and must not count as departed: their directories would be refused when they join.
@@ -95,6 +109,13 @@ pub(super) async fn enter(
     push_latest(&mut identity.addresses, own_entry(config).peer);
     if let Some(map) = map.filter(|map| identity.map.as_ref() != Some(map)) {
         identity.use_map(map);
+    }
+    if gate::possible_members(config, &identity).is_empty() {
+        // The only member needs no other to admit its directory, or to agree on an ID.
+        identity.restored = false;
+        if let Some(origin) = identity.origin.as_mut().filter(|it| !it.has_id()) {
+            *origin = origin.founded(epoch.wrapping_add(boot), 1, config.is_new_cluster);
+        }
     }
     // The engine stores this too, for a directory whose identity file is lost.
     let known = claim::load(&**engine, layout::BORN)?;

@@ -194,6 +194,11 @@ impl ClientHandler {
     }
 
     async fn answer(&self, command: Command) -> Result<Reply, Failure> {
+        if let Some(why) = self.coordinator.placement.admission_refusal()
+            && !is_diagnostic(&command)
+        {
+            return Err(Failure::Relayed(why.to_owned()));
+        }
         Ok(match command {
             Command::Get { keys, many } => self.get(keys, many).await?,
             Command::Set { pairs } => self.set(pairs).await?,
@@ -318,6 +323,15 @@ impl ClientHandler {
         });
         Reply::Array(roots.collect())
     }
+}
+
+/// Whether a command only describes the node, and shows no key or value.
+fn is_diagnostic(command: &Command) -> bool {
+    use Command::{ConfigGet, Info, KvKeyspaces, KvMap, KvMembers, KvRoots, Time};
+    matches!(
+        command,
+        Info { .. } | ConfigGet { .. } | Time | KvMembers | KvMap | KvKeyspaces | KvRoots
+    )
 }
 
 async fn timed<T>(latency: &Histogram, request: impl Future<Output = T>) -> T {

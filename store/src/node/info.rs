@@ -96,6 +96,7 @@ impl Info {
                 ("schism_version", env!("CARGO_PKG_VERSION").to_owned()),
                 ("node", self.node.clone()),
                 ("cluster", self.cluster.clone()),
+                ("cluster_id", self.maps.origin().id),
                 ("sync", self.sync.to_string()),
                 ("process_id", std::process::id().to_string()),
             ],

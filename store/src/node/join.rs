@@ -8,13 +8,16 @@ use tokio::time::{sleep, timeout};
 
 use super::StartError;
 use super::maps::anonymous_rights;
+use crate::cluster::identity::Identity;
 use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::map::ClusterMap;
+use crate::cluster::origin::Credentials;
+use crate::cluster::ring::NodeId;
 use crate::cluster::topology::Topology;
 use crate::config::Config;
 use crate::net::Address;
 use crate::peer::Transport;
-use crate::peer::frame::{DUPLICATE, HandshakeError, Hello, OUTDATED, ask_to_join};
+use crate::peer::frame::{DUPLICATE, HandshakeError, Hello, NOT_YET, OUTDATED, ask_to_join};
 use crate::peer::message::Introduction;
 
 /// Timeout for the answer of a member.
@@ -25,9 +28,6 @@ pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 const PAUSE: Duration = Duration::from_millis(200);
 /// The number of rounds between two warnings.
 const QUIET_ROUNDS: u32 = 50;
-
-/// The first word of a refusal that may be withdrawn later.
-pub(super) const NOT_YET: &str = "NOTYET ";
 
 /// The state of the cluster, as a running member reports it.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -44,6 +44,15 @@ pub(super) struct ClusterState {
     /// Whether its members do not include the node that asked.
     #[serde(default)]
     pub(super) denies_membership: bool,
+    /// `None` from an earlier release.
+    pub(super) credentials: Option<Credentials>,
+}
+
+/// The credentials of a directory that is not open yet, for the node `to`.
+pub(super) fn credentials(identity: &Identity, to: &str) -> Option<Box<Credentials>> {
+    let credentials = Credentials::of(identity, &NodeId::new(to).ok()?, identity.boot);
+    // The file may list members that the directory does not.
+    Some(Box::new(Credentials { lists_you: true, ..credentials }))
 }
 
 /// Asks the member `node` for the state of the cluster; `None` if it does not answer within `limit`.
@@ -82,7 +91,11 @@ pub(super) async fn query(
 }
 
 /// Asks the members until they let this node join. Returns the map with it.
-pub(super) async fn ask(config: &Config, transport: &Transport) -> Result<ClusterMap, StartError> {
+pub(super) async fn ask(
+    config: &Config,
+    transport: &Transport,
+    identity: Option<&Identity>,
+) -> Result<ClusterMap, StartError> {
     let me = config.members.iter().find(|member| member.node == config.node);
     let me = me.expect("the configuration was validated");
     let joins = serde_yaml::to_string(me).expect("a member can be serialized");
@@ -100,6 +113,7 @@ pub(super) async fn ask(config: &Config, transport: &Transport) -> Result<Cluste
                 accepts_loss: config.accept_loss,
                 introduction: Some(Introduction {
                     keyspaces: Keyspaces::of(config).digest(),
+                    credentials: identity.and_then(|it| credentials(it, &other.node)),
                     anonymous_rights: Some(anonymous_rights(config)),
                     ..Introduction::default()
                 }),

@@ -18,6 +18,7 @@ mod dissent;
 mod error;
 mod keyspaces;
 mod known;
+mod origin;
 mod protection;
 mod reopening;
 mod status;
@@ -34,11 +35,13 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use rand::Rng;
 use rand::rngs::ChaCha8Rng;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
+use super::gate::Gate;
 use super::settings::own_entry;
 use crate::cluster::identity::{FORMAT_WITH_HOST_NAMES, IdentityFile, State, format_for};
 use crate::cluster::map::ClusterMap;
@@ -68,6 +71,7 @@ pub(super) struct Maps {
     file: Config,
     coordinator: Arc<Coordinator>,
     identity: Arc<IdentityFile>,
+    pub(super) gate: Arc<Gate>,
     requests: Arc<Requests>,
     /// The number of the last ballot of this node.
     round: AtomicU64,
@@ -124,6 +128,7 @@ impl Maps {
         file: Config,
         coordinator: Arc<Coordinator>,
         identity: Arc<IdentityFile>,
+        gate: Arc<Gate>,
         requests: Arc<Requests>,
     ) -> Maps {
         let roster = identity.read(|it| it.roster.clone());
@@ -139,6 +144,7 @@ impl Maps {
             file,
             coordinator,
             identity,
+            gate,
             requests,
         }
     }
@@ -237,13 +243,15 @@ impl Maps {
     }
 
     /// Keeps in touch with the members, and begins the steps of changes, until `shutdown`.
-    pub(super) async fn run(self: Arc<Self>, random: ChaCha8Rng, shutdown: CancellationToken) {
+    pub(super) async fn run(self: Arc<Self>, mut random: ChaCha8Rng, shutdown: CancellationToken) {
+        let cluster_id = random.next_u64();
         tokio::select! {
             () = shutdown.cancelled() => {}
             () = self.take_steps() => {}
             () = self.poll_members(random) => {}
             () = self.watch_denials() => {}
             () = self.maintain_identity() => {}
+            () = self.maintain_origin(cluster_id) => {}
         }
     }
 

@@ -8,6 +8,7 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio_util::task::TaskTracker;
 
 use super::conversion::{Conversion, convert_from};
+use super::gate::Gate;
 use super::incarnation::Incarnation;
 use super::mismatched::Certainty;
 use super::settings::{Settings, own_entry};
@@ -48,7 +49,8 @@ pub(super) async fn identity(
         let engine = engine(config, disk).await?;
         found = identity::read_spare(&*engine)?;
         engine.close()?;
-        if found.is_some() {
+        if let Some(identity) = &mut found {
+            identity.restored = true;
             tracing::warn!(
                 "identity.yaml is missing: the node uses its spare copy, and catches up with the other replicas"
             );
@@ -78,6 +80,13 @@ fn sync_mode(config: &Config) -> Sync {
     if Bug::AckBeforeSync.is_planted() { Sync::Every(1000) } else { config.sync }
 }
 
+/// The parts of a node whose directory is open.
+pub(super) struct Opened {
+    pub(super) coordinator: Arc<Coordinator>,
+    pub(super) identity: Arc<IdentityFile>,
+    pub(super) gate: Arc<Gate>,
+}
+
 /// Reads the records of `engine`, and creates the coordinator of a node that starts with these `settings`.
 pub(super) async fn coordinator(
     config: &Config,
@@ -86,7 +95,7 @@ pub(super) async fn coordinator(
     engine: &Arc<Lsm>,
     clock: Arc<dyn Clock>,
     random: &mut ChaCha8Rng,
-) -> Result<(Arc<Coordinator>, Arc<IdentityFile>), ReplicaError> {
+) -> Result<Opened, ReplicaError> {
     let topology = settings.topology(config);
     let placement = Placement::with(config, &topology).expect("the names were validated");
     let placement = CurrentPlacement::from(Arc::new(placement));
@@ -109,10 +118,12 @@ pub(super) async fn coordinator(
     let (file, identity) = directory::enter(config, engine, topology, settings, life).await?;
     let stats = Arc::new(Stats::default());
     let file = Arc::new(file);
-    let peers = Arc::new(dial(config, &identity, &file, transport));
+    let gate = Arc::new(Gate::new(config, &file, clock.clone()));
+    let peers = Arc::new(dial(config, &identity, &file, gate.clone(), transport));
     let others: Vec<NodeId> = peers.nodes();
     let has_met_members = identity.state != State::New || !identity.roster.members.is_empty();
     placement.set_confirmed(is_confirmed || has_met_members || others.is_empty());
+    placement.set_restored(identity.restored);
     let catch_up = directory::catch_up(&identity, config.limits, &placement.get());
     let replica = replica.with_clock(clock.clone()).catching_up(catch_up);
     let is_settled = identity.state == State::Settled;
@@ -134,7 +145,7 @@ pub(super) async fn coordinator(
         stats,
         clock,
     };
-    Ok((Arc::new(coordinator), file))
+    Ok(Opened { coordinator: Arc::new(coordinator), identity: file, gate })
 }
 
 /// Reads all records, and converts or sets aside those that do not match the keyspaces.
@@ -189,6 +200,7 @@ fn dial(
     config: &Config,
     identity: &Identity,
     file: &Arc<IdentityFile>,
+    gate: Arc<Gate>,
     transport: Transport,
 ) -> Peers {
     // Links end some time after their node, so they must not keep its directory open.
@@ -200,14 +212,19 @@ fn dial(
     let weak = Arc::downgrade(file);
     let own = own_entry(config).peer_address();
     let anonymous_rights = Some(maps::anonymous_rights(config));
+    let dialler_gate = gate.clone();
     let introduce = move |hello: &mut Hello, listed| {
         if own.host.is_some() {
             hello.named_address = own.to_string();
         }
         let Some(file) = weak.upgrade() else { return vec![listed] };
+        let credentials = gate.credentials(&hello.to).map(Box::new);
         file.read(|identity| {
-            hello.introduction =
-                Some(Introduction { anonymous_rights, ..maps::introduction(identity, &hello.to) });
+            hello.introduction = Some(Introduction {
+                anonymous_rights,
+                credentials,
+                ..maps::introduction(identity, &hello.to)
+            });
             identity.roster.addresses_of(&hello.to, listed)
         })
     };
@@ -219,6 +236,7 @@ fn dial(
         known,
         Arc::new(is_outdated),
         Arc::new(introduce),
+        Arc::new(move |node, welcome| dialler_gate.check_welcome(node, welcome)),
         transport,
     )
     .expect("the names were validated")

@@ -1,23 +1,20 @@
 //! Decides with which map and keyspaces a node starts, from its file, its data directory and the running
 //! members. It writes nothing.
 
+mod members;
 mod survivors;
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use futures_util::future::try_join_all;
-
-use super::join::{self, ANSWER_TIMEOUT, CONNECT_TIMEOUT, ClusterState};
+use super::join::ClusterState;
 use super::mismatched::Certainty;
 use super::{StartError, check, maps, seal};
 use crate::cluster::identity::Identity;
 use crate::cluster::keyspaces::{self, Keyspaces, StoredKeyspaces};
 use crate::cluster::map::ClusterMap;
+use crate::cluster::origin::Origin;
 use crate::cluster::topology::Topology;
 use crate::config::{Config, Member};
-use crate::net::Address;
 use crate::peer::Transport;
-use crate::peer::message::Introduction;
+use members::Running;
 
 /// What a node starts with.
 pub(super) struct Settings {
@@ -27,10 +24,9 @@ pub(super) struct Settings {
     pub(super) map: Option<ClusterMap>,
     pub(super) keyspaces: StoredKeyspaces,
     pub(super) certainty: Certainty,
+    /// The origin that the directory gets if it is empty.
+    pub(super) origin: Origin,
 }
-
-/// The members that have answered, by name.
-type Running = BTreeMap<String, ClusterState>;
 
 impl Settings {
     /// Resolves the settings of a node whose directory has the identity `found`.
@@ -42,7 +38,7 @@ impl Settings {
         let settings = match found {
             Some(identity) => Settings::for_known_directory(file, transport, identity).await?,
             None => {
-                Settings::for_new_directory(file, &query_members(file, transport, None).await?)?
+                Settings::for_new_directory(file, members::query(file, transport, None).await?)?
             }
         };
         if settings.map.as_ref().is_some_and(|map| !map.has_member(&file.node)) {
@@ -64,8 +60,9 @@ impl Settings {
         self.map.as_ref().map(|map| map.topology(&of_file)).unwrap_or(of_file)
     }
 
-    fn for_new_directory(file: &Config, running: &Running) -> Result<Settings, StartError> {
-        let (wanted, in_use) = (Keyspaces::of(file), keyspaces_of(running));
+    fn for_new_directory(file: &Config, mut running: Running) -> Result<Settings, StartError> {
+        let origin = members::choose_origin(&mut running);
+        let (wanted, in_use) = (Keyspaces::of(file), keyspaces_of(&running));
         let mut keyspaces = keyspaces::choose(&wanted, None, &in_use);
         let latest = running.values().filter_map(|it| it.map.clone()).max_by_key(|map| map.epoch);
         if let Some(agreed) = latest.as_ref().and_then(|map| map.keyspaces.clone()) {
@@ -83,7 +80,7 @@ impl Settings {
         let is_denied = !file.join && running.values().any(|it| it.denies_membership);
         let certainty =
             if is_confirmed && !is_denied { Certainty::Confirmed } else { Certainty::Unconfirmed };
-        Ok(Settings { found: None, map, keyspaces, certainty })
+        Ok(Settings { found: None, map, keyspaces, certainty, origin })
     }
 
     async fn for_known_directory(
@@ -91,6 +88,7 @@ impl Settings {
         transport: &Transport,
         mut identity: Identity,
     ) -> Result<Settings, StartError> {
+        identity.migrate_origin();
         identity.previous_boot = Some(identity.boot).filter(|boot| *boot > 0);
         let is_copy = seal::is_restored(&file.data, &identity);
         if is_copy {
@@ -98,12 +96,14 @@ impl Settings {
                 "the data directory is a copy, and may lack writes: it catches up with the other replicas"
             );
             identity.distrust();
+            identity.restored = true;
             identity.copied_at = identity.copied_at.or(identity.checkpoint);
         }
+        members::check_origin(file, transport, &identity).await?;
         // An ordinary restart does not wait for members that may be unreachable.
         let must_ask = is_copy || identity.accept_loss || is_edited(file, &identity);
         let running = if must_ask {
-            query_members(file, transport, Some(&identity)).await?
+            members::query(file, transport, Some(&identity)).await?
         } else {
             Running::new()
         };
@@ -139,7 +139,7 @@ impl Settings {
         } else {
             certainty(&identity, &keyspaces.current)
         };
-        Ok(Settings { found: Some(identity), map, keyspaces, certainty })
+        Ok(Settings { found: Some(identity), map, keyspaces, certainty, origin: Origin::default() })
     }
 }
 
@@ -208,33 +208,4 @@ fn certainty(identity: &Identity, chosen: &Keyspaces) -> Certainty {
         None if identity.topologies.last().is_some_and(has_same_names) => Certainty::Names,
         _ => Certainty::Unconfirmed,
     }
-}
-
-/// Asks the members of the file and of the stored map for the state of the cluster.
-async fn query_members(
-    file: &Config,
-    transport: &Transport,
-    identity: Option<&Identity>,
-) -> Result<Running, StartError> {
-    let known = identity.map(|identity| maps::dialled_members(file, identity)).unwrap_or_default();
-    let others = file.members.iter().chain(&known).filter(|it| it.node != file.node);
-    let roster = identity.map(|it| it.roster.clone()).unwrap_or_default();
-    let mut targets: BTreeSet<(&str, Address)> = BTreeSet::new();
-    for Member { node, peer, peer_host, .. } in others {
-        let sockets =
-            if peer_host.is_some() { vec![*peer] } else { roster.addresses_of(node, *peer) };
-        for socket in sockets {
-            targets.insert((node, Address { host: peer_host.clone(), socket }));
-        }
-    }
-    let checkpoint = identity.filter(|it| !it.accept_loss).and_then(|it| it.checkpoint);
-    // In a new cluster the others are starting too, and may be unable to answer yet.
-    let limit = if identity.is_some() || file.join { ANSWER_TIMEOUT } else { CONNECT_TIMEOUT };
-    let queries = targets.into_iter().map(|(node, address)| async move {
-        let is_unproven = identity.is_none_or(Identity::is_unproven);
-        let introduction = Introduction { checkpoint, is_unproven, ..Introduction::default() };
-        let state = join::query(file, transport, (node, &address), introduction, limit).await?;
-        Ok::<_, StartError>(state.map(|state| (node.to_owned(), state)))
-    });
-    Ok(try_join_all(queries.collect::<Vec<_>>()).await?.into_iter().flatten().collect())
 }

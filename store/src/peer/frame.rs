@@ -3,10 +3,10 @@
 //! ```text
 //! frame     length (4 bytes, big endian), then that many bytes of one protobuf message
 //! dialler   Hello   { magic, protocol, cluster, from, to }
-//! listener  Welcome { refusal, empty if none; born }       then Request* / Response*
+//! listener  Welcome { refusal, empty if none; born; credentials }       then Request* / Response*
 //! ```
 //!
-//! Until the handshake is complete, a frame is limited to 1 KiB: the codec allocates the announced
+//! Until the handshake is complete, a frame is limited to 2 KiB: the codec allocates the announced
 //! length, and a port scanner should not make a node allocate megabytes. A mismatch is reported to
 //! the dialler as text, because the operator must correct the configuration.
 
@@ -20,16 +20,19 @@ use tokio::net::TcpStream;
 use tokio_util::codec::{Decoder, Encoder, Framed, LengthDelimitedCodec};
 
 use super::status::Introduction;
+use crate::cluster::origin::Credentials;
 
 /// `schm`; detects connections of other protocols.
 pub const MAGIC: u32 = 0x7363_686d;
 /// The protocol version; raised if nodes of the previous version could not understand this one.
 pub const PROTOCOL: u32 = 1;
-const HANDSHAKE_BYTES: usize = 1024;
+const HANDSHAKE_BYTES: usize = 2048;
 /// First word of a refusal after which the dialler must stop: its data directory is outdated.
 pub const OUTDATED: &str = "OUTDATED ";
 /// First word of a refusal because another process runs under the name of the dialler.
 pub(crate) const DUPLICATE: &str = "DUPLICATE ";
+/// First word of a refusal that may be withdrawn later.
+pub(crate) const NOT_YET: &str = "NOTYET ";
 /// The longest frame, in bytes: far longer than a pair, and still harmless in memory.
 const FRAME_BYTES: usize = 16 << 20;
 
@@ -125,17 +128,27 @@ pub struct Hello {
     pub named_address: String,
 }
 
+/// The listener's part of the handshake.
 #[derive(Clone, PartialEq, prost::Message)]
-struct Welcome {
+pub(crate) struct Welcome {
     #[prost(string, tag = "1")]
     refusal: String,
     /// The number of the start that created the listener's data directory; 0 if its release does
     /// not send it.
     #[prost(uint64, tag = "2")]
-    born: u64,
+    pub(crate) born: u64,
     /// To a dialler that joins: the map of the cluster with it, as YAML.
     #[prost(string, optional, tag = "3")]
     map: Option<String>,
+    /// The cluster of the listener's directory; absent if its release does not send it.
+    #[prost(message, optional, tag = "4")]
+    pub(crate) credentials: Option<Credentials>,
+}
+
+impl Welcome {
+    pub(crate) fn refusal(&self) -> Option<String> {
+        Some(self.refusal.clone()).filter(|it| !it.is_empty())
+    }
 }
 
 /// Why a handshake failed.
@@ -170,6 +183,10 @@ impl Hello {
         let (cluster, from, to) = (cluster.to_owned(), from.to_owned(), to.to_owned());
         let magic = MAGIC;
         Hello { magic, protocol: PROTOCOL, cluster, from, to, ..Hello::default() }
+    }
+
+    pub(crate) fn credentials(&self) -> Option<&Credentials> {
+        self.introduction.as_ref()?.credentials.as_deref()
     }
 
     /// Why the node `me` of `cluster` cannot let the dialler join; `None` if it may ask the other
@@ -208,19 +225,20 @@ impl Hello {
 /// listener's data directory; 0 if its release does not send it.
 pub async fn greet(stream: TcpStream, hello: &Hello) -> Result<(Frames, u64), HandshakeError> {
     stream.set_nodelay(true)?;
-    greet_on(stream, hello).await
+    greet_on(stream, hello, Welcome::refusal).await
 }
 
-/// [`greet`] on any stream.
+/// [`greet`] on any stream. `check` returns the refusal of either side, if there is one.
 pub(super) async fn greet_on<S: AsyncRead + AsyncWrite + Unpin>(
     stream: S,
     hello: &Hello,
+    check: impl FnOnce(&Welcome) -> Option<String>,
 ) -> Result<(Framed<S, FrameCodec>, u64), HandshakeError> {
     let mut frames = Framed::new(stream, FrameCodec::default());
     frames.send(hello.clone()).await?;
     let welcome = Welcome::decode(next(&mut frames).await?)?;
-    if !welcome.refusal.is_empty() {
-        return Err(HandshakeError::Refused(welcome.refusal));
+    if let Some(refusal) = check(&welcome) {
+        return Err(HandshakeError::Refused(refusal));
     }
     frames.codec_mut().0.set_max_frame_length(FRAME_BYTES);
     Ok((frames, welcome.born))
@@ -249,13 +267,14 @@ pub async fn welcome(
     join: impl AsyncFnOnce(&Hello) -> Result<String, String>,
 ) -> Result<Option<(Frames, String)>, HandshakeError> {
     stream.set_nodelay(true)?;
-    welcome_on(stream, born, judge, join).await
+    welcome_on(stream, born, |_| None, judge, join).await
 }
 
 /// [`welcome`] on any stream.
 pub(super) async fn welcome_on<S: AsyncRead + AsyncWrite + Unpin>(
     stream: S,
     born: u64,
+    credentials: impl FnOnce(&Hello) -> Option<Credentials>,
     judge: impl FnOnce(&Hello) -> Option<String>,
     join: impl AsyncFnOnce(&Hello) -> Result<String, String>,
 ) -> Result<Option<(Framed<S, FrameCodec>, String)>, HandshakeError> {
@@ -265,11 +284,14 @@ pub(super) async fn welcome_on<S: AsyncRead + AsyncWrite + Unpin>(
         let joined = join(&hello).await;
         let refusal = joined.as_ref().err().cloned().unwrap_or_default();
         frames.codec_mut().0.set_max_frame_length(FRAME_BYTES);
-        frames.send(Welcome { refusal, born, map: joined.ok() }).await?;
+        frames.send(Welcome { refusal, born, map: joined.ok(), credentials: None }).await?;
         return Ok(None);
     }
+    // Taken first, because judging may record the dialler.
+    let credentials = credentials(&hello);
     let refusal = judge(&hello);
-    let welcome = Welcome { refusal: refusal.clone().unwrap_or_default(), born, map: None };
+    let welcome =
+        Welcome { refusal: refusal.clone().unwrap_or_default(), born, map: None, credentials };
     frames.send(welcome).await?;
     if let Some(refusal) = refusal {
         return Err(HandshakeError::Refused(refusal));

@@ -25,7 +25,9 @@ use tokio::time::{sleep, timeout, timeout_at};
 use tokio_util::codec::{Decoder, Framed, FramedParts};
 
 use super::CallError;
-use super::frame::{DUPLICATE, FrameCodec, HandshakeError, Hello, OUTDATED, greet_on, put_frame};
+use super::frame::{
+    DUPLICATE, FrameCodec, HandshakeError, Hello, NOT_YET, OUTDATED, greet_on, put_frame,
+};
 use super::message::{Answer, Ask, Ping, Request, Response};
 use super::outbox::{Outbox, State, Urgency};
 use super::pending::{Pending, Waiter};
@@ -195,6 +197,7 @@ impl Line {
         let mut told = String::new();
         let (mut duplicates, mut failures) = (0, 0);
         while !self.is_closed() {
+            let reconnect = self.vetting.reconnect.subscribe();
             let opened = self.open(failures).await;
             failures = if opened.is_ok() { 0 } else { failures + 1 };
             self.end_if_duplicate(opened.as_ref().err(), &mut duplicates);
@@ -204,7 +207,7 @@ impl Line {
                     tracing::debug!(peer = self.hello.to, "connected");
                     told.clear();
                     pause = self.timing().pause.0;
-                    let end = self.carry(frames).await;
+                    let end = self.carry(frames, reconnect).await;
                     Mark::PeerDisconnected.hit();
                     tracing::debug!(peer = self.hello.to, "disconnected: {end}");
                     if Bug::SuspectedForever.is_planted() {
@@ -249,7 +252,8 @@ impl Line {
             HandshakeError::Io(it) => {
                 matches!(it.kind(), ErrorKind::InvalidData | ErrorKind::NotFound)
             }
-            _ => matches!(error, HandshakeError::Refused(_) | HandshakeError::Outdated),
+            HandshakeError::Refused(why) => !why.starts_with(NOT_YET),
+            _ => matches!(error, HandshakeError::Outdated),
         };
         if !is_refusal || *told == said {
             return;
@@ -274,14 +278,19 @@ impl Line {
             let addresses = if self.address.host.is_some() { resolved } else { known };
             let stream = TcpStream::connect(addresses[failures % addresses.len()]).await?;
             let stream = transport.connect(stream, &hello.to).await?;
-            let (frames, born) = greet_on(stream, &hello).await?;
+            let check = |welcome: &_| (self.vetting.check_welcome)(&hello.to, welcome);
+            let (frames, born) = greet_on(stream, &hello, check).await?;
             let is_outdated = (self.vetting.is_outdated)(&self.hello.to, born);
             if is_outdated { Err(HandshakeError::Outdated) } else { Ok(frames) }
         });
         opened.await.unwrap_or_else(|_| Err(std::io::Error::from(ErrorKind::TimedOut).into()))
     }
 
-    async fn carry(&self, frames: Framed<Stream, FrameCodec>) -> String {
+    async fn carry(
+        &self,
+        frames: Framed<Stream, FrameCodec>,
+        mut reconnect: watch::Receiver<()>,
+    ) -> String {
         let FramedParts { io: socket, codec, read_buf, .. } = frames.into_parts();
         let (reader, writer) = tokio::io::split(socket);
         {
@@ -293,6 +302,7 @@ impl Line {
             error = self.outbox.send(writer, |asked| asked.pending.leave()) => Err(error.into()),
             end = self.read(reader, codec, read_buf) => end,
             end = self.watch() => Ok(end),
+            _ = reconnect.changed() => Ok("the handshake is outdated"),
         };
         let lost = {
             let state = &mut *self.outbox.lock();

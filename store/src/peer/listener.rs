@@ -20,7 +20,7 @@ use bytes::BytesMut;
 use prost::Message;
 use tokio::io::{AsyncReadExt, ReadHalf};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tokio_util::codec::{Decoder, FramedParts};
@@ -33,6 +33,7 @@ use super::message::{Answer, Ask, Request, Response, TOO_OLD};
 use super::outbox::{Outbox, State, Urgency};
 use super::turn::Turns;
 use crate::bug::Bug;
+use crate::cluster::origin::Credentials;
 use crate::incoming::make_room;
 use crate::net::{Lobby, Stream, Ticket};
 use crate::peer::grace::Entered;
@@ -57,6 +58,10 @@ pub trait Handler: Send + Sync + 'static {
     /// The number of the start that created this node's data directory; 0 if unknown.
     fn born(&self) -> u64 {
         0
+    }
+    /// What this node tells the dialler of its data directory.
+    fn credentials(&self, _hello: &Hello) -> Option<Credentials> {
+        None
     }
     /// Lets a node join the cluster. Returns the map with it, as YAML, or the reason to refuse.
     fn join(&self, _hello: &Hello) -> impl Future<Output = Result<String, String>> + Send {
@@ -121,12 +126,13 @@ pub async fn listen<H: Handler>(
     handler: Arc<H>,
     shutdown: CancellationToken,
 ) {
-    listen_with(Transport::default(), listener, handler, shutdown).await;
+    listen_with(Transport::default(), watch::Sender::default(), listener, handler, shutdown).await;
 }
 
-/// [`listen`] with mutual TLS, if `transport` has it.
+/// [`listen`] with mutual TLS, if `transport` has it. A change of `reconnect` closes all connections.
 pub(crate) async fn listen_with<H: Handler>(
     transport: Transport,
+    reconnect: watch::Sender<()>,
     listener: TcpListener,
     handler: Arc<H>,
     shutdown: CancellationToken,
@@ -143,8 +149,15 @@ pub(crate) async fn listen_with<H: Handler>(
         match stream {
             Ok((stream, source)) => {
                 let (ticket, transport) = (lobby.enter(source.ip()), transport.clone());
-                let served =
-                    serve(stream, ticket, transport, handler.clone(), asks.clone(), turns.clone());
+                let served = serve(
+                    stream,
+                    ticket,
+                    transport,
+                    reconnect.subscribe(),
+                    handler.clone(),
+                    asks.clone(),
+                    turns.clone(),
+                );
                 connections.spawn(async move {
                     if let Err(error) = served.await {
                         tracing::debug!(%source, "a node's connection ended: {error}");
@@ -172,6 +185,7 @@ async fn serve<H: Handler>(
     stream: TcpStream,
     ticket: Ticket,
     transport: Transport,
+    mut reconnect: watch::Receiver<()>,
     handler: Arc<H>,
     asks: TaskTracker,
     turns: Arc<Turns>,
@@ -181,11 +195,15 @@ async fn serve<H: Handler>(
     // Comes before the handler, which acts on a handshake even if it refuses it.
     let authenticate = |hello: &Hello| transport.authenticate(certificate.as_ref(), &hello.from);
     let judge = |hello: &Hello| authenticate(hello).err().or_else(|| handler.judge(hello));
+    let credentials =
+        |hello: &Hello| authenticate(hello).ok().and_then(|()| handler.credentials(hello));
     let join = async |hello: &Hello| {
         authenticate(hello)?;
         handler.join(hello).await
     };
-    let greeted = ticket.limit(Box::pin(welcome_on(stream, handler.born(), judge, join))).await??;
+    let greeted = ticket
+        .limit(Box::pin(welcome_on(stream, handler.born(), credentials, judge, join)))
+        .await??;
     drop(ticket);
     let Some((frames, from)) = greeted else { return Ok(()) };
     let from = from.into();
@@ -201,6 +219,7 @@ async fn serve<H: Handler>(
         end = read(incoming, &is_heard, handler.clone(), from, answers.clone(), asks) => end,
         () = abandoned(&is_heard) => Ok(()),
         () = turn.over() => Ok(()),
+        _ = reconnect.changed() => Ok(()),
     };
     // Commits writes that were begun before the connection ended.
     handler.lead();

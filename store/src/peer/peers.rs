@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 use super::frame::Hello;
 use super::message::{Answer, Ask};
-use super::vetting::{Introduce, IsOutdated, Vetting};
+use super::vetting::{CheckWelcome, Introduce, IsOutdated, Vetting};
 use super::{CallError, Link, Timing, Transport, Urgency, Waiter};
 use crate::cluster::ring::{NameError, NodeId};
 use crate::config::{Config, Member};
@@ -56,6 +56,7 @@ impl Peers {
             (born, epoch),
             is_outdated,
             Arc::new(|_, listed| vec![listed]),
+            Arc::new(|_, welcome| welcome.refusal()),
             Transport::default(),
         )
     }
@@ -67,11 +68,13 @@ impl Peers {
         (born, epoch): (u64, u64),
         is_outdated: IsOutdated,
         introduce: Introduce,
+        check_welcome: CheckWelcome,
         transport: Transport,
     ) -> Result<Peers, NameError> {
         let end = watch::Sender::default();
         let mut vetting = Vetting::new(end.clone(), is_outdated, 0);
         vetting.introduce = introduce;
+        vetting.check_welcome = check_welcome;
         vetting.transport = transport;
         let peers = Peers {
             links: ArcSwap::default(),
@@ -153,6 +156,16 @@ impl Peers {
     /// Watches the nodes whose last answer was that this node is not a member.
     pub(crate) fn denials(&self) -> watch::Receiver<BTreeSet<String>> {
         self.vetting.denied_by.subscribe()
+    }
+
+    /// Closes all connections in both directions, so that their handshakes are repeated.
+    pub(crate) fn reconnect(&self) {
+        self.vetting.reconnect.send_replace(());
+    }
+
+    /// The signal of [`Peers::reconnect`], for the listener.
+    pub(crate) fn reconnect_signal(&self) -> watch::Sender<()> {
+        self.vetting.reconnect.clone()
     }
 
     /// Makes [`Peers::outdated`] return `why`.

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use crate::cluster::origin::Credentials;
 use crate::cluster::roster::{Checkpoint, is_routable};
 
 /// Identifies the process and the data directory of a member.
@@ -39,6 +40,9 @@ pub struct Introduction {
     /// from those of earlier releases.
     #[prost(uint32, optional, tag = "10")]
     pub anonymous_rights: Option<u32>,
+    /// The cluster of its directory; absent if it has no directory yet, or an earlier release.
+    #[prost(message, optional, boxed, tag = "11")]
+    pub credentials: Option<Box<Credentials>>,
 }
 
 impl Introduction {

@@ -8,11 +8,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::watch;
 
 use super::Transport;
-use super::frame::{HandshakeError, Hello, NOT_A_MEMBER};
+use super::frame::{HandshakeError, Hello, NOT_A_MEMBER, Welcome};
 
 /// Adds the current state of this node to a handshake. Returns the addresses at which to look for the
 /// receiver in turn, given its listed one.
 pub(super) type Introduce = Arc<dyn Fn(&mut Hello, SocketAddr) -> Vec<SocketAddr> + Send + Sync>;
+
+/// Returns why the connection to a member must not be used, given its name and its answer.
+pub(super) type CheckWelcome = Arc<dyn Fn(&str, &Welcome) -> Option<String> + Send + Sync>;
 
 /// Returns whether a member has been removed from the cluster since its data directory was created
 /// by the start with this number.
@@ -26,6 +29,9 @@ pub(super) struct Vetting {
     /// Whether the directory of the other node is outdated.
     pub(super) is_outdated: IsOutdated,
     pub(super) introduce: Introduce,
+    pub(super) check_welcome: CheckWelcome,
+    /// Changes when all connections must be closed, because their handshakes no longer hold.
+    pub(super) reconnect: watch::Sender<()>,
     /// Checks the certificate of the other node.
     pub(super) transport: Transport,
     /// The members that have refused this node's directory.
@@ -49,6 +55,8 @@ impl Vetting {
             end,
             is_outdated,
             introduce: Arc::new(|_, listed| vec![listed]),
+            check_welcome: Arc::new(|_, welcome| welcome.refusal()),
+            reconnect: watch::Sender::default(),
             transport: Transport::default(),
             refused_by: Arc::default(),
             denied_by: watch::Sender::default(),

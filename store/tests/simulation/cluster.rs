@@ -81,6 +81,7 @@ fn config(members: &[Member]) -> Config {
         join: false,
         replaces: None,
         accept_loss: false,
+        is_new_cluster: false,
         listen: store::config::Listen::default(),
         auth: None,
         tls: store::config::Tls::default(),

@@ -23,6 +23,7 @@ pub(super) fn of_node(plan: &Plan, node: &NodeContext) -> store::Config {
         join: false,
         replaces: None,
         accept_loss: false,
+        is_new_cluster: false,
         listen: store::config::Listen::default(),
         auth: None,
         tls: store::config::Tls::default(),

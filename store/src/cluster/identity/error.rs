@@ -43,6 +43,18 @@ pub enum IdentityError {
          line `accept-loss: true` to identity.yaml in this directory)", Gone(.0)
     )]
     Irreplaceable(Loss),
+    /// `identity.yaml` and the data files have different cluster IDs.
+    #[error(
+        "its data files (cluster ID {files}) belong to another cluster than its identity.yaml (cluster ID \
+         {identity}): give this node its own directory or an empty one"
+    )]
+    #[non_exhaustive]
+    ForeignFiles {
+        /// The ID in the data files.
+        files: String,
+        /// The ID in `identity.yaml`.
+        identity: String,
+    },
 }
 
 struct Gone<'a>(&'a Loss);

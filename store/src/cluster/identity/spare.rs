@@ -24,6 +24,7 @@ pub(super) fn update(engine: &dyn Engine, identity: &Identity) {
     let mut spare = Identity {
         boot: 0,
         accept_loss: false,
+        restored: false,
         generation: None,
         lock_ctime: None,
         votes: Votes::default(),

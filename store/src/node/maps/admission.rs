@@ -11,9 +11,9 @@ use crate::cluster::map::{ClusterMap, Wish};
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::name;
 use crate::config::Member;
-use crate::node::join::{ClusterState, NOT_YET};
+use crate::node::join::ClusterState;
 use crate::node::warnings;
-use crate::peer::frame::{DUPLICATE, Hello, OUTDATED};
+use crate::peer::frame::{DUPLICATE, Hello, NOT_YET, OUTDATED};
 use crate::peer::message::{Ask, Introduction, Ping};
 
 /// Timeout for the answer of a running process whose name another one claims. The other waits a little longer.
@@ -27,12 +27,13 @@ const OLD_COPY: &str = "its data directory is an old copy, and would bring back 
 
 impl Maps {
     /// Returns why a member must not connect, or else records its introduction.
-    pub(in crate::node) fn vet(&self, hello: &Hello) -> Option<String> {
+    /// `delay` is the refusal that is due if there is no other.
+    pub(in crate::node) fn vet(&self, hello: &Hello, delay: Option<String>) -> Option<String> {
         let from = NodeId::new(&hello.from).ok()?;
         let Some(introduction) = &hello.introduction else {
             self.record_opinion(&from, Opinion::default());
             self.confirm_settings(hello.epoch);
-            return None;
+            return delay;
         };
         if self.is_open_newcomer(&from, introduction)
             || self.end_if_unprotected(&from, introduction)
@@ -71,6 +72,11 @@ impl Maps {
                  and restart the wrong one with a corrected file",
                 self.me()
             ));
+        }
+        if delay.is_some() {
+            // Copies of different ages must find out who the members are.
+            self.note_later_map(hello);
+            return delay;
         }
         self.record_introduction(&from, introduction);
         if let Some(node) = self.rolled_back(&from, introduction) {
@@ -126,7 +132,15 @@ impl Maps {
         let (keyspaces, topology) = (Some(self.keyspaces()), self.identity.topology().digest());
         let is_unproven = self.identity.read(Identity::is_unproven);
         let denies_membership = !self.coordinator.peers.has(&hello.from);
-        Ok(text(&ClusterState { map, keyspaces, topology, is_unproven, denies_membership }))
+        let credentials = self.gate.credentials(&hello.from);
+        Ok(text(&ClusterState {
+            map,
+            keyspaces,
+            topology,
+            is_unproven,
+            denies_membership,
+            credentials,
+        }))
     }
 
     /// Lets the sender of `hello` join. Returns the map with it, as YAML.

@@ -36,7 +36,7 @@ impl Maps {
                 Some(Health::Down) | None => "down",
             };
             let share = shares.get(&node).copied().unwrap_or(0.0);
-            let is_awaited = is_waiting && !dead.contains(&node);
+            let is_awaited = (is_waiting || self.gate.is_foreign(&node)) && !dead.contains(&node);
             let awaited = if is_awaited { self.obstacle(&node, map.epoch) } else { String::new() };
             KnownMember { suspicions: view.suspicions(&node), member, share, health, awaited }
         };
@@ -51,6 +51,9 @@ impl Maps {
         if self.volatile().opinions.get(node).is_some_and(|it| it.other_keyspaces.is_some()) {
             return "runs with other keyspaces: compare `schism store keyspace list` of both nodes, and restart \
                     the wrong one with a corrected file".to_owned();
+        }
+        if self.gate.is_foreign(node) {
+            return "has the data directory of another cluster: start it with its own or an empty one".to_owned();
         }
         if !self.coordinator.peers.is_connected(node) {
             return format!(

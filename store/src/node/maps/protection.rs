@@ -1,15 +1,15 @@
-//! Keeps a new node from serving a protected cluster's data without a password.
+//! Keeps a new or restored node from serving a protected cluster's data without a password.
 //!
-//! Only new directories are checked, so established members can change `auth` one at a time.
+//! Only directories that have yet to catch up are checked, so established members can change `auth` one at a time.
 
 use super::Maps;
-use crate::cluster::identity::Identity;
+use crate::cluster::identity::{Identity, State};
 use crate::cluster::ring::NodeId;
 use crate::cluster::roster::Checkpoint;
 use crate::config::{Config, Right};
 use crate::peer::message::Introduction;
 
-pub(super) const UNPROTECTED: &str = "the cluster requires passwords, and this new node would serve its data \
+pub(super) const UNPROTECTED: &str = "the cluster requires passwords, and this new or restored node would serve its data \
     without one. Copy the section `auth` from the file of a member, and use the same release";
 
 const ALL_RIGHTS: u32 = 0b111;
@@ -34,12 +34,15 @@ impl Maps {
         rights & !anonymous_rights(&self.file) != 0
     }
 
-    /// Whether `node` has a new directory, and is more open than this established member.
+    /// Whether `node` has a new or restored directory, and is more open than this established member.
     pub(super) fn is_open_newcomer(&self, node: &NodeId, other: &Introduction) -> bool {
         let history = self.volatile().roster.members.get(node).cloned().unwrap_or_default();
         // The first query of an earlier release shows a new directory only by what it lacks.
-        (other.is_unproven || *other == Introduction::default())
-            && !is_among(other.checkpoint, &history.checkpoints)
+        let is_new = (other.is_unproven || *other == Introduction::default())
+            && !is_among(other.checkpoint, &history.checkpoints);
+        let is_distrusted =
+            !other.is_unproven && other.credentials.as_ref().is_some_and(|it| !it.is_established);
+        (is_new || is_distrusted)
             && self.may_be_more_open(Some(other))
             && !self.identity.read(Identity::is_unproven)
     }
@@ -47,10 +50,13 @@ impl Maps {
     /// Ends this node if it is such a newcomer to the member `node`, and returns whether it is.
     pub(super) fn end_if_unprotected(&self, node: &NodeId, member: &Introduction) -> bool {
         let own = anonymous_rights(&self.file);
+        let is_new = (self.identity.read(Identity::is_unproven)
+            || self.has_forgotten(node, member))
+            && !is_among(self.identity.read(|it| it.checkpoint), &member.your_checkpoints);
+        let is_distrusted = self.identity.read(|it| it.state == State::New && !it.provisional);
         let is_unprotected = member.anonymous_rights.is_some_and(|its| own & !its != 0)
             && !member.is_unproven
-            && (self.identity.read(Identity::is_unproven) || self.has_forgotten(node, member))
-            && !is_among(self.identity.read(|it| it.checkpoint), &member.your_checkpoints);
+            && (is_new || is_distrusted);
         if is_unprotected {
             self.coordinator.peers.declare_outdated(UNPROTECTED.to_owned());
         }

@@ -43,6 +43,7 @@ pub(in crate::node) fn introduction(identity: &Identity, to: &str) -> Introducti
         is_unproven: identity.is_unproven(),
         record_format: crate::replication::version::LATEST_RECORD_FORMAT.into(),
         anonymous_rights: None,
+        credentials: None,
     }
 }
 
@@ -146,9 +147,10 @@ impl Maps {
     pub(super) fn report(&self, to: &NodeId) -> TellMap {
         let used = self.volatile().roster.used.iter().cloned().collect();
         let (backlog, is_complete) = (self.backlog(), self.coordinator.replica.is_complete());
+        let credentials = self.gate.credentials(to.as_str()).map(Box::new);
         self.identity.read(|identity| {
             let status = Status {
-                introduction: introduction(identity, to.as_str()),
+                introduction: Introduction { credentials, ..introduction(identity, to.as_str()) },
                 client: own_entry(&self.file).client_address().to_string(),
                 format: crate::cluster::identity::FORMAT,
                 used,
@@ -198,6 +200,7 @@ impl Maps {
     }
 
     async fn receive(self: &Arc<Self>, from: &NodeId, report: &TellMap) -> Result<(), String> {
+        self.adopt_from_report(report).await?;
         if let Some(status) = &report.status {
             self.record_introduction(from, &status.introduction);
             let Introduction { is_unproven, record_format, .. } = status.introduction;

@@ -10,6 +10,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{Maps, TICK};
 use crate::cluster::identity::Identity;
+use crate::cluster::origin::credentials::{REJOIN_PERIOD, Relation};
 use crate::cluster::ring::NodeId;
 use crate::config::Limits;
 use crate::node::join::{self, ANSWER_TIMEOUT, ClusterState};
@@ -19,8 +20,7 @@ use crate::peer::message::Introduction;
 
 /// Members of a small cluster dial a node that was down several times within this.
 const REDIAL_WINDOW: Duration = Duration::from_millis(500);
-/// How long a node that may have forgotten its cluster keeps its tombstones, and how many at most.
-const TOMBSTONE_GRACE: Duration = Duration::from_hours(10 * 24);
+/// How many tombstones a node keeps that may have forgotten its cluster.
 const GRACE_TOMBSTONES: u64 = 1_000_000;
 
 impl Maps {
@@ -35,10 +35,7 @@ impl Maps {
         {
             return;
         }
-        if hello.epoch > self.identity.read(Identity::epoch) {
-            let address = hello.named_address.parse().ok().or(introduction.peer().map(Into::into));
-            self.volatile().stranger = address.map(|address| (hello.from.clone(), address));
-        }
+        self.note_later_map(hello);
         if self.has_forgotten(&node, introduction) && self.volatile().forgotten.insert(node) {
             tracing::warn!(
                 "`{}` has run in a cluster with this node, whose file does not list it: clients are refused \
@@ -46,6 +43,15 @@ impl Maps {
                 hello.from
             );
             self.update_split();
+        }
+    }
+
+    /// Notes where to fetch the map of a dialler that cannot connect, if that is later than this node's.
+    pub(super) fn note_later_map(&self, hello: &Hello) {
+        if hello.epoch > self.identity.read(Identity::epoch) {
+            let listening = hello.introduction.as_ref().and_then(Introduction::peer);
+            let address = hello.named_address.parse().ok().or(listening.map(Into::into));
+            self.volatile().stranger = address.map(|address| (hello.from.clone(), address));
         }
     }
 
@@ -72,11 +78,15 @@ impl Maps {
         let Some((node, address)) = self.volatile().stranger.clone() else { return };
         let introduction =
             Introduction { boot: self.coordinator.nonces.boot(), ..Introduction::default() };
+        self.adopt_from_handshake().await.ok();
         let transport = self.coordinator.peers.transport();
         let answer =
             join::query(&self.file, transport, (&node, &address), introduction, ANSWER_TIMEOUT)
                 .await;
-        if let Ok(Some(ClusterState { map: Some(map), .. })) = answer {
+        if let Ok(Some(ClusterState { map: Some(map), credentials, .. })) = answer
+            && credentials
+                .is_none_or(|it| self.gate.relation_to(&node, &it) == Some(Relation::Same))
+        {
             self.adopt(map).await;
         }
         self.update_split();
@@ -91,7 +101,7 @@ impl Maps {
         let now = self.coordinator.clock.micros();
         let is_recent = self.identity.read(|it| {
             let since = if it.copied_at.is_some() { it.boot } else { it.born };
-            Duration::from_micros(now.saturating_sub(since)) < TOMBSTONE_GRACE
+            Duration::from_micros(now.saturating_sub(since)) < REJOIN_PERIOD
         });
         let has_grace = is_recent
             && self.is_alone_and_reachable()

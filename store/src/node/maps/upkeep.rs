@@ -101,6 +101,9 @@ impl Maps {
         tracing::warn!(
             "this node has run with other data since: it catches up with the other replicas"
         );
+        self.coordinator.placement.set_restored(true);
+        self.update_identity(|it| it.restored = true).await?;
+        self.coordinator.peers.reconnect();
         let (identity, coordinator) = (self.identity.clone(), self.coordinator.clone());
         let catch_up = move |identity: &Identity| {
             let Coordinator { replica, placement, limits, .. } = &*coordinator;

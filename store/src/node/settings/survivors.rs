@@ -6,6 +6,7 @@ use super::{Running, Settings};
 use crate::cluster::identity::Identity;
 use crate::cluster::keyspaces::{self, Keyspaces, StoredKeyspaces};
 use crate::cluster::map::ClusterMap;
+use crate::cluster::origin::Origin;
 use crate::cluster::topology::Topology;
 use crate::config::{Config, Keyspace};
 use crate::node::mismatched::Certainty;
@@ -65,6 +66,7 @@ pub(super) fn settings(
         map: Some(new),
         keyspaces,
         certainty: Certainty::Confirmed,
+        origin: Origin::default(),
     }))
 }
 

@@ -53,6 +53,8 @@ async fn a_restored_node_gives_new_siblings_new_versions() {
     let copy = copy_first(&mut fleet).await;
     succeed(&fleet, 1, &["KV.PUT", "s:x", "before", "W", "ALL"]).await;
     restore_first(&mut fleet, &copy).await;
+    // A recovery lets the copy take writes before it has met a member.
+    store::node::recover(fleet.config(1), true).await.unwrap();
     fleet.cut_off(1, true);
     fleet.begin(1).await;
     assert_error(&fleet.ask(1, &["KV.GET", "s:x", "R", "1"]).await, "UNAVAILABLE");
@@ -210,4 +212,61 @@ async fn a_node_votes_after_a_chmod_and_abstains_after_an_rsync_from_a_copy() {
     assert_error(&fleet.ask(2, &["GET", "k"]).await, "UNAVAILABLE");
     fleet.begin(1).await;
     assert_healthy(&fleet, &[1, 2, 3], &["k".to_owned()]).await;
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn an_old_copy_gives_an_empty_node_nothing_unless_its_loss_is_accepted() {
+    let case = async |accepts_loss: bool| {
+        let mut fleet =
+            Fleet::start(3, &format!("{MAJORITIES}\nlimits: {{ reap-every-ms: 200 }}")).await;
+        let keys = fill(&fleet, "l:").await;
+        let copy = copy_first(&mut fleet).await;
+        succeed(&fleet, 1, &["DEL", &keys[0]]).await;
+        until_checkpoint_of_first(&fleet).await;
+        restore_first(&mut fleet, &copy).await;
+        fleet.restart(&[], |_| {}).await;
+        fleet.wipe(2);
+        if accepts_loss {
+            store::node::recover(fleet.config(1), true).await.unwrap();
+        }
+        fleet.restart(&[2, 1], |_| {}).await;
+        if accepts_loss {
+            return fleet.until(2, &["DBSIZE"], |reply| *reply == Reply::Integer(40)).await;
+        }
+        // Without a connection, n2 misses the heartbeats of both.
+        fleet.until_info(2, "nodes_suspected_list", "n1,n3").await;
+        assert_eq!(fleet.ask(2, &["DBSIZE"]).await, Reply::Integer(0));
+        for request in
+            [&["KV.REPLICA", &keys[0]][..], &["GET", "k"], &["SET", "k", "1"], &["DBSIZE"]]
+        {
+            assert_error(
+                &fleet.ask(1, request).await,
+                "UNAVAILABLE this node's data directory is a copy",
+            );
+        }
+        fleet.begin(3).await;
+        assert!(fleet.end(1).await.contains("an old copy"));
+        fleet.wipe(1);
+        fleet.begin(1).await;
+        assert_healthy(&fleet, &[1, 2, 3], &keys[1..]).await;
+        fleet.until(2, &["GET", &keys[0]], |reply| *reply == Reply::Nil).await;
+    };
+    tokio::join!(case(false), case(true));
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_copy_is_admitted_by_all_members_together_if_they_are_empty() {
+    let mut fleet = Fleet::start(3, MAJORITIES).await;
+    let keys = fill(&fleet, "r:").await;
+    let copy = copy_first(&mut fleet).await;
+    for order in [[1, 2, 3], [3, 2, 1]] {
+        restore_first(&mut fleet, &copy).await;
+        fleet.restart(&[], |_| {}).await;
+        fleet.wipe(2);
+        fleet.wipe(3);
+        fleet.restart(&order, |_| {}).await;
+        assert_healthy(&fleet, &[1, 2, 3], &keys).await;
+    }
 }

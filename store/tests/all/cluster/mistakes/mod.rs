@@ -4,6 +4,7 @@
 mod directories;
 mod keyspaces;
 mod members;
+mod other_clusters;
 mod outdated_files;
 mod slow_disks;
 mod votes;

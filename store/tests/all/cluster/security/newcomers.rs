@@ -40,6 +40,27 @@ async fn passwords_are_turned_on_node_by_node_and_no_new_node_opens_the_cluster(
     assert_error(&fleet.ask(3, &["GET", "k"]).await, "NOAUTH");
 }
 
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_machine_that_is_restored_from_before_the_passwords_does_not_open_the_cluster() {
+    const REFUSAL: &str = "Copy the section `auth`";
+    let mut fleet = cluster_with("", 2, 2).await;
+    fleet.restart(&[1], |config| config.auth = auth("").filter(|_| config.node == "n1")).await;
+    for name in ["LOCK", "SEAL"] {
+        std::fs::remove_file(fleet.config(2).data.join(name)).unwrap();
+    }
+    assert_has(&fleet.refusal(2).await, REFUSAL);
+    fleet.cut_off(2, true);
+    fleet.begin(2).await;
+    assert_error(&fleet.ask(2, &["KV.REPLICA", "k"]).await, "UNAVAILABLE");
+    fleet.cut_off(2, false);
+    assert_has(&fleet.end(2).await, REFUSAL);
+    assert_has(
+        &store::node::recover(fleet.config(2), true).await.unwrap_err().to_string(),
+        REFUSAL,
+    );
+}
+
 #[test]
 fn no_error_shows_a_misplaced_password() {
     for auth in [

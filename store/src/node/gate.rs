@@ -1,0 +1,274 @@
+//! Checks the [origin](crate::cluster::origin) of the other node in every handshake, as the dialler and as
+//! the listener, before anything else that it says has an effect.
+//!
+//! A handshake must not wait for an fsync. If one side has to store something first, it is refused with
+//! [`NOT_YET`], and a later dial succeeds.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+use tokio::sync::Notify;
+
+use super::maps::dialled_members;
+use crate::clock::Clock;
+use crate::cluster::identity::{Identity, IdentityFile};
+use crate::cluster::origin::contacts::Contacts;
+use crate::cluster::origin::credentials::Relation;
+use crate::cluster::origin::{Credentials, Origin};
+use crate::cluster::ring::NodeId;
+use crate::config::Config;
+use crate::peer::frame::{DUPLICATE, Hello, NOT_YET, OUTDATED, Welcome};
+
+/// The refusal of a listener that has no other objection. A restored dialler counts it as an approval.
+const NOT_ADMITTED: &str = "NOTYET a restored data directory has yet to be admitted";
+
+/// The checks of one start of a node.
+pub(super) struct Gate {
+    config: Config,
+    /// Links end some time after their node, so they must not keep its directory open.
+    identity: Weak<IdentityFile>,
+    clock: Arc<dyn Clock>,
+    /// Its lock is taken after that of the identity.
+    state: Mutex<GateState>,
+    /// Notified when the node may have to store something, or to end.
+    pub(super) news: Notify,
+}
+
+#[derive(Default)]
+struct GateState {
+    contacts: Contacts,
+    adoption: Option<Adoption>,
+    /// Why this node must end.
+    expulsion: Option<String>,
+}
+
+/// A change of this directory's origin that has yet to be stored.
+#[derive(Clone)]
+pub(super) struct Adoption {
+    pub(super) from: Origin,
+    pub(super) to: Origin,
+}
+
+impl Gate {
+    pub(super) fn new(
+        config: &Config,
+        identity: &Arc<IdentityFile>,
+        clock: Arc<dyn Clock>,
+    ) -> Gate {
+        Gate {
+            config: config.clone(),
+            identity: Arc::downgrade(identity),
+            clock,
+            state: Mutex::default(),
+            news: Notify::new(),
+        }
+    }
+
+    fn state(&self) -> MutexGuard<'_, GateState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// This node's credentials for the node `to`; `None` if that is no name, or this node has closed.
+    pub(super) fn credentials(&self, to: &str) -> Option<Credentials> {
+        let to = NodeId::new(to).ok()?;
+        self.identity.upgrade()?.read(|identity| {
+            let mut credentials = Credentials::of(identity, &to, self.clock.micros());
+            credentials.may_rejoin &= !self.config.is_new_cluster;
+            if !credentials.is_established {
+                let mut members = possible_members(&self.config, identity);
+                members.remove(to.as_str());
+                credentials.defers_to = self.state().contacts.defers_to(&members);
+            }
+            Some(credentials)
+        })
+    }
+
+    /// Compares this directory with that of `node`, and records nothing.
+    pub(super) fn relation_to(&self, node: &str, other: &Credentials) -> Option<Relation> {
+        Some(self.credentials(node)?.relation_to(other))
+    }
+
+    /// Checks a dialler. Returns the refusal that is due if it passes all other checks.
+    ///
+    /// # Errors
+    ///
+    /// If it belongs to another cluster.
+    pub(super) fn check_hello(&self, hello: &Hello) -> Result<Option<String>, String> {
+        let own = self.credentials(&hello.from).ok_or("this is no name of a node")?;
+        let Some(other) = hello.credentials() else {
+            return self.check_earlier_release(&hello.from, &own, &infer_credentials(hello, &own));
+        };
+        // A stranger without a later map is no member until the operator lists it.
+        let epoch = self.identity.upgrade().map_or(0, |it| it.read(Identity::epoch));
+        let has_later_map = hello.epoch > epoch;
+        let relation = self.compare(&hello.from, &own, other)?;
+        if relation == Relation::Follows && !own.lists_you && has_later_map {
+            self.request_adoption(&own, other);
+        }
+        Ok(delay(relation, &own, other))
+    }
+
+    /// Returns why this node must not use a connection that it has dialled to `node`.
+    pub(super) fn check_welcome(&self, node: &str, welcome: &Welcome) -> Option<String> {
+        let Some(own) = self.credentials(node) else { return Some(NOT_YET.to_owned()) };
+        let refusal = welcome.refusal();
+        // An earlier release describes itself only when it dials.
+        let inferred =
+            self.state().contacts.last(node).filter(|it| it.born == welcome.born).cloned();
+        let (other, checked) = match (&welcome.credentials, &inferred) {
+            (Some(other), _) => {
+                (other, self.compare(node, &own, other).map(|it| delay(it, &own, other)))
+            }
+            (None, Some(other)) => (other, self.check_earlier_release(node, &own, other)),
+            (None, None) => return check_unidentified(&own, refusal),
+        };
+        let delay = match checked {
+            Ok(delay) => delay,
+            Err(foreign) => return Some(foreign),
+        };
+        if own.is_restored && refusal.as_ref().is_none_or(|it| it == NOT_ADMITTED) {
+            self.state().contacts.record_approval(node, other);
+            self.news.notify_one();
+        }
+        refusal.or(delay)
+    }
+
+    /// An earlier release cannot adopt an origin, so it is enough that it could.
+    fn check_earlier_release(
+        &self,
+        node: &str,
+        own: &Credentials,
+        other: &Credentials,
+    ) -> Result<Option<String>, String> {
+        let relation = self.compare(node, own, other)?;
+        Ok(delay(if relation == Relation::Leads { Relation::Same } else { relation }, own, other))
+    }
+
+    /// Records a handshake with `node`, and returns an error if that belongs to another cluster.
+    fn compare(
+        &self,
+        node: &str,
+        own: &Credentials,
+        other: &Credentials,
+    ) -> Result<Relation, String> {
+        let relation = own.relation_to(other);
+        let members = self.identity.upgrade().map_or(0, |it| it.topology().members.len());
+        // A copy has no followers before it is admitted, because it may be the foreign one.
+        if relation == Relation::Follows && own.lists_you && other.lists_you && !other.is_restored {
+            self.request_adoption(own, other);
+        }
+        let mut state = self.state();
+        let was_foreign = state.contacts.is_foreign(node);
+        state.contacts.record(node, other, relation);
+        if relation != Relation::Foreign {
+            return Ok(relation);
+        }
+        let refusal = describe_foreign(&self.config.node, &own.origin, node, &other.origin);
+        if !own.lists_you && !was_foreign {
+            // The link to a member logs its own refusals.
+            tracing::warn!("refused: {refusal}");
+        }
+        if own.lists_you && state.contacts.is_outnumbered(members) {
+            state.expulsion = Some(refusal.clone());
+            self.news.notify_one();
+        }
+        Err(refusal)
+    }
+
+    fn request_adoption(&self, own: &Credentials, other: &Credentials) {
+        let adoption =
+            Adoption { from: own.origin.clone(), to: own.origin.adopting(&other.origin) };
+        self.state().adoption.get_or_insert(adoption);
+        self.news.notify_one();
+    }
+
+    /// The change that a handshake has asked for, unless the `current` origin has overtaken it.
+    pub(super) fn adoption_from(&self, current: &Origin) -> Option<Adoption> {
+        let adoption = &mut self.state().adoption;
+        adoption.take_if(|it| it.from != *current);
+        adoption.clone()
+    }
+
+    /// Why this node must end, if most members belong to another cluster.
+    pub(super) fn expulsion(&self) -> Option<String> {
+        self.state().expulsion.clone()
+    }
+
+    /// Whether `node` belonged to another cluster at its last handshake.
+    pub(super) fn is_foreign(&self, node: &NodeId) -> bool {
+        self.state().contacts.is_foreign(node.as_str())
+    }
+
+    /// The nodes that have yet to approve the restored directory of `identity`.
+    pub(super) fn missing_approvals(&self, identity: &Identity) -> BTreeSet<String> {
+        let members = possible_members(&self.config, identity);
+        self.state().contacts.missing_approvals(&members, |node| has_left(identity, node))
+    }
+}
+
+/// Returns why two nodes of one cluster cannot connect yet.
+fn delay(relation: Relation, own: &Credentials, other: &Credentials) -> Option<String> {
+    if own.is_restored || other.is_restored {
+        return Some(NOT_ADMITTED.to_owned());
+    }
+    (relation != Relation::Same).then(|| format!("{NOT_YET}a node has yet to store the cluster ID"))
+}
+
+/// Handles the answer of a listener that has shown no credentials. Once the cluster has an ID, it must
+/// neither get records nor end this node.
+fn check_unidentified(own: &Credentials, refusal: Option<String>) -> Option<String> {
+    let is_final = |it: &String| it.starts_with(OUTDATED) || it.starts_with(DUPLICATE);
+    let wait = || format!("{NOT_YET}a node of an earlier release must dial first");
+    if own.origin.has_id() {
+        Some(refusal.filter(|it| !is_final(it)).unwrap_or_else(wait))
+    } else {
+        refusal.or(own.is_restored.then(wait))
+    }
+}
+
+/// Derives credentials from the handshake of a release that has no cluster IDs.
+fn infer_credentials(hello: &Hello, own: &Credentials) -> Credentials {
+    let member = Credentials { born: hello.born, lists_you: true, ..Credentials::default() };
+    let Some(introduction) = &hello.introduction else {
+        // The earliest releases send nothing that tells clusters apart.
+        return Credentials { origin: own.origin.clone(), ..member };
+    };
+    let checkpoints = introduction.checkpoint.iter().chain(&introduction.your_checkpoints);
+    let directories: Vec<u64> = checkpoints.map(|it| it.directory).collect();
+    let your_last_boot = introduction.your_boots.last().copied();
+    let is_new = introduction.is_unproven || your_last_boot.is_none();
+    let is_trusted = introduction.previous_boot.is_some() || introduction.boot == hello.born;
+    let ancestor = directories.first().copied().filter(|_| !is_new);
+    Credentials {
+        origin: Origin { ancestor, ..Origin::default() },
+        directories,
+        your_last_boot,
+        remembers_you: !is_new,
+        has_records: !is_new,
+        is_established: !is_new && is_trusted,
+        ..member
+    }
+}
+
+/// The other live members of the map, and those of the file, which may be newer than a restored map.
+pub(super) fn possible_members(config: &Config, identity: &Identity) -> BTreeSet<String> {
+    let listed = config.members.iter().map(|it| it.node.clone());
+    let listed = listed.filter(|node| !has_left(identity, node));
+    let dialled = dialled_members(config, identity).into_iter().map(|it| it.node);
+    dialled.chain(listed).filter(|node| *node != config.node).collect()
+}
+
+fn has_left(identity: &Identity, node: &str) -> bool {
+    let dead = identity.map.iter().flat_map(|map| &map.dead);
+    identity.departed.keys().chain(dead).any(|it| it.as_str() == node)
+}
+
+/// The refusal between the node `me` and a `node` of another cluster.
+pub(super) fn describe_foreign(me: &str, own: &Origin, node: &str, other: &Origin) -> String {
+    format!(
+        "the data directory of `{me}` ({}) belongs to another cluster than that of `{node}` ({}). Stop the \
+         node that has the wrong one, and start it with its own directory or an empty one",
+        own.describe(),
+        other.describe()
+    )
+}
