@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools;
+use store::cluster::identity;
+use store::cluster::keyspaces::{self, Keyspaces};
 use store::config::Level;
 use store::{Config, Keyspace, Member};
 
@@ -23,13 +25,20 @@ pub(super) struct NodeFile {
     config: Config,
     /// The node's own entry in `members`.
     pub(super) member: Member,
+    /// Whether this start has written the file, and so creates the cluster.
+    pub(super) is_new: bool,
 }
 
 impl NodeFile {
     fn new(path: PathBuf, config: Config) -> Result<NodeFile> {
         store::node::check(&config)?;
         let member = config.members.iter().find(|it| it.node == config.node);
-        Ok(NodeFile { member: member.expect("the file was validated").clone(), path, config })
+        Ok(NodeFile {
+            member: member.expect("the file was validated").clone(),
+            path,
+            config,
+            is_new: false,
+        })
     }
 
     pub(super) fn log(&self) -> PathBuf {
@@ -91,11 +100,17 @@ fn create(arguments: &UpArguments) -> Result<Vec<NodeFile>> {
             NodeFile::new(arguments.dir.join(format!("n{number}.yaml")), yaml::parse(&text)?);
         let file = file.context("--nodes, --policy, -n, -r and -w do not fit together")?;
         file.check_ports("Choose other ports with --port")?;
-        files.push(file);
+        files.push(NodeFile { is_new: true, ..file });
         texts.push(text);
     }
     for (file, text) in files.iter().zip(texts) {
         let written = fs::create_dir_all(&arguments.dir).and_then(|()| fs::write(&file.path, text));
+        if written.is_err() {
+            // The next start would take some of the files, or a part of one, for the cluster.
+            for file in &files {
+                let _ = fs::remove_file(&file.path);
+            }
+        }
         written.with_context(|| format!("failed to write {}", file.path.display()))?;
     }
     Ok(files)
@@ -119,9 +134,22 @@ fn render(arguments: &UpArguments, number: u16) -> Result<String> {
     ))
 }
 
+/// The default keyspace with which the cluster will run. Its files lack the changes that were made online.
+fn default_keyspace(files: &[NodeFile]) -> Keyspace {
+    let chosen = files.iter().rev().map(|NodeFile { config, .. }| {
+        // The node reports an unreadable identity itself.
+        let identity = identity::read(store::Machine::default().disk, &config.data).ok().flatten();
+        let epoch = identity.as_ref().map(|it| it.map.as_ref().map_or(0, |map| map.epoch));
+        let stored = identity.and_then(|it| it.keyspaces);
+        let keyspaces = keyspaces::choose(&Keyspaces::of(config), stored.as_ref(), &[]).current;
+        (epoch, keyspaces.applied_to(config).default)
+    });
+    chosen.max_by_key(|(epoch, _)| *epoch).expect("a cluster has a node").1
+}
+
 fn check_existing(files: &[NodeFile], arguments: &UpArguments) -> Result<()> {
-    let (port, keyspace) = (files[0].member.client.port(), &files[0].config.default);
-    let Keyspace { policy, n, r, w, .. } = *keyspace;
+    let port = files[0].member.client.port();
+    let Keyspace { policy, n, r, w, .. } = default_keyspace(files);
     let fits = arguments.nodes.is_none_or(|it| usize::from(it) == files.len())
         && arguments.port.is_none_or(|it| it == port)
         && arguments.policy.as_ref().is_none_or(|it| *it == policy.to_string())

@@ -1,6 +1,7 @@
 //! `schism store up`: runs a local cluster of the bundled store in the foreground.
 
 mod files;
+mod log;
 mod processes;
 
 use std::path::PathBuf;

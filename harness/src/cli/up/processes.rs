@@ -11,6 +11,7 @@ use nix::unistd::Pid;
 use tokio::time::sleep;
 
 use super::files::NodeFile;
+use super::log::Log;
 use crate::cli::{members, print_error};
 
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -22,6 +23,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 pub(super) struct NodeProcess<'a> {
     pub(super) file: &'a NodeFile,
     child: Child,
+    log: Log,
 }
 
 impl NodeProcess<'_> {
@@ -32,13 +34,16 @@ impl NodeProcess<'_> {
         let child = Command::new(std::env::current_exe()?)
             .args(["node", "--supervised", "--config"])
             .arg(&file.path)
+            .args(file.is_new.then_some("--new-cluster"))
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
-            .stderr(log)
+            .stderr(Stdio::piped())
             // Keeps Ctrl-C from reaching it first, which would be reported as an exit.
             .process_group(0)
             .spawn();
-        Ok(NodeProcess { file, child: child.context("failed to start a node")? })
+        let mut child = child.context("failed to start a node")?;
+        let output = child.stderr.take().expect("it is piped");
+        Ok(NodeProcess { file, child, log: Log::start(file.member.node.clone(), output, log) })
     }
 
     pub(super) fn pid(&self) -> Pid {
@@ -62,9 +67,9 @@ impl NodeProcess<'_> {
     /// Describes its exit, if it has exited.
     fn exit_report(&mut self) -> Option<String> {
         let status = self.child.try_wait().ok()??;
-        let log = std::fs::read_to_string(self.file.log()).unwrap_or_default();
+        let last_line = self.log.finish();
         let has_failed = status.code().is_some_and(|code| code != 0);
-        let error = log.lines().last().filter(|_| has_failed).map(|line| format!("\n  {line}"));
+        let error = has_failed.then(|| format!("\n  {last_line}"));
         let path = self.file.path.to_string_lossy();
         Some(format!(
             "{} has exited ({status}). To start it again: schism node --config {}{}",
@@ -119,5 +124,6 @@ pub(super) async fn stop(nodes: &mut [NodeProcess<'_>]) {
             }
             sleep(POLL_INTERVAL).await;
         }
+        node.log.finish();
     }
 }

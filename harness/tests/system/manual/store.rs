@@ -140,6 +140,48 @@ fn the_cluster_and_the_lock_of_the_manual_work_without_one_node() {
 }
 
 #[test]
+#[ignore = "slow tier"]
+fn options_are_compared_with_the_settings_after_an_online_change() {
+    let here = Workspace::new();
+    let port = free_ports(27_000);
+    let up = Up::start(&here, &format!("--port {port} --policy lww -r 2 -w 2"));
+    here.schism(&format!("store keyspace alter 127.0.0.1:{port} default -r 1 -w 1"), 0);
+    // The settings are compared before the ports are tried.
+    assert_has(&here.schism("store up -r 2 -w 2", 254).err, "--policy lww -n 3 -r 1 -w 1");
+    assert_has(&here.schism("store up -r 1 -w 1", 254).err, "running already");
+    up.interrupt();
+}
+
+/// Starts a cluster on a full disk, and again with free space, which then runs out.
+const FULL_DISK: &str = r#"
+mkdir disk && mount -t tmpfs -o size=32m none disk
+fill() { cat /dev/zero >>disk/filler 2>/dev/null; }
+await() { for _ in $(seq 600); do grep -q "$1" output && break; $2; sleep 0.1; done; }
+fill
+"$0" store up --dir disk --port "$1"
+rm disk/filler
+"$0" store up --dir disk --port "$1" >output 2>&1 &
+await Ctrl-C true
+fill
+await "engine has failed" "redis-cli -p $1 -r 20 set key $(printf %09000d 0)" >/dev/null
+kill $! && wait
+cat output
+"#;
+
+#[test]
+#[ignore = "slow tier"]
+fn a_full_disk_is_reported_and_blocks_no_later_start() {
+    require::target(&["redis-cli", "unshare"]);
+    let here = Workspace::new();
+    let mut script = here.program("unshare");
+    script.args(["-rm", "sh", "-c", FULL_DISK]).arg(here.command("").get_program());
+    let output = expect(script.arg(free_ports(28_000).to_string()), 0);
+    assert_has(&output.err, "failed to write disk/n1.yaml: No space left");
+    assert_has(&output.out, "Connect to any node");
+    assert_has(&output.out, ": this node's storage engine has failed");
+}
+
+#[test]
 fn a_port_in_use_or_invalid_quorums_start_nothing_and_write_nothing() {
     let (here, port) = (Workspace::new(), free_ports(26_000));
     let _taken = TcpListener::bind(("127.0.0.1", port + 101)).unwrap();
