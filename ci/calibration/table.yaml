@@ -142,6 +142,7 @@ rows:
     suite:
       cluster: { nodes: 1 }
       workloads: [{ workload: { register: { keys: 1000, long-values: true } }, clients: 1, rate: 50 }]
+  - { fault: foreign-disk, defect: any-cluster, found-by: linearizability, launches: [store] }
   - { fault: swap-disks, defect: any-directory, found-by: linearizability, launches: [store] }
 
   # Membership. A change that has begun continues after its `seconds`.

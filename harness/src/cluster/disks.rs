@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use rand::RngExt;
 use sandbox::disk::recording::Model;
 use sandbox::disk::{Erased, Hits, LossReport, Orders, RestoredState, Trace};
@@ -13,6 +13,7 @@ use crate::cluster::node::{Excuse, Node};
 use crate::plan::Plan;
 use crate::plan::fault::{Breakpoint, CorruptionMode, FilePattern};
 use crate::plan::seed::Seed;
+use crate::plan::targets::interface::TargetLookup;
 
 /// The data directory of one node.
 pub struct Disk<'a> {
@@ -31,6 +32,18 @@ impl Disk<'_> {
         node.keeps_corruption = false;
         node.is_rolled_back = false;
         node.runner.ask(Request::Erase)
+    }
+
+    /// Replaces the data of a killed node with that of another cluster, and returns how many of the node's
+    /// keys are deleted in it. Until its disk is erased, the node may refuse to run without that being a crash.
+    pub(crate) async fn replace_with_foreign(&mut self) -> Result<usize> {
+        let api = self.plan.suite.cluster.keyspace_api().context("the target has no keyspaces")?;
+        let keys = api.sample_keys(&self.node.probe.node);
+        self.erase()?;
+        let created = api.create_foreign_directory(&self.node.probe.node, &keys).await;
+        created.context("failed to create the data directory of another cluster")?;
+        self.node.is_rolled_back = true;
+        Ok(keys.len())
     }
 
     /// Copies the data directory of a paused node, and returns the size of the copy.

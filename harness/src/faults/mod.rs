@@ -19,6 +19,7 @@ mod crash_point;
 mod damage;
 mod disk;
 mod file_corruption;
+mod foreign_disk;
 mod hold;
 mod impair;
 mod join;

@@ -143,6 +143,7 @@ faults! {
     Scenario(ScenarioSpec => ScenarioAct) = scenario::Scenario,
     Reset(ResetSpec => ResetAct) = reset::Reset,
     PortPartition(PortPartitionSpec => PortPartitionAct) = port_partition::PortPartition,
+    ForeignDisk(ProcessSpec => String) = foreign_disk::ForeignDisk,
 }
 
 static CUSTOM: Mutex<Vec<&'static Registered>> = Mutex::new(Vec::new());

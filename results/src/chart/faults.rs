@@ -120,7 +120,8 @@ pub(crate) fn kind_class(kind: &str) -> &'static str {
         }
         "kill" | "restart" | "storm" | "slow-start" | "power-loss" => "kill",
         "pause" => "pause",
-        "wipe" | "rollback" | "damage" | "disk" | "replace" | "lose-datacentre" => "wipe",
+        "wipe" | "foreign-disk" | "rollback" | "damage" | "disk" | "replace"
+        | "lose-datacentre" => "wipe",
         _ => "other",
     }
 }

@@ -30,6 +30,7 @@ pub const EMBEDDED: &[Embedded] = embedded!("":
     "consensus"
     "redis-clients"
     "permanent-loss"
+    "foreign-disk"
     "sloppy-two-disks"
     "restarts"
     "rolling-restart"
@@ -183,6 +184,7 @@ pub const OF_BUGS: &[Embedded] = embedded!("bugs/":
     "expiry-uncovers-value"
     "delete-needs-value"
     "pipeline-unordered"
+    "any-cluster"
 );
 
 impl Embedded {

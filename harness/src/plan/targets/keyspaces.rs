@@ -41,6 +41,16 @@ pub(crate) trait KeyspaceApi: Sync {
     /// Returns the text of the node's [`CONFIG_FILE`] after `edit`.
     fn edit_config(&self, node: &NodeContext, edit: ConfigEdit<'_>) -> Result<String>;
 
+    /// Returns some of the keys in the data directory of a stopped node on this machine.
+    fn sample_keys(&self, node: &NodeContext) -> Vec<String>;
+
+    /// Fills the empty data directory of such a node as another cluster does that deletes `keys`.
+    fn create_foreign_directory<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        keys: &'a [String],
+    ) -> BoxFuture<'a, Result<()>>;
+
     /// Asks the nodes at these addresses for their load. The result is empty if none answers.
     fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, Survey>;
 }

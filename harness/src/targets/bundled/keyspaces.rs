@@ -10,7 +10,7 @@ use store::client::ConnectOptions;
 use store::cluster::ring::{NodeId, Ring, Site, Token};
 use workloads::BoxFuture;
 
-use super::{Bundled, config, control, survey};
+use super::{Bundled, config, control, foreign, survey};
 use crate::plan::configuration::{self, Configuration};
 use crate::plan::scale::Survey;
 use crate::plan::targets::NodeContext;
@@ -96,6 +96,18 @@ impl KeyspaceApi for Bundled {
             }
         }
         serde_yaml::to_string(&file).context("failed to write a node's configuration as YAML")
+    }
+
+    fn sample_keys(&self, node: &NodeContext) -> Vec<String> {
+        foreign::sample_keys(&node.data)
+    }
+
+    fn create_foreign_directory<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        keys: &'a [String],
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { foreign::create(read_config(node)?, keys).await })
     }
 
     fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, Survey> {

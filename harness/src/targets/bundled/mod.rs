@@ -3,6 +3,7 @@
 pub(crate) mod clock;
 mod config;
 pub mod control;
+mod foreign;
 pub(crate) mod keyspaces;
 pub(crate) mod membership;
 mod settings;

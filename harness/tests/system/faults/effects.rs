@@ -26,7 +26,7 @@ workloads:
   - workload: { register: { keyspace: register, keys: 20 } }
     clients: 6
     rate: 300
-phases: { warm-up: 500ms, faults: 75s, recovery: 500ms, quiesce: 60s }
+phases: { warm-up: 500ms, faults: 83s, recovery: 500ms, quiesce: 60s }
 faults:
   - partition: { shapes: [isolate], after-operations: 200, lasting: 700ms }
   - impair: { like: slow, at: 1500ms, lasting: 700ms }
@@ -53,6 +53,7 @@ faults:
   - port-partition: { port: 7001, nodes: [n3], at: 57s, lasting: 1s }
   - restart: { at: 59s, lasting: 10s }
   - rollback: { nodes: [n3], at: 72s, lasting: 2s }
+  - foreign-disk: { nodes: [n1], at: 80s, lasting: 2s }
 ";
 
 /// The fault that cannot share a suite with lost disks.
@@ -358,6 +359,7 @@ const ON_THE_DEAD: [&str; 27] = [
     "scenario: { name: idle, reserved: [], nodes: [n1], seed: 1, steps: [start: { kill: {} }] }",
     "wipe: n1",
     "rollback: n2",
+    "foreign-disk: n1",
     "reconfigure: { nodes: [n1, n2, n3], weights: { n1: 2 } }",
     "swap-disks: [n1, n2]",
     "lose-datacentre: { datacentre: east, nodes: [n1, n2] }",
@@ -388,7 +390,7 @@ fn a_fault_of_any_kind_that_finds_nothing_to_break_makes_the_run_unknown() {
     workspace.schism("replay plan.yaml", 2);
     let history = workspace.history("nobody-home");
     let told = Faults::new().check(&history).summary;
-    let unnamed = (2..=26).find(|number| !told.contains(&format!("fault {number} (")));
+    let unnamed = (2..=27).find(|number| !told.contains(&format!("fault {number} (")));
     assert_eq!(unnamed, None, "{told}");
     let faults = history.faults();
     // Clients send packets to dead nodes too, and the bundled store has no `crash-point`.

@@ -22,7 +22,8 @@ const CONCURRENT_RUNS: usize = 6;
 /// These faults touch no disk, clock or start of an external server. All others, and thus new ones,
 /// need every native launch.
 const NEED_ONE_LAUNCH: &str = "partition impair hold client-partition pause out-of-files command \
-    reset port-partition scenario crash-at swap-disks reconfigure reweigh join leave remove replace lose-datacentre";
+    reset port-partition scenario crash-at swap-disks foreign-disk \
+    reconfigure reweigh join leave remove replace lose-datacentre";
 
 /// Returns a workspace with the Python servers and their client.
 pub(super) fn workspace() -> Workspace {

@@ -1,0 +1,83 @@
+//! Starts a node on a data directory of another cluster.
+//!
+//! In production this is the volume of a staging cluster, or a disk from before the cluster was rebuilt. The
+//! other cluster has the same name, and has deleted the node's keys, so a merge shows as lost writes.
+
+use std::slice::from_ref;
+
+use super::prelude::*;
+use crate::cluster::FirstSteps;
+
+const OUTCOME: &str = "on the foreign directory";
+
+pub(super) struct ForeignDisk {
+    node: String,
+    is_injected: bool,
+}
+
+impl Fault for ForeignDisk {
+    type Options = ProcessSpec;
+    type Act = String;
+
+    const MANUAL: Manual = Manual {
+        kind: "foreign-disk",
+        what: "A node is killed, and started on a data directory of another cluster with the same \
+            name, in which some of its keys were deleted. It may refuse to run. At the end it is \
+            restarted with an empty directory, so this counts as a lost disk.",
+        evidence: "wait status, keys deleted in the other cluster, whether the node started or the \
+            error with which it refused, time to catch up",
+        example: "foreign-disk: { every: 4s, lasting: 2s }",
+    };
+    const REQUIRES: &[Capability] = &[Capability::DiskIdentity, Capability::Keyspaces];
+    const SELECTS: Selects = Selects::ONE_DISK;
+    const TAGS: &[Tag] =
+        &[Tag::HoldsNodes, Tag::LosesDisk, Tag::NeedsOneMachine, Tag::AssumesFixedMembers];
+
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        ProcessSpec::validate_disk_loss(suite, at)
+    }
+
+    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        spec.draw_each(scene, rng, Act::ForeignDisk)
+    }
+
+    fn action(node: String) -> impl Executable {
+        ForeignDisk { node, is_injected: false }
+    }
+}
+
+#[async_trait]
+impl FaultAction for ForeignDisk {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        let node = from_ref(&self.node);
+        let Some(exit) = cx.cluster.kill(node).await?.into_values().next().flatten() else {
+            cx.evidence.note("exit", NOT_RUNNING);
+            return Ok(());
+        };
+        self.is_injected = true;
+        cx.evidence.note("exit", exit.to_string());
+        let deleted = cx.cluster.disk(&self.node)?.replace_with_foreign().await?;
+        cx.evidence.note("keys deleted in the other cluster", deleted);
+        let start = cx.cluster.start_and_watch(node).await?.remove(&self.node);
+        cx.evidence.set_effective(deleted > 0 && start != Some(FirstSteps::Unknown));
+        match start {
+            Some(FirstSteps::Refused(why)) => cx.evidence.note(OUTCOME, format!("refused: {why}")),
+            Some(FirstSteps::Runs) => cx.evidence.note(OUTCOME, "it started, and answers"),
+            _ => cx.evidence.note(OUTCOME, "neither answered nor refused"),
+        }
+        Ok(())
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        if !self.is_injected {
+            return Ok(Healed::Over);
+        }
+        let node = from_ref(&self.node);
+        cx.cluster.kill(node).await?;
+        if let Some(exit) = cx.cluster.disk(&self.node)?.exit_on_old_copy()? {
+            cx.evidence.note("after its start", exit.to_string());
+        }
+        cx.cluster.disk(&self.node)?.erase()?;
+        Healed::restart(node, cx.cluster).await
+    }
+}
