@@ -6,11 +6,12 @@ use super::exposition::Exposition;
 use super::site::Site;
 
 /// Fields of `INFO` that contain text or settings.
-const WORDS: [&str; 14] = [
+const WORDS: [&str; 15] = [
     "redis_version",
     "schism_version",
     "node",
     "cluster",
+    "cluster_id",
     "sync",
     "process_id",
     "maxclients",

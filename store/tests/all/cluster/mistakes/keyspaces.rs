@@ -227,7 +227,10 @@ async fn a_cancelled_change_of_quorums_does_not_wait_for_a_dead_member() {
         let mut fleet = cluster(3, 3).await;
         change(&fleet, 1, &["ALTER-KEYSPACE", "r", "{ w: 3 }"]).await;
         fleet.until_info(3, "cluster_change", phase).await;
+        // On a busy machine, the change could finish during the shutdown.
+        fleet.cut_off(3, true);
         fleet.stop(3).await;
+        fleet.cut_off(3, false);
         change(&fleet, 1, &["CANCEL"]).await;
         succeed(&fleet, 1, &["SET", "r:k", "r:k"]).await;
         succeed(&fleet, 2, &["GET", "r:k"]).await;
