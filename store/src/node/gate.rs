@@ -4,7 +4,9 @@
 //! A handshake must not wait for an fsync. If one side has to store something first, it is refused with
 //! [`NOT_YET`], and a later dial succeeds.
 
-use std::collections::BTreeSet;
+mod earlier_release;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use tokio::sync::Notify;
@@ -17,7 +19,8 @@ use crate::cluster::origin::credentials::Relation;
 use crate::cluster::origin::{Credentials, Origin};
 use crate::cluster::ring::NodeId;
 use crate::config::Config;
-use crate::peer::frame::{DUPLICATE, Hello, NOT_YET, OUTDATED, Welcome};
+use crate::peer::frame::{Hello, NOT_YET, PROTOCOL, PROTOCOL_WITH_ORIGINS, Welcome};
+use earlier_release::{EarlierRelease, check_unidentified, infer_credentials};
 
 /// The refusal of a listener that has no other objection. A restored dialler counts it as an approval.
 const NOT_ADMITTED: &str = "NOTYET a restored data directory has yet to be admitted";
@@ -37,6 +40,7 @@ pub(super) struct Gate {
 #[derive(Default)]
 struct GateState {
     contacts: Contacts,
+    earlier_releases: BTreeMap<String, EarlierRelease>,
     adoption: Option<Adoption>,
     /// Why this node must end.
     expulsion: Option<String>,
@@ -108,6 +112,13 @@ impl Gate {
         Ok(delay(relation, &own, other))
     }
 
+    /// The protocol version with which to dial `node`.
+    pub(super) fn protocol_for(&self, node: &str) -> u32 {
+        let is_earlier =
+            self.state().earlier_releases.get(node).is_some_and(|it| it.may_be_dialled);
+        if is_earlier { PROTOCOL } else { PROTOCOL_WITH_ORIGINS }
+    }
+
     /// Returns why this node must not use a connection that it has dialled to `node`.
     pub(super) fn check_welcome(&self, node: &str, welcome: &Welcome) -> Option<String> {
         let Some(own) = self.credentials(node) else { return Some(NOT_YET.to_owned()) };
@@ -115,6 +126,15 @@ impl Gate {
         // An earlier release describes itself only when it dials.
         let inferred =
             self.state().contacts.last(node).filter(|it| it.born == welcome.born).cloned();
+        if refusal.as_deref().is_some_and(earlier_release::refuses_protocol) {
+            let relation = inferred.map(|other| self.compare(node, &own, &other));
+            let listeners = &mut self.state().earlier_releases;
+            let listener = listeners.entry(node.to_owned()).or_insert_with(EarlierRelease::new);
+            listener.record_refusal(&own, relation.as_ref().map(Result::is_ok));
+            return Some(relation.and_then(Result::err).unwrap_or(NOT_YET.to_owned()));
+        }
+        // The next listener at this address may have another directory.
+        self.state().earlier_releases.remove(node);
         let (other, checked) = match (&welcome.credentials, &inferred) {
             (Some(other), _) => {
                 (other, self.compare(node, &own, other).map(|it| delay(it, &own, other)))
@@ -212,42 +232,6 @@ fn delay(relation: Relation, own: &Credentials, other: &Credentials) -> Option<S
         return Some(NOT_ADMITTED.to_owned());
     }
     (relation != Relation::Same).then(|| format!("{NOT_YET}a node has yet to store the cluster ID"))
-}
-
-/// Handles the answer of a listener that has shown no credentials. Once the cluster has an ID, it must
-/// neither get records nor end this node.
-fn check_unidentified(own: &Credentials, refusal: Option<String>) -> Option<String> {
-    let is_final = |it: &String| it.starts_with(OUTDATED) || it.starts_with(DUPLICATE);
-    let wait = || format!("{NOT_YET}a node of an earlier release must dial first");
-    if own.origin.has_id() {
-        Some(refusal.filter(|it| !is_final(it)).unwrap_or_else(wait))
-    } else {
-        refusal.or(own.is_restored.then(wait))
-    }
-}
-
-/// Derives credentials from the handshake of a release that has no cluster IDs.
-fn infer_credentials(hello: &Hello, own: &Credentials) -> Credentials {
-    let member = Credentials { born: hello.born, lists_you: true, ..Credentials::default() };
-    let Some(introduction) = &hello.introduction else {
-        // The earliest releases send nothing that tells clusters apart.
-        return Credentials { origin: own.origin.clone(), ..member };
-    };
-    let checkpoints = introduction.checkpoint.iter().chain(&introduction.your_checkpoints);
-    let directories: Vec<u64> = checkpoints.map(|it| it.directory).collect();
-    let your_last_boot = introduction.your_boots.last().copied();
-    let is_new = introduction.is_unproven || your_last_boot.is_none();
-    let is_trusted = introduction.previous_boot.is_some() || introduction.boot == hello.born;
-    let ancestor = directories.first().copied().filter(|_| !is_new);
-    Credentials {
-        origin: Origin { ancestor, ..Origin::default() },
-        directories,
-        your_last_boot,
-        remembers_you: !is_new,
-        has_records: !is_new,
-        is_established: !is_new && is_trusted,
-        ..member
-    }
 }
 
 /// The other live members of the map, and those of the file, which may be newer than a restored map.

@@ -24,8 +24,10 @@ use crate::cluster::origin::Credentials;
 
 /// `schm`; detects connections of other protocols.
 pub const MAGIC: u32 = 0x7363_686d;
-/// The protocol version; raised if nodes of the previous version could not understand this one.
+/// The protocol version that every release understands.
 pub const PROTOCOL: u32 = 1;
+/// Has the same messages, and demands that the listener checks the dialler's [`Credentials`].
+pub(crate) const PROTOCOL_WITH_ORIGINS: u32 = 2;
 const HANDSHAKE_BYTES: usize = 2048;
 /// First word of a refusal after which the dialler must stop: its data directory is outdated.
 pub const OUTDATED: &str = "OUTDATED ";
@@ -85,7 +87,7 @@ pub struct Hello {
     /// [`MAGIC`].
     #[prost(fixed32, tag = "1")]
     pub magic: u32,
-    /// [`PROTOCOL`].
+    /// [`PROTOCOL`], or a later version.
     #[prost(uint32, tag = "2")]
     pub protocol: u32,
     /// The cluster in the dialler's configuration.
@@ -202,9 +204,9 @@ impl Hello {
         if self.magic != MAGIC {
             return Some("this is not the peer protocol of a store".into());
         }
-        if self.protocol != PROTOCOL {
+        if !(PROTOCOL..=PROTOCOL_WITH_ORIGINS).contains(&self.protocol) {
             return Some(format!(
-                "unsupported protocol version {}; expected {PROTOCOL}",
+                "unsupported protocol version {}; expected {PROTOCOL} or {PROTOCOL_WITH_ORIGINS}",
                 self.protocol
             ));
         }
@@ -349,7 +351,7 @@ mod tests {
         let good = Hello::new("demo", "n1", "n2");
         let cases = [
             (Hello { magic: 7, ..good.clone() }, "not the peer protocol"),
-            (Hello { protocol: 2, ..good.clone() }, "protocol version 2; expected 1"),
+            (Hello { protocol: 3, ..good.clone() }, "protocol version 3; expected 1"),
             (Hello::new("other", "n1", "n2"), "cluster `demo`, not `other`"),
             (Hello::new("demo", "n1", "n3"), "node `n2`, not `n3`"),
             (Hello::new("demo", "n9", "n2"), "`n9` is no other member"),
