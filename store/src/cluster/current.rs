@@ -17,7 +17,8 @@ const OUTVOTED: &str = "UNAVAILABLE this node has other keyspaces than its clust
 const DENIED: &str = "UNAVAILABLE nodes in this node's file do not list it as a member (its log names them): \
     restart it with `join: true`, or give all files the same `members:`";
 const SPLIT: &str = "UNAVAILABLE the cluster has members that this node does not know: list all of them in \
-    `members:` of its file, or stop those that were removed (its log names them), and restart it. After an \
+    `members:` of its file, or stop those that were removed or are left over from another cluster \
+    (its log names them), and restart it. After an \
     online change without them, it needs `schism store salvage` and an empty directory";
 const RESTORED: &str = "UNAVAILABLE this node's data directory is a copy that its cluster has yet to admit: \
     start an intact member or else all members (its log names them), or stop it and run `schism store recover`";

@@ -35,6 +35,7 @@
 mod error;
 mod file;
 mod maps;
+mod origin;
 mod spare;
 
 pub use error::IdentityError;
@@ -50,7 +51,7 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::agreement::Votes;
 use crate::cluster::keyspaces::StoredKeyspaces;
 use crate::cluster::map::ClusterMap;
-use crate::cluster::origin::{Origin, UNKNOWN_ANCESTOR};
+use crate::cluster::origin::Origin;
 use crate::cluster::ring::NodeId;
 use crate::cluster::roster::{Checkpoint, Roster};
 use crate::cluster::topology::{Loss, Topology};
@@ -273,6 +274,9 @@ impl Identity {
             // Members take it for a new directory, also if it is an old copy.
             (self.checkpoint, self.copied_at) = (None, None);
             self.restored = false;
+            if let Some(origin) = &mut self.origin {
+                origin.restored_from = None;
+            }
             self.provisional = false;
         }
         self.boot = boot;
@@ -286,13 +290,6 @@ impl Identity {
     pub fn distrust(&mut self) {
         (self.state, self.abstains, self.previous_boot) = (State::New, true, None);
         self.provisional = false;
-    }
-
-    /// Gives a directory of an earlier release its origin.
-    pub(crate) fn migrate_origin(&mut self) {
-        let directory = self.checkpoint.map_or(UNKNOWN_ANCESTOR, |it| it.directory);
-        let ancestor = (!self.is_unproven()).then_some(directory);
-        self.origin.get_or_insert(Origin { ancestor, ..Origin::default() });
     }
 
     /// Whether the directory is provisional, and has yet to catch up with the members of its file.

@@ -24,6 +24,8 @@ use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
 
+use crate::cluster::roster::Checkpoint;
+
 /// The ancestor of a directory from a release that remembered no other directories.
 pub(crate) const UNKNOWN_ANCESTOR: u64 = 0;
 
@@ -52,6 +54,22 @@ pub struct Origin {
     #[prost(fixed64, optional, tag = "5")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) ancestor: Option<u64>,
+    /// The copy that its records may come from, if no established member has checked that.
+    #[prost(message, optional, tag = "6")]
+    #[serde(rename = "restored-from", skip_serializing_if = "Option::is_none")]
+    pub(crate) restored_from: Option<RestoredCopy>,
+}
+
+/// A copy that was admitted by all members that it knew. Another one may still find it too old.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, prost::Message)]
+pub(crate) struct RestoredCopy {
+    #[prost(string, tag = "1")]
+    pub(crate) node: String,
+    /// The number of the start in which it was admitted.
+    #[prost(uint64, tag = "2")]
+    pub(crate) boot: u64,
+    #[prost(message, required, tag = "3")]
+    pub(crate) checkpoint: Checkpoint,
 }
 
 impl Origin {

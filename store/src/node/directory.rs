@@ -92,7 +92,7 @@ pub(super) async fn enter(
         let me = NodeId::new(&config.node).expect("the names were validated");
         let provisional = is_empty(&**engine)?;
         let origin = provisional.then_some(origin);
-        Identity { provisional, origin, ..Identity::first(&config.cluster, me, state, now.clone()) }
+        Identity { origin, provisional, ..Identity::first(&config.cluster, me, state, now.clone()) }
     };
     identity.migrate_origin();
     if config.join && map.is_some() && identity.is_unproven() {
@@ -112,7 +112,7 @@ pub(super) async fn enter(
     }
     if gate::possible_members(config, &identity).is_empty() {
         // The only member needs no other to admit its directory, or to agree on an ID.
-        identity.restored = false;
+        identity.admit_without_witness();
         if let Some(origin) = identity.origin.as_mut().filter(|it| !it.has_id()) {
             *origin = origin.founded(epoch.wrapping_add(boot), 1, config.is_new_cluster);
         }

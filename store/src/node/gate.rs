@@ -19,11 +19,15 @@ use crate::cluster::origin::credentials::Relation;
 use crate::cluster::origin::{Credentials, Origin};
 use crate::cluster::ring::NodeId;
 use crate::config::Config;
-use crate::peer::frame::{Hello, NOT_YET, PROTOCOL, PROTOCOL_WITH_ORIGINS, Welcome};
+use crate::peer::frame::{Hello, NOT_YET, OUTDATED, PROTOCOL, PROTOCOL_WITH_ORIGINS, Welcome};
 use earlier_release::{EarlierRelease, check_unidentified, infer_credentials};
 
 /// The refusal of a listener that has no other objection. A restored dialler counts it as an approval.
 const NOT_ADMITTED: &str = "NOTYET a restored data directory has yet to be admitted";
+
+const FROM_OLD_COPY: &str = "its data directory is an old copy, or was filled from one, and would bring back \
+    keys that were deleted since. Stop all such nodes, and start them with empty directories. To keep their \
+    records all the same, run `schism store recover`";
 
 /// The checks of one start of a node.
 pub(super) struct Gate {
@@ -96,7 +100,7 @@ impl Gate {
     ///
     /// # Errors
     ///
-    /// If it belongs to another cluster.
+    /// If it belongs to another cluster, or has the records of an old copy.
     pub(super) fn check_hello(&self, hello: &Hello) -> Result<Option<String>, String> {
         let own = self.credentials(&hello.from).ok_or("this is no name of a node")?;
         let Some(other) = hello.credentials() else {
@@ -106,6 +110,9 @@ impl Gate {
         let epoch = self.identity.upgrade().map_or(0, |it| it.read(Identity::epoch));
         let has_later_map = hello.epoch > epoch;
         let relation = self.compare(&hello.from, &own, other)?;
+        if self.outdates_source_of(other) {
+            return Err(format!("{OUTDATED}{FROM_OLD_COPY}"));
+        }
         if relation == Relation::Follows && !own.lists_you && has_later_map {
             self.request_adoption(&own, other);
         }
@@ -146,6 +153,17 @@ impl Gate {
             Ok(delay) => delay,
             Err(foreign) => return Some(foreign),
         };
+        if self.outdates_source_of(other) {
+            return Some(FROM_OLD_COPY.to_owned());
+        }
+        if refusal.as_ref().is_some_and(|it| it.starts_with(NOT_YET))
+            && let Some(member) = self.awaited_partner(&own)
+        {
+            return Some(format!(
+                "this new data directory has taken writes with `{member}`, and joins a cluster only together \
+                 with that node: start it, or empty this directory if it belongs to another cluster"
+            ));
+        }
         if own.is_restored && refusal.as_ref().is_none_or(|it| it == NOT_ADMITTED) {
             self.state().contacts.record_approval(node, other);
             self.news.notify_one();
@@ -195,7 +213,24 @@ impl Gate {
         Err(refusal)
     }
 
+    fn outdates_source_of(&self, other: &Credentials) -> bool {
+        self.identity.upgrade().is_some_and(|it| it.read(|it| it.outdates_source_of(other)))
+    }
+
+    /// A member with which this blank directory has taken writes, and that has not shown itself related. Only
+    /// that member can tell two replaced disks from two nodes of a cluster that never was complete.
+    fn awaited_partner(&self, own: &Credentials) -> Option<NodeId> {
+        let identity =
+            self.identity.upgrade().filter(|_| own.origin.is_blank() && own.has_records)?;
+        identity.read(|it| {
+            it.met_members().find(|it| !self.state().contacts.is_related(it.as_str())).cloned()
+        })
+    }
+
     fn request_adoption(&self, own: &Credentials, other: &Credentials) {
+        if self.awaited_partner(own).is_some() {
+            return;
+        }
         let adoption =
             Adoption { from: own.origin.clone(), to: own.origin.adopting(&other.origin) };
         self.state().adoption.get_or_insert(adoption);
@@ -217,6 +252,11 @@ impl Gate {
     /// Whether `node` belonged to another cluster at its last handshake.
     pub(super) fn is_foreign(&self, node: &NodeId) -> bool {
         self.state().contacts.is_foreign(node.as_str())
+    }
+
+    /// See [`Contacts::has_witness`].
+    pub(super) fn has_witness(&self) -> bool {
+        self.state().contacts.has_witness()
     }
 
     /// The nodes that have yet to approve the restored directory of `identity`.

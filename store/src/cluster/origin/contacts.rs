@@ -41,6 +41,10 @@ impl Contacts {
         self.related.get(node).or(self.foreign.get(node))
     }
 
+    pub(crate) fn is_related(&self, node: &str) -> bool {
+        self.related.contains_key(node)
+    }
+
     pub(crate) fn is_foreign(&self, node: &str) -> bool {
         self.foreign.contains_key(node)
     }
@@ -63,6 +67,11 @@ impl Contacts {
         self.approvals.insert(member.to_owned(), credentials.clone());
     }
 
+    /// Whether a member has approved that remembers this node, and has forgotten nothing.
+    pub(crate) fn has_witness(&self) -> bool {
+        self.approvals.values().any(|it| it.is_established && it.your_last_boot.is_some())
+    }
+
     /// Returns the nodes whose approval a restored directory still needs; none if it is admitted. An old
     /// copy may not know all `members`, so it also needs those that the others know, unless they have left.
     pub(crate) fn missing_approvals(
@@ -70,7 +79,7 @@ impl Contacts {
         members: &BTreeSet<String>,
         has_left: impl Fn(&str) -> bool,
     ) -> BTreeSet<String> {
-        if self.approvals.values().any(|it| it.is_established && it.your_last_boot.is_some()) {
+        if self.has_witness() {
             return BTreeSet::new();
         }
         let has_approved = |node: &String| {

@@ -145,11 +145,12 @@ impl Credentials {
 
     /// Whether this directory can have replaced the one that its node had in the cluster of `other`.
     fn may_be_new_disk_in(&self, other: &Credentials) -> bool {
-        let is_newer = Some(self.born) > other.your_last_boot;
+        // Neither has run with a namesake of the other while that existed.
+        let is_newer =
+            Some(self.born) > other.your_last_boot && Some(other.born) > self.your_last_boot;
         // An outdated file lacks the members that came later, and not the founders.
-        let may_have_outdated_file = self.may_rejoin
-            && (self.members <= REJOINING_MEMBERS_MAX
-                || Some(self.members) >= other.origin.founders);
+        let may_have_outdated_file =
+            self.may_rejoin && (self.members == 1 || Some(self.members) >= other.origin.founders);
         (is_newer || !self.has_records) && (self.lists_you || may_have_outdated_file)
     }
 }

@@ -140,7 +140,7 @@ fn mixed_up_disks_never_merge_two_clusters_and_never_lock_out_the_data() {
         let count = random.random_range(2..=5);
         let originals = [0, 1].map(|number| {
             let members = cluster(count, 100 + 100 * number as u64, random.random()).into_iter();
-            Vec::from_iter(members.map(|identity| Disk { identity, records_of: Some(number) }))
+            members.map(|identity| Disk { identity, records_of: Some(number) }).collect::<Vec<_>>()
         });
         let own = random.random_range(0..2);
         let intact = random.random_range(0..count);
@@ -151,7 +151,7 @@ fn mixed_up_disks_never_merge_two_clusters_and_never_lock_out_the_data() {
             match random.random_range(0..10) {
                 0 | 1 if index != intact => disks[index] = wiped(index, time),
                 2 if index != intact => {
-                    disks[index] = originals[random.random_range(0..2)][index].clone()
+                    disks[index] = originals[random.random_range(0..2)][index].clone();
                 }
                 3 => _ = heal(&mut disks, time, seed),
                 _ => _ = dial(&mut disks, index, random.random_range(0..count), seed),

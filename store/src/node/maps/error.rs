@@ -20,7 +20,8 @@ pub(in crate::node) enum ChangeError {
     Away(NodeId),
     #[error(
         "only {able} of {all} members can vote, and more than half must: start the others (one with a new \
-         disk votes once it has reached all), or if they are lost, run `schism store recover`"
+         disk votes once it has reached all), or if any are lost, remove them from the files and run \
+         `schism store recover`"
     )]
     NoMajority { able: usize, all: usize },
     #[error(

@@ -82,11 +82,15 @@ impl Maps {
         let missing = self.identity.read(|it| it.restored.then(|| self.gate.missing_approvals(it)));
         let Some(missing) = missing else { return Ok(()) };
         if missing.is_empty() {
-            self.update_identity(|it| it.restored = false).await?;
+            if self.gate.has_witness() {
+                self.update_identity(|it| it.restored = false).await?;
+            } else {
+                self.update_identity(Identity::admit_without_witness).await?;
+            }
             self.coordinator.placement.set_restored(false);
             tracing::info!("the restored data directory is admitted");
         } else if missing != *awaited {
-            let names = Vec::from_iter(missing.iter().map(String::as_str)).join(", ");
+            let names = missing.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
             tracing::warn!(
                 "the restored data directory waits for an intact member, or else for all of {names}"
             );

@@ -270,3 +270,25 @@ async fn a_copy_is_admitted_by_all_members_together_if_they_are_empty() {
         assert_healthy(&fleet, &[1, 2, 3], &keys).await;
     }
 }
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_member_that_the_files_lack_refuses_an_old_copy_and_the_node_that_it_has_filled() {
+    let lines = "default: { policy: lww, n: 2, r: 2, w: 2 }\nlimits: { reap-every-ms: 200 }";
+    let mut fleet = cluster_with(lines, 3, 2).await;
+    let keys = fill(&fleet, "k").await;
+    let copy = copy_first(&mut fleet).await;
+    fleet.begin(3).await;
+    assert_healthy(&fleet, &[1, 2, 3], &keys).await;
+    succeed(&fleet, 1, &["DEL", &keys[0]]).await;
+    until_checkpoint_of_first(&fleet).await;
+    restore_first(&mut fleet, &copy).await;
+    fleet.restart(&[], |_| {}).await;
+    fleet.wipe(2);
+    fleet.restart(&[1, 2], |_| {}).await;
+    fleet.until(2, &["DBSIZE"], |reply| *reply == Reply::Integer(40)).await;
+    fleet.begin(3).await;
+    for node in [1, 2] {
+        assert!(fleet.end(node).await.contains("an old copy"));
+    }
+}

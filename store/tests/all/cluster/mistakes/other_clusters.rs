@@ -210,3 +210,23 @@ async fn an_earlier_release_is_dialled_with_its_protocol_only_after_it_has_diall
     let is_earlier = async || next_protocol(0).await.filter(|it| *it == 1).ok_or(());
     eventually("version 1", is_earlier).await;
 }
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_directory_of_a_cluster_that_never_got_an_id_is_refused() {
+    let mut fleet = Fleet::start(3, "default: { policy: lww, n: 3, r: 2, w: 2 }").await;
+    let keys = fill(&fleet, "k").await;
+    unmount(&mut fleet, &[1, 2], "main").await;
+    fleet.restart(&[1, 2], |_| {}).await;
+    succeed(&fleet, 1, &["SET", &keys[0], "trial"]).await;
+    unmount(&mut fleet, &[1], "trial").await;
+    mount(&fleet, 1, "main");
+    fleet.restart(&[3, 2], |_| {}).await;
+    fleet.until_info(3, "nodes_suspected_list", "n1,n2").await;
+    fleet.begin(1).await;
+    fleet.until(1, &["KV.MEMBERS"], |reply| format!("{reply:?}").contains("another cluster")).await;
+    fleet.stop(2).await;
+    fleet.wipe(2);
+    fleet.begin(2).await;
+    assert_healthy(&fleet, &[1, 2, 3], &keys).await;
+}
