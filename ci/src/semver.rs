@@ -334,7 +334,7 @@ Failed in:
     #[test]
     fn unlisted_breaks_later_breaks_and_stale_exceptions_are_violations() {
         let text = "[extensible]\nstore gains_fields A => new\n[broken]\nlisted => a\nfixed => b";
-        let [old, new, _] = BASELINES;
+        let [old, new, _, _] = BASELINES;
         let breaks =
             [(old, "listed"), (old, "other"), (new, "listed"), (new, "store gains_fields A")];
         let breaks = breaks.map(|(commit, entry)| (commit, entry.to_owned()));

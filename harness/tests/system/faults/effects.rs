@@ -339,7 +339,7 @@ faults:
 ";
 
 /// One fault of each kind, on nodes that are dead the whole time.
-const ON_THE_DEAD: [&str; 27] = [
+const ON_THE_DEAD: [&str; 28] = [
     "command: { nodes: [n1], run: [echo] }",
     "file-corruption: { node: n1 }",
     "kill: [n1]",
