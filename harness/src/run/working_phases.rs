@@ -18,6 +18,7 @@ use super::quiet::QuietPeriods;
 use super::workers::Workers;
 use super::{Conductor, GLANCE, fault};
 use crate::plan::schedule::PlannedFault;
+use crate::plan::targets::Capability;
 use crate::plan::timeline::{Phase, Step, Timeline};
 
 /// Interval between two checks while a fault waits for operations or a scenario runs.
@@ -115,9 +116,7 @@ impl<'p> Conductor<'p> {
                     let gap = format!("no {what} has succeeded since the last fault");
                     let has_room = self.recorder.tally().invoked < operations_max;
                     if !(may_wait && has_room && self.may_retry(&mut retries, &gap).await?) {
-                        self.nemesis.not_checked(&format!(
-                            "traffic after the recovery: the clients stopped before any {what} succeeded again"
-                        ))?;
+                        self.record_missing_traffic(&what, may_wait && has_room)?;
                         return Ok(false);
                     }
                 }
@@ -125,6 +124,20 @@ impl<'p> Conductor<'p> {
             self.poll(work).await?;
         }
         Ok(true)
+    }
+
+    /// Records that the clients stop before `what` has succeeded again. If they have waited for all of
+    /// `timeouts.recovery`, a probe that succeeds a moment later must not make the run valid.
+    fn record_missing_traffic(&self, what: &str, has_timed_out: bool) -> Result<()> {
+        let suite = &self.plan.suite;
+        let may_miss_leader = suite.cluster.supports(Capability::Leader)
+            && suite.workloads.iter().any(|it| !self.members_by_placement(it).1.is_empty());
+        let gap = format!("the clients stopped before any {what} succeeded again");
+        if has_timed_out && !may_miss_leader {
+            self.nemesis.lacks_evidence(&format!("`timeouts.recovery` ran out, and {gap}"))
+        } else {
+            self.nemesis.not_checked(&format!("traffic after the recovery: {gap}"))
+        }
     }
 
     /// Executes every step of the timeline at its time.

@@ -60,9 +60,14 @@ impl Traffic<'_> {
             states.push(demanded(service.all.cluster, format!("operation of {keyspace}")));
         }
         for node in service.all.peers(Some(&service.all)) {
-            if self.is_running(node) && self.pinned.contains(&node) {
+            let since = service.all.through(node);
+            // Clients that a fault has driven to other nodes return after a moment.
+            let is_expected = self.pinned.contains(&node)
+                || since.first_success.is_some()
+                || since.last_event.unwrap_or(service.healed) >= self.recently;
+            if self.is_running(node) && is_expected {
                 let what = format!("operation of {keyspace} through {node}");
-                states.push(demanded(service.all.through(node), what));
+                states.push(demanded(since, what));
             }
         }
         for (kind, series) in service.required() {
@@ -118,6 +123,8 @@ mod tests {
             ("write [ write ] write write", 9),
             ("write [ ] write [ ] write! write", 14),
             ("write read [ ] read write! write", 12),
+            ("write [ ] write write! write write! write! write", 7),
+            ("write [ ] write write! write! write! write", 15),
             // A rare operation that succeeds at once adds only its latency.
             ("write cas [ ] write write write cas", 10),
         ] {
@@ -152,6 +159,14 @@ mod tests {
             let state = recovery(steps, &["n1", "n2"], 0);
             assert!(matches!(state, Recovery::ServingSince(_)), "{steps}: {state:?}");
         }
+    }
+
+    #[test]
+    fn clients_get_time_to_return_to_a_node() {
+        let steps = "write write@n2 write write@n2 [ ] write";
+        assert!(matches!(recovery(steps, &[], 11), Recovery::Awaiting(_)));
+        assert_eq!(recovery(steps, &[], 12), Recovery::ServingSince(13));
+        assert_eq!(recovery(&format!("{steps} write@n2"), &[], 99), Recovery::ServingSince(15));
     }
 
     #[test]

@@ -14,6 +14,10 @@ use crate::run::recorder::{Observer, Recorder};
 
 /// A node with fewer successes for each refusal may serve only the keys that it leads.
 const SUCCESSES_PER_REFUSAL_MIN: u64 = 8;
+/// So many errors in a row are a new outage, on a node that had none before the faults.
+const RELAPSE_ERRORS: u64 = 3;
+/// Further outages of a node do not prolong the run.
+const RELAPSES_MAX: u64 = 3;
 
 /// The service that each workload of a run has got.
 pub(in crate::run) struct ServiceLog(Arc<Mutex<Vec<Service>>>);
@@ -57,10 +61,13 @@ struct NodeService {
 #[derive(Clone, Copy, Default)]
 pub(super) struct Resumption {
     pub(super) first_attempt: Option<u64>,
+    /// The first one since the last outage.
     pub(super) first_success: Option<u64>,
     pub(super) last_event: Option<u64>,
     /// Whether the latest completion is a success.
     pub(super) is_serving: bool,
+    errors_in_a_row: u64,
+    relapses: u64,
 }
 
 impl ServiceLog {
@@ -178,6 +185,13 @@ impl Series {
         let node = self.nodes.entry(name.clone()).or_default();
         self.cluster.observe(event);
         node.resumption.observe(event);
+        if has_faults && node.refusals == 0 && node.resumption.has_relapsed() {
+            node.resumption.first_success = None;
+            node.resumption.relapses += 1;
+            let successes = self.nodes.values().filter_map(|it| it.resumption.first_success);
+            self.cluster.first_success = successes.min();
+            return;
+        }
         if has_faults || event.kind == Kind::Invoke {
             return;
         }
@@ -204,6 +218,10 @@ impl Series {
         if peers.len() > 1 { peers } else { BTreeSet::new() }
     }
 
+    pub(super) fn has_reached(&self, node: &str) -> bool {
+        self.nodes.contains_key(node)
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.nodes.is_empty()
     }
@@ -214,11 +232,18 @@ impl Series {
 }
 
 impl Resumption {
+    fn has_relapsed(&self) -> bool {
+        self.first_success.is_some()
+            && self.errors_in_a_row >= RELAPSE_ERRORS
+            && self.relapses < RELAPSES_MAX
+    }
+
     fn observe(&mut self, event: &Event) {
         self.first_attempt.get_or_insert(event.time);
         self.last_event = Some(event.time);
         if event.kind != Kind::Invoke {
             self.is_serving = event.kind == Kind::Ok;
+            self.errors_in_a_row = if self.is_serving { 0 } else { self.errors_in_a_row + 1 };
         }
         if self.is_serving {
             self.first_success.get_or_insert(event.time);

@@ -151,6 +151,7 @@ impl Probes<'_, '_> {
         {
             return Ok(());
         }
+        self.read_through_unused_nodes(&reads).await?;
         // A test command checks for itself, and may not follow a destructive `finally_`.
         let was_served = |kind: &OperationKind| self.past.was_served_after_faults(kind);
         let may_run =

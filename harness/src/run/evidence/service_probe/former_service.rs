@@ -1,6 +1,6 @@
 //! Probes each function that worked before the faults, and each node that served beside another.
 //!
-//! These probes follow unrecorded updates, so they stay out of the history.
+//! Probes that follow unrecorded updates stay out of the history.
 
 use anyhow::Result;
 use workloads::{Completion, Datatype, Invocation, OperationKind};
@@ -14,6 +14,28 @@ use crate::run::seat::Node;
 const PREPARATIONS_MAX: usize = 20;
 
 impl Probes<'_, '_> {
+    /// Records `reads` through the nodes that clients might have used and did not. `must-recover` takes their
+    /// answers for a recovery, so those must be checked.
+    pub(super) async fn read_through_unused_nodes(&mut self, reads: &[Invocation]) -> Result<()> {
+        let suite = &self.run.plan.suite;
+        let load =
+            suite.workloads.iter().find(|it| it.workload.keyspace() == self.workload.keyspace());
+        let Some(load) = load.filter(|_| suite.must_recover) else { return Ok(()) };
+        let (mut unused, _) = self.run.members_by_placement(load);
+        unused.retain(|(name, _)| !self.service.all.has_reached(name));
+        for node in &unused {
+            // The first read is a trial, because a follower's refusal must not look like an outage.
+            self.set_recording(false);
+            for read in reads.iter().take(1).chain(reads) {
+                if !matches!(self.client.send(node, read).await?, Completion::Ok(..)) {
+                    break;
+                }
+                self.set_recording(true);
+            }
+        }
+        Ok(())
+    }
+
     /// Probes until something is not served. Some node has served each of `requests`.
     pub(super) async fn probe_former_service(&mut self, requests: &[Request<'_>]) -> Result<()> {
         self.set_recording(false);
