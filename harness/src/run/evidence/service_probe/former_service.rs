@@ -3,6 +3,7 @@
 //! Probes that follow unrecorded updates stay out of the history.
 
 use anyhow::Result;
+use checker::CorruptValues;
 use workloads::{Completion, Datatype, Invocation, OperationKind};
 
 use super::{Outcome, Probes, Refusal, Request};
@@ -79,6 +80,14 @@ impl Probes<'_, '_> {
                 let Outcome::Refused(refusal) = self.try_each(node, request).await? else {
                     continue;
                 };
+                if refusal
+                    .error
+                    .as_ref()
+                    .is_some_and(|it| it.starts_with(CorruptValues::ERROR_PREFIX))
+                {
+                    // That is recorded as a violation already, and is no outage.
+                    return Ok(());
+                }
                 if let Some(error) = refusal.error.as_ref().filter(|_| !must_serve) {
                     may_be_follower = true;
                     self.run.nemesis.not_checked(&format!(
