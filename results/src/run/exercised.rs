@@ -51,7 +51,7 @@ impl Exercised {
             }
         }
         let has_programs = history.operations().iter().any(|it| it.f.name() == "run");
-        exercised.traffic_observed = !has_programs && !has_served.is_empty();
+        exercised.traffic_observed = !has_programs && has_served.keys().any(Option::is_some);
         for node in nodes.iter().filter(|_| exercised.traffic_observed) {
             match has_served.get(&Some(node.as_str())) {
                 None => exercised.nodes_without_traffic.push(node.clone()),
