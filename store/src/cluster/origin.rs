@@ -1,7 +1,7 @@
 //! Which cluster a data directory belongs to.
 //!
 //! Names and addresses cannot tell, because two clusters may have equal files. So a cluster has a random
-//! ID, and two nodes exchange records only while their stored origins [match](credentials::Relation).
+//! ID, and two nodes exchange records only while their stored origins match.
 //!
 //! ```text
 //! blank ------------ meets a member that has an ID, or all members report none ------------> ID
