@@ -142,7 +142,12 @@ rows:
     suite:
       cluster: { nodes: 1 }
       workloads: [{ workload: { register: { keys: 1000, long-values: true } }, clients: 1, rate: 50 }]
-  - { fault: foreign-disk, defect: any-cluster, found-by: linearizability, launches: [store] }
+  - fault: foreign-disk
+    defect: any-cluster
+    seconds: 3
+    found-by: linearizability
+    launches: [store]
+    suite: { cluster: { nodes: 3, keyspaces: { register: { n: 3, r: 2, w: 2 } } } }
   - { fault: swap-disks, defect: any-directory, found-by: linearizability, launches: [store] }
 
   # Membership. A change that has begun continues after its `seconds`.

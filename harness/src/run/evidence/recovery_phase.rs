@@ -164,8 +164,8 @@ mod tests {
     #[test]
     fn clients_get_time_to_return_to_a_node() {
         let steps = "write write@n2 write write@n2 [ ] write";
-        assert!(matches!(recovery(steps, &[], 11), Recovery::Awaiting(_)));
-        assert_eq!(recovery(steps, &[], 12), Recovery::ServingSince(13));
+        assert!(matches!(recovery(steps, &[], 10), Recovery::Awaiting(_)));
+        assert_eq!(recovery(steps, &[], 11), Recovery::ServingSince(13));
         assert_eq!(recovery(&format!("{steps} write@n2"), &[], 99), Recovery::ServingSince(15));
     }
 

@@ -134,8 +134,10 @@ fn runs_of_one_machine_take_turns_on_a_host() {
 #[ignore = "slow tier"]
 fn runs_of_several_hosts_come_to_their_end() {
     let lab = Lab::with_hosts(3);
+    // On a busy machine, the clients may complete no read in a shorter run.
+    let suite = SHORT.replace("nodes: 1", "nodes: 3").replace("300ms", "1500ms");
     for _ in 0..4 {
-        let (code, printed) = lab.run(&SHORT.replace("nodes: 1", "nodes: 3"), &lab.all_by_ssh());
+        let (code, printed) = lab.run(&suite, &lab.all_by_ssh());
         assert_eq!(code, Some(0), "{printed}");
     }
 }
