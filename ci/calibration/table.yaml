@@ -147,7 +147,10 @@ rows:
     seconds: 3
     found-by: linearizability
     launches: [store]
-    suite: { cluster: { nodes: 3, keyspaces: { register: { n: 3, r: 2, w: 2 } } } }
+    suite:
+      cluster: { nodes: 3, keyspaces: { register: { n: 3, r: 2, w: 2 } } }
+      # Few writes to each key, because an overwrite hides the loss.
+      workloads: [{ workload: { register: { keys: 300, read-ratio: 0.7 } }, clients: 6, rate: 200 }]
   - { fault: swap-disks, defect: any-directory, found-by: linearizability, launches: [store] }
 
   # Membership. A change that has begun continues after its `seconds`.
