@@ -72,7 +72,9 @@ async fn every_key_of_the_old_directories_is_read() {
 #[tokio::test]
 #[ignore = "slow tier"]
 async fn directories_of_format_6_keep_consensus_keys_and_expiry_times() {
-    tokio::join!(assert_keeps_added_keys("format-6"), assert_keeps_added_keys("format-6-f65f71c"));
+    for fixture in ["format-6", "format-6-f65f71c"] {
+        assert_keeps_added_keys(fixture).await;
+    }
 }
 
 async fn assert_keeps_added_keys(fixture: &str) {

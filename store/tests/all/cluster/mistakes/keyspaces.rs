@@ -224,14 +224,18 @@ async fn an_edit_that_moves_keys_is_refused_and_a_recovery_converts_them() {
 #[ignore = "slow tier"]
 async fn a_cancelled_change_of_quorums_does_not_wait_for_a_dead_member() {
     for phase in ["copy", "switch"] {
-        let mut fleet = cluster(3, 3).await;
-        change(&fleet, 1, &["ALTER-KEYSPACE", "r", "{ w: 3 }"]).await;
-        fleet.until_info(3, "cluster_change", phase).await;
-        // On a busy machine, the change could finish during the shutdown.
-        fleet.cut_off(3, true);
-        fleet.stop(3).await;
-        fleet.cut_off(3, false);
-        change(&fleet, 1, &["CANCEL"]).await;
+        // On a busy machine, the last step may be over before the cancellation arrives.
+        let cancel_in_phase = async || {
+            let mut fleet = cluster(3, 3).await;
+            change(&fleet, 1, &["ALTER-KEYSPACE", "r", "{ w: 3 }"]).await;
+            fleet.until_info(3, "cluster_change", phase).await;
+            fleet.stop(3).await;
+            match fleet.ask(1, &["KV.CHANGE", "CANCEL"]).await {
+                Reply::Error(why) => Err(why),
+                _ => Ok(fleet),
+            }
+        };
+        let mut fleet = super::eventually("a cancelled change", cancel_in_phase).await;
         succeed(&fleet, 1, &["SET", "r:k", "r:k"]).await;
         succeed(&fleet, 2, &["GET", "r:k"]).await;
         fleet.begin(3).await;
