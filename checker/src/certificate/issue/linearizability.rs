@@ -36,16 +36,16 @@ impl Linearizability {
         let model = self.kind(taken, is_broken);
         let initial = ledger.value(ledger.initial(of.key));
         let key = of.key.map(|key| ledger.words().str(key).to_owned());
-        let said = |claim| certificate::OfKey { key, model, initial: initial.clone(), claim };
+        let entry = |claim| certificate::OfKey { key, model, initial: initial.clone(), claim };
         match (ruling.judgement, ruling.order) {
             (Judgement::Kept, Some(order)) => {
-                said(Claim::Valid { order: order.into_iter().map(line).collect() })
+                entry(Claim::Valid { order: order.into_iter().map(line).collect() })
             }
             (Judgement::Kept, None) => {
                 let why = "the search for the certificate's order exceeded its budget".to_owned();
-                said(Claim::Unknown { why })
+                entry(Claim::Unknown { why })
             }
-            (Judgement::Open(why), _) => said(Claim::Unknown { why }),
+            (Judgement::Open(why), _) => entry(Claim::Unknown { why }),
             (Judgement::Broken(mut anomalies), _) => {
                 let anomaly = anomalies.swap_remove(0);
                 let all: Vec<Operation> =
@@ -53,7 +53,7 @@ impl Linearizability {
                 let kind = model.expect("an invalid key was checked against a model");
                 let witness =
                     certificate::closed(kind, &initial, Time::Real, &all, &anomaly.witness);
-                checked(Time::Real, &all, said(Claim::Invalid { anomaly: anomaly.name, witness }))
+                checked(Time::Real, &all, entry(Claim::Invalid { anomaly: anomaly.name, witness }))
             }
         }
     }

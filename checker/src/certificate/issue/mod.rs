@@ -25,7 +25,7 @@ impl Promise {
             return Some(certificate);
         }
         let again = self.certificate_of(&Guess::applied(&guesses, history), terms)?;
-        let why = Guess::told(&guesses, history.ledger());
+        let why = Guess::describe(&guesses, history.ledger());
         Some(certificate.where_also(again, &why))
     }
 

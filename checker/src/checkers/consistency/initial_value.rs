@@ -166,7 +166,7 @@ impl Guess {
 
     /// Describes the guesses: `possible initial value: x: line 1 found 0 before any update was
     /// acknowledged: …`.
-    pub(crate) fn told(guesses: &[Guess], ledger: &Ledger) -> String {
+    pub(crate) fn describe(guesses: &[Guess], ledger: &Ledger) -> String {
         let Some(first) = guesses.first() else { return String::new() };
         let value = shorten(&ledger.value(first.value));
         // Where events have no times, the number of the line stands for it.
@@ -301,7 +301,7 @@ impl UnknownInitial {
         if !refuted.is_empty() {
             again = self.0.check(&Guess::applied(&kept, history));
         }
-        let told = Guess::told(&kept, ledger);
+        let told = Guess::describe(&kept, ledger);
         let verdict = again.verdict.max(Verdict::Unknown);
         let summary = format!("{told}; then {}", again.summary);
         (Finding { verdict, summary, ..again }, kept)
