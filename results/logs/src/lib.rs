@@ -1,0 +1,1 @@
+//! Reads and searches logs in bounded memory.

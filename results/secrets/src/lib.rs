@@ -1,0 +1,1 @@
+//! Recognizes secrets, masks them, and replaces them with references.
