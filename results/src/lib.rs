@@ -18,6 +18,8 @@
 //! that directory alone, and writes the same bytes. Sweeps, benchmarks and explorations have reports of their own:
 //! [`sweep`], [`mod@bench`], [`explore`].
 
+#[doc(hidden)]
+pub mod artifact;
 pub mod batch;
 pub mod bench;
 pub mod browse;
@@ -49,7 +51,9 @@ pub use report::render::{
     RenderError, load_findings, load_history, load_info, render_again, render_all,
 };
 pub use report::verdict_text::{brief_verdict_text, findings_text, verdict_text};
-pub use run::directory::{DirectoryError, RunDirectory, mark_as_latest, write_atomically};
+pub use run::directory::{
+    DirectoryError, RunDirectory, mark_as_latest, write_atomically, write_report,
+};
 pub use run::exercised::Exercised;
 pub use run::load::LoadSummary;
 pub use run::run_info::RunInfo;

@@ -18,8 +18,6 @@ use std::time::{Duration, Instant};
 use checker::{Anomaly, Checker, Finding, History, Verdict};
 use serde::Deserialize;
 
-use crate::test_template::last_line;
-
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The limit for standard output, and for standard error.
 const OUTPUT_BYTES_MAX: u64 = 16 << 20;
@@ -105,7 +103,7 @@ impl CheckerCommand {
                 return Ok(it);
             }
             _ if !status.success() => {
-                format!("{status}: {}", last_line(&stderr).unwrap_or_default())
+                format!("{status}: {}", logs::last_line(&stderr).unwrap_or_default())
             }
             Ok(it) if it.anomalies.is_empty() => return Ok(it),
             Ok(it) => format!("it reports anomalies with the verdict {}", it.verdict),

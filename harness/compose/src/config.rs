@@ -26,6 +26,7 @@ pub(crate) fn load(options: &Options) -> Result<Value> {
         let saved = read_saved(options.file.as_ref())?.filter(|_| arguments.len() == 2);
         let mut config = saved.map_or_else(|| run(&arguments), Ok)?;
         unescape(&mut config);
+        crate::secret_sources::register_env_files(options);
         loaded.insert(key.clone(), config);
     }
     Ok(loaded[&key].clone())

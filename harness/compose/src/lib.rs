@@ -11,6 +11,7 @@ mod import;
 mod launch;
 mod options;
 mod project;
+mod secret_sources;
 pub mod survey;
 pub mod test_commands;
 

@@ -63,6 +63,7 @@ impl Compose {
             project.context(options.file)?
         };
         project.validate()?;
+        project.register_secrets();
         Ok(Compose { value: Arc::new(json!({ "resolved": project })), project: Arc::new(project) })
     }
 

@@ -86,6 +86,7 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     let directory = directory.map_err(Failure::usage)?;
     super::profile::warn_about_measurements();
     print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
+    let _seal = super::withhold::SealOnDrop(directory.path());
     let (steps, measured) = mpsc::channel();
     let session = Session {
         benchmark,

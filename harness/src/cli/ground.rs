@@ -10,11 +10,13 @@ use super::{Failure, print_error};
 use crate::cluster::network::ports;
 use crate::cluster::tier::{Ground, Tier};
 use crate::plan::Plan;
+use crate::plan::references::require_secrets;
 use crate::plan::suite::Suite;
 use crate::plan::targets::TargetSpec;
 
-/// Refuses a tier for nodes that run on hosts, and a planted bug that this build lacks.
+/// Refuses missing secrets, a tier for nodes that run on hosts, and a planted bug that this build lacks.
 pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
+    require_secrets(suite).map_err(Failure::usage)?;
     super::bugs::check_available(suite.bug.is_some())?;
     if tier == Tier::Auto || suite.cluster.hosts.is_empty() {
         return Ok(());
@@ -47,6 +49,7 @@ pub(super) fn enter(plan: &Plan, tier: Tier) -> Result<String, Failure> {
 
 /// Does what needs the machine's network or Docker, and announces the run.
 pub(super) fn prepare(plan: &Plan) -> Result<(), Failure> {
+    require_secrets(&plan.suite).map_err(Failure::usage)?;
     build(&plan.suite).and_then(|()| prepare_target(&plan.suite)).map_err(Failure::harness)?;
     announce(&plan.suite, plan.cuts_links());
     Ok(())
@@ -57,11 +60,14 @@ fn build(suite: &Suite) -> anyhow::Result<()> {
     let Some(TargetSpec::Described(target)) = &suite.cluster.target else { return Ok(()) };
     let Some((program, arguments)) = target.build.split_first() else { return Ok(()) };
     print_error(&format!("build   {}", target.build.iter().map(results::shell_word).join(" ")));
+    let (messages, output) = logs::Forwarder::start()?;
     let status = Command::new(program)
         .args(arguments)
         .stdin(Stdio::null())
-        .stdout(std::io::stderr())
+        .stdout(output.try_clone()?)
+        .stderr(output)
         .status();
+    messages.drain();
     let status = status.with_context(|| format!("failed to start `{program}` for `build`"))?;
     ensure!(status.success(), "the target's `build` command failed ({status})");
     Ok(())

@@ -82,6 +82,12 @@ pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
             "note: this run has not recorded the times of its logs; read them in nodes/*/node.log",
         );
     }
+    for log in events.changed_logs() {
+        print_error(&format!(
+            "warning: {} has changed since its times were recorded, so they may be wrong",
+            log.display()
+        ));
+    }
     let format = match arguments {
         LogsArguments { trace: true, .. } => OutputFormat::Trace,
         LogsArguments { json: true, .. } => OutputFormat::Json,

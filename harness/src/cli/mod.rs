@@ -55,6 +55,7 @@ mod targets;
 mod text_file;
 mod time_budget;
 mod up;
+mod withhold;
 
 use std::panic::catch_unwind;
 
@@ -161,6 +162,9 @@ enum Command {
     /// Check crash states in a sandbox (internal)
     #[command(name = crash::WORKER_COMMAND, hide = true)]
     CrashWorker,
+    /// Keep secrets out of the results of a command that was killed
+    #[command(hide = true)]
+    Withhold(withhold::WithholdArguments),
     /// Run in the virtual machine of a recording (internal)
     #[command(name = vm::guest::COMMAND, hide = true)]
     Guest(recording::GuestArguments),
@@ -215,6 +219,19 @@ fn run_command_line() -> u8 {
             return code;
         }
     };
+    // A recording would keep a copy of the file, if a process in its guest read it.
+    if !matches!(
+        arguments.command,
+        Some(
+            Command::Guest(_)
+                | Command::Node(_)
+                | Command::Store(_)
+                | Command::Contain(_)
+                | Command::Adapter(_)
+        )
+    ) {
+        secrets::add_env_file(".env".as_ref());
+    }
     let done = match arguments.command {
         None => run::run(&run::RunArguments::default()),
         Some(Command::Run(arguments)) => run::run(&arguments),
@@ -236,6 +253,7 @@ fn run_command_line() -> u8 {
         Some(Command::Shrink(arguments)) => shrink::shrink(&arguments),
         Some(Command::Logs(arguments)) => logs::logs(&arguments),
         Some(Command::Bundle(arguments)) => bundle::bundle(&arguments),
+        Some(Command::Withhold(arguments)) => withhold::withhold(&arguments),
         Some(Command::Bisect(arguments)) => bisect::bisect(&arguments),
         Some(Command::Bench(arguments)) => bench::bench(&arguments),
         Some(Command::Sweep(arguments)) => sweep::sweep(&arguments),

@@ -83,10 +83,14 @@ pub(super) fn record(
     judge: JudgeArguments,
 ) -> Result<u8, Failure> {
     ground::prepare(plan)?;
+    let mut options = plan.suite.record.clone().unwrap_or_default();
+    // The guest resolves the plan's references again.
+    let text = crate::plan::references::to_yaml(plan).map_err(Failure::harness)?;
+    options.environment.extend(secrets::references(&text).into_iter().map(|it| it.name));
     let run = vm::Run {
         directory: directory.path(),
         arguments: if tier == Tier::Relays { vec!["--relays".to_owned()] } else { Vec::new() },
-        options: plan.suite.record.clone().unwrap_or_default(),
+        options,
         timeout: 2 * (plan.working_time() + plan.suite.recovery_timeout()) + HANG_MARGIN,
     };
     let result = watch_signals().and_then(|()| Tools::find()?.record(&run, &Terminal));
@@ -137,6 +141,7 @@ fn conclude(result: Result<Ending>) -> Ending {
 pub(crate) fn guest(arguments: &GuestArguments) -> Result<u8, Failure> {
     let directory = vm::guest::enter().map_err(Failure::usage)?;
     let plan = read_plan(&directory.plan())?;
+    crate::plan::references::require_secrets(&plan.suite).map_err(Failure::usage)?;
     let tier = if arguments.relays { Tier::Relays } else { Tier::Namespaces };
     let network_mode = format!("{} in QEMU", tier.enter().map_err(Failure::harness)?.tier);
     let mut ending =

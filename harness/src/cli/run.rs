@@ -18,6 +18,7 @@ use super::check::JudgeArguments;
 use super::input::seed;
 use super::invocation::{command_name, runs_option};
 use super::run_options::RunOptions;
+use super::withhold::SealOnDrop;
 use super::{
     Failure, exit_code, faults, github, ground, print_error, recording, say,
     without_repeated_causes,
@@ -109,7 +110,9 @@ pub(crate) fn demo(arguments: &DemoArguments) -> Result<u8, Failure> {
 }
 
 fn plan_text(plan: &Plan) -> Result<String, Failure> {
-    serde_yaml::to_string(plan).context("failed to write the plan").map_err(Failure::harness)
+    crate::plan::references::to_yaml(plan)
+        .context("failed to write the plan")
+        .map_err(Failure::harness)
 }
 
 /// Creates the directory of a run that starts now, with its plan.
@@ -176,6 +179,7 @@ pub(super) fn check_run(
     arguments: JudgeArguments,
     progress: Option<Arc<Progress>>,
 ) -> Result<u8, Failure> {
+    let _seal = SealOnDrop(directory.path());
     let incomplete = |error: anyhow::Error| {
         status_line::clear();
         let left = directory.path().display();

@@ -9,9 +9,11 @@ use std::time::Duration;
 
 use anyhow::Result;
 use itertools::Itertools as _;
+use logs::Search;
 use regex_lite::Regex;
 use results::RunDirectory;
 use results::marks::{Hits, Marks};
+use sandbox::home::LOG;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -110,27 +112,35 @@ impl Counter {
 
 /// Returns all marks of the servers, reached or not. *Requires* that the nodes have stopped.
 pub(crate) fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Result<Marks> {
-    let of_all_nodes = |file: &str| {
-        // A spare node that never ran has no such file.
-        let read = |node: &String| std::fs::read(run.node(node).join(file)).ok();
-        let files: Vec<Vec<u8>> = suite.node_names().iter().filter_map(read).collect();
-        String::from_utf8_lossy(&files.join(&b'\n')).into_owned()
-    };
     let target = suite.cluster.database();
-    let log = std::cell::LazyCell::new(|| of_all_nodes("node.log"));
-    let marks = target.marks().into_iter().map(|(name, sign)| {
+    let homes: Vec<_> = suite.node_names().iter().map(|node| run.node(node)).collect();
+    let mut marks = Marks::new();
+    let mut names = Vec::new();
+    let mut patterns = Vec::new();
+    for (name, sign) in target.marks() {
         let hits = match &sign {
             Sign::Log(pattern) => {
-                let pattern = Regex::new(pattern)?;
-                log.lines().filter(|line| pattern.is_match(line)).count() as u64
+                names.push(name.clone());
+                patterns.push(Regex::new(pattern)?);
+                0
             }
             Sign::Metric(name) => {
                 counters.iter().filter(|it| it.name == *name).map(|it| it.total).sum()
             }
         };
-        Ok((name, Hits { about: sign.to_string(), hits }))
-    });
-    marks.chain(target.recorded_marks(&of_all_nodes(FILE)).into_iter().map(Ok)).collect()
+        marks.insert(name, Hits { about: sign.to_string(), hits });
+    }
+    // A spare node that never ran has no files.
+    for home in &homes {
+        let Some(search) = Search::run(&home.join(LOG), &patterns, 0)? else { continue };
+        for (name, matches) in names.iter().zip(search.matches) {
+            marks.entry(name.clone()).and_modify(|it| it.hits += matches.count);
+        }
+    }
+    let recorded =
+        homes.iter().filter_map(|it| std::fs::read_to_string(it.join(FILE)).ok()).join("\n");
+    marks.extend(target.recorded_marks(&recorded));
+    Ok(marks)
 }
 
 #[cfg(test)]

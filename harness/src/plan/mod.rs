@@ -11,6 +11,7 @@ mod compat;
 pub mod configuration;
 pub mod fault;
 mod promises;
+pub(crate) mod references;
 pub mod scale;
 pub(crate) mod scenario;
 pub mod schedule;
@@ -119,10 +120,11 @@ impl Plan {
 
     /// Parses and validates `text`. `name` is the file name shown in errors.
     pub fn parse(name: &str, text: &str) -> Result<Plan, SuiteError> {
-        let text = without_mark(text);
+        let text = &*references::resolve(without_mark(text), Plan::BYTES_MAX);
         let plan: Plan = yaml::parse_within(text.as_bytes(), Plan::BYTES_MAX)
             .map_err(|error| SuiteError::syntax(name, text, &error))?;
         validate::validate(&plan).map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
+        references::register_names(&plan.suite);
         Ok(plan)
     }
 

@@ -16,7 +16,8 @@ pub(crate) fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
     } else {
         serde_yaml::to_string(value)
     };
-    let result = text.and_then(|text| serde_yaml::from_str(&text));
+    let result = text
+        .and_then(|text| serde_yaml::from_str(&super::references::resolve(&text, yaml::BYTES_MAX)));
     // The position is one in a text that the user has never seen.
     result.map_err(|error| {
         let message = error.to_string();
@@ -28,7 +29,7 @@ pub(crate) fn serialize<S: Serializer>(
     value: &impl Serialize,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
-    serde_yaml::to_string(value)
+    super::references::to_yaml(value)
         .and_then(|text| serde_yaml::from_str::<Value>(&text))
         .map_err(S::Error::custom)?
         .serialize(serializer)

@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use compose::test_commands::shared_directory;
 use compose::{Compose, Kind, Project};
+use sandbox::image::Content;
 use sandbox::isolation::exec::is_listening;
 use workloads::test_template::QuietRequests;
 use workloads::{BoxFuture, Driver, Speaks, Standing};
@@ -109,6 +110,11 @@ impl Target for ComposeTarget {
         let (container, run) = (self.project.container(&node.name), node.run_directory());
         let mut service = self.project.service(&node.name, run, self.own.volume.as_deref())?;
         service.may_be_job &= !self.has_clients(node);
+        for mount in
+            service.options.mounts.iter().filter(|it| matches!(it.content, Content::Copy(_)))
+        {
+            results::artifact::record_private_copy(run, &mount.storage)?;
+        }
         let mut environment = container.environment.clone();
         if container.kind == Kind::Workload {
             let program = QuietRequests::below(&shared_directory(run)).program()?;

@@ -25,13 +25,13 @@ use serde::de::DeserializeOwned;
 
 pub(crate) use self::outcome::{Kind, Outcome, kinds};
 pub(crate) use self::seeds::Seeds;
-use crate::plan::Plan;
+use crate::plan::{Plan, references};
 
 /// Writes a suite or a plan to `path`, and creates its directory.
 pub(crate) fn write_yaml(value: &impl Serialize, path: &Path) -> Result<()> {
     let write = || -> Result<()> {
         fs::create_dir_all(path.parent().unwrap_or(Path::new(".")))?;
-        Ok(fs::write(path, serde_yaml::to_string(value)?)?)
+        Ok(fs::write(path, references::to_yaml(value)?)?)
     };
     write().with_context(|| format!("failed to write {}", path.display()))
 }

@@ -45,13 +45,8 @@ impl Runner {
             Job { program: Some(self.program.clone()), arguments, directory: directory.keep() };
         let Outcome { verdict, findings, directory, .. } =
             Executor::default().run(&job)?.outcome()?;
-        let output = fs::read(job.output()).context("failed to read the output of the run")?;
-        Ok(RunResult {
-            verdict,
-            findings,
-            directory,
-            report: String::from_utf8_lossy(&output).into_owned(),
-        })
+        let report = job.read_output().context("failed to read the output of the run")?;
+        Ok(RunResult { verdict, findings, directory, report })
     }
 }
 

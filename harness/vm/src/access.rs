@@ -9,6 +9,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
+use secrets::is_secret_variable;
 
 use crate::RecordOptions;
 use crate::files::{list, read_range};
@@ -17,11 +18,6 @@ use crate::protocol::Job;
 /// The hidden directories of a home directory into which package managers install.
 const PACKAGE_DIRECTORIES: [&str; 5] =
     [".cache", ".local/lib", ".local/share/uv", ".m2/repository", ".rustup"];
-/// A word of a variable's name marks a secret if it ends with one of these, or equals one of the next.
-const SECRET_ENDINGS: &[&str] =
-    &["SECRET", "PASSWORD", "PASSWD", "PASSPHRASE", "CREDENTIAL", "TOKEN", "APIKEY", "COOKIE"];
-const SECRET_WORDS: &[&str] =
-    &["PASS", "SSHPASS", "AUTH", "AUTHORIZATION", "SECRETS", "CREDENTIALS", "PAT"];
 
 pub(crate) struct Access {
     home: PathBuf,
@@ -85,22 +81,6 @@ impl Access {
 
 fn is_below(path: &Path, directories: &[PathBuf]) -> bool {
     directories.iter().any(|it| path.starts_with(it))
-}
-
-pub(crate) fn is_secret_variable(name: &str, value: &str) -> bool {
-    let (name, value) = (name.to_uppercase(), value.to_uppercase());
-    let is_secret_word = |word: &str| {
-        SECRET_WORDS.contains(&word) || SECRET_ENDINGS.iter().any(|it| word.ends_with(it))
-    };
-    let has_secret_name =
-        name.split('_').any(is_secret_word) || name.ends_with("_KEY") || name.ends_with("_PWD");
-    let has_login = value.split_once('@').is_some_and(|(login, _)| {
-        login.rsplit('/').next().is_some_and(|it| it.contains(':')) || login.contains("://")
-    });
-    has_secret_name
-        || has_login
-        || value.contains("PRIVATE KEY")
-        || SECRET_ENDINGS.iter().any(|it| value.contains(&format!("{it}=")))
 }
 
 /// Returns this process's variables without likely credentials, and the names of those.

@@ -1,8 +1,8 @@
 //! Finds where the history and logs of a replay first differ from the original.
 
-use std::fs;
 use std::path::Path;
 
+use logs::{Line, LogReader};
 use results::printable::one_line;
 
 use crate::files::list_logs;
@@ -11,26 +11,44 @@ const LINE_CHARS_MAX: usize = 200;
 
 /// Describes the first line that differs. The files of an incomplete replay may be shorter.
 pub(crate) fn find(original: &Path, replay: &Path, is_complete: bool) -> Option<String> {
-    for name in list_logs(replay) {
-        let [mut expected, actual] =
-            [original, replay].map(|run| fs::read(run.join(&name)).unwrap_or_default());
-        if !is_complete {
-            expected.truncate(actual.len());
+    list_logs(replay).iter().find_map(|name| find_in(name, [original, replay], is_complete))
+}
+
+fn find_in(name: &str, runs: [&Path; 2], is_complete: bool) -> Option<String> {
+    let [mut original, mut replay] = runs.map(|run| {
+        LogReader::open(&run.join(name))
+            .ok()
+            .flatten()
+            .into_iter()
+            .flatten()
+            .map_while(Result::ok)
+            .peekable()
+    });
+    let is_masked = results::artifact::is_masked(name.as_ref());
+    loop {
+        let lines = [original.next(), replay.next()];
+        let number = lines.iter().flatten().next()?.number;
+        let may_be_cut = !is_complete && replay.peek().is_none();
+        match &lines {
+            [Some(expected), Some(actual)] if agree(expected, actual, is_masked, may_be_cut) => {
+                continue;
+            }
+            [_, None] if may_be_cut => return None,
+            _ => {}
         }
-        if expected == actual {
-            continue;
-        }
-        let common = expected.iter().zip(&actual).take_while(|(left, right)| left == right).count();
-        let number = actual[..common].split(|&byte| byte == b'\n').count();
-        let [expected, actual] = [expected, actual].map(|text| {
-            one_line(
-                String::from_utf8_lossy(&text).lines().nth(number - 1).unwrap_or("(end of file)"),
-                LINE_CHARS_MAX,
-            )
+        let [expected, actual] = lines.map(|line| {
+            line.map_or("(end of file)".to_owned(), |it| one_line(&it.text, LINE_CHARS_MAX))
         });
         return Some(format!(
             "{name} differs from line {number} on\n  original  {expected}\n  replay    {actual}"
         ));
     }
-    None
+}
+
+/// The secrets of the original logs were masked, and this process may not know them.
+fn agree(expected: &Line, actual: &Line, is_masked: bool, may_be_cut: bool) -> bool {
+    let mut bytes = expected.text.bytes().zip(actual.text.bytes());
+    bytes.all(|(expected, actual)| expected == actual || is_masked && expected == b'*')
+        && (expected.text.len() == actual.text.len()
+            || may_be_cut && expected.text.len() > actual.text.len())
 }

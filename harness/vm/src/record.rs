@@ -204,12 +204,28 @@ impl Recorder<'_> {
         })
     }
 
+    /// Whether the guest has read private files, or the credentials that a project usually has.
+    fn has_private_files(&self) -> bool {
+        let project = &self.manifest.job.working_directory;
+        let is_private = |path: &Path| {
+            path.ends_with(".env")
+                || path.ends_with(".git/config")
+                || secrets::has_private_key(path)
+        };
+        let mut paths = self.manifest.files.keys().map(Path::new);
+        !self.manifest.private_files.is_empty()
+            || paths.any(|it| it.starts_with(project) && is_private(it))
+    }
+
     fn save(mut self) -> Result<()> {
         self.replies.flush()?;
         for name in format::PARTS {
             self.manifest.parts.insert(name.to_owned(), digest_file(&self.directory.join(name))?);
         }
         self.manifest.files = self.files.digests();
+        if self.has_private_files() {
+            results::artifact::record_private_copy(&self.manifest.job.run, &self.directory)?;
+        }
         let text = serde_json::to_vec(&self.manifest)?;
         Ok(results::write_atomically(&self.directory.join(format::MANIFEST), &text)?)
     }

@@ -10,7 +10,6 @@ use anyhow::{Context, Result, bail, ensure};
 use jiff::Timestamp;
 use results::{Bundle, RunDirectory};
 
-use crate::access::is_secret_variable;
 use crate::files::Files;
 use crate::format::{self, Manifest, digest_file, hash_request};
 use crate::gdb::Debugger;
@@ -119,7 +118,7 @@ impl Recording {
             );
         }
         for (name, value) in &self.manifest.job.environment {
-            if is_secret_variable(name, value) {
+            if secrets::is_secret_variable(name, value) {
                 bundle.warnings.push(format!(
                     "the recording has the value of {name}, and the logs are not masked"
                 ));

@@ -21,7 +21,7 @@ use crate::latency::percentile_distribution::percentile_distribution;
 use crate::latency::percentiles::{Latencies, Percentiles};
 use crate::report::latency_log;
 use crate::report::render::{RenderError, json};
-use crate::run::directory::{RunDirectory, write_atomically};
+use crate::run::directory::{RunDirectory, write_report};
 use crate::run::load;
 use crate::run::run_info::RunInfo;
 
@@ -109,18 +109,18 @@ impl Bench {
         directory: &RunDirectory,
         recordings: &[Recording],
     ) -> Result<(), RenderError> {
-        write_atomically(&directory.path().join(Bench::FILE), &json(self))?;
-        write_atomically(&directory.report_md(), self.markdown().as_bytes())?;
-        write_atomically(&directory.report_html(), html::html(self)?.as_bytes())?;
+        write_report(&directory.path().join(Bench::FILE), &json(self))?;
+        write_report(&directory.report_md(), self.markdown().as_bytes())?;
+        write_report(&directory.report_html(), html::html(self)?.as_bytes())?;
         let lines = recordings.iter().zip(1..).flat_map(|(it, number)| it.log_lines(number));
-        write_atomically(&directory.latency_log(), &latency_log::encode(self.run.started, lines)?)?;
+        write_report(&directory.latency_log(), &latency_log::encode(self.run.started, lines)?)?;
         let steps: Vec<Latencies> = recordings.iter().map(Recording::latencies).collect();
         for (step, number) in steps.iter().zip(1..) {
             let file = directory.path().join(format!("step-{number}.hgrm"));
-            write_atomically(&file, percentile_distribution(step).as_bytes())?;
+            write_report(&file, percentile_distribution(step).as_bytes())?;
         }
         let all = percentile_distribution(&steps.iter().sum());
-        Ok(write_atomically(&directory.latency_distribution(), all.as_bytes())?)
+        Ok(write_report(&directory.latency_distribution(), all.as_bytes())?)
     }
 }
 

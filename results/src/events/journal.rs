@@ -177,6 +177,12 @@ impl Writer {
     }
 }
 
+impl Drop for Writer {
+    fn drop(&mut self) {
+        self.stamp_logs();
+    }
+}
+
 impl NodeState {
     fn new_log_length(&mut self) -> Option<u64> {
         if self.log.is_none() {

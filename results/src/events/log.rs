@@ -1,13 +1,11 @@
 //! Reads the lines of a node's log with the times at which they arrived, in constant memory.
 
-use std::fs::File;
-use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::PathBuf;
+
+use logs::LogReader;
 
 use super::{Event, EventKind, Window};
 
-/// A longer line is returned in pieces.
-const LINE_BYTES_MAX: u64 = 64 << 10;
 const SHAPE_WORDS_MAX: usize = 16;
 
 /// The length that a log had at some time.
@@ -22,6 +20,8 @@ pub(super) struct NodeLog {
     pub(super) path: PathBuf,
     /// Times and lengths ascend.
     pub(super) stamps: Vec<Stamp>,
+    /// Whether its length differs from the last one in the journal.
+    pub(super) has_changed: bool,
 }
 
 impl NodeLog {
@@ -33,24 +33,24 @@ impl NodeLog {
         self.stamps.push(stamp);
     }
 
+    /// Compares the file with the last stamp. Further lines get the time `end`, so that none is hidden.
+    pub(super) fn check_length(&mut self, end: i64) {
+        let bytes = self.path.metadata().map_or(0, |it| it.len());
+        let recorded = self.stamps.last().map_or(0, |it| it.bytes);
+        self.has_changed = bytes != recorded;
+        self.stamps.extend((bytes > recorded).then_some(Stamp { time: end, bytes }));
+    }
+
     /// Returns the lines within `window`. If they exceed `budget_bytes`, the largest bursts lose their ends.
     pub(super) fn lines(&self, window: Window, budget_bytes: u64) -> Option<Lines<'_>> {
         let (before, rest) =
             self.stamps.split_at(self.stamps.partition_point(|it| it.time < window.from));
         let stamps = &rest[..rest.partition_point(|it| it.time <= window.to)];
         let start = before.last().map_or(0, |it| it.bytes);
-        let reader = BufReader::new(File::open(&self.path).ok()?);
+        let mut reader = LogReader::open(&self.path).ok()??;
+        reader.skip_to_line_at(start).ok()?;
         let burst_bytes_max = burst_limit(start, stamps, budget_bytes);
-        let mut lines = Lines {
-            node: &self.node,
-            reader,
-            stamps,
-            offset: 0,
-            burst_start: start,
-            burst_bytes_max,
-        };
-        lines.seek_to_line_at(start)?;
-        Some(lines)
+        Some(Lines { node: &self.node, reader, stamps, burst_start: start, burst_bytes_max })
     }
 }
 
@@ -72,27 +72,11 @@ fn burst_limit(start: u64, stamps: &[Stamp], budget_bytes: u64) -> u64 {
 
 pub(super) struct Lines<'a> {
     node: &'a str,
-    reader: BufReader<File>,
+    reader: LogReader,
     /// The first one ends the current burst: the output between two stamps.
     stamps: &'a [Stamp],
-    offset: u64,
     burst_start: u64,
     burst_bytes_max: u64,
-}
-
-impl Lines<'_> {
-    /// Moves forward to the start of the line that has the byte at `position`. Buffered output ends within lines.
-    fn seek_to_line_at(&mut self, position: u64) -> Option<()> {
-        let from = position.saturating_sub(4096).max(self.offset);
-        let mut before = vec![0; (position - from) as usize];
-        self.reader
-            .seek(SeekFrom::Start(from))
-            .and_then(|_| self.reader.read_exact(&mut before))
-            .ok()?;
-        self.offset =
-            from + before.iter().rposition(|it| *it == b'\n').map_or(0, |at| at as u64 + 1);
-        self.reader.seek(SeekFrom::Start(self.offset)).ok().map(drop)
-    }
 }
 
 impl Iterator for Lines<'_> {
@@ -100,35 +84,16 @@ impl Iterator for Lines<'_> {
 
     fn next(&mut self) -> Option<Event> {
         let burst_end = self.stamps.first()?.bytes;
-        if self.offset < burst_end
-            && self.offset.saturating_sub(self.burst_start) >= self.burst_bytes_max
-        {
-            self.seek_to_line_at(burst_end)?;
+        let offset = self.reader.offset();
+        if offset < burst_end && offset.saturating_sub(self.burst_start) >= self.burst_bytes_max {
+            self.reader.skip_to_line_at(burst_end).ok()?;
         }
-        let mut line = Vec::new();
-        let read = (&mut self.reader).take(LINE_BYTES_MAX).read_until(b'\n', &mut line);
-        self.offset += read.ok().filter(|bytes| *bytes > 0)? as u64;
-        while self.stamps.first()?.bytes < self.offset {
+        let line = self.reader.next()?.ok()?;
+        while self.stamps.first()?.bytes < self.reader.offset() {
             (self.burst_start, self.stamps) = (self.stamps[0].bytes, &self.stamps[1..]);
         }
-        let text = without_colours(String::from_utf8_lossy(&line).trim_end_matches(['\r', '\n']));
-        Some(Event::new(self.stamps[0].time, self.node, EventKind::Log, text))
+        Some(Event::new(self.stamps[0].time, self.node, EventKind::Log, line.text))
     }
-}
-
-fn without_colours(line: &str) -> String {
-    let mut pieces = line.split("\x1b[");
-    let mut text = pieces.next().unwrap_or_default().to_owned();
-    for piece in pieces {
-        match piece
-            .trim_start_matches(|it: char| it.is_ascii_digit() || it == ';')
-            .strip_prefix('m')
-        {
-            Some(rest) => text += rest,
-            None => text = text + "\x1b[" + piece,
-        }
-    }
-    text
 }
 
 /// Returns the first words of a message, without those that have a digit: times, ids, addresses and counts.

@@ -13,11 +13,11 @@ mod spans;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, BufRead, BufReader};
-use std::path::PathBuf;
+use std::io;
+use std::path::{Path, PathBuf};
 
 use checker::{FaultWindow, History};
+use logs::LogReader;
 use serde::Serialize;
 
 pub use self::format::EventKind;
@@ -33,11 +33,13 @@ use crate::RunDirectory;
 use crate::chart::kind_class;
 use crate::report::evidence::Evidence;
 use crate::run::windows::true_end;
+use crate::text::plain::shorten;
 use crate::text::{display_name, quantity};
 
 const SECOND: i64 = 1_000_000_000;
 /// How much of all logs is read to learn which lines are usual, and for the excerpt of a counterexample.
 const SAMPLE_BYTES: u64 = 2 << 20;
+const SAMPLE_LINE_CHARS: usize = 2000;
 /// An unusual line appears in at most this many different seconds.
 const UNUSUAL_SECONDS_MAX: usize = 2;
 /// It also appears at most this often.
@@ -93,15 +95,9 @@ pub struct RunEvents<'h> {
 impl<'h> RunEvents<'h> {
     /// Reads the journal of `run`, if it has one. Damaged lines are skipped, because a killed run may leave one.
     pub fn load(run: &RunDirectory, history: &'h History) -> io::Result<RunEvents<'h>> {
-        let file = match File::open(run.events()) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                return Ok(RunEvents::without_journal(history));
-            }
-            file => file?,
-        };
         let mut records: Vec<Record> = Vec::new();
-        for line in BufReader::new(file).split(b'\n') {
-            records.extend(serde_json::from_slice(&line?).ok());
+        for line in LogReader::open(&run.events())?.into_iter().flatten() {
+            records.extend(serde_json::from_str(&line?.text).ok());
         }
         let header = records.first().filter(|it| it.kind == EventKind::Header);
         if let Some(version) = header.and_then(|it| it.number).filter(|it| *it != VERSION) {
@@ -118,9 +114,11 @@ impl<'h> RunEvents<'h> {
             }
         }
         let mut events = RunEvents::with_faults(history, faults);
+        let end = records.iter().map(|it| it.time).max().unwrap_or(0);
         for record in records {
             events.add(run, record);
         }
+        events.logs.iter_mut().for_each(|it| it.check_length(end));
         sort(&mut events.changes);
         Ok(events)
     }
@@ -172,6 +170,11 @@ impl<'h> RunEvents<'h> {
         self.logs.iter().map(|it| it.node.as_str()).collect()
     }
 
+    /// Returns the logs whose length differs from the journal's, so that the times of their lines may be wrong.
+    pub fn changed_logs(&self) -> Vec<&Path> {
+        self.logs.iter().filter(|it| it.has_changed).map(|it| it.path.as_path()).collect()
+    }
+
     fn add(&mut self, run: &RunDirectory, Record { time, kind, node, text, number }: Record) {
         let text = match kind {
             EventKind::Header => return self.working_directory = Some(text.into()),
@@ -199,6 +202,7 @@ impl<'h> RunEvents<'h> {
                 node: node.to_owned(),
                 path: run.log(node),
                 stamps: Vec::new(),
+                has_changed: false,
             });
             self.logs.len() - 1
         });
@@ -211,6 +215,8 @@ impl<'h> RunEvents<'h> {
             .iter()
             .filter_map(move |it| it.lines(window, SAMPLE_BYTES / self.logs.len() as u64))
             .flatten()
+            .filter(|it| !it.text.trim().is_empty())
+            .map(|it| Event { text: shorten(&it.text, SAMPLE_LINE_CHARS), ..it })
     }
 
     /// Whether lines of this shape are rare in the run, and were not written while the cluster started.
@@ -236,6 +242,13 @@ impl<'h> RunEvents<'h> {
         };
         !shape.is_empty() && shapes.get(shape).is_none_or(is_rare)
     }
+}
+
+/// Returns the directory in which the run in `run` was started.
+pub(crate) fn working_directory(run: &Path) -> Option<PathBuf> {
+    let line = LogReader::open(&RunDirectory::open(run).ok()?.events()).ok()??.next()?.ok()?;
+    let record: Record = serde_json::from_str(&line.text).ok()?;
+    (record.kind == EventKind::Header).then(|| record.text.into())
 }
 
 /// A fault that ends a process begins then. The history records it later, once the disk has been changed too.

@@ -78,21 +78,23 @@ impl RunEvents<'_> {
             ranked.insert((0, distance(change), ranked.len()), change.clone());
         }
         let mut repeats = BTreeMap::<String, usize>::new();
-        for mut line in self.sample_logs(window).filter(|it| !it.text.trim().is_empty()) {
+        for (index, mut line) in (ranked.len()..).zip(self.sample_logs(window)) {
             let shape = message_shape(&line.text);
             line.is_unusual = self.is_unusual(&shape);
             let seen = repeats.entry(shape + &line.node).or_default();
             *seen += 1;
             let rank = if *seen > REPEATS_MAX { 2 } else { u8::from(!line.is_unusual) };
-            ranked.insert((rank, distance(&line), ranked.len()), line);
+            ranked.insert((rank, distance(&line), index), line);
+            // One more than is shown tells that the excerpt is incomplete.
+            if ranked.len() > count + 1 {
+                ranked.pop_last();
+            }
         }
         // Repetitions take at most a fifth of the room.
         let count = count.min(ranked.keys().filter(|(rank, ..)| *rank < 2).count() + count / 5);
-        let (is_complete, mut in_file_order) = (ranked.len() <= count, vec![None; ranked.len()]);
-        for ((_, _, index), event) in ranked.into_iter().take(count) {
-            in_file_order[index] = Some(event);
-        }
-        let mut events: Vec<Event> = in_file_order.into_iter().flatten().collect();
+        let is_complete = ranked.len() <= count;
+        let in_file_order = ranked.into_iter().take(count).sorted_by_key(|((.., index), _)| *index);
+        let mut events: Vec<Event> = in_file_order.map(|(_, event)| event).collect();
         for (name, operation) in named(anomaly).into_iter().take(SHOWN) {
             add_operation(&mut events, name, operation);
         }

@@ -11,7 +11,7 @@ use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
 use crate::marks::Coverage;
-use crate::{RenderError, Summary, write_atomically};
+use crate::{RenderError, Summary, write_report};
 
 /// Counts by two names.
 pub type Counts = BTreeMap<String, BTreeMap<String, u64>>;
@@ -155,7 +155,7 @@ impl Exploration {
 
     /// Writes `report.html` to `directory`.
     pub fn write(&self, directory: &Path) -> Result<(), RenderError> {
-        Ok(write_atomically(&directory.join("report.html"), html::html(self)?.as_bytes())?)
+        Ok(write_report(&directory.join("report.html"), html::html(self)?.as_bytes())?)
     }
 
     /// Returns the kinds of faults that were injected, and never left evidence.

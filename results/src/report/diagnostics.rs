@@ -1,8 +1,7 @@
 //! The parts of a report that point to a cause: errors of clients, output of failed programs, and server versions.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
+use std::io;
 use std::path::Path;
 
 use askama::Template;
@@ -89,13 +88,11 @@ fn error_groups(history: &History) -> Vec<ErrorGroup<'_>> {
 
 /// Reads a file, without its middle if it is long.
 fn read_ends(path: &Path) -> io::Result<String> {
-    let (mut file, mut bytes) = (File::open(path)?, Vec::new());
-    let skipped = file.metadata()?.len().saturating_sub(OUTPUT_BYTES_MAX);
-    if skipped > 0 {
-        (&mut file).take(OUTPUT_BYTES_MAX / 2).read_to_end(&mut bytes)?;
-        bytes.extend(format!("\n… {} more bytes are in the file …\n", count(skipped)).bytes());
-        file.seek(SeekFrom::Current(skipped.cast_signed()))?;
+    let skipped = path.metadata()?.len().saturating_sub(OUTPUT_BYTES_MAX);
+    if skipped == 0 {
+        return logs::head(path, OUTPUT_BYTES_MAX);
     }
-    file.read_to_end(&mut bytes)?;
-    Ok(String::from_utf8_lossy(&bytes).replace("\r\n", "\n"))
+    let head = logs::head(path, OUTPUT_BYTES_MAX / 2)?;
+    let tail = logs::tail(path, OUTPUT_BYTES_MAX / 2)?;
+    Ok(format!("{head}\n… {} more bytes are in the file …\n{tail}", count(skipped)))
 }

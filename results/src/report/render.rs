@@ -17,7 +17,7 @@ use crate::report::html::html;
 use crate::report::junit::{JunitError, junit};
 use crate::report::latency_log::{LatencyLog, LatencyLogError};
 use crate::report::markdown::markdown;
-use crate::run::directory::{DirectoryError, RunDirectory, read, write_atomically};
+use crate::run::directory::{DirectoryError, RunDirectory, read, write_report};
 use crate::run::measured::latency;
 use crate::run::run_info::RunInfo;
 use crate::run::summary::Summary;
@@ -64,17 +64,17 @@ pub fn render_all(
     findings: &[Finding],
 ) -> Result<Summary, RenderError> {
     let summary = Summary::new(info, history, findings);
-    write_atomically(&dir.findings(), &json(findings))?;
-    write_atomically(&dir.summary(), &json(&summary))?;
-    write_atomically(&dir.report_md(), markdown(&summary, findings).as_bytes())?;
-    write_atomically(&dir.junit(), junit(&summary, findings)?.as_bytes())?;
+    write_report(&dir.findings(), &json(findings))?;
+    write_report(&dir.summary(), &json(&summary))?;
+    write_report(&dir.report_md(), markdown(&summary, findings).as_bytes())?;
+    write_report(&dir.junit(), junit(&summary, findings)?.as_bytes())?;
     let log = LatencyLog::of(history).encode(info.started)?;
-    write_atomically(&dir.latency_log(), &log)?;
+    write_report(&dir.latency_log(), &log)?;
     let latencies = history.operations().iter().filter_map(latency).collect();
-    write_atomically(&dir.latency_distribution(), percentile_distribution(&latencies).as_bytes())?;
-    write_atomically(&dir.report_html(), html(dir, &summary, history, findings)?.as_bytes())?;
+    write_report(&dir.latency_distribution(), percentile_distribution(&latencies).as_bytes())?;
+    write_report(&dir.report_html(), html(dir, &summary, history, findings)?.as_bytes())?;
     let name = format!("{}, seed {}", info.suite, info.seed);
-    write_atomically(&dir.timeline(), timeline(&name, history, findings, None)?.as_bytes())?;
+    write_report(&dir.timeline(), timeline(&name, history, findings, None)?.as_bytes())?;
     Ok(summary)
 }
 

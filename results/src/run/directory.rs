@@ -181,6 +181,11 @@ pub fn write_atomically(path: &Path, contents: &[u8]) -> Result<(), DirectoryErr
     })
 }
 
+/// Writes a text atomically, with known secrets masked.
+pub fn write_report(path: &Path, text: &[u8]) -> Result<(), DirectoryError> {
+    write_atomically(path, secrets::mask(&String::from_utf8_lossy(text)).as_bytes())
+}
+
 /// Creates a directory that does not exist yet: `name`, or if that is taken `name-2`, `name-3`, …. Returns its name.
 fn claim(of_suite: &Path, name: &str) -> Result<String, DirectoryError> {
     for attempt in 1..=CLAIMS_MAX {

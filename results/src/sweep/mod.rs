@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 pub use self::samples::Samples;
 use crate::latency::percentiles::Percentiles;
 use crate::report::render::{RenderError, json};
-use crate::run::directory::write_atomically;
+use crate::run::directory::write_report;
 
 /// The content of `sweep.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -167,10 +167,10 @@ impl Sweep {
 
     /// Writes all reports to `directory`.
     pub fn write(&self, directory: &Path) -> Result<(), RenderError> {
-        write_atomically(&directory.join(Sweep::FILE), &json(self))?;
-        write_atomically(&directory.join("sweep.csv"), &spreadsheet::csv(self))?;
-        write_atomically(&directory.join("report.md"), self.markdown().as_bytes())?;
-        Ok(write_atomically(&directory.join("report.html"), html::html(self)?.as_bytes())?)
+        write_report(&directory.join(Sweep::FILE), &json(self))?;
+        write_report(&directory.join("sweep.csv"), &spreadsheet::csv(self))?;
+        write_report(&directory.join("report.md"), self.markdown().as_bytes())?;
+        Ok(write_report(&directory.join("report.html"), html::html(self)?.as_bytes())?)
     }
 
     /// Returns the name of the row of `cell`: its configuration, and its keyspace if that has several.

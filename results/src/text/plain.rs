@@ -104,10 +104,12 @@ pub(crate) fn fill(words: impl IntoIterator<Item = impl AsRef<str>>, width: usiz
 
 /// Replaces the middle of `text` with `…` if it has more than `most` characters. *Requires* `most > 0`.
 pub(crate) fn shorten(text: &str, most: usize) -> String {
-    let length = text.chars().count();
-    if length <= most {
+    if text.chars().count() <= most {
         return text.to_owned();
     }
+    // A secret that was cut would not be recognized later.
+    let text = secrets::mask(text);
+    let length = text.chars().count();
     let (head, tail) = ((most - 1) / 2, most / 2);
     text.chars().take(head).chain(['…']).chain(text.chars().skip(length - tail)).collect()
 }

@@ -1,41 +1,13 @@
-//! Keeps text from users and servers from acting as a command to a terminal, a CI runner or an XML parser.
-//!
-//! Escapes have the form `\u001b`, so JSON keeps its meaning when it passes through.
+//! Makes text from users and servers printable, and short enough for one line.
 
-use std::fmt::Write as _;
+use logs::escape::escape_except;
+pub use logs::escape::for_log;
+pub(crate) use logs::escape::{is_unprintable, lines};
 
 use crate::text::plain::shorten;
 
-/// What begins a command anywhere in a line of a log: for GitHub, Azure Pipelines and TeamCity.
-const COMMANDS: [&str; 3] = ["##[", "##vso[", "##teamcity["];
-
 /// Largest number of characters of a key, a name or a value in a report.
 const NAME_CHARS: usize = 120;
-
-/// Whether `letter` controls a terminal, breaks or reorders a line, or is forbidden in XML.
-pub(crate) fn is_unprintable(letter: char) -> bool {
-    letter.is_control()
-        || matches!(letter, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{fffe}' | '\u{ffff}')
-}
-
-/// Escapes the unprintable characters of `text`, except for those in `kept`.
-fn escape_except(text: &str, kept: &[char]) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
-            _ if !is_unprintable(letter) || kept.contains(&letter) => escaped.push(letter),
-            '\n' => escaped.push_str("\\n"),
-            _ => write!(escaped, "\\u{:04x}", u32::from(letter))
-                .expect("writing to a string cannot fail"),
-        }
-    }
-    escaped
-}
-
-/// Escapes the unprintable characters of `text`, but keeps its line feeds and tabs.
-pub(crate) fn lines(text: &str) -> String {
-    escape_except(text, &['\n', '\t'])
-}
 
 /// Returns `text` as one printable line, without its middle if it has more than `chars_max` characters.
 pub fn one_line(text: &str, chars_max: usize) -> String {
@@ -45,32 +17,6 @@ pub fn one_line(text: &str, chars_max: usize) -> String {
 /// Returns a key, a name or a value as one short line.
 pub(crate) fn name(text: &str) -> String {
     one_line(text, NAME_CHARS)
-}
-
-/// Returns `text` as it may be written to a terminal or to the log of a CI job. With `keeps_colours`, the
-/// escape sequences of a [`Style`](crate::Style) stay.
-pub fn for_log(text: &str, keeps_colours: bool) -> String {
-    let is_colour = |rest: &str| {
-        ["[0m", "[1m", "[2m", "[1;31m", "[1;32m", "[1;33m"].iter().any(|it| rest.starts_with(it))
-    };
-    let mut pieces = text.split('\x1b');
-    let mut text = lines(pieces.next().unwrap_or_default());
-    for piece in pieces {
-        text += if keeps_colours && is_colour(piece) { "\x1b" } else { "\\u001b" };
-        text += &lines(piece);
-    }
-    for command in COMMANDS {
-        text = text.replace(command, &command.replace('[', "\\u005b"));
-    }
-    // GitHub ignores indentation before a command, and wrapping can move any word to the start of a line.
-    let line = |line: &str| {
-        if line.trim_start().starts_with("::") {
-            line.replacen("::", "\\::", 1)
-        } else {
-            line.to_owned()
-        }
-    };
-    text.split_inclusive('\n').map(line).collect()
 }
 
 #[cfg(test)]

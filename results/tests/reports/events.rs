@@ -133,3 +133,12 @@ fn a_flood_neither_bloats_the_report_nor_hides_a_later_line() {
     assert!(report.len() < 3 << 20, "{} bytes", report.len());
     assert!(report.contains("lease expired") && report.contains("Some are left out"));
 }
+
+#[test]
+fn an_edited_log_is_named_and_loses_no_line() {
+    let recorded = election();
+    let log = recorded.run.node("n1").join("node.log");
+    fs::write(&log, "tick [REDACTED]\ntick 2\n").unwrap();
+    assert_eq!(RunEvents::load(&recorded.run, &recorded.history).unwrap().changed_logs(), [&log]);
+    assert!(recorded.print(&Filter::default(), OutputFormat::Text).contains("tick 2"));
+}

@@ -11,6 +11,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use std::{fs, io, thread};
 
+use logs::LogReader;
+
 use super::Assertions;
 
 /// The environment variable that names the file to which an SDK writes.
@@ -52,17 +54,11 @@ impl AssertionLog {
 
     /// Whether a process has reported `setup_complete`.
     pub fn has_completed_setup(&self) -> bool {
-        let has_event = |file| {
-            fs::read(file)
-                .is_ok_and(|it| String::from_utf8_lossy(&it).contains("\"antithesis_setup\""))
+        let has_event = |file: &PathBuf| {
+            let lines = LogReader::open(file).ok().flatten().into_iter().flatten();
+            lines.map_while(Result::ok).any(|it| it.text.contains("\"antithesis_setup\""))
         };
-        self.files
-            .rotated
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .iter()
-            .cloned()
-            .any(has_event)
+        self.files.rotated.lock().unwrap_or_else(PoisonError::into_inner).iter().any(has_event)
     }
 
     /// Returns what all processes have written.
@@ -70,7 +66,7 @@ impl AssertionLog {
         self.files.rotate()?;
         let mut assertions = Assertions::default();
         for file in self.files.rotated.lock().unwrap_or_else(PoisonError::into_inner).iter() {
-            assertions.merge(Assertions::parse(&String::from_utf8_lossy(&fs::read(file)?)));
+            assertions.merge(Assertions::read(file)?);
         }
         Ok(assertions)
     }

@@ -8,7 +8,11 @@
 mod log;
 
 use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, BufReader, Seek, SeekFrom};
+use std::path::Path;
 
+use logs::{Line, LogReader};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -37,12 +41,17 @@ pub struct Assertion {
 
 impl Assertions {
     /// Parses the output of an SDK. Other events are skipped.
-    fn parse(output: &str) -> Assertions {
+    fn read(output: &Path) -> io::Result<Assertions> {
         let mut assertions = Assertions::default();
-        for line in output
-            .lines()
-            .filter_map(|line| serde_json::from_str(line).ok().or_else(|| salvage(line)))
-        {
+        for line in LogReader::new(File::open(output)?) {
+            let line = line?;
+            let parsed = match line {
+                Line { is_start: false, .. } => continue,
+                Line { is_end: false, offset, .. } => LongEvent::read(output, offset)?,
+                _ if !line.text.contains("assert_type") => continue,
+                _ => serde_json::from_str(&line.text).ok(),
+            };
+            let Some(line) = parsed.or_else(|| salvage(&line.text)) else { continue };
             // Early releases of the Rust SDK write the event without its wrapper.
             let event = line.get("antithesis_assert").unwrap_or(&line);
             let message = event["message"].as_str().or(event["id"].as_str()).unwrap_or_default();
@@ -50,7 +59,7 @@ impl Assertions {
                 assertions.add(message.to_owned(), assertion);
             }
         }
-        assertions
+        Ok(assertions)
     }
 
     fn add(&mut self, message: String, new: Assertion) {
@@ -98,6 +107,30 @@ impl Assertion {
     }
 }
 
+/// An event without its details, which are too large to hold in memory.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct LongEvent {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    antithesis_assert: Option<Box<LongEvent>>,
+    assert_type: Value,
+    hit: Value,
+    must_hit: Value,
+    condition: Value,
+    message: Value,
+    id: Value,
+    location: Value,
+}
+
+impl LongEvent {
+    fn read(output: &Path, offset: u64) -> io::Result<Option<Value>> {
+        let mut file = BufReader::new(File::open(output)?);
+        file.seek(SeekFrom::Start(offset))?;
+        let event = LongEvent::deserialize(&mut serde_json::Deserializer::from_reader(file));
+        Ok(event.and_then(serde_json::to_value).ok())
+    }
+}
+
 /// Returns the deciding fields of a line that is not valid JSON, because a kill has torn it or its
 /// details have a lone surrogate.
 fn salvage(line: &str) -> Option<Value> {
@@ -116,7 +149,8 @@ fn describe(message: &str, event: &Value) -> String {
     let file = location["file"].as_str().filter(|file| !file.is_empty());
     let place = file.map(|file| format!(" at {file}:{}", location["begin_line"]));
     let has_details = details.as_object().is_some_and(|it| !it.is_empty());
-    let details = has_details.then(|| format!(": {:.DETAILS_MAX$}", details.to_string()));
+    let details =
+        has_details.then(|| format!(": {:.DETAILS_MAX$}", secrets::mask(&details.to_string())));
     format!(
         "assertion {message:?} failed{}{}",
         place.unwrap_or_default(),
@@ -130,12 +164,27 @@ mod tests {
 
     use super::*;
 
+    fn parse(output: &str) -> Assertions {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, output).unwrap();
+        Assertions::read(file.path()).unwrap()
+    }
+
+    #[test]
+    fn a_violation_counts_although_its_log_line_is_over_long() {
+        let details = json!({ "condition": true, "state": "x".repeat(logs::LINE_BYTES_MAX) });
+        let rest = r#""assert_type":"always","condition":false,"message":"m""#;
+        let parsed =
+            parse(&format!("{{}}\n{{\"antithesis_assert\":{{\"details\":{details},{rest}}}}}\n"));
+        assert!(parsed.0["m"].violation.is_some());
+    }
+
     #[test]
     fn a_violation_counts_although_its_details_cannot_be_parsed() {
         let start =
             r#"{"condition": false, "must_hit": true, "hit": true, "assert_type": "always", "#;
         for end in [r#""details": {"file": "\udcff"}}"#, r#""deta"#] {
-            let parsed = Assertions::parse(&format!("{start}{end}"));
+            let parsed = parse(&format!("{start}{end}"));
             assert!(parsed.iter().any(|(_, it)| it.violation.is_some()), "{end}");
         }
     }
@@ -157,8 +206,7 @@ mod tests {
             let event = json!({"antithesis_assert": {
                 "assert_type": kind, "must_hit": must_hit, "hit": hit, "condition": condition, "message": "m",
             }});
-            let parsed =
-                Assertions::parse(&format!("{{\"antithesis_sdk\":{{}}}}\n{event}\n{{\"anti"));
+            let parsed = parse(&format!("{{\"antithesis_sdk\":{{}}}}\n{event}\n{{\"anti"));
             let found: Vec<_> =
                 parsed.iter().map(|(_, it)| (it.passes, it.violation.is_some())).collect();
             assert_eq!(found, [expected], "{event}");

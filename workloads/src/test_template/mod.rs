@@ -35,7 +35,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::quiet::{QuietRequest, QuietRequests};
-pub(crate) use self::runner::last_line;
 use self::runner::{Runners, Shared};
 use crate::antithesis::Assertions;
 use crate::client::Connector;

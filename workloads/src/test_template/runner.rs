@@ -1,7 +1,7 @@
 //! Runs the programs of a test template, each in its own process group.
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
+use std::io::{self, ErrorKind, Write};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use checker::Value;
+use logs::last_line;
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tokio::process::{Child, Command};
@@ -21,8 +22,6 @@ use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::foreign::command::BrokenClient;
 use crate::generator::Invocation;
 
-/// How much of the end of a program's output is searched for its last line.
-const TAIL_BYTES: u64 = 4096;
 /// The output of so many failures of each program is kept.
 const OUTPUTS_MAX: usize = 20;
 
@@ -228,11 +227,4 @@ impl Drop for ProcessGroup {
         // This fails if all its processes have ended.
         let _ = self.0.map(|group| killpg(group, Signal::SIGKILL));
     }
-}
-
-pub(crate) fn last_line(path: &Path) -> Option<String> {
-    let (mut file, mut tail) = (File::open(path).ok()?, Vec::new());
-    file.seek(SeekFrom::Start(file.metadata().ok()?.len().saturating_sub(TAIL_BYTES))).ok()?;
-    file.take(TAIL_BYTES).read_to_end(&mut tail).ok()?;
-    String::from_utf8_lossy(&tail).lines().rfind(|line| !line.trim().is_empty()).map(str::to_owned)
 }

@@ -1,7 +1,7 @@
 //! Runs one command of a test to its end, and kills what it leaves behind.
 
 use std::fs::{self, File};
-use std::io::{self, Read, Seek, SeekFrom};
+use std::io;
 use std::os::fd::AsFd;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus};
@@ -107,10 +107,7 @@ impl Shell {
 
     /// Returns the last messages of the last command.
     pub(super) fn tail(&self) -> io::Result<String> {
-        let (mut log, mut tail) = (File::open(&self.log)?, Vec::new());
-        log.seek(SeekFrom::Start(log.metadata()?.len().saturating_sub(TAIL_BYTES)))?;
-        log.read_to_end(&mut tail)?;
-        Ok(String::from_utf8_lossy(&tail)
+        Ok(logs::tail(&self.log, TAIL_BYTES)?
             .trim()
             .replace(&*self.data.path().to_string_lossy(), "$DATA"))
     }

@@ -223,6 +223,7 @@ impl Trial<'_> {
             self.subject,
             self.search.options.fault == Fault::Corruption,
         )?;
-        worker.save_evidence(&cause.directory, &cause.repeat)
+        worker.save_evidence(&cause.directory, &cause.repeat)?;
+        Ok(results::artifact::seal(&cause.directory)?)
     }
 }

@@ -114,8 +114,10 @@ impl TreeCopy {
     /// A project that mounts itself would otherwise copy this run, and all earlier ones.
     fn holds_runs(&self, directory: &Path) -> bool {
         // A node's directory is RUNS/SUITE/RUN/nodes/NODE.
-        self.home
-            .strip_prefix(directory)
-            .is_ok_and(|rest| rest.components().count() <= 4 || directory.ends_with("runs"))
+        directory.ends_with("runs/withheld")
+            || self
+                .home
+                .strip_prefix(directory)
+                .is_ok_and(|rest| rest.components().count() <= 4 || directory.ends_with("runs"))
     }
 }

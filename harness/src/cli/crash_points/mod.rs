@@ -223,8 +223,12 @@ fn test_server(arguments: &CrashPointsArguments, name: &str) -> Result<u8, Failu
     // A server spends part of each check waiting.
     options.jobs = executor.jobs.unwrap_or(options.jobs * 2);
     let (model, home) = (options.model, options.home.clone());
-    let subject =
-        |seed| Ok(SubjectSpec::Server(serde_yaml::to_string(&Plan::resolve(suite.clone(), seed))?));
+    let subject = |seed| {
+        Ok(SubjectSpec::Server(crate::plan::references::to_yaml(&Plan::resolve(
+            suite.clone(),
+            seed,
+        ))?))
+    };
     if live_reason.is_none()
         && let Some(code) = recorded::search(arguments, &executor, options, &subject)?
     {

@@ -26,7 +26,7 @@ const GREETING: Duration = Duration::from_millis(500);
 /// How long a node may take to join after the command that started it has ended, as a supervisor's does.
 const JOINING: Duration = Duration::from_mins(1);
 /// The end of a log that is shown, in bytes.
-const LAST_WORDS: usize = 400;
+const LAST_WORDS: u64 = 400;
 
 /// A node that was started and is no member yet.
 pub(super) struct Started {
@@ -136,9 +136,7 @@ fn append(path: &Path) -> io::Result<File> {
 
 /// Returns the end of a log, in one line.
 fn last_words(log: &Path) -> String {
-    let text = fs::read(log).unwrap_or_default();
-    let end = &text[text.len().saturating_sub(LAST_WORDS)..];
-    String::from_utf8_lossy(end).trim().replace('\n', " | ")
+    logs::tail(log, LAST_WORDS).unwrap_or_default().trim().replace('\n', " | ")
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 //! The node does not write the file itself, because a full disk would then swallow the error that reports it.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{Read, Write};
 use std::thread::JoinHandle;
 
 use crate::cli::print_error;
@@ -15,8 +15,8 @@ impl Log {
     pub(super) fn start(node: String, output: impl Read + Send + 'static, mut file: File) -> Log {
         Log(Some(std::thread::spawn(move || {
             let mut last_line = String::new();
-            for line in BufReader::new(output).split(b'\n').map_while(Result::ok) {
-                last_line = String::from_utf8_lossy(&line).into_owned();
+            for line in logs::LogReader::new(output).map_while(Result::ok) {
+                last_line = line.text;
                 let _ = file.write_all(format!("{last_line}\n").as_bytes());
                 if let Some(error) = error_message(&last_line) {
                     print_error(&format!("{node}: {error}"));

@@ -244,8 +244,7 @@ async fn write(mut input: ChildStdin, mut messages: UnboundedReceiver<ToAgent>) 
 
 /// Returns `error` with the last lines that transport or agent have printed to `errors`.
 fn explain(error: &anyhow::Error, errors: &Path) -> String {
-    let printed = std::fs::read(errors).unwrap_or_default();
-    let printed = String::from_utf8_lossy(&printed);
+    let printed = logs::tail(errors, 4096).unwrap_or_default();
     let last = printed.lines().map(str::trim).filter(|line| !line.is_empty()).tail(3).join(" / ");
     if last.is_empty() { format!("{error:#}") } else { format!("{error:#}; it printed: {last}") }
 }

@@ -1,8 +1,6 @@
 //! Summarizes why a process ended, from the end of its log.
 
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
-use std::path::Path;
 
 use super::Node;
 use crate::cluster::instance::LOG;
@@ -28,22 +26,13 @@ impl Node {
     /// Returns the last lines of the log as one, after the panic or failed assertion of the last process.
     pub(in crate::cluster) fn end_of_log(&self) -> String {
         let log = self.directory.join(LOG);
-        let summary = |start| summarize(&String::from_utf8_lossy(&read_end(&log, start).ok()?));
+        let summary =
+            |start| summarize(&logs::tail_of(File::open(&log).ok()?, start, SEARCHED_BYTES).ok()?);
         summary(self.log_start).unwrap_or_else(|| match self.log_start {
             0 => format!("{} is empty", log.display()),
             _ => "nothing since its restart".to_owned(),
         })
     }
-}
-
-fn read_end(log: &Path, start: u64) -> io::Result<Vec<u8>> {
-    let (mut file, mut bytes) = (File::open(log)?, Vec::new());
-    let length = file.metadata()?.len();
-    // The process may have truncated the log.
-    let start = if start > length { 0 } else { start };
-    file.seek(SeekFrom::Start(start.max(length.saturating_sub(SEARCHED_BYTES))))?;
-    file.take(SEARCHED_BYTES).read_to_end(&mut bytes)?;
-    Ok(bytes)
 }
 
 fn summarize(log: &str) -> Option<String> {

@@ -76,6 +76,7 @@ impl Benchmark {
 
     /// Parses and validates `text`, whose load `asked` overrides. `name` is the file name shown in errors.
     pub(crate) fn parse(name: &str, text: &str, asked: &Options) -> Result<Benchmark> {
+        let text = &*super::references::resolve(text, yaml::BYTES_MAX);
         let document = if has_key(text, "workloads") && !has_key(text, "bench") {
             let Suite { suite, about, cluster, .. } = Suite::parse(name, text)?;
             Document { suite, about, cluster, bench: Options::default() }

@@ -338,10 +338,11 @@ pub(crate) fn without_mark(text: &str) -> &str {
 impl Suite {
     /// Parses and validates `text`. `name` is the file name shown in errors.
     pub fn parse(name: &str, text: &str) -> Result<Suite, SuiteError> {
-        let text = without_mark(text);
+        let text = &*super::references::resolve(without_mark(text), yaml::BYTES_MAX);
         let suite: Suite =
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
         validate(&suite).map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
+        super::references::register_names(&suite);
         Ok(suite)
     }
 

@@ -122,6 +122,11 @@ impl Job {
         command.spawn().with_context(|| format!("failed to start {}", program.display()))
     }
 
+    /// Returns what the process has printed, or the end of a flood.
+    pub(crate) fn read_output(&self) -> std::io::Result<String> {
+        logs::tail(&self.output(), 1 << 20)
+    }
+
     pub(crate) fn output(&self) -> PathBuf {
         self.directory.join(Run::OUTPUT)
     }
@@ -149,10 +154,7 @@ impl Job {
                 .map(|it: Bench| (it.verdict, it.run.interrupted)),
         };
         let status = status(exit.code(), report, stop.is_some());
-        let error = last_error(
-            &String::from_utf8_lossy(&fs::read(self.output()).unwrap_or_default()),
-            exit,
-        );
+        let error = last_error(&self.read_output().unwrap_or_default(), exit);
         Exit { status, took, results, error, has_report: report.is_some(), stop, directory }
     }
 }

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{BufRead, BufReader, Read};
+use std::io::Read;
 
 use itertools::Itertools as _;
+use logs::LogReader;
 use results::RunDirectory;
 use results::events::message_shape;
 
@@ -16,10 +17,9 @@ const SHAPES_MAX: usize = 500;
 pub(super) fn collect(run: &RunDirectory, nodes: &[String]) -> BTreeSet<String> {
     let lines = |name: &'static str| {
         let files = nodes.iter().filter_map(move |node| File::open(run.node(node).join(name)).ok());
-        let lines = files.flat_map(|it| {
-            BufReader::new(it.take(FILE_BYTES_MAX)).split(b'\n').map_while(Result::ok)
-        });
-        lines.map(|it| String::from_utf8_lossy(&it).into_owned())
+        let lines =
+            files.flat_map(|it| LogReader::new(it.take(FILE_BYTES_MAX)).map_while(Result::ok));
+        lines.map(|it| it.text)
     };
     let files = lines("file-operations").map(|it| format!("file: {it}"));
     files

@@ -63,7 +63,7 @@ impl State {
 
     /// Writes the state, and the reports that follow from it.
     pub(super) fn save(&self, home: &Path) -> Result<()> {
-        results::write_atomically(
+        results::write_report(
             &home.join(State::FILE),
             format!("{:#}", serde_json::to_value(self)?).as_bytes(),
         )?;

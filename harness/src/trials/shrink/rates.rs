@@ -86,7 +86,7 @@ impl Search<'_> {
         let text = format!(
             "# {} of this plan showed: {kind}.\n{}",
             self.rate_of(plan),
-            serde_yaml::to_string(plan)?
+            crate::plan::references::to_yaml(plan)?
         );
         if let Some(earlier) = self.earlier_result.take() {
             let backup = (1..u32::MAX)

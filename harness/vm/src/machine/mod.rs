@@ -6,7 +6,7 @@ mod kernel;
 mod qemu;
 
 use std::fs::File;
-use std::io::{Read, Seek, Write};
+use std::io::{Seek, Write};
 use std::path::Path;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
@@ -163,11 +163,9 @@ impl Machine {
         anyhow!([&[symptom], &lines[end.saturating_sub(LOG_LINES)..end]].concat().join("\n  "))
     }
 
-    fn read_log(&mut self) -> String {
-        let mut bytes = Vec::new();
+    fn read_log(&self) -> String {
         // The log only explains another error.
-        let _ = self.log.rewind().and_then(|()| self.log.read_to_end(&mut bytes));
-        String::from_utf8_lossy(&bytes).into_owned()
+        self.log.try_clone().and_then(|it| logs::tail_of(it, 0, 1 << 20)).unwrap_or_default()
     }
 }
 

@@ -3,6 +3,7 @@
 use std::process::Stdio;
 use std::time::Duration;
 
+use logs::Forwarder;
 use serde_json::Value as Json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
@@ -22,6 +23,7 @@ pub(super) struct Process {
     pub(super) child: Child,
     pub(super) input: ChildStdin,
     pub(super) output: Lines<BufReader<ChildStdout>>,
+    pub(super) messages: Forwarder,
     next_id: u64,
 }
 
@@ -30,9 +32,11 @@ impl Process {
         let (program, arguments) = words.split_first().ok_or("names no program")?;
         let mut command = Command::new(program);
         command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true);
-        let mut child = command.spawn().map_err(|error| format!("cannot be started: {error}"))?;
+        let failed = |error| format!("cannot be started: {error}");
+        let (messages, stderr) = Forwarder::start().map_err(failed)?;
+        let mut child = command.stderr(stderr).spawn().map_err(failed)?;
         let (input, output) = child.stdin.take().zip(child.stdout.take()).expect("both are pipes");
-        Ok(Process { child, input, output: BufReader::new(output).lines(), next_id: 0 })
+        Ok(Process { child, input, output: BufReader::new(output).lines(), messages, next_id: 0 })
     }
 
     pub(super) async fn exchange(
@@ -44,9 +48,13 @@ impl Process {
         let id = self.next_id;
         self.next_id += 1;
         request["msg_id"] = id.into();
-        self.input.write_all(format!("{request}\n").as_bytes()).await.map_err(|_| ENDED)?;
+        let ended = || {
+            self.messages.drain();
+            ENDED
+        };
+        self.input.write_all(format!("{request}\n").as_bytes()).await.map_err(|_| ended())?;
         let line = within_grace(name, timeout, self.output.next_line()).await?;
-        let reply = Reply::parse(&line.ok().flatten().ok_or(ENDED)?)?;
+        let reply = Reply::parse(&line.ok().flatten().ok_or_else(ended)?)?;
         if reply.in_reply_to != id {
             return Err(format!("replied to message {}, not to {id}", reply.in_reply_to));
         }

@@ -78,6 +78,7 @@ impl SharedProcess {
         })?;
         std::thread::Builder::new().spawn(move || {
             let error = deliver_replies(output, &waiting).err().unwrap_or_else(|| ENDED.to_owned());
+            process.messages.drain();
             *lock(&waiting) = Err(error);
         })?;
         let (next_id, next_connection) = (1.into(), 0.into());

@@ -1,7 +1,7 @@
 //! The thread of an agent that supervises its node: it carries out calls, and reports status and log.
 
 use std::fs::{File, OpenOptions};
-use std::io::Read;
+use std::io::{Read, Seek};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::Sender;
 use std::thread::JoinHandle;
@@ -22,6 +22,8 @@ use crate::cluster::tasks::{self, block_on};
 
 /// The interval between two statuses: that at which the harness looks at nodes.
 const STATUS_EVERY: Duration = Duration::from_millis(50);
+/// How much of the log one message has, because the harness holds a message in memory.
+const OUTPUT_BYTES_MAX: u64 = 1 << 20;
 
 struct Supervisor {
     home: PathBuf,
@@ -117,7 +119,16 @@ impl Supervisor {
         let status =
             Status { exit: instance.exit().unwrap_or_default(), waited: instance.waited() };
         // What cannot be read now is sent later.
-        let _ = self.log.read_to_end(&mut self.unsent);
+        let length = self.log.metadata().map_or(0, |it| it.len());
+        while (&self.log)
+            .take(OUTPUT_BYTES_MAX)
+            .read_to_end(&mut self.unsent)
+            .is_ok_and(|it| it > 0)
+            && self.log.stream_position().is_ok_and(|it| it < length)
+        {
+            let output = take_text(&mut self.unsent);
+            self.send(FromAgent::Status(Status { exit: None, waited: status.waited }, output));
+        }
         let output = take_text(&mut self.unsent);
         self.send(FromAgent::Status(status, output));
     }

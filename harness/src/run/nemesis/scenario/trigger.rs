@@ -1,14 +1,12 @@
 //! Detects the events that scenarios wait for. Nothing here blocks the run.
 
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::{self, BufRead, BufReader, Seek, SeekFrom};
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::Result;
 use checker::display_name::{Effect, object_effect};
 use checker::{Event, Function, Kind, Process};
+use logs::Watcher;
 use regex_lite::Regex;
 
 use super::RoundContext;
@@ -22,13 +20,8 @@ use crate::run::recorder::Observer;
 /// Listens for one event on some nodes.
 pub(super) enum Listener {
     Exit(Vec<String>),
-    /// Each log has the offset of its first unread line.
-    Log(Regex, Vec<(PathBuf, u64)>),
-    File {
-        pattern: FilePattern,
-        nodes: Vec<String>,
-        before: u64,
-    },
+    Log(Vec<Watcher>),
+    File { pattern: FilePattern, nodes: Vec<String>, before: u64 },
     Operations(Arc<Mutex<Countdown>>),
 }
 
@@ -46,12 +39,14 @@ impl Listener {
             Trigger::NewLeader | Trigger::Recovery => return Ok(None),
             Trigger::Exit(nodes) => Listener::Exit(select(nodes)?),
             Trigger::Log { pattern, nodes } => {
+                let pattern = Regex::new(pattern)?;
                 let logs = select(nodes)?.into_iter().map(|node| {
-                    let path = cx.cluster.nodes()[&node].directory.join("node.log");
-                    let length = path.metadata().map_or(0, |it| it.len());
-                    (path, length)
+                    Watcher::new(
+                        cx.cluster.nodes()[&node].directory.join("node.log"),
+                        pattern.clone(),
+                    )
                 });
-                Listener::Log(Regex::new(pattern)?, logs.collect())
+                Listener::Log(logs.collect())
             }
             Trigger::File { pattern, nodes } => {
                 let nodes = select(nodes)?;
@@ -71,10 +66,7 @@ impl Listener {
     pub(super) fn has_fired(&mut self, cluster: &mut Cluster) -> Result<bool> {
         Ok(match self {
             Listener::Exit(nodes) => nodes.iter().any(|node| !cluster.is_running(node)),
-            // A spare node has no log yet.
-            Listener::Log(pattern, logs) => {
-                logs.iter_mut().any(|log| search(log, pattern).unwrap_or(false))
-            }
+            Listener::Log(logs) => logs.iter_mut().any(|log| log.poll().unwrap_or(false)),
             Listener::File { pattern, nodes, before } => {
                 count_file_operations(cluster, nodes, pattern)? > *before
             }
@@ -91,21 +83,6 @@ fn count_file_operations(
     pattern: &FilePattern,
 ) -> Result<u64> {
     nodes.iter().map(|node| cluster.disk(node)?.count_operations(pattern)).sum()
-}
-
-/// Reads the complete lines from `offset` to the current end, and returns whether one matches.
-fn search((path, offset): &mut (PathBuf, u64), pattern: &Regex) -> io::Result<bool> {
-    let (mut log, mut line) = (BufReader::new(File::open(path)?), Vec::new());
-    let end = log.get_ref().metadata()?.len();
-    log.seek(SeekFrom::Start(*offset))?;
-    while *offset < end && log.read_until(b'\n', &mut line)? > 0 && line.ends_with(b"\n") {
-        *offset += line.len() as u64;
-        if pattern.is_match(String::from_utf8_lossy(&line).trim_end_matches(['\r', '\n'])) {
-            return Ok(true);
-        }
-        line.clear();
-    }
-    Ok(false)
 }
 
 /// Counts down the matching operations that begin and succeed.

@@ -1,0 +1,77 @@
+//! Keeps secrets out of results. `schism withhold` does so for a command that was killed before it could.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use clap::Args;
+use results::artifact;
+
+use super::{Failure, print_error};
+
+/// Arguments of `schism withhold`
+#[derive(Debug, Args)]
+pub(crate) struct WithholdArguments {
+    /// Directory that is about to be uploaded
+    results: PathBuf,
+    /// Directory for runs, below which withheld files are kept
+    #[arg(long, value_name = "DIR", default_value = "runs")]
+    runs: PathBuf,
+    /// Only mask logs and reports
+    #[arg(long)]
+    include_secrets: bool,
+}
+
+pub(crate) fn withhold(arguments: &WithholdArguments) -> Result<u8, Failure> {
+    protect_results(&arguments.results, &arguments.runs, arguments.include_secrets).map(|()| 0)
+}
+
+/// Masks the logs of a run after its verdict or its error, which a failure to do so must not replace.
+pub(super) struct SealOnDrop<'a>(pub(super) &'a Path);
+
+impl Drop for SealOnDrop<'_> {
+    fn drop(&mut self) {
+        if let Err(error) = artifact::seal(self.0) {
+            print_error(&format!(
+                "warning: failed to mask secrets in {}: {error}",
+                self.0.display()
+            ));
+        }
+    }
+}
+
+/// Masks the logs in `results`, and moves other files with secrets to a directory below `runs`.
+pub(super) fn protect_results(
+    results: &Path,
+    runs: &Path,
+    include_secrets: bool,
+) -> Result<(), Failure> {
+    let protect = || -> Result<()> {
+        let private = private_directory(results, runs)?;
+        let withheld = artifact::withhold(results, (!include_secrets).then_some(&private))?;
+        for part in &withheld {
+            print_error(&format!("note: {part}"));
+        }
+        if !withheld.is_empty() {
+            print_error(&format!(
+                "note: the complete runs are in {}; --include-secrets leaves them in the results",
+                private.display()
+            ));
+        }
+        Ok(())
+    };
+    protect()
+        .with_context(|| format!("failed to withhold secrets from {}", results.display()))
+        .map_err(Failure::harness)
+}
+
+/// Returns an unused path outside of `results`.
+fn private_directory(results: &Path, runs: &Path) -> Result<PathBuf> {
+    let results = fs::canonicalize(results)?;
+    let is_uploaded =
+        fs::canonicalize(runs).or_else(|_| std::path::absolute(runs))?.starts_with(&results);
+    let parent =
+        if is_uploaded { results.with_added_extension("withheld") } else { runs.join("withheld") };
+    // Process ids repeat in namespaces, so the name needs more than the second.
+    Ok(parent.join(jiff::Timestamp::now().strftime("%Y%m%dT%H%M%S%.9fZ").to_string()))
+}

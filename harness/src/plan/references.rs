@@ -1,0 +1,51 @@
+//! Keeps secrets out of plans and suites on disk. In memory they have the values.
+//!
+//! The reference to a missing secret stays in place, because checking a history needs none.
+
+use std::borrow::Cow;
+
+use anyhow::{Result, ensure};
+use itertools::Itertools as _;
+use serde::Serialize;
+use serde_yaml::Value;
+
+use super::suite::Suite;
+
+/// Returns `document` as YAML, with references in place of secrets.
+pub(crate) fn to_yaml(document: &impl Serialize) -> serde_yaml::Result<String> {
+    let text = serde_yaml::to_string(document)?;
+    let original: Value = serde_yaml::from_str(&text)?;
+    let mut document = original.clone();
+    secrets::insert_references(&mut document);
+    if document == original { Ok(text) } else { serde_yaml::to_string(&document) }
+}
+
+/// Returns YAML with secrets in place of references. Invalid text stays as it is, for its parser to explain.
+pub(crate) fn resolve(text: &str, bytes_max: usize) -> Cow<'_, str> {
+    if secrets::references(text).is_empty() {
+        return text.into();
+    }
+    let resolved = yaml::parse_within(text.as_bytes(), bytes_max).and_then(|mut document| {
+        secrets::resolve_references(&mut document);
+        serde_yaml::to_string(&document)
+    });
+    resolved.map_or(text.into(), Cow::Owned)
+}
+
+/// Returns an error that names each secret that `suite` still refers to.
+pub(crate) fn require_secrets(suite: &Suite) -> Result<()> {
+    let missing = secrets::references(&serde_yaml::to_string(suite)?);
+    ensure!(
+        missing.is_empty(),
+        "the plan needs secrets that are not set: {}; export them as environment variables",
+        missing.iter().join(", ")
+    );
+    Ok(())
+}
+
+/// Keeps the names of a suite and its nodes from being masked, because results are found by them.
+pub(super) fn register_names(suite: &Suite) {
+    for name in suite.node_names().iter().chain(&suite.auxiliary_names()).chain([&suite.suite]) {
+        secrets::add_public_name(name);
+    }
+}

@@ -1,0 +1,18 @@
+//! Keeps secrets out of the results that leave this machine.
+//!
+//! | a file that holds a secret | is |
+//! |---|---|
+//! | a log or a report | masked |
+//! | any other: a history, data, a recording | never altered, but withheld from uploads and bundles |
+//!
+//! A data directory or a recording is withheld as a whole, because a part of one could give another verdict.
+
+mod inventory;
+mod layout;
+mod screen;
+mod upload;
+
+pub use self::inventory::{complete_copy, record_private_copy};
+pub use self::layout::is_masked;
+pub use self::screen::{Screen, seal};
+pub use self::upload::{Withheld, withhold};

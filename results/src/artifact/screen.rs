@@ -1,0 +1,95 @@
+//! Finds the secrets in the files of one run.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use serde_yaml::Value;
+
+use super::inventory::Inventory;
+use super::layout::{entries, is_evidence, is_masked, parts};
+use crate::events::working_directory;
+
+/// What is known about the secrets of a run.
+pub struct Screen {
+    run: PathBuf,
+    pub(super) inventory: Inventory,
+}
+
+impl Screen {
+    /// Also registers the secrets that the run had, as far as their sources still exist.
+    pub fn new(run: &Path) -> io::Result<Screen> {
+        let directory = working_directory(run).filter(|it| it.is_dir()).unwrap_or_default();
+        secrets::add_env_file(&directory.join(".env"));
+        register_secrets(
+            &fs::read_to_string(run.join("plan.yaml")).unwrap_or_default(),
+            &directory,
+        );
+        Ok(Screen { run: run.to_owned(), inventory: Inventory::load(run)? })
+    }
+
+    /// Returns the name of a secret in a file or a directory.
+    pub fn secret_in(&self, path: &Path) -> io::Result<Option<String>> {
+        let mut recorded = self.inventory.secrets.iter();
+        match recorded.find(|(part, _)| path.starts_with(self.run.join(part))) {
+            Some((_, name)) => Ok(Some(name.clone())),
+            None => search(path),
+        }
+    }
+
+    /// Returns why a part of the run must not be uploaded.
+    pub(super) fn objection(&self, part: &Path) -> Option<String> {
+        if self.inventory.private_copies.iter().any(|it| it.starts_with(part)) {
+            return Some("has copies of your own files".to_owned());
+        }
+        match self.secret_in(&self.run.join(part)) {
+            Ok(secret) => secret.map(|name| format!("holds the secret {name}")),
+            Err(error) => Some(format!("could not be searched for secrets: {error}")),
+        }
+    }
+}
+
+fn register_secrets(plan: &str, directory: &Path) {
+    for reference in secrets::references(plan) {
+        reference.resolve(directory);
+    }
+    let plan: Value = yaml::parse(plan).unwrap_or_default();
+    secrets::add_public_name(plan["suite"]["suite"].as_str().unwrap_or_default());
+    let project = &plan["suite"]["cluster"]["target"]["compose"]["resolved"];
+    for container in project["containers"].as_sequence().into_iter().flatten() {
+        secrets::add_public_name(container["name"].as_str().unwrap_or_default());
+    }
+    let volumes = project["volumes"].as_sequence().into_iter().flatten();
+    for volume in volumes.filter(|it| it["secret"] == true) {
+        if let Some(file) = volume["copy-of"].as_str() {
+            secrets::add_secret_file(&directory.join(file));
+        } else if let Some(name) = volume["variable"].as_str() {
+            secrets::Reference { name: name.to_owned(), file: None }.resolve(directory);
+        }
+    }
+}
+
+fn search(path: &Path) -> io::Result<Option<String>> {
+    if !path.is_dir() {
+        return secrets::find_in_file(path);
+    }
+    entries(path)?.iter().find_map(|it| search(it).transpose()).transpose()
+}
+
+/// Masks the logs of a run, and records which other files hold secrets.
+///
+/// *Requires* that its verdict is decided, because patterns and checker commands must see the original logs.
+pub fn seal(run: &Path) -> io::Result<()> {
+    let mut inventory = Inventory::load(run)?;
+    for part in parts(run)? {
+        let path = run.join(&part);
+        if is_masked(&part) && path.is_file() {
+            secrets::mask_file(&path)?;
+        } else if is_evidence(&part)
+            // What cannot be read is searched again before it is packed or uploaded.
+            && let Ok(Some(name)) = search(&path)
+        {
+            inventory.secrets.insert(part, name);
+        }
+    }
+    if inventory.secrets.is_empty() { Ok(()) } else { inventory.save(run) }
+}
