@@ -33,6 +33,7 @@
 //! Pipelines          did pipelined commands take effect in order?
 //! Recovery           did the cluster recover after the last fault?
 //! CorruptValues      did a client report a corrupt value?
+//! MalformedNotes     can the notes be read on which the verdict depends?
 //! Crashes            did any node end by itself?
 //! Quiescence         were the replicas at rest before they were read?
 //! Faults, Activity   did faults take effect; were there operations to check?
@@ -76,8 +77,9 @@ pub use algorithms::orders::sessions::promises::Promise as SessionPromise;
 pub use checkers::{
     Activity, Assertions, Availability, Bank, Causal, Commands, Convergence, CorruptValues,
     Crashes, Distribution, Eventual, FalseSiblings, Faults, Linearizability, Liveness, LostWrites,
-    Overdrafts, Pipelines, Quiescence, Reaping, Recovery, Resurrection, Scaling, Sequential,
-    Service, Sessions, SetFull, StaleReads, Staleness, Starvation, Transactions, Uninterrupted,
+    MalformedNotes, Overdrafts, Pipelines, Quiescence, Reaping, Recovery, Resurrection, Scaling,
+    Sequential, Service, Sessions, SetFull, StaleReads, Staleness, Starvation, Transactions,
+    Uninterrupted,
 };
 #[doc(hidden)]
 pub use compat::{judge, panel, promise};
@@ -88,7 +90,7 @@ pub use finding::{
 };
 pub use format::{Format, Independent, Keys, Options, Order, write_edn, write_subhistory};
 pub use histories::mixed_types::mixed_types;
-pub use histories::{canonical, event, fault, history, keyspace, ledger, operation};
+pub use histories::{canonical, event, fault, history, keyspace, ledger, notes, operation};
 pub use history::{History, HistoryError};
 pub use keyspace::Keyspace;
 pub use level::{ClientOrder, Isolation, Level};

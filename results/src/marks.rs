@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use askama::Template;
-use checker::History;
+use checker::{History, notes};
 use serde::{Deserialize, Serialize};
 
 use crate::text::quantity::{count, counted};
@@ -23,8 +23,8 @@ pub struct Hits {
 
 /// Returns the marks that the nemesis recorded.
 pub(crate) fn recorded(history: &History) -> Marks {
-    let entries = history.notes("marks").flatten();
-    entries.filter_map(|(name, it)| Some((name.clone(), Hits::deserialize(it).ok()?))).collect()
+    let entries = history.notes_of::<notes::Marks>().flat_map(|it| it.0);
+    entries.map(|(name, it)| (name, Hits { about: it.about, hits: it.hits })).collect()
 }
 
 /// The marks of any number of runs. Its [`Template`] is a section of a page.

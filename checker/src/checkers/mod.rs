@@ -29,6 +29,7 @@ pub use run::corrupt_values::CorruptValues;
 pub use run::crashes::Crashes;
 pub use run::faults::Faults;
 pub use run::liveness::Liveness;
+pub use run::malformed_notes::MalformedNotes;
 pub use run::quiescence::Quiescence;
 pub use run::reaping::Reaping;
 pub use run::recovery::Recovery;

@@ -29,7 +29,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::event::{Event, Function, Kind, Note, Process, Value};
+use crate::event::{Event, Function, Kind, Note, Value};
+use crate::notes::{Fault, FaultBegin, FaultEnd, Phase, RunNote};
 
 /// One fault, from its begin to its end.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -66,63 +67,24 @@ pub struct FaultWindow {
     pub bit: bool,
 }
 
-/// The nemesis events that this version knows.
-enum Act {
-    Begin,
-    End,
-    Phase,
-}
-
-fn act(event: &Event) -> Option<(Act, &Note)> {
-    let (Process::Nemesis, Function::Other(f), Value::Note(note)) =
-        (event.process, &event.f, &event.value)
-    else {
-        return None;
-    };
-    let act = match f.as_str() {
-        "begin" => Act::Begin,
-        "end" => Act::End,
-        "phase" => Act::Phase,
-        _ => return None,
-    };
-    Some((act, note))
-}
-
-fn text(note: &Note, field: &str) -> Option<String> {
-    note.get(field)?.as_str().map(str::to_owned)
-}
-
-fn number(note: &Note) -> Option<u64> {
-    note.get("fault")?.as_u64()
-}
-
-fn names(note: &Note, field: &str) -> Vec<String> {
-    note.get(field).map(listed).unwrap_or_default()
-}
-
-/// Returns the strings of a JSON array; nothing for any other value.
-fn listed(list: &serde_json::Value) -> Vec<String> {
-    let list = list.as_array();
-    list.into_iter().flatten().filter_map(|name| name.as_str().map(str::to_owned)).collect()
-}
-
 /// Rejects a nemesis event that cannot be parsed as a fault or a phase.
 pub(crate) fn well_formed(event: &Event) -> Result<(), String> {
     let Function::Other(f) = &event.f else {
         return Err(format!("unknown nemesis operation {}", event.f));
     };
-    if !matches!(f.as_str(), "begin" | "end" | "phase") {
-        return Ok(());
-    }
-    match act(event) {
-        Some((Act::Phase, note)) if text(note, "phase").is_none() => {
+    match f.as_str() {
+        FaultBegin::NAME | FaultEnd::NAME | Phase::NAME
+            if !matches!(event.value, Value::Note(_)) =>
+        {
+            Err(format!("the nemesis event {f} has no details"))
+        }
+        Phase::NAME if Phase::from_event(event).is_none() => {
             Err("the nemesis marks a phase without a name (\"phase\")".to_owned())
         }
-        Some((Act::Begin | Act::End, note)) if number(note).is_none() => {
+        FaultBegin::NAME | FaultEnd::NAME if Fault::from_event(event).is_none() => {
             Err(format!("the nemesis event {f} has no fault number (\"fault\")"))
         }
-        Some(_) => Ok(()),
-        None => Err(format!("the nemesis event {f} has no details")),
+        _ => Ok(()),
     }
 }
 
@@ -130,13 +92,12 @@ pub(crate) fn well_formed(event: &Event) -> Result<(), String> {
 pub(crate) fn windows(events: &[Event]) -> Vec<FaultWindow> {
     let mut windows = BTreeMap::<u64, FaultWindow>::new();
     for event in events {
-        let Some((act @ (Act::Begin | Act::End), note)) = act(event) else { continue };
-        let Some(fault) = number(note) else { continue };
-        let window = windows.entry(fault).or_insert_with(|| FaultWindow::unseen(fault));
+        let Some(note) = Fault::from_event(event) else { continue };
+        let window = windows.entry(note.number).or_insert_with(|| FaultWindow::unseen(note.number));
         window.learn(note);
-        let moment = match (act, event.kind) {
-            (Act::Begin, Kind::Info) => &mut window.begin,
-            (Act::Begin, _) => &mut window.asked,
+        let moment = match (event.f.name(), event.kind) {
+            (FaultBegin::NAME, Kind::Info) => &mut window.begin,
+            (FaultBegin::NAME, _) => &mut window.asked,
             (_, Kind::Info) => &mut window.end,
             (_, _) => &mut window.recalled,
         };
@@ -149,8 +110,7 @@ pub(crate) fn windows(events: &[Event]) -> Vec<FaultWindow> {
 pub(crate) fn phases(events: &[Event]) -> Vec<(String, u64, Option<u64>)> {
     let mut phases: Vec<(String, u64, Option<u64>)> = Vec::new();
     for event in events {
-        let Some((Act::Phase, note)) = act(event) else { continue };
-        let Some(name) = text(note, "phase") else { continue };
+        let Some(Phase { name }) = Phase::from_event(event) else { continue };
         if let Some(last) = phases.last_mut() {
             last.2 = Some(event.time);
         }
@@ -168,6 +128,12 @@ impl FaultWindow {
     pub const OPTIONAL: &str = "optional";
     /// The name of the evidence which says why a scenario abandoned a round.
     pub const REASON: &str = "reason";
+    /// The name of the evidence that [`FaultWindow::called_off`] returns.
+    pub const CANCELLED: &str = "called off";
+    /// The name of the evidence that lists what the fault left unchecked.
+    pub const NOT_CHECKED: &str = "not checked";
+    /// The name of the evidence which says how long a restarted node took to answer.
+    pub const ANSWERED_MS: &str = "ms until it answered";
 
     /// Returns what a change of members waited for when the harness gave up on it, if it did.
     pub fn incomplete(&self) -> Option<&str> {
@@ -176,7 +142,7 @@ impl FaultWindow {
 
     /// Returns why the fault was called off, if it was.
     pub fn called_off(&self) -> Option<&str> {
-        let why = self.evidence.get("called off")?.as_str();
+        let why = self.evidence.get(Self::CANCELLED)?.as_str();
         why.filter(|_| self.begin.is_none())
     }
 
@@ -199,25 +165,21 @@ impl FaultWindow {
 
     /// Updates the window from the fields of one event. Fields that the event lacks keep their
     /// value.
-    fn learn(&mut self, note: &Note) {
-        if let Some(kind) = text(note, "kind") {
+    fn learn(&mut self, note: Fault) {
+        if let Some(kind) = note.kind {
             self.kind = kind;
         }
-        self.entry = note.get("entry").and_then(serde_json::Value::as_u64).or(self.entry);
-        if let Some(description) = text(note, "description") {
+        self.entry = note.entry.or(self.entry);
+        if let Some(description) = note.description {
             self.description = description;
         }
-        let sides = note.get("sides").and_then(serde_json::Value::as_array);
-        if let Some(sides) = sides {
-            self.sides = sides.iter().map(listed).collect();
+        if let Some(sides) = note.sides {
+            self.sides = sides;
         }
-        let nodes = names(note, "nodes");
-        if !nodes.is_empty() {
-            self.nodes = nodes;
+        if !note.nodes.is_empty() {
+            self.nodes = note.nodes;
         }
-        if let Some(evidence) = note.get("evidence").and_then(serde_json::Value::as_object) {
-            self.evidence.extend(evidence.clone());
-        }
-        self.bit |= note.get("bit").and_then(serde_json::Value::as_bool).unwrap_or(false);
+        self.evidence.extend(note.evidence.unwrap_or_default());
+        self.bit |= note.took_effect == Some(true);
     }
 }

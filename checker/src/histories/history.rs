@@ -12,7 +12,10 @@ use crate::event::{Event, FINAL, Function, Kind, Note, Process, Value};
 use crate::fault::{self, FaultWindow};
 use crate::histories::etcd::EtcdReport;
 use crate::histories::pairing::Pairing;
-use crate::histories::{harness_notes, results, synonyms};
+use crate::histories::{
+    notes::{Phase, RunNote, foreign},
+    results, synonyms,
+};
 use crate::ledger::{Datum, Entry, Ledger, Text};
 use crate::operation::{Operation, Outcome};
 
@@ -102,10 +105,10 @@ impl History {
     /// Hides the events that look like notes of the harness, unless schism recorded this history.
     /// A run that was converted to another format still names the node of every operation.
     pub(crate) fn without_foreign_notes(mut self, has_own_format: bool) -> History {
-        let is_own = self.nemesis.iter().any(harness_notes::identifies_run)
+        let is_own = self.nemesis.iter().any(foreign::identifies_run)
             && (has_own_format || self.ledger.entries().iter().all(|entry| entry.node.is_some()));
         if !is_own {
-            self.nemesis.iter_mut().for_each(harness_notes::escape);
+            self.nemesis.iter_mut().for_each(foreign::escape);
         }
         self
     }
@@ -217,6 +220,22 @@ impl History {
             Value::Note(note) if event.f.name() == f => Some(note),
             _ => None,
         })
+    }
+
+    /// Returns the notes of one kind, in order.
+    pub fn notes_of<N: RunNote>(&self) -> impl DoubleEndedIterator<Item = N> {
+        self.nemesis.iter().filter_map(N::from_event)
+    }
+
+    /// Whether there is a note of this kind.
+    pub fn has_note<N: RunNote>(&self) -> bool {
+        self.notes_of::<N>().next().is_some()
+    }
+
+    /// Returns when the first phase of final reads began, if there is one.
+    pub fn start_of_final_reads(&self) -> Option<u64> {
+        let mut phases = self.phases().into_iter();
+        phases.find_map(|(name, begin, _)| (name == Phase::FINAL_READS).then_some(begin))
     }
 
     /// Returns every event, in real-time order.

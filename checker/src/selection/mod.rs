@@ -14,13 +14,15 @@ use self::objects::infer_properties;
 use self::unchecked::UncheckedResults;
 use crate::checkers::objects::etcd::EtcdModel;
 use crate::checkers::{
-    Activity, Assertions, CorruptValues, Crashes, Faults, Quiescence, Reaping, Scaling, Starvation,
+    Activity, Assertions, CorruptValues, Crashes, Faults, MalformedNotes, Quiescence, Reaping,
+    Recovery, Scaling, Starvation,
 };
 use crate::event::Function;
 use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::model::ModelHints;
+use crate::notes;
 use crate::properties::Promise;
 use crate::properties::terms::Terms;
 
@@ -52,19 +54,21 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
         checkers.push(Box::new(Faults::new()));
     }
     let by_note: [(_, Box<dyn Checker>); _] = [
-        ("crash", Box::new(Crashes)),
-        ("assertions", Box::new(Assertions)),
-        ("quiesce", Box::new(Quiescence)),
-        ("reaped", Box::new(Reaping)),
-        ("scale", Box::new(Scaling)),
-        ("starved", Box::new(Starvation)),
+        (history.has_note::<notes::Crash>(), Box::new(Crashes)),
+        (history.has_note::<notes::Assertions>(), Box::new(Assertions)),
+        (history.has_note::<notes::Quiesce>(), Box::new(Quiescence)),
+        (history.has_note::<notes::Reaped>(), Box::new(Reaping)),
+        (history.has_note::<notes::Scale>(), Box::new(Scaling)),
+        (history.has_note::<notes::Starved>(), Box::new(Starvation)),
+        (
+            history.has_note::<notes::CrashState>() || history.has_note::<notes::CrashRecovery>(),
+            Box::new(Recovery),
+        ),
+        (CorruptValues::violation(history).is_some(), Box::new(CorruptValues)),
+        (MalformedNotes::find(history).is_some(), Box::new(MalformedNotes)),
     ];
-    for (note, checker) in by_note {
-        checkers.extend(history.notes(note).next().map(|_| checker));
-    }
-    if CorruptValues::violation(history).is_some() {
-        checkers.push(Box::new(CorruptValues));
-    }
+    checkers
+        .extend(by_note.into_iter().filter_map(|(applies, checker)| applies.then_some(checker)));
     let checks_tokens = checkers.iter().any(|checker| checker.name() == Promise::Fencing.name());
     let results = UncheckedResults { checks_tokens };
     if !results.find(history.ledger()).is_empty() {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::{Anomaly, Finding, Operation, Value};
+use checker::{Anomaly, Crashes, Finding, Operation};
 use itertools::Itertools as _;
 
 use super::{Event, EventKind, RunEvents, SECOND, Window, message_shape, sort};
@@ -58,12 +58,7 @@ impl RunEvents<'_> {
     }
 
     fn crash_time(&self, anomaly: &Anomaly) -> Option<i64> {
-        let crash = self.history.nemesis().iter().find(|event| {
-            let is_crash = event.f.name() == "crash" && matches!(event.value, Value::Note(_));
-            is_crash
-                && anomaly.because.contains(&format!(": {:.3} s into", event.time as f64 / 1e9))
-        });
-        Some(crash?.time.cast_signed())
+        Crashes::time_of(self.history, anomaly).map(u64::cast_signed)
     }
 
     /// Returns the operations of `anomaly` with at most `count` other events of its `window`.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 
+use checker::notes::{Leaders, Phase};
 use checker::{FaultWindow, History};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
@@ -33,11 +34,12 @@ pub struct Exercised {
 impl Exercised {
     pub(crate) fn of(nodes: &[String], history: &History) -> Exercised {
         let mut exercised = Exercised {
-            leader_changes: history.notes("leaders").find_map(|it| it.get("changes")?.as_u64()),
+            leader_changes: history.notes_of::<Leaders>().next().map(|it| it.changes),
             ..Exercised::default()
         };
         let periods = fault_periods(history);
-        let is_final = |it: &windows::Phase| matches!(&*it.name, "quiesce" | "final reads");
+        let is_final =
+            |it: &windows::Phase| matches!(&*it.name, Phase::QUIESCE | Phase::FINAL_READS);
         let end =
             windows::phases(history).into_iter().find(is_final).map_or(u64::MAX, |it| it.begin);
         let mut has_served = BTreeMap::<Option<&str>, bool>::new();
@@ -81,7 +83,7 @@ fn fault_periods(history: &History) -> Vec<Range<u64>> {
     let period = |fault: &FaultWindow| {
         // Clients may reach a restarted node before the harness notices that it is back.
         let restart =
-            fault.recalled.filter(|_| fault.evidence.contains_key("ms until it answered"));
+            fault.recalled.filter(|_| fault.evidence.contains_key(FaultWindow::ANSWERED_MS));
         Some(fault.begin?..restart.or(windows::true_end(fault)).unwrap_or(u64::MAX))
     };
     // A scenario only encloses the faults that it starts.

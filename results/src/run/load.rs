@@ -8,7 +8,8 @@
 
 use std::collections::BTreeMap;
 
-use checker::{Event, Function, History, Value};
+use checker::notes::Arrivals;
+use checker::{Function, History};
 use serde::{Deserialize, Serialize};
 
 use crate::run::summary::{Counts, Summary, WorkloadSummary};
@@ -36,43 +37,9 @@ pub struct LoadSummary {
     pub late: u64,
 }
 
-/// What an `arrivals` event of the history says of one group of clients.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-pub(crate) struct Arrivals {
-    pub(crate) keyspace: String,
-    /// The nodes that the clients use.
-    #[serde(default)]
-    pub(crate) nodes: Vec<String>,
-    pub(crate) due: u64,
-    pub(crate) late: u64,
-    /// Operations that still waited for a free client when the run ended.
-    waiting: u64,
-    /// How long the clients worked.
-    seconds: f64,
-    /// Operations that were never sent, by the millisecond of the run around which they were due.
-    shed: BTreeMap<String, u64>,
-}
-
-impl Arrivals {
-    /// Returns the numbers of operations that were never sent, each with the nanosecond of the run around which they were
-    /// due.
-    pub(crate) fn shed(&self) -> impl Iterator<Item = (u64, u64)> {
-        self.shed
-            .iter()
-            .filter_map(|(ms, count)| Some((ms.parse::<u64>().ok()? * 1_000_000, *count)))
-    }
-}
-
 /// Returns what the history says of its open loops. What cannot be read is left out.
 pub(crate) fn arrivals(history: &History) -> Vec<Arrivals> {
-    let read = |event: &Event| match (&event.f, &event.value) {
-        (Function::Other(f), Value::Note(note)) if f == "arrivals" => {
-            let note = note.clone().into_iter().collect();
-            serde_json::from_value(serde_json::Value::Object(note)).ok()
-        }
-        _ => None,
-    };
-    history.nemesis().iter().filter_map(read).collect()
+    history.notes_of().collect()
 }
 
 /// Returns the open loops of a run, by workload.
@@ -85,7 +52,7 @@ pub(crate) fn loads(arrivals: &[Arrivals]) -> BTreeMap<String, LoadSummary> {
         all.waiting += of.waiting;
         all.seconds = all.seconds.max(of.seconds);
         for (ms, count) in &of.shed {
-            *all.shed.entry(ms.clone()).or_default() += count;
+            *all.shed.entry(*ms).or_default() += count;
         }
     }
     let summed = groups.into_iter().map(|(keyspace, all)| {

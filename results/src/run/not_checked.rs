@@ -1,29 +1,27 @@
 //! Lists what the verdict on a run does not cover.
 //!
-//! Any event of the nemesis may add entries, under the key `not checked` of its value or evidence.
+//! The entries come from `limits` notes and from the evidence of faults.
 
 use std::collections::BTreeMap;
 
-use checker::{History, Value};
+use checker::notes::{Fault, Limits, RunNote as _};
+use checker::{Event, FaultWindow, History};
+use itertools::Itertools as _;
 
 use crate::text::display_name;
 
-pub(crate) const KEY: &str = "not checked";
-
 /// Returns the entries in the order of the history, without duplicates.
 pub(crate) fn list(history: &History) -> Vec<String> {
-    let mut entries = ineffective_faults(history);
-    for event in history.nemesis() {
-        let Value::Note(note) = &event.value else { continue };
-        let lists = [note.get(KEY), note.get("evidence").and_then(|it| it.get(KEY))];
-        let texts = lists.into_iter().filter_map(|it| it?.as_array()).flatten();
-        for text in texts.filter_map(|it| it.as_str()) {
-            if !entries.iter().any(|known| known == text) {
-                entries.push(text.to_owned());
-            }
-        }
+    let recorded = history.nemesis().iter().filter_map(entries).flatten();
+    ineffective_faults(history).into_iter().chain(recorded).unique().collect()
+}
+
+fn entries(event: &Event) -> Option<Vec<String>> {
+    if let Some(limits) = Limits::from_event(event) {
+        return Some(limits.not_checked);
     }
-    entries
+    let list = Fault::from_event(event)?.evidence?.remove(FaultWindow::NOT_CHECKED)?;
+    serde_json::from_value(list).ok()
 }
 
 fn ineffective_faults(history: &History) -> Vec<String> {

@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker::notes::Arrivals;
 use checker::{FaultWindow, Function, History};
 
-use crate::run::load::Arrivals;
 use crate::run::measured::{Measured, due};
 use crate::run::summary::FunctionSummary;
 use crate::run::windows;

@@ -1,6 +1,7 @@
 //! The events of the nemesis that a timeline draws as lines across all columns: phases, faults and crashes.
 
-use checker::{FaultWindow, History, Value};
+use checker::notes::{Crash, RunNote as _};
+use checker::{FaultWindow, History};
 
 use crate::chart::kind_class;
 use crate::text::display_name;
@@ -40,12 +41,9 @@ pub(super) fn name(fault: &FaultWindow) -> String {
 
 /// Returns an event for each node that ended by itself.
 pub(super) fn crashes(history: &History) -> impl Iterator<Item = Rule> {
-    history.nemesis().iter().filter_map(|event| match &event.value {
-        Value::Note(note) if event.f.name() == "crash" => {
-            let name = note.get("node").and_then(|it| it.as_str()).unwrap_or("a node");
-            Some(rule(event.time, &format!("crash of {name}"), "kill"))
-        }
-        _ => None,
+    history.nemesis().iter().filter_map(|event| {
+        let Crash { node, .. } = Crash::from_event(event)?;
+        Some(rule(event.time, &format!("crash of {node}"), "kill"))
     })
 }
 

@@ -66,7 +66,7 @@ impl Checker for LostWrites {
 
 impl LostWrites {
     fn written_keys<'h>(&self, history: &'h History) -> Vec<Key<'h>> {
-        let (prefix, start) = (format!("{}:", self.keyspace), start_of_final_reads(history));
+        let (prefix, start) = (format!("{}:", self.keyspace), history.start_of_final_reads());
         let mut keys = BTreeMap::<_, Key<'_>>::new();
         for operation in history.operations() {
             let Some(database) = operation.key.as_deref().filter(|it| it.starts_with(&prefix))
@@ -113,11 +113,4 @@ fn is_missing(write: &MicroOp, found: &Value) -> bool {
         (Action::Append, Value::List(elements)) => !elements.contains(&write.value),
         _ => *found == Value::Nil,
     }
-}
-
-fn start_of_final_reads(history: &History) -> Option<u64> {
-    history.nemesis().iter().find_map(|event| match &event.value {
-        Value::Note(note) if note.get("phase")? == "final reads" => Some(event.time),
-        _ => None,
-    })
 }

@@ -27,12 +27,10 @@ pub(crate) struct Report<'h> {
 
 impl<'h> Report<'h> {
     pub(crate) fn new(history: &'h History) -> Report<'h> {
-        let mut phases = history.phases().into_iter();
         Report {
             history,
             ledger: history.ledger(),
-            final_phase: phases
-                .find_map(|(name, begin, _)| (name == "final reads").then_some(begin)),
+            final_phase: history.start_of_final_reads(),
             anomalies: Vec::new(),
             keys: Vec::new(),
             counts: BTreeMap::new(),

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
+use crate::notes;
 
 /// Checks that no assertion inside a server failed.
 #[derive(Clone, Copy, Debug, Default)]
@@ -24,18 +25,14 @@ impl Checker for Assertions {
 
     fn check(&self, history: &History) -> Finding {
         let (mut passed, mut anomalies) = (0_u64, BTreeMap::new());
-        for note in history.notes("assertions") {
-            passed =
-                passed.max(note.get("passed").and_then(serde_json::Value::as_u64).unwrap_or(0));
-            let node = note.get("node").and_then(|it| it.as_str()).unwrap_or("a node");
-            for (message, text) in
-                note.get("failed").and_then(|it| it.as_object()).into_iter().flatten()
-            {
-                anomalies.entry(message).or_insert_with(|| Anomaly {
+        for note in history.notes_of::<notes::Assertions>() {
+            passed = passed.max(note.passed);
+            for (message, text) in note.failed {
+                anomalies.entry(message).or_insert_with_key(|message| Anomaly {
                     name: "failed assertion".to_owned(),
                     key: Some(message.clone()),
                     witness: Vec::new(),
-                    because: format!("On {node}, {}", text.as_str().unwrap_or("it failed")),
+                    because: format!("On {}, {text}", note.node),
                     cycle: Vec::new(),
                 });
             }
@@ -46,5 +43,6 @@ impl Checker for Assertions {
         };
         Finding::new(self.name(), verdict, summary)
             .with_anomalies(anomalies.into_values().collect())
+            .unless_malformed::<notes::Assertions>(history)
     }
 }

@@ -7,10 +7,10 @@
 //! info corrupt-value {"node":"n2","operation":"read","key":"register:7","error":"CORRUPT_VALUE …"}
 //! ```
 
-use crate::event::Note;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
+use crate::notes::CorruptValue;
 use crate::operation::Operation;
 
 /// Further corrupt values are only counted.
@@ -45,7 +45,7 @@ impl Checker for CorruptValues {
         let operations = (0..ledger.entries().len() as u32).filter(is_corrupt);
         let mut reports = operations
             .map(|number| of_operation(ledger.operation(number)))
-            .chain(history.notes("corrupt-value").map(of_probe));
+            .chain(history.notes_of().map(|note| of_probe(&note)));
         let anomalies: Vec<_> = reports.by_ref().take(ANOMALIES_MAX).collect();
         let verdict = if anomalies.is_empty() { Verdict::Valid } else { Verdict::Invalid };
         let total = count(anomalies.len() + reports.count(), "corrupt value");
@@ -61,9 +61,8 @@ fn of_operation(operation: Operation) -> Anomaly {
     Anomaly { witness: vec![operation], ..anomaly }
 }
 
-fn of_probe(note: &Note) -> Anomaly {
-    let field = |name: &str| note.get(name).and_then(|it| it.as_str()).unwrap_or("unknown");
-    anomaly(field("operation"), Some(field("key")), field("node"), field("error"))
+fn of_probe(note: &CorruptValue) -> Anomaly {
+    anomaly(&note.operation, Some(&note.key), &note.node, &note.error)
 }
 
 fn anomaly(function: &str, key: Option<&str>, node: &str, error: &str) -> Anomaly {

@@ -7,14 +7,23 @@
 //! info crash {"node":"n2","status":"exited with code 101","last words":"…"}
 //! ```
 
-use crate::event::{Function, Note, Process, Value};
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
+use crate::notes::{Crash, RunNote as _};
 
 /// Checks that no node ended by itself.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Crashes;
+
+impl Crashes {
+    /// Returns when the crash happened that `anomaly` reports, in nanoseconds since the run began.
+    pub fn time_of(history: &History, anomaly: &Anomaly) -> Option<u64> {
+        let crashes: Vec<_> = crashes(history).filter(|(_, it)| it.name == anomaly.name).collect();
+        // A stored anomaly may be worded by another release, which matters only if there is a choice.
+        crashes.iter().find(|(_, it)| crashes.len() == 1 || it == anomaly).map(|(time, _)| *time)
+    }
+}
 
 impl Checker for Crashes {
     fn name(&self) -> &'static str {
@@ -22,7 +31,7 @@ impl Checker for Crashes {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let anomalies: Vec<Anomaly> = crashes(history).map(anomaly).collect();
+        let anomalies: Vec<Anomaly> = crashes(history).map(|(_, it)| it).collect();
         let (verdict, summary) = match anomalies.len() {
             0 => (Verdict::Valid, "no node exited unexpectedly".to_owned()),
             crashed => {
@@ -33,24 +42,21 @@ impl Checker for Crashes {
     }
 }
 
-/// Returns the nemesis's note on each crash, with its time in nanoseconds since the run began.
-fn crashes(history: &History) -> impl Iterator<Item = (&Note, u64)> {
-    history.nemesis().iter().filter_map(|event| match (&event.process, &event.f, &event.value) {
-        (Process::Nemesis, Function::Other(f), Value::Note(note)) if f == "crash" => {
-            Some((note, event.time))
-        }
-        _ => None,
-    })
+/// Returns the time and the anomaly of each crash.
+fn crashes(history: &History) -> impl Iterator<Item = (u64, Anomaly)> {
+    history
+        .nemesis()
+        .iter()
+        .filter_map(|it| Some((it.time, anomaly(&Crash::from_event(it)?, it.time))))
 }
 
-fn anomaly((note, time): (&Note, u64)) -> Anomaly {
-    let said = |name: &str| note.get(name).and_then(|value| value.as_str()).unwrap_or("unknown");
+fn anomaly(crash: &Crash, time: u64) -> Anomaly {
     let because = format!(
         "Node {} stopped unexpectedly: {:.3} s into the run it {}. Its last output was: {}",
-        said("node"),
+        crash.node,
         time as f64 / 1e9,
-        said("status"),
-        said("last words"),
+        crash.status,
+        crash.last_output,
     );
     Anomaly {
         name: "node crash".to_owned(),

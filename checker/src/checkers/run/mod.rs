@@ -8,6 +8,7 @@ pub(super) mod corrupt_values;
 pub(super) mod crashes;
 pub(super) mod faults;
 pub(super) mod liveness;
+pub(super) mod malformed_notes;
 pub(super) mod quiescence;
 pub(super) mod reaping;
 pub(super) mod recovery;

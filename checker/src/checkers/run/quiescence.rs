@@ -14,6 +14,7 @@
 
 use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
+use crate::notes::Quiesce;
 
 /// Checks that the replicas came to rest before they were read.
 #[derive(Clone, Copy, Debug, Default)]
@@ -25,20 +26,20 @@ impl Checker for Quiescence {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let (verdict, summary) = match history.notes("quiesce").last() {
+        let (verdict, summary) = match history.notes_of().next_back() {
             None => (Verdict::Unknown, "quiescence was not observed".to_owned()),
-            Some(note) if note.get("compared").is_some_and(|compared| compared == false) => (
+            Some(Quiesce { is_quiescent: true, compared: Some(false), .. }) => (
                 Verdict::Valid,
                 "every node was ready at the end; no replicas were compared".to_owned(),
             ),
-            Some(note) if note.get("at rest").is_some_and(|rest| rest == true) => {
+            Some(Quiesce { is_quiescent: true, .. }) => {
                 (Verdict::Valid, "the replicas were quiescent before they were read".to_owned())
             }
             Some(note) => {
-                let why = note.get("because").and_then(|why| why.as_str()).unwrap_or("unknown why");
+                let why = note.because.as_deref().unwrap_or("unknown why");
                 (Verdict::Unknown, format!("the replicas did not converge: {why}"))
             }
         };
-        Finding::new(self.name(), verdict, summary)
+        Finding::new(self.name(), verdict, summary).unless_malformed::<Quiesce>(history)
     }
 }

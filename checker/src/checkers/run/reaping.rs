@@ -11,10 +11,10 @@
 //! If a suite asks for reaping and none happened, the run is `Unknown`. It is never a violation by
 //! the store.
 
-use crate::event::{Function, Note, Process, Value};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
+use crate::notes::Reaped;
 
 /// Checks that tombstones were reaped.
 #[derive(Clone, Copy, Debug, Default)]
@@ -26,7 +26,7 @@ impl Checker for Reaping {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let (verdict, summary) = match noted(history).map(reaped) {
+        let (verdict, summary) = match reaped(history) {
             None => (Verdict::Unknown, "tombstone reaping was not observed".to_owned()),
             Some(0) => (Verdict::Unknown, "no tombstone was reaped".to_owned()),
             Some(reaped) => (Verdict::Valid, format!("{} reaped", count(reaped, "tombstone"))),
@@ -35,22 +35,8 @@ impl Checker for Reaping {
     }
 }
 
-/// Returns the last `reaped` note of the nemesis.
-fn noted(history: &History) -> Option<&Note> {
-    history.nemesis().iter().rev().find_map(|event| {
-        match (&event.process, &event.f, &event.value) {
-            (Process::Nemesis, Function::Other(f), Value::Note(note)) if f == "reaped" => {
-                Some(note)
-            }
-            _ => None,
-        }
-    })
-}
-
-/// Returns how many tombstones all nodes together have reaped.
-fn reaped(note: &Note) -> usize {
-    let nodes = note.get("tombstones").and_then(serde_json::Value::as_object);
-    let counts = nodes.into_iter().flat_map(|nodes| nodes.values());
-    let counts = counts.filter_map(|count| usize::try_from(count.as_u64()?).ok());
-    counts.fold(0, usize::saturating_add)
+/// Returns how many tombstones all nodes together have reaped, by the last note.
+fn reaped(history: &History) -> Option<usize> {
+    let Reaped { tombstones } = history.notes_of().next_back()?;
+    Some(tombstones.into_values().fold(0, u64::saturating_add) as usize)
 }

@@ -7,11 +7,18 @@
 //! ```text
 //! info unserved {"node":"n2","operation":"update","key":"register:7","error":"UNAVAILABLE …"}
 //! ```
+//!
+//! A single server must likewise start, read and write on a crash state, unless its files were corrupted:
+//!
+//! ```text
+//! info crash-state    {"corrupted":false}
+//! info crash-recovery {"error":"the server did not start: …"}
+//! ```
 
 use super::starvation::stalled;
-use crate::event::Note;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::history::History;
+use crate::notes::{CrashRecovery, CrashState, Probe, Quiesce, Unserved};
 
 /// A stall of the harness of this length can explain a missed deadline.
 const LONG_STALL_MS: u64 = 1000;
@@ -26,9 +33,12 @@ impl Checker for Recovery {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let rest = history.notes("quiesce").last();
-        let unrest = rest.filter(|note| note.get("at rest").is_some_and(|it| it == false));
-        let unserved = history.notes("unserved").map(unserved);
+        if history.has_note::<CrashState>() || history.has_note::<CrashRecovery>() {
+            return after_crash_state(history).unless_malformed::<CrashRecovery>(history);
+        }
+        let rest = history.notes_of::<Quiesce>().next_back();
+        let unrest = rest.as_ref().filter(|note| !note.is_quiescent);
+        let unserved = history.notes_of().map(unserved);
         let anomalies: Vec<Anomaly> = unrest.map(restless).into_iter().chain(unserved).collect();
         if let Some(stall) = stalled(history, LONG_STALL_MS).filter(|_| !anomalies.is_empty()) {
             let summary = format!("the cluster missed its deadline, but {stall}");
@@ -42,20 +52,44 @@ impl Checker for Recovery {
         }
         let (verdict, summary) = match (rest, anomalies.is_empty()) {
             (None, _) => (Verdict::Unknown, "recovery was not observed"),
-            (_, true) if history.notes("probe").any(|it| it.contains_key("error")) => {
+            (_, true) if history.notes_of::<Probe>().any(|it| it.error.is_some()) => {
                 (Verdict::Unknown, "not every workload was served after the last fault")
             }
             (_, true) => (Verdict::Valid, "the cluster recovered after the last fault"),
             (_, false) => (Verdict::Invalid, "the cluster did not recover after the last fault"),
         };
-        Finding::new(self.name(), verdict, summary.to_owned()).with_anomalies(anomalies)
+        Finding::new(self.name(), verdict, summary.to_owned())
+            .with_anomalies(anomalies)
+            .unless_malformed::<Quiesce>(history)
+            .unless_malformed::<Probe>(history)
     }
 }
 
-fn restless(note: &Note) -> Anomaly {
+fn after_crash_state(history: &History) -> Finding {
+    let finding =
+        |verdict, summary: &str| Finding::new(Recovery.name(), verdict, summary.to_owned());
+    match history.notes_of::<CrashRecovery>().find_map(|it| it.error) {
+        None if history.has_note::<CrashRecovery>() => {
+            finding(Verdict::Valid, "the server started and served")
+        }
+        None => finding(Verdict::Unknown, "the check of the crash state ended early"),
+        Some(error) if history.notes_of::<CrashState>().any(|it| it.corrupted) => {
+            finding(Verdict::Valid, &format!("the corruption was detected: {error}"))
+        }
+        Some(error) => finding(Verdict::Invalid, &error).with_anomalies(vec![Anomaly {
+            name: "failed recovery".to_owned(),
+            key: None,
+            witness: Vec::new(),
+            because: error,
+            cycle: Vec::new(),
+        }]),
+    }
+}
+
+fn restless(note: &Quiesce) -> Anomaly {
     let because = format!(
         "All faults were healed, and the recovery timeout had passed, but {}.",
-        text(note, "because")
+        note.because.as_deref().unwrap_or("unknown")
     );
     Anomaly {
         name: "never at rest".to_owned(),
@@ -66,21 +100,14 @@ fn restless(note: &Note) -> Anomaly {
     }
 }
 
-fn unserved(note: &Note) -> Anomaly {
-    let [through, key, error] = ["node", "key", "error"].map(|field| text(note, field));
-    let operation = note.get("operation").and_then(|it| it.as_str()).unwrap_or("read");
-    let because = format!(
-        "The cluster was quiescent, but every {operation} through {through} failed: {error}"
-    );
+fn unserved(Unserved { node, operation, key, error }: Unserved) -> Anomaly {
+    let because =
+        format!("The cluster was quiescent, but every {operation} through {node} failed: {error}");
     Anomaly {
         name: "lasting refusal".to_owned(),
-        key: Some(key.to_owned()),
+        key: Some(key),
         witness: Vec::new(),
         because,
         cycle: Vec::new(),
     }
-}
-
-fn text<'n>(note: &'n Note, field: &str) -> &'n str {
-    note.get(field).and_then(|value| value.as_str()).unwrap_or("unknown")
 }

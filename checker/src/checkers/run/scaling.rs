@@ -13,10 +13,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::event::{Function, Note, Process, Value};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
+use crate::notes::{Scale, ScaleDecision};
 
 /// Checks that the cluster grew or shrank.
 #[derive(Clone, Copy, Debug, Default)]
@@ -32,10 +32,9 @@ impl Checker for Scaling {
         let changed: BTreeSet<u64> =
             faults.iter().filter(|fault| fault.bit).map(|fault| fault.fault).collect();
         let (mut joined, mut left) = (0, 0);
-        for note in decisions(history) {
-            let fault = note.get("fault").and_then(serde_json::Value::as_u64);
-            if fault.is_some_and(|fault| changed.contains(&fault)) {
-                let is_growth = note.get("decision").is_some_and(|it| it == "grow");
+        for note in history.notes_of::<Scale>() {
+            if note.fault.is_some_and(|fault| changed.contains(&fault)) {
+                let is_growth = note.decision == ScaleDecision::Grow;
                 *(if is_growth { &mut joined } else { &mut left }) += 1;
             }
         }
@@ -47,12 +46,4 @@ impl Checker for Scaling {
         };
         Finding::new(self.name(), verdict, summary)
     }
-}
-
-/// Returns every decision that the nemesis recorded.
-fn decisions(history: &History) -> impl Iterator<Item = &Note> {
-    history.nemesis().iter().filter_map(|event| match (&event.process, &event.f, &event.value) {
-        (Process::Nemesis, Function::Other(f), Value::Note(note)) if f == "scale" => Some(note),
-        _ => None,
-    })
 }

@@ -18,11 +18,9 @@
 //! delays and outages in a report. It does not say what made the machine slow, which can be the
 //! store itself.
 
-use serde_json::Value as Json;
-
-use crate::event::{Function, Note, Process, Value};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
+use crate::notes::Starved;
 
 /// A single wait for a processor or an fsync of this many milliseconds counts as long, because
 /// other nodes may reach their timeouts.
@@ -41,7 +39,7 @@ impl Checker for Starvation {
 
     fn check(&self, history: &History) -> Finding {
         let note = noted(history);
-        let summary = match (starved(history), note.and_then(worst)) {
+        let summary = match (starved(history), note.as_ref().and_then(worst)) {
             (Some(why), _) => {
                 format!(
                     "the machine was busy: {why}; delays and outages may be caused by the machine, not the store"
@@ -49,7 +47,7 @@ impl Checker for Starvation {
             }
             (None, None) => "not measured".to_owned(),
             (None, Some(Wait { share, stretch_ms, .. })) => {
-                let disk = note.and_then(slowest_sync_ms);
+                let disk = note.as_ref().and_then(|it| it.slowest_sync_ms);
                 let disk = disk.map(|ms| format!("; no fsync took longer than {ms} ms"));
                 format!(
                     "no node waited for a CPU longer than {stretch_ms} ms at a stretch, {share} % \
@@ -64,13 +62,13 @@ impl Checker for Starvation {
 
 /// Describes what nodes waited long for, if they did.
 pub(crate) fn starved(history: &History) -> Option<String> {
-    let note = noted(history)?;
+    let note = &noted(history)?;
     let processor = worst(note).filter(Wait::is_much).map(|Wait { node, share, stretch_ms }| {
         format!("{node} waited for a CPU {share} % of the time, {stretch_ms} ms at a stretch")
     });
-    let disk = slowest_sync_ms(note).filter(|&took| took >= LONG_MS);
+    let disk = note.slowest_sync_ms.filter(|&took| took >= LONG_MS);
     let disk = disk.map(|took| format!("an fsync took {took} ms"));
-    let link = note.get("latest host ms").and_then(Json::as_u64).filter(|&late| late >= LONG_MS);
+    let link = note.latest_host_ms.filter(|&late| late >= LONG_MS);
     let link = link.map(|late| format!("a host answered the harness {late} ms late"));
     let why: Vec<String> =
         processor.into_iter().chain(disk).chain(link).chain(stalled(history, LONG_MS)).collect();
@@ -79,7 +77,7 @@ pub(crate) fn starved(history: &History) -> Option<String> {
 
 /// Describes the longest stall of the harness, if it lasted at least `least_ms`.
 pub(crate) fn stalled(history: &History, least_ms: u64) -> Option<String> {
-    let stall_ms = noted(history)?.get("harness stall ms")?.as_u64()?;
+    let stall_ms = noted(history)?.harness_stall_ms?;
     (stall_ms >= least_ms).then(|| format!("the harness did not run for {stall_ms} ms"))
 }
 
@@ -96,29 +94,16 @@ impl Wait<'_> {
     }
 }
 
-fn noted(history: &History) -> Option<&Note> {
-    let events = history.nemesis().iter().rev();
-    events.filter(|event| event.process == Process::Nemesis).find_map(|event| {
-        match (&event.f, &event.value) {
-            (Function::Other(f), Value::Note(note)) if f == "starved" => Some(note),
-            _ => None,
-        }
-    })
-}
-
-fn slowest_sync_ms(note: &Note) -> Option<u64> {
-    note.get("slowest sync ms")?.as_u64()
+fn noted(history: &History) -> Option<Starved> {
+    history.notes_of().next_back()
 }
 
 /// Returns the node with the longest single wait. A node that waited for a large share of its time
 /// comes before all others.
-fn worst(note: &Note) -> Option<Wait<'_>> {
-    let of = note.get("of ms").and_then(Json::as_u64).filter(|&of| of > 0)?;
-    let nodes = note.get("nodes").and_then(Json::as_object)?;
-    let waits = nodes.iter().filter_map(|(node, wait)| {
-        let millis = |name: &str| wait.get(name).and_then(Json::as_u64);
-        let share = millis("waited ms")?.saturating_mul(100) / of;
-        Some(Wait { node, share, stretch_ms: millis("at a stretch ms")? })
+fn worst(note: &Starved) -> Option<Wait<'_>> {
+    let waits = note.nodes.iter().filter_map(|(node, wait)| {
+        let share = wait.total_ms.saturating_mul(100).checked_div(note.sampled_ms)?;
+        Some(Wait { node, share, stretch_ms: wait.longest_ms })
     });
     waits.max_by_key(|wait| (wait.is_much(), wait.stretch_ms, wait.share))
 }

@@ -6,7 +6,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use checker::{History, Operation, Value};
+use checker::notes::{Crash, RunNote as _};
+use checker::{History, Operation};
 use jiff::Timestamp;
 use serde_json::json;
 
@@ -118,17 +119,12 @@ impl Recording {
 
 /// Returns the last operation that the first node to crash has answered, or else the first that was sent to it.
 fn last_before_crash(history: &History) -> Option<Operation> {
-    let (line, node) =
-        history.events().iter().enumerate().find_map(|(line, event)| match &event.value {
-            Value::Note(note) if event.f.name() == "crash" => {
-                Some((line, note.get("node")?.as_str()?))
-            }
-            _ => None,
-        })?;
+    let mut events = history.events().iter().enumerate();
+    let (line, crash) = events.find_map(|(line, it)| Some((line, Crash::from_event(it)?)))?;
     let mut sent = history
         .operations()
         .iter()
-        .filter(|it| it.invoked < line && it.node.as_deref() == Some(node));
+        .filter(|it| it.invoked < line && it.node.as_ref() == Some(&crash.node));
     let first = sent.next();
     sent.rfind(|it| it.error.is_none() && it.completed.is_some_and(|end| end < line))
         .or(first)

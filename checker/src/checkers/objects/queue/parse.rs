@@ -10,6 +10,7 @@ use crate::checkers::objects::writers::Writers;
 use crate::checkers::objects::{Decided, Report};
 use crate::event::Function;
 use crate::ledger::{Datum, Entry, Ledger, Text};
+use crate::notes::Followers;
 
 /// The operations on one queue, in order of invocation.
 #[derive(Default)]
@@ -195,9 +196,6 @@ fn as_batch(ledger: &Ledger, value: Datum) -> Vec<Datum> {
 fn is_on_follower(report: &Report<'_>, entry: &Entry) -> bool {
     let keyspace = report.ledger.key(entry).split(':').next();
     let node = entry.node.map(|node| report.ledger.words().str(node));
-    let notes = report.history.notes("followers");
-    let latest =
-        notes.filter(|note| note.get("keyspace").and_then(|name| name.as_str()) == keyspace).last();
-    let followers = latest.and_then(|note| note.get("nodes")?.as_array());
-    followers.is_some_and(|nodes| nodes.iter().any(|follower| follower.as_str() == node))
+    let latest = report.history.notes_of::<Followers>().rfind(|it| Some(&*it.keyspace) == keyspace);
+    latest.is_some_and(|it| it.nodes.iter().any(|follower| Some(&**follower) == node))
 }
