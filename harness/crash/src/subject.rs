@@ -121,7 +121,7 @@ pub type Outcome = Option<Symptom>;
 pub struct Symptom {
     /// What it means for the verdict.
     pub kind: SymptomKind,
-    /// One line.
+    /// One line, in which `; also ` separates several results.
     pub summary: String,
     /// The program's last output, or the checker's explanation.
     pub detail: String,
@@ -141,16 +141,12 @@ pub enum SymptomKind {
 }
 
 impl Symptom {
-    /// Returns the words of the summary that are the same for each occurrence.
+    /// Returns the words of the summary's first result that are the same for each occurrence.
     pub(crate) fn signature(&self) -> String {
         let is_constant = |word: &&str| {
             !word.contains(char::is_numeric) && !word.chars().all(|it| it.is_ascii_hexdigit())
         };
-        self.summary
-            .split(|it: char| !it.is_alphanumeric())
-            .filter(is_constant)
-            .dedup()
-            .take(24)
-            .join(" ")
+        let first = self.summary.split("; also ").next().unwrap_or_default();
+        first.split(|it: char| !it.is_alphanumeric()).filter(is_constant).dedup().take(24).join(" ")
     }
 }

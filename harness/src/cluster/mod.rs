@@ -89,6 +89,12 @@ pub struct Crash {
     pub end_of_log: String,
 }
 
+impl From<&Crash> for checker::notes::Crash {
+    fn from(Crash { node, status, end_of_log }: &Crash) -> Self {
+        Self { node: node.clone(), status: status.clone(), last_output: end_of_log.clone() }
+    }
+}
+
 impl Cluster {
     /// Returns the client address of each node.
     pub fn addresses(&self) -> BTreeMap<String, SocketAddr> {

@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use checker::notes::{CpuWait, Starved};
 
 use super::delays::Delays;
 
@@ -72,20 +72,16 @@ impl Starvation {
     }
 
     /// Returns the totals in the format of the history.
-    pub(crate) fn note(&self) -> checker::Note {
-        let millis = |time: Duration| json!(u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
-        let told = |wait: &Wait| -> Value {
-            json!({ "waited ms": millis(wait.sum), "at a stretch ms": millis(wait.longest) })
-        };
-        let nodes: BTreeMap<&str, Value> =
-            self.nodes.iter().map(|(node, wait)| (node.as_str(), told(wait))).collect();
-        let mut note: checker::Note =
-            [("of ms".to_owned(), millis(self.of)), ("nodes".to_owned(), json!(nodes))].into();
-        let Delays { sync, link } = self.delays;
-        note.extend(sync.map(|took| ("slowest sync ms".to_owned(), millis(took))));
-        note.extend(link.map(|late| ("latest host ms".to_owned(), millis(late))));
-        note.extend(self.stall.map(|stall| ("harness stall ms".to_owned(), millis(stall))));
-        note
+    pub(crate) fn note(&self) -> Starved {
+        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        let wait = |it: &Wait| CpuWait { total_ms: millis(it.sum), longest_ms: millis(it.longest) };
+        Starved {
+            sampled_ms: millis(self.of),
+            nodes: self.nodes.iter().map(|(node, it)| (node.clone(), wait(it))).collect(),
+            slowest_sync_ms: self.delays.sync.map(millis),
+            latest_host_ms: self.delays.link.map(millis),
+            harness_stall_ms: self.stall.map(millis),
+        }
     }
 }
 
@@ -103,6 +99,8 @@ impl Wait {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

@@ -134,7 +134,7 @@ impl FaultAction for Damage {
         }
         let ran_on = cx.cluster.kill(self.node()).await?.into_values().any(|it| it.is_some());
         let found = if ran_on { "it ran on" } else { "it refused to go on" };
-        cx.evidence.note("on the damaged disk", found);
+        cx.evidence.note(Evidence::ON_CORRUPTED_DISK, found);
         cx.cluster.disk(&self.rot.node)?.erase()?;
         Healed::restart(self.node(), cx.cluster).await
     }

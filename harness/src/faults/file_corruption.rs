@@ -222,9 +222,9 @@ impl FaultAction for FileCorruption {
 
     async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
         if std::mem::take(&mut self.is_recovering)
-            && !cx.evidence.notes().contains_key("on the damaged disk")
+            && !cx.evidence.notes().contains_key(Evidence::ON_CORRUPTED_DISK)
         {
-            cx.evidence.note("on the damaged disk", "it kept running");
+            cx.evidence.note(Evidence::ON_CORRUPTED_DISK, "it kept running");
         }
         Ok(())
     }

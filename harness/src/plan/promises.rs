@@ -14,13 +14,13 @@ pub(crate) fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> 
 pub(crate) fn checkable_promises(
     suite: &Suite,
     budget: &Budget,
-    without_local_reads: &[&str],
+    without_local_reads: &[String],
 ) -> Vec<Box<dyn Checker>> {
     let mut checkers: Vec<Box<dyn Checker>> = Vec::new();
     let target = suite.cluster.database();
     for load in &suite.workloads {
         let keyspace = load.workload.keyspace();
-        if without_local_reads.contains(&keyspace) {
+        if without_local_reads.iter().any(|it| it == keyspace) {
             let all = load.workload.checkers(1, budget);
             checkers.extend(all.into_iter().filter(|it| it.name() != "convergence"));
         } else {

@@ -9,6 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
+use checker::notes;
+
 use crate::plan::Plan;
 
 /// One step of a run.
@@ -40,10 +42,10 @@ impl Phase {
     /// Returns the name used in histories, reports and on the terminal.
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Phase::WarmUp => "warm-up",
-            Phase::Faults => "faults",
-            Phase::Recovery => "recovery",
-            Phase::Over => "quiesce",
+            Phase::WarmUp => notes::Phase::WARM_UP,
+            Phase::Faults => notes::Phase::FAULTS,
+            Phase::Recovery => notes::Phase::RECOVERY,
+            Phase::Over => notes::Phase::QUIESCE,
         }
     }
 }

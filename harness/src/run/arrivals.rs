@@ -13,14 +13,13 @@
 //! Source: Schroeder, Wierman and Harchol-Balter, "Open Versus Closed: A Cautionary Tale", 2006; Tene, "How NOT to
 //! Measure Latency", 2013.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
 use checker::event::Note;
+use checker::notes::{self, RunNote as _};
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
-use serde_json::json;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -50,7 +49,7 @@ struct Schedule {
     /// When the next operation is due, since `start`.
     next: Duration,
     timer: PreciseTimer,
-    tally: Tally,
+    tally: notes::Arrivals,
 }
 
 /// Computes when operations are due.
@@ -61,18 +60,6 @@ pub struct Times {
     pub part: f64,
     /// The source of random intervals (a Poisson process), or `None` for even ones.
     pub random: Option<ChaCha8Rng>,
-}
-
-/// What became of the operations that were due.
-#[derive(Default)]
-struct Tally {
-    due: u64,
-    /// Operations that were never sent, by the millisecond of the run around which they were due.
-    shed: BTreeMap<u128, u64>,
-    /// Operations that the harness began late although a client was free.
-    late: u64,
-    /// Operations that still waited for a free client when the run ended.
-    waiting: u64,
 }
 
 impl Times {
@@ -101,7 +88,7 @@ impl Arrivals {
             times,
             next: offset,
             timer: PreciseTimer::new()?,
-            tally: Tally::default(),
+            tally: notes::Arrivals::default(),
         };
         Ok(Arrivals { schedule: Mutex::new(schedule), patience })
     }
@@ -123,6 +110,11 @@ impl Arrivals {
 
     /// Ends the schedule `now`. Returns the numbers of operations for the history.
     pub async fn finish(&self, now: Instant) -> Note {
+        self.close(now).await.to_fields()
+    }
+
+    /// Ends the schedule `now`. Returns its note, without the keyspace and the nodes.
+    pub(super) async fn close(&self, now: Instant) -> notes::Arrivals {
         let mut schedule = self.schedule.lock().await;
         if let Some(before) = now.checked_sub(self.patience) {
             schedule.shed(before);
@@ -131,13 +123,7 @@ impl Arrivals {
             schedule.tally.waiting += 1;
             schedule.advance();
         }
-        let Tally { due, shed, late, waiting } = &schedule.tally;
-        let seconds = (now - schedule.start).as_secs_f64();
-        let shed: BTreeMap<String, u64> = shed.iter().map(|(at, n)| (at.to_string(), *n)).collect();
-        let note = [("due", json!(due)), ("late", json!(late)), ("shed", json!(shed))];
-        let note =
-            note.into_iter().chain([("waiting", json!(waiting)), ("seconds", json!(seconds))]);
-        note.map(|(name, value)| (name.to_owned(), value)).collect()
+        notes::Arrivals { seconds: (now - schedule.start).as_secs_f64(), ..schedule.tally.clone() }
     }
 }
 
@@ -156,7 +142,7 @@ impl Schedule {
         while self.due() < before {
             let since = (self.due() - self.origin).as_millis();
             let middle = since - since % SHED_INTERVAL_MS + SHED_INTERVAL_MS / 2;
-            *self.tally.shed.entry(middle).or_default() += 1;
+            *self.tally.shed.entry(middle as u64).or_default() += 1;
             self.advance();
         }
     }
@@ -165,6 +151,8 @@ impl Schedule {
 #[cfg(test)]
 mod tests {
     use rand::SeedableRng as _;
+
+    use serde_json::json;
 
     use super::*;
 

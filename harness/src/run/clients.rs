@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -13,9 +13,10 @@ use workloads::{
     BrokenClient, Client, Completion, Connector, Driver, Invocation, Unsupported, Workload,
 };
 
+use super::GLANCE;
 use super::bounded_client::BoundedConnector;
+use super::final_reads::reads_of;
 use super::local_reads::{Fallback, LocalReads};
-use super::{GLANCE, owned};
 use crate::cluster::tasks::join_all;
 use crate::plan::Plan;
 
@@ -30,7 +31,7 @@ pub(crate) struct Clients {
     /// The timeout of clients that the harness opens for itself.
     pub(crate) timeout: Duration,
     /// The longest time that the first client of a workload took to start and connect.
-    pub(super) connect_time: Duration,
+    connect_time: OnceLock<Duration>,
     startup: Duration,
     /// By keyspace, for the workloads that have both replica reads and ordinary ones.
     local_reads: BTreeMap<String, Arc<LocalReads>>,
@@ -61,7 +62,7 @@ impl Clients {
             driver,
             are_built_in,
             timeout,
-            connect_time: Duration::ZERO,
+            connect_time: OnceLock::new(),
             startup,
             local_reads,
         }
@@ -104,14 +105,15 @@ impl Clients {
 
     /// Waits until a client of each workload can connect, so that a client that never can is an
     /// error and no run without operations.
-    pub(super) async fn can_connect(&mut self) -> Result<()> {
+    pub(super) async fn can_connect(&self) -> Result<()> {
+        let mut longest = Duration::ZERO;
         let deadline = Instant::now() + self.startup;
         for workload in &self.workloads {
             let connector = self.connector(&**workload);
             for (node, &address) in self.nodes.iter().cycle() {
                 let start = Instant::now();
                 let Err(error) = connector.connect(address, self.timeout).await else {
-                    self.connect_time = self.connect_time.max(start.elapsed());
+                    longest = longest.max(start.elapsed());
                     break;
                 };
                 BrokenClient::of(&error).cloned().map_or(Ok(()), Err)?;
@@ -124,7 +126,13 @@ impl Clients {
                 sleep(GLANCE).await;
             }
         }
+        self.connect_time.get_or_init(|| longest);
         Ok(())
+    }
+
+    /// Returns how long a client takes to start and connect, once `can_connect` has measured it.
+    pub(super) fn connect_time(&self) -> Duration {
+        self.connect_time.get().copied().unwrap_or_default()
     }
 
     /// Waits until the copies of all nodes are equal, where only clients can tell. Returns whether any
@@ -139,10 +147,8 @@ impl Clients {
             let connector = self.final_connector(&**workload);
             let clients = self.nodes.values().map(|&node| connector.connect(node, self.timeout));
             let mut clients: Vec<_> = join_all(clients).await.into_iter().flatten().collect();
-            let mut reads = workload.final_reads(&owned(&history.keys(workload.keyspace())));
-            reads.extend(workload.final_transactions(history));
             let deadline = Instant::now() + limit;
-            for read in reads {
+            for read in reads_of(&**workload, history) {
                 let mut copies = read_copies(&mut clients, &read).await;
                 while !copies.iter().all_equal() {
                     if Instant::now() > deadline {

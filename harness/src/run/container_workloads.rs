@@ -8,7 +8,8 @@ use results::RunDirectory;
 use tokio::time::{Instant, sleep};
 use workloads::WorkloadSpec;
 
-use super::{Conductor, GLANCE};
+use super::GLANCE;
+use super::supervisor::Supervisor;
 use crate::cluster::Cluster;
 use crate::plan::Plan;
 
@@ -59,49 +60,48 @@ impl ContainerWorkloads {
         }
         Ok(found)
     }
-}
 
-impl Conductor<'_> {
     /// Whether the only workload runs on its own and has ended, so that waiting for its requests is futile.
-    pub(super) fn has_load_ended(&mut self, workloads: &ContainerWorkloads) -> bool {
-        let is_alone = self.plan.suite.workloads.len() == 1
-            && !workloads.has_drivers
-            && !workloads.self_driven.is_empty();
-        is_alone && !workloads.self_driven.iter().any(|it| self.cluster.is_running(it))
+    pub(super) fn has_load_ended(&self, supervisor: &mut Supervisor<'_>) -> bool {
+        let is_alone = supervisor.run.plan.suite.workloads.len() == 1
+            && !self.has_drivers
+            && !self.self_driven.is_empty();
+        is_alone && !self.self_driven.iter().any(|it| supervisor.cluster.is_running(it))
     }
 
     /// Gives workloads that run on their own the time for a final check. One that neither ends nor asserts anything has
     /// checked nothing.
-    pub(super) async fn await_self_driven(&mut self, workloads: &ContainerWorkloads) -> Result<()> {
-        let deadline = Instant::now() + workloads.timeout;
-        for name in &workloads.self_driven {
-            self.progress.phase("workload");
-            while self.cluster.is_running(name) && Instant::now() < deadline {
+    pub(super) async fn await_self_driven(&self, supervisor: &mut Supervisor<'_>) -> Result<()> {
+        let Supervisor { run, cluster, .. } = supervisor;
+        let deadline = Instant::now() + self.timeout;
+        for name in &self.self_driven {
+            run.progress.phase("workload");
+            while cluster.is_running(name) && Instant::now() < deadline {
                 sleep(GLANCE).await;
             }
-            if !self.cluster.is_running(name) {
+            if !cluster.is_running(name) {
                 continue;
             }
-            let reports = self.cluster.local_assertions();
-            if workloads.has_drivers
+            let reports = cluster.local_assertions();
+            if self.has_drivers
                 || reports
                     .values()
                     .any(|all| all.iter().any(|(_, it)| !it.is_coverage && it.passes > 0))
             {
-                self.nemesis.not_checked(&format!(
+                run.recorder.not_checked(&format!(
                     "what {name} checks at its end: it was still running after `seconds`"
                 ))?;
             } else {
-                self.nemesis.lacks_evidence(&format!(
+                run.recorder.lacks_evidence(&format!(
                     "nothing was checked: the command of {name} did not end within `seconds` after the faults, and no `always` assertion was evaluated"
                 ))?;
             }
         }
-        for name in self.cluster.restarted_by_policy() {
-            if self.plan.suite.cluster.project().is_some_and(|it| it.container(&name).may_exit) {
-                self.nemesis.not_checked(&format!("why {name} exited and was restarted (`may-exit`); `schism logs` shows each exit"))?;
+        for name in cluster.restarted_by_policy() {
+            if run.plan.suite.cluster.project().is_some_and(|it| it.container(&name).may_exit) {
+                run.recorder.not_checked(&format!("why {name} exited and was restarted (`may-exit`); `schism logs` shows each exit"))?;
             }
         }
-        self.record_crashes()
+        supervisor.record_crashes()
     }
 }

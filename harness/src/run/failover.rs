@@ -16,20 +16,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::Note;
-use serde_json::json;
+use checker::notes;
 use tokio::time::Instant;
 
 use crate::cluster::Cluster;
 use crate::cluster::leadership::{Standings, ask};
 use crate::cluster::tasks::{JoinHandle, spawn};
 use crate::run::nemesis::Nemesis;
+use crate::run::recorder::Recorder;
 
 /// How long the primary may be missing.
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Appoints the primary of a cluster.
 pub(crate) struct Failover {
+    recorder: Recorder,
     primary: String,
     /// Since when the primary is missing.
     missing: Option<Instant>,
@@ -47,8 +48,9 @@ pub(crate) struct Failover {
 
 impl Failover {
     /// Begins with `primary`, which the nodes follow already.
-    pub(crate) fn new(primary: String) -> Failover {
+    pub(crate) fn new(primary: String, recorder: Recorder) -> Failover {
         Failover {
+            recorder,
             primary,
             missing: None,
             fenced: BTreeSet::new(),
@@ -73,17 +75,14 @@ impl Failover {
                     self.missing = None;
                     let nodes = cluster.addresses().into_keys();
                     self.followers = nodes.filter(|node| *node != name).collect();
-                    let from = std::mem::replace(&mut self.primary, name);
-                    nemesis.failover(Note::from([
-                        ("from".to_owned(), json!(from)),
-                        ("to".to_owned(), json!(self.primary)),
-                    ]))?;
+                    let from = Some(std::mem::replace(&mut self.primary, name.clone()));
+                    self.recorder.note(&notes::Failover { from, to: name, failed: None })?;
                 }
                 // It is tried again, perhaps with another node.
-                Err(error) => nemesis.failover(Note::from([
-                    ("to".to_owned(), json!(name)),
-                    ("failed".to_owned(), json!(format!("{error:#}"))),
-                ]))?,
+                Err(error) => {
+                    let failed = Some(format!("{error:#}"));
+                    self.recorder.note(&notes::Failover { from: None, to: name, failed })?;
+                }
             }
         }
         if self.promoted.is_some() {

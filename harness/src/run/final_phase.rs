@@ -1,18 +1,28 @@
 //! The phase of final reads: which reads each workload gets, and what they leave unchecked.
+//!
+//! A drain is repeated while data is missing, for as long as replicas may lag. Only then are nodes outside
+//! the workload's placement asked. Followers that refuse it are recorded as such, so that the checker does
+//! not expect the missing values there.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Result;
+use checker::notes::{Followers, Phase};
 use checker::{AwaitedData, Budget, Function, History, Operation, Verdict};
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep_until};
 use workloads::{Invocation, OperationKind, Workload};
 
+use super::context::RunContext;
+use super::drain::Drain;
+use super::evidence::warm_up::record_early_faults;
 use super::evidence::workload_history::WorkloadHistory;
 use super::final_reads::{FinalReads, Unanswered, Unread};
+use super::recovery_timer::RecoveryTimer;
 use super::seat::Node;
-use super::{Conductor, local_reads, owned};
+use super::supervisor::Supervisor;
+use super::{local_reads, owned};
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::Tag;
 use crate::plan::suite::Load;
@@ -22,18 +32,32 @@ const SILENCE_MAX: Duration = Duration::from_secs(15);
 /// Linux's longest retransmission timeout.
 const TCP_BACKOFF_MAX: Duration = Duration::from_mins(2);
 
-impl Conductor<'_> {
-    /// Reads every key that was used from every node.
-    pub(super) async fn final_reads(&mut self, is_at_rest: bool) -> Result<()> {
-        self.phase("final reads")?;
-        let history = self.history()?;
+/// Reads every key that was used from every node.
+pub(super) async fn read_final_state(
+    supervisor: &mut Supervisor<'_>,
+    timer: &RecoveryTimer,
+    is_at_rest: bool,
+) -> Result<()> {
+    FinalPhase { run: supervisor.run, supervisor, timer }.execute(is_at_rest).await
+}
+
+struct FinalPhase<'a, 'r> {
+    run: RunContext<'r>,
+    supervisor: &'a mut Supervisor<'r>,
+    timer: &'a RecoveryTimer,
+}
+
+impl FinalPhase<'_, '_> {
+    async fn execute(&mut self, is_at_rest: bool) -> Result<()> {
+        self.run.phase(Phase::FINAL_READS)?;
+        let history = self.run.recorder.history()?;
         for (workload, load) in
-            self.clients.workloads.clone().iter().zip(&self.plan.suite.workloads)
+            self.run.clients.workloads.iter().zip(&self.run.plan.suite.workloads)
         {
             let reads = workload.final_reads(&owned(&history.keys(workload.keyspace())));
             self.read_all_nodes(&**workload, load, reads, &history).await?;
-            if self.clients.lacks_local_reads(&**workload) {
-                local_reads::record_unsupported(&self.nemesis, workload.keyspace())?;
+            if self.run.clients.lacks_local_reads(&**workload) {
+                self.run.recorder.note(&local_reads::unsupported(workload.keyspace()))?;
             }
             // A replica that lags would answer a transaction with stale data, which is no violation.
             if is_at_rest {
@@ -41,32 +65,32 @@ impl Conductor<'_> {
                 self.drain(&**workload, load, &history).await?;
             }
         }
-        let (start, history) = (history.operations().len(), self.history()?);
-        for workload in &self.clients.workloads {
-            self.record_early_faults(&**workload, &history)?;
+        let (start, history) = (history.operations().len(), self.run.recorder.history()?);
+        for workload in &self.run.clients.workloads {
+            record_early_faults(self.run, &**workload, &history)?;
             workload
                 .not_checked(&history)
                 .iter()
-                .try_for_each(|it| self.nemesis.not_checked(it))?;
+                .try_for_each(|it| self.run.recorder.not_checked(it))?;
         }
         self.record_refusals(&history, start)?;
-        self.record_crashes()
+        self.supervisor.record_crashes()
     }
 
     /// Lists final reads that were refused, unless a checker notices that. `start` is the number of
     /// earlier operations.
     fn record_refusals(&self, history: &History, start: usize) -> Result<()> {
         let is_refused = |it: &Operation| it.f == Function::ReadReplica && !it.is_ok();
-        if !self.clients.driver.is_direct()
+        if !self.run.clients.driver.is_direct()
             && local_reads::unsupported_keyspaces(history).is_empty()
             && history.operations()[start..].iter().any(is_refused)
         {
-            self.progress.note(
+            self.run.progress.note(
                 "some replica reads failed. If the server has no local reads, let the client answer \
                  `read_replica` with error 10 (not supported)",
             );
         }
-        if self.clients.workloads.iter().all(|it| needs_all_replicas(&**it)) {
+        if self.run.clients.workloads.iter().all(|it| needs_all_replicas(&**it)) {
             return Ok(());
         }
         // A node that is no replica of a key refuses its replica read.
@@ -74,14 +98,16 @@ impl Conductor<'_> {
         unread.retain(|it| it.f == Function::ReadReplica);
         if let Some(error) = unread.iter().find_map(|it| it.error.as_ref()) {
             let keys = unread.len();
-            self.nemesis.not_checked(&format!("the final state of {keys} keys: {error}"))?;
+            self.run.recorder.not_checked(&format!("the final state of {keys} keys: {error}"))?;
         }
         let reads = history.operations()[start..].iter().filter(|it| it.f != Function::ReadReplica);
         let last = reads.rev().unique_by(|&it| (&it.node, &it.key, it.argument.to_string()));
         for read in last.filter(|it| !it.is_ok()).unique_by(|&it| (&it.node, &it.key)) {
             let [node, key, error] =
                 [&read.node, &read.key, &read.error].map(|it| it.as_deref().unwrap_or_default());
-            self.nemesis.not_checked(&format!("the final state of {key} on {node}: {error}"))?;
+            self.run
+                .recorder
+                .not_checked(&format!("the final state of {key} on {node}: {error}"))?;
         }
         Ok(())
     }
@@ -100,47 +126,113 @@ impl Conductor<'_> {
         }
         let mut checkers = workload.checkers(1, &Budget::default());
         checkers.retain(|it| it.awaited_data() == Some(AwaitedData::Writes));
-        if checkers.is_empty() || self.clients.driver.is_direct() {
+        if checkers.is_empty() || self.run.clients.driver.is_direct() {
             return self.read_all_nodes(workload, load, reads, history).await;
         }
-        self.nemesis.awaits_data(Some(workload.keyspace()))?;
+        self.run.recorder.awaits_data(Some(workload.keyspace()))?;
         for time in self.attempt_times() {
             sleep_until(time).await;
             self.read_all_nodes(workload, load, reads.clone(), history).await?;
-            let latest = self.history()?;
+            let latest = self.run.recorder.history()?;
             if checkers.iter().all(|checker| checker.check(&latest).verdict == Verdict::Valid) {
                 break;
             }
         }
-        self.nemesis.awaits_data(None)
+        self.run.recorder.awaits_data(None)
+    }
+
+    /// Drains the queues or logs of `workload`, if it has any.
+    async fn drain(
+        &mut self,
+        workload: &dyn Workload,
+        load: &Load,
+        history: &History,
+    ) -> Result<()> {
+        let Some(drain) = Drain::of(workload, history, self.supervisor.members().len()) else {
+            return Ok(());
+        };
+        self.run.recorder.awaits_data(Some(workload.keyspace()))?;
+        if !self.drain_until_complete(&drain, load).await? && self.run.plan.suite.expects_recovery()
+        {
+            let nodes = self.followers(workload, load, &self.run.recorder.history()?);
+            self.run
+                .recorder
+                .note(&Followers { keyspace: workload.keyspace().to_owned(), nodes })?;
+        }
+        self.run.recorder.awaits_data(None)
+    }
+
+    /// Returns whether all data was delivered in the end.
+    async fn drain_until_complete(&mut self, drain: &Drain<'_>, load: &Load) -> Result<bool> {
+        let (placed, _) = self.supervisor.members_by_placement(load);
+        // Polls consume nothing, so every replica of a log is checked. So is any workload whose
+        // checker cannot tell when the drain is complete.
+        let nodes = if drain.is_of_queue() { placed } else { self.supervisor.members() };
+        let mut retries = self.timer.retries(self.supervisor);
+        loop {
+            let history = self.drain_once(drain, load, nodes.clone()).await?;
+            if drain.completeness(&history) == Verdict::Valid {
+                return Ok(true);
+            }
+            // A node that has served before may hold the missing data, and still be starting.
+            let past = WorkloadHistory::new(drain.workload, &history);
+            let serving = past.serving_nodes();
+            let mut names = nodes.iter().map(|(name, _)| name.as_str());
+            let refusing = names.find(|name| past.was_served_by(name) && !serving.contains(name));
+            let Some(name) = refusing.filter(|_| self.run.plan.suite.expects_recovery()) else {
+                break;
+            };
+            if !retries
+                .may_retry(self.supervisor, &format!("{name} refuses the final drain"))
+                .await?
+            {
+                break;
+            }
+        }
+        for time in self.attempt_times().into_iter().skip(1) {
+            sleep_until(time).await;
+            let history = self.drain_once(drain, load, self.supervisor.members()).await?;
+            if drain.completeness(&history) == Verdict::Valid {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Makes one pass over `nodes`, and returns the history with it.
+    async fn drain_once(
+        &self,
+        drain: &Drain<'_>,
+        load: &Load,
+        nodes: Vec<Node>,
+    ) -> Result<History> {
+        let followers = self.followers(drain.workload, load, &self.run.recorder.history()?);
+        let reads = self.final_reads_of(drain.workload, load, nodes, drain.first.clone());
+        reads.run_with(&drain.begin_pass(), &followers).await?;
+        self.run.recorder.history()
     }
 
     /// Returns when to look for missing data. After a partition from its clients, a server holds their
     /// messages until TCP retransmits, which can take as long again.
-    pub(super) fn attempt_times(&self) -> [Instant; 4] {
-        let partitions = self.plan.faults.iter().filter(|it| it.act.has(Tag::BlocksClients));
+    fn attempt_times(&self) -> [Instant; 4] {
+        let partitions = self.run.plan.faults.iter().filter(|it| it.act.has(Tag::BlocksClients));
         let backoff = TCP_BACKOFF_MAX.min(partitions.map(|it| it.lasting).sum());
-        let (start, limit) = (Instant::now(), self.plan.suite.phases.quiesce + backoff);
+        let (start, limit) = (Instant::now(), self.run.plan.suite.phases.quiesce + backoff);
         [Duration::ZERO, limit / 16, limit / 4, limit].map(|delay| start + delay)
     }
 
     /// Returns the members that seem to refuse `workload` because they do not lead: another node
     /// serves it now, and they have not served side by side before the faults.
-    pub(super) fn followers(
-        &self,
-        workload: &dyn Workload,
-        load: &Load,
-        history: &History,
-    ) -> Vec<String> {
+    fn followers(&self, workload: &dyn Workload, load: &Load, history: &History) -> Vec<String> {
         let past = WorkloadHistory::new(workload, history);
         let serving = past.serving_nodes();
-        let service = self.service.of(workload);
+        let service = self.run.service.of(workload);
         let peers = service.peers(&OperationKind::Read);
-        let (placed, _) = self.members_by_placement(load);
+        let (placed, _) = self.supervisor.members_by_placement(load);
         if !placed.iter().any(|(name, _)| serving.contains(&**name)) {
             return Vec::new();
         }
-        let names = self.members().into_iter().map(|(name, _)| name);
+        let names = self.supervisor.members().into_iter().map(|(name, _)| name);
         names.filter(|name| !serving.contains(&**name) && !peers.contains(&**name)).collect()
     }
 
@@ -151,30 +243,30 @@ impl Conductor<'_> {
         invocations: Vec<Invocation>,
         history: &History,
     ) -> Result<()> {
-        let may_refuse = self.clients.lacks_local_reads(workload)
-            || !needs_all_replicas(workload) && !self.clients.driver.is_direct();
+        let may_refuse = self.run.clients.lacks_local_reads(workload)
+            || !needs_all_replicas(workload) && !self.run.clients.driver.is_direct();
         let followers =
             if may_refuse { self.followers(workload, load, history) } else { Vec::new() };
-        let reads = self.final_reads_of(workload, load, self.members(), invocations);
+        let reads = self.final_reads_of(workload, load, self.supervisor.members(), invocations);
         self.record_unanswered(&reads.run_with(&|_, _| None, &followers).await?)
     }
 
-    pub(super) fn final_reads_of(
+    fn final_reads_of(
         &self,
         workload: &dyn Workload,
         load: &Load,
         nodes: Vec<Node>,
         invocations: Vec<Invocation>,
     ) -> FinalReads {
-        let suite = &self.plan.suite;
+        let suite = &self.run.plan.suite;
         // Several clients of each node start at once, and share the CPUs.
-        let default =
-            SILENCE_MAX.min(suite.phases.quiesce).max(load.timeout) + self.clients.connect_time * 8;
+        let default = SILENCE_MAX.min(suite.phases.quiesce).max(load.timeout)
+            + self.run.clients.connect_time() * 8;
         // A server that has been slow since the faults would otherwise let every first attempt time out.
-        let slow_timeout = self.slowest_answer * 8;
+        let slow_timeout = self.timer.slowest_answer() * 8;
         FinalReads {
-            recorder: self.recorder.clone(),
-            connector: self.clients.final_connector(workload),
+            recorder: self.run.recorder.clone(),
+            connector: self.run.clients.final_connector(workload),
             nodes,
             invocations,
             timeout: suite.timeouts.connect.unwrap_or(load.timeout).max(slow_timeout),
@@ -185,7 +277,8 @@ impl Conductor<'_> {
     fn record_unanswered(&self, reads: &[Unanswered]) -> Result<()> {
         for (count, first) in reads.iter().dedup_by_with_count(|a, b| a.read.node == b.read.node) {
             let Unanswered { read: Unread { node, key }, cause } = first;
-            self.nemesis
+            self.run
+                .recorder
                 .not_checked(&format!("{count} final reads of {node}, such as {key}: {cause}"))?;
         }
         Ok(())
@@ -202,7 +295,7 @@ pub(super) fn needs_all_replicas(workload: &dyn Workload) -> bool {
 /// Returns the final reads that no node has answered, each with its last attempt.
 pub(super) fn unanswered_reads(history: &History) -> Vec<&Operation> {
     let phases = history.phases();
-    let Some((_, start, _)) = phases.iter().rfind(|(name, ..)| name == "final reads") else {
+    let Some((_, start, _)) = phases.iter().rfind(|(name, ..)| name == Phase::FINAL_READS) else {
         return Vec::new();
     };
     let reads = history.operations().iter().rev().take_while(|it| it.began >= *start);

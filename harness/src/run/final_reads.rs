@@ -18,12 +18,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::{Kind, Value};
+use checker::{History, Kind, Value};
 use tokio::sync::watch;
 use tokio::time::Instant;
-use workloads::{Completion, Connector, Invocation};
+use workloads::{Completion, Connector, Invocation, Workload};
 
 use crate::cluster::tasks::try_join_all;
+use crate::run::owned;
 use crate::run::recorder::Recorder;
 use crate::run::seat::{Node, Seat};
 use crate::run::worker::{complete, invoked};
@@ -174,6 +175,13 @@ impl FinalReads {
     }
 }
 
+/// Returns the reads and transactions that show all data of `workload`, except what needs a drain.
+pub(crate) fn reads_of(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
+    let mut reads = workload.final_reads(&owned(&history.keys(workload.keyspace())));
+    reads.extend(workload.final_transactions(history));
+    reads
+}
+
 fn take(queue: &Queue) -> Option<Invocation> {
     queue.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
 }
@@ -186,7 +194,7 @@ fn put_back(queue: &Queue, invocation: Invocation) {
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
-    use checker::{Checker, Convergence, Event, Function, History, Process, Value, Verdict};
+    use checker::{Checker, Convergence, Event, Function, Process, Value, Verdict};
 
     use super::*;
     use crate::run::fakes::{Fake, PATIENCE, Tape, ToFake, node};

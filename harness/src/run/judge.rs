@@ -1,10 +1,11 @@
-//! Judges a recorded history by the promises of its plan.
+//! Derives the findings on a run, or on a server's crash state, from its plan and its history.
 
 use std::fs::File;
 use std::io::BufReader;
 use std::path::Path;
 
 use anyhow::{Context, Result};
+use checker::notes::{Assertions, CrashState, Limits};
 use checker::{Budget, Checker, Finding, History};
 use workloads::CheckerCommand;
 
@@ -20,20 +21,28 @@ pub fn read_history(path: &Path) -> Result<History> {
         .with_context(|| format!("failed to read {} as a history", path.display()))
 }
 
-/// Judges the history of a run by what its plan promises. `budget` limits the search for each key.
+/// Checks the history of a run or a crash state against its plan. `budget` limits the search for each key.
 ///
 /// This starts no program, because the plan may be another person's: checker commands are unknown.
 pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding> {
-    let last = configuration::at_end(plan, history);
+    let mut suite = configuration::at_end(plan, history).applied_to(&plan.suite);
+    if history.has_note::<CrashState>() {
+        suite.must_recover = true;
+        // Data that was never read must not look lost.
+        if history.start_of_final_reads().is_none() {
+            suite.workloads.clear();
+        }
+    }
     let without_local_reads = local_reads::unsupported_keyspaces(history);
-    let checkers = checkable_promises(&last.applied_to(&plan.suite), budget, &without_local_reads);
+    let checkers = checkable_promises(&suite, budget, &without_local_reads);
     let mut findings = checker::check_all(history, &checkers);
     withdraw_unconfirmed_losses(history, &checkers, &mut findings);
     // Assertions are reported exactly if a node recorded some, which the plan cannot tell.
     let assertions = checker::Assertions::default().check(history);
     findings.retain(|finding| *finding != assertions);
-    findings.extend(history.notes("assertions").next().map(|_| assertions));
+    findings.extend(history.has_note::<Assertions>().then_some(assertions));
     findings.extend(checker::CorruptValues::violation(history));
+    findings.extend(checker::MalformedNotes::find(history));
     findings.extend(evidence::assess(plan, history));
     findings
 }
@@ -44,8 +53,8 @@ fn withdraw_unconfirmed_losses(
     checkers: &[Box<dyn Checker>],
     findings: &mut [Finding],
 ) {
-    let awaited = history.notes("limits").filter_map(|it| it.get("awaits data")).last();
-    let Some(keyspace) = awaited.and_then(|it| it.as_str()) else { return };
+    let awaited = history.notes_of::<Limits>().rev().find_map(|it| it.awaits_data);
+    let Some(Some(keyspace)) = awaited else { return };
     for (checker, finding) in checkers.iter().zip(findings) {
         if finding.keyspace.as_deref().is_none_or(|checked| checked == keyspace)
             && finding.verdict == checker::Verdict::Invalid
@@ -78,11 +87,14 @@ pub(crate) fn check_with_commands(
     budget: &Budget,
 ) -> Vec<Finding> {
     let mut findings = judge_run(plan, history, budget);
-    let results = known.map_or_else(|| run_commands(plan, history, file), <[_]>::to_vec);
-    for (command, result) in commands(plan).iter().zip(results) {
+    for (index, command) in commands(plan).iter().enumerate() {
         let not_run = command.check(history);
-        let finding = findings.iter_mut().find(|it| **it == not_run);
-        *finding.expect("`promises` includes each command") = result;
+        if let Some(finding) = findings.iter_mut().find(|it| **it == not_run) {
+            *finding = match known {
+                Some(known) => known.get(index).cloned().unwrap_or(not_run),
+                None => command.run(history, file),
+            };
+        }
     }
     findings
 }
@@ -149,6 +161,37 @@ mod tests {
             findings.iter().find(|it| it.checker == "at-least-once").unwrap().verdict
         });
         assert_eq!(verdicts, [Verdict::Unknown, Verdict::Invalid]);
+    }
+
+    #[test]
+    fn a_crash_state_is_valid_only_with_its_final_reads_and_all_its_notes() {
+        let text = Embedded::named("rabbitmq-quorum").unwrap().text;
+        let plan = Plan::resolve(Suite::parse("queue", text).unwrap(), 1);
+        let lines = r#"{"time":1,"process":0,"type":"invoke","f":"enqueue","key":"queue:0","value":1}
+            {"time":2,"process":0,"type":"ok","f":"enqueue","key":"queue:0","value":1}
+            {"time":3,"process":"nemesis","type":"info","f":"crash-state","value":{"corrupted":false}}
+            {"time":3,"process":"nemesis","type":"info","f":"phase","value":{"phase":"final reads"}}
+            {"time":4,"process":1,"type":"invoke","f":"dequeue","key":"queue:0"}
+            {"time":5,"process":1,"type":"ok","f":"dequeue","value":1,"key":"queue:0"}
+            {"time":6,"process":"nemesis","type":"info","f":"limits","value":{"not checked":[]}}
+            {"time":7,"process":"nemesis","type":"info","f":"crash-recovery","value":{}}"#;
+        for (from, to, verdict) in [
+            ("", "", Verdict::Valid),
+            ("{}", r#"{"error":"every update failed"}"#, Verdict::Invalid),
+            (r#""value":1,"#, "", Verdict::Invalid),
+            ("final reads", "faults", Verdict::Unknown),
+            ("crash-recovery", "other", Verdict::Unknown),
+            ("crash-state", "other", Verdict::Unknown),
+            ("not checked", "no evidence", Verdict::Unknown),
+        ] {
+            let history = History::parse(lines.replace(from, to).as_bytes()).unwrap();
+            let findings = judge_run(&plan, &history, &Budget::default());
+            assert_eq!(
+                Verdict::worst(findings.iter().map(|it| it.verdict)),
+                verdict,
+                "{findings:?}"
+            );
+        }
     }
 
     #[test]

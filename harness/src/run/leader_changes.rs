@@ -2,12 +2,10 @@
 
 use std::collections::VecDeque;
 
-use anyhow::Result;
+use checker::notes::Leaders;
 use results::events::Journal;
-use serde_json::json;
 
-use super::Conductor;
-use crate::cluster::leadership;
+use crate::cluster::{Cluster, leadership};
 
 /// The leaders at the start of the faults, and the journal of later ones.
 pub(super) struct LeaderChanges {
@@ -25,27 +23,25 @@ impl LeaderChanges {
         self.journal.take_new_leaders();
         self.initial = nodes.into_iter().filter(|node| self.journal.leads(node)).collect();
     }
-}
 
-impl Conductor<'_> {
-    /// Records the number of changes, if any leader was seen.
-    pub(super) async fn record_leader_changes(&self) -> Result<()> {
-        if !self.cluster.watches_leaders() {
-            return Ok(());
+    /// Returns the number of changes, if any leader was seen.
+    pub(super) async fn note(&self, cluster: &Cluster) -> Option<Leaders> {
+        if !cluster.watches_leaders() {
+            return None;
         }
         // An expensive `leader` check is polled seldom, and may not have seen the last election.
-        leadership::ask(self.cluster.probes()).await;
-        let LeaderChanges { journal, initial } = &self.leaders;
+        leadership::ask(cluster.probes()).await;
+        let LeaderChanges { journal, initial } = self;
         let later = journal.take_new_leaders();
         if initial.is_empty() && later.is_empty() {
-            return Ok(());
+            return None;
         }
-        let changes = self.cluster.groups.iter().map(|group| {
+        let changes = cluster.groups.iter().map(|group| {
             let [initial, later] =
                 [initial, &later].map(|all| all.iter().filter(|node| group.contains(node)));
             count(initial.collect(), later)
         });
-        self.nemesis.event("leaders", &json!({"changes": changes.sum::<u64>()}))
+        Some(Leaders { changes: changes.sum() })
     }
 }
 

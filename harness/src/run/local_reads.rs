@@ -8,19 +8,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
-use anyhow::Result;
+use checker::notes::Limits;
 use checker::{Function, History};
-use serde_json::json;
 use workloads::{BoxFuture, BrokenClient, Client, Completion, Connector, Invocation};
-
-use super::nemesis::Nemesis;
 
 /// The beginning of the error with which a client declines an operation that it does not support.
 pub(super) const NOT_SUPPORTED: &str = "error 10:";
 /// Marks a result in the history as no local copy.
 const VERSION: &str = "INFERRED from an ordinary read";
-/// The field of the event `limits` that names a keyspace without replica reads.
-const FIELD: &str = "no local reads";
 
 /// What the replies to one workload's replica reads have shown.
 #[derive(Default)]
@@ -36,15 +31,19 @@ impl LocalReads {
     }
 }
 
-/// Records that the client of `keyspace` has no replica reads.
-pub(super) fn record_unsupported(nemesis: &Nemesis, keyspace: &str) -> Result<()> {
+/// Returns the note that the client of `keyspace` has no replica reads.
+pub(super) fn unsupported(keyspace: &str) -> Limits {
     let gap = format!("{keyspace}: convergence, because the client has no local reads");
-    nemesis.event("limits", &json!({FIELD: keyspace, "not checked": [gap]}))
+    Limits {
+        no_local_reads: Some(keyspace.to_owned()),
+        not_checked: vec![gap],
+        ..Limits::default()
+    }
 }
 
-/// Returns the keyspaces for which [`record_unsupported`] was called.
-pub(super) fn unsupported_keyspaces(history: &History) -> Vec<&str> {
-    history.notes("limits").filter_map(|it| it.get(FIELD)?.as_str()).collect()
+/// Returns the keyspaces whose clients have no replica reads.
+pub(super) fn unsupported_keyspaces(history: &History) -> Vec<String> {
+    history.notes_of::<Limits>().filter_map(|it| it.no_local_reads).collect()
 }
 
 /// A connector or a client that falls back to ordinary reads.

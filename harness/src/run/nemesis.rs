@@ -15,23 +15,21 @@
 
 mod binding;
 mod changes;
+mod compat;
 mod corruption;
 mod disk_loss;
-mod logs;
-mod notes;
-mod run_events;
-mod scaling;
+mod recording;
 mod scenario;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::{Event, Function, Kind, Note, Process, Value};
-use serde_json::json;
+use checker::notes::{Crash, Fault};
+use checker::{FaultWindow, Kind, Note};
 use tokio::time::{Instant, sleep};
 
-use self::notes::{describe, describe_request, given_up};
+use self::recording::{describe, describe_request, given_up};
 use crate::cluster::Cluster;
 use crate::cluster::catch_up::{self, Back, Recovery, Standings, Watch};
 use crate::cluster::tasks::JoinHandle;
@@ -157,15 +155,21 @@ impl Nemesis {
         waiting.cloned().chain(self.held()).collect()
     }
 
+    /// Returns whether a fault waits, or is active and has more to do by itself.
+    pub(crate) fn goes_on(&self, fault: u64) -> bool {
+        let state = self.active.get(&fault);
+        self.waiting.contains_key(&fault) || state.is_some_and(|state| !state.action.is_over())
+    }
+
+    /// Whether a crash was recorded, which makes the run invalid.
+    pub(crate) fn has_seen_crash(&self) -> bool {
+        self.has_seen_crash
+    }
+
     /// Records a node that ended by itself. If a fault waits for that node to come back, the fault
     /// is over, except if the node's disk was lost: its data is still missing.
     pub fn crashed(&mut self, crash: &crate::cluster::Crash) -> Result<()> {
-        let note = Note::from([
-            ("node".to_owned(), json!(crash.node)),
-            ("status".to_owned(), json!(crash.status)),
-            ("last words".to_owned(), json!(crash.end_of_log)),
-        ]);
-        self.record(Kind::Info, "crash", note)?;
+        self.recorder.note(&Crash::from(crash))?;
         self.has_seen_crash = true;
         let fell = |_: &u64, it: &mut ActiveFault| {
             it.wiped().is_none() && it.started.contains(&crash.node)
@@ -181,7 +185,7 @@ impl Nemesis {
 
     /// Injects `fault`, or holds it back until that is allowed.
     pub async fn begin(&mut self, cluster: &mut Cluster, fault: &PlannedFault) -> Result<()> {
-        self.record(Kind::Invoke, "begin", describe_request(fault))?;
+        self.record_begin(Kind::Invoke, describe_request(fault))?;
         self.begin_or_wait(cluster, fault.clone()).await
     }
 
@@ -235,7 +239,7 @@ impl Nemesis {
             return self.cancel(&fault, &why);
         }
         let Some(mut state) = self.active.remove(&fault) else { return Ok(()) };
-        self.record(Kind::Invoke, "end", describe(&state.fault))?;
+        self.record_end_request(&state.fault)?;
         if state.fault.act.has(Tag::KeepsCorruption) {
             self.served_before_corruption = self.recorder.tally().ok;
         }
@@ -316,20 +320,19 @@ impl Nemesis {
         let mut state = ActiveFault { fault: fault.clone(), action, evidence, started: Vec::new() };
         let (action, context) = state.on(cluster);
         let result = action.inject(context).await;
-        let mut note = describe(fault);
-        note.insert("evidence".to_owned(), json!(state.evidence.notes()));
+        let note = Fault { evidence: Some(state.evidence.notes().clone()), ..describe(fault) };
         // Inserted even after an error, because a fault that was injected in part must be healed as
         // well.
         self.active.insert(fault.fault, state);
         result?;
-        self.record(Kind::Info, "begin", note)
+        self.record_begin(Kind::Info, note)
     }
 
     async fn back(&mut self, cluster: &mut Cluster, back: &Back) -> Result<()> {
         let Some(mut state) = self.recovering.remove(&back.fault) else { return Ok(()) };
         let (action, context) = state.on(cluster);
         action.measure(context).await?;
-        state.evidence.note("ms until it answered", millis(back.answered));
+        state.evidence.note(FaultWindow::ANSWERED_MS, millis(back.answered));
         if let Some(took) = back.caught_up {
             state.evidence.note("ms until it had caught up", millis(took));
         }
@@ -340,41 +343,6 @@ impl Nemesis {
     fn ended(&self, state: &ActiveFault) -> Result<()> {
         self.record_end(&state.fault, &state.evidence)
     }
-
-    /// Records that `fault` never began, and why.
-    fn cancel(&self, fault: &PlannedFault, why: &str) -> Result<()> {
-        self.record(Kind::Invoke, "end", describe(fault))?;
-        self.record_end(fault, &Evidence::default().with("called off", why))
-    }
-
-    fn record_end(&self, fault: &PlannedFault, evidence: &Evidence) -> Result<()> {
-        let (mut note, mut measured) = (describe(fault), evidence.notes().clone());
-        measured.extend(self.step_notes.get(&fault.fault).cloned().unwrap_or_default());
-        note.insert("evidence".to_owned(), json!(measured));
-        note.insert("bit".to_owned(), json!(evidence.shows_effect()));
-        self.record(Kind::Info, "end", note)
-    }
-
-    fn record(&self, kind: Kind, f: &str, note: Note) -> Result<()> {
-        record_event(&self.recorder, kind, f, note)
-    }
-}
-
-/// Records an event of the process `nemesis`.
-pub(super) fn record_event(recorder: &Recorder, kind: Kind, f: &str, note: Note) -> Result<()> {
-    let mut event = Event {
-        time: 0,
-        process: Process::Nemesis,
-        kind,
-        f: Function::Other(f.to_owned()),
-        key: None,
-        value: Value::Note(note),
-        node: None,
-        version: None,
-        error: None,
-        waited: 0,
-    };
-    Ok(recorder.record(&mut event)?)
 }
 
 /// Returns whether a fault may still end by itself: a node of it runs, or the cluster goes on with a

@@ -8,8 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use checker::Note;
-use serde_json::json;
+use checker::notes;
 use tokio::time::Instant;
 
 use crate::plan::seed::Seed;
@@ -19,6 +18,7 @@ use crate::run::arrivals::{Arrivals, Times};
 use crate::run::clock::Clock;
 
 /// The schedules of a run, by index of the workload and nodes of the clients.
+#[derive(Default)]
 pub(super) struct OpenLoops(BTreeMap<(usize, Vec<String>), Arc<Arrivals>>);
 
 impl OpenLoops {
@@ -58,14 +58,15 @@ impl OpenLoops {
     }
 
     /// Ends all schedules `now`, and returns for each what became of its operations.
-    pub(super) async fn finish(&self, plan: &Plan, now: Instant) -> Vec<Note> {
+    pub(super) async fn finish(&self, plan: &Plan, now: Instant) -> Vec<notes::Arrivals> {
         let mut notes = Vec::new();
         for ((workload, nodes), arrivals) in &self.0 {
-            let mut note = arrivals.finish(now).await;
-            let keyspace = plan.suite.workloads[*workload].workload.keyspace();
-            note.insert("keyspace".to_owned(), json!(keyspace));
-            note.insert("nodes".to_owned(), json!(nodes));
-            notes.push(note);
+            let keyspace = plan.suite.workloads[*workload].workload.keyspace().to_owned();
+            notes.push(notes::Arrivals {
+                keyspace,
+                nodes: nodes.clone(),
+                ..arrivals.close(now).await
+            });
         }
         notes
     }

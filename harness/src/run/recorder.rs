@@ -20,7 +20,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-use checker::{Event, Function, Kind, Process};
+use checker::notes::{FaultBegin, RunNote as _};
+use checker::{Event, Kind, Process};
 
 use crate::run::clock::Clock;
 
@@ -202,6 +203,10 @@ impl Recorder {
         self.shared.clock
     }
 
+    pub(super) fn path(&self) -> &Path {
+        &self.shared.path
+    }
+
     fn lock(&self) -> std::sync::MutexGuard<'_, Tape> {
         // No code panics while a tape is inconsistent, so a poisoned lock can be used.
         self.shared.tape.lock().unwrap_or_else(PoisonError::into_inner)
@@ -260,22 +265,18 @@ impl Counters {
             (Process::Client(_), Kind::Ok) => &self.ok,
             (Process::Client(_), Kind::Fail) => &self.fail,
             (Process::Client(_), Kind::Info) => &self.info,
-            (Process::Nemesis, Kind::Info) if is_begin(&event.f) => &self.faults,
+            (Process::Nemesis, Kind::Info) if event.f.name() == FaultBegin::NAME => &self.faults,
             (Process::Nemesis, _) => return,
         };
         counter.fetch_add(1, Ordering::Relaxed);
     }
 }
 
-fn is_begin(f: &Function) -> bool {
-    matches!(f, Function::Other(name) if name == "begin")
-}
-
 #[cfg(test)]
 mod tests {
     use std::io::BufReader;
 
-    use checker::{History, Value};
+    use checker::{Function, History, Value};
 
     use super::*;
 

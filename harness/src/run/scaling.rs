@@ -7,10 +7,11 @@ use std::ops::Range;
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::Note;
+use checker::notes::{Scale, ScaleDecision};
 use serde_json::json;
 
 use super::nemesis::Nemesis;
+use super::supervisor::Supervisor;
 use crate::cluster::Cluster;
 use crate::cluster::tasks::{JoinHandle, spawn};
 use crate::plan::Plan;
@@ -68,9 +69,9 @@ impl Scaling {
     pub(super) async fn look(
         &mut self,
         now: Duration,
-        cluster: &mut Cluster,
-        nemesis: &mut Nemesis,
+        supervisor: &mut Supervisor<'_>,
     ) -> Result<()> {
+        let Supervisor { run, cluster, nemesis, .. } = supervisor;
         self.follow_change(now, cluster, nemesis).await?;
         if self.asked.is_none() && now >= self.next && self.phase.contains(&now) {
             let nodes = cluster.addresses().into_values().collect();
@@ -87,7 +88,7 @@ impl Scaling {
         }
         let observation = self.meter.add(now, &survey);
         let decision = self.scaler.decide(&observation);
-        nemesis.scaled(self.note(&decision, &observation))?;
+        run.recorder.note(&self.note(&decision, &observation))?;
         if decision.action != Action::Hold {
             let change = self.planned(decision.action, now);
             self.change = Some((self.number, now));
@@ -132,16 +133,17 @@ impl Scaling {
         }
     }
 
-    fn note(&self, decision: &Decision, observation: &Observation) -> Note {
-        let mut note = Note::from([
-            ("decision".to_owned(), json!(decision.action)),
-            ("reason".to_owned(), json!(decision.reason)),
-        ]);
-        note.extend(observation.load.as_ref().ok().map(|load| ("load".to_owned(), json!(load))));
-        if decision.action != Action::Hold {
-            note.insert("fault".to_owned(), json!(self.number));
+    fn note(&self, decision: &Decision, observation: &Observation) -> Scale {
+        Scale {
+            decision: match decision.action {
+                Action::Hold => ScaleDecision::Hold,
+                Action::Grow => ScaleDecision::Grow,
+                Action::Shrink => ScaleDecision::Shrink,
+            },
+            reason: decision.reason.clone(),
+            load: observation.load.as_ref().ok().map(|load| json!(load)),
+            fault: (decision.action != Action::Hold).then_some(self.number),
         }
-        note
     }
 }
 

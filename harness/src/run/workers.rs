@@ -1,59 +1,60 @@
-//! Starts the workers of a run: one for each client of the plan.
+//! The workers of a run or of a crash test's recording: one for each client of the plan.
 
 use std::sync::{Arc, Mutex};
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use tokio::sync::watch;
 use tokio::time::Instant;
-use workloads::{Generator, Workload};
+use workloads::{Generator, Invocation, Workload};
 
-use super::Conductor;
 use crate::cluster::tasks::{JoinSet, join_all};
 use crate::plan::Plan;
 use crate::plan::script::Script;
 use crate::plan::seed::Seed;
+use crate::run::clients::Clients;
 use crate::run::open_loops::OpenLoops;
 use crate::run::pacing::Pacing;
+use crate::run::recorder::Recorder;
 use crate::run::seat::Seat;
 use crate::run::worker::{SharedGenerator, Worker};
 
 /// The running workers.
-pub(super) type Workers = JoinSet<Result<()>>;
+pub(crate) struct Workers {
+    running: JoinSet<Result<()>>,
+    stop: watch::Sender<bool>,
+    /// The source of each workload's operations.
+    generators: Vec<SharedGenerator>,
+}
 
-impl Conductor<'_> {
-    /// Returns the seat of each worker. Programs of the user are started here, before the timeline:
-    /// they may need seconds, and the first faults would meet no operation.
-    pub(super) async fn take_seats(&self) -> Vec<Seat> {
-        let Plan { clients, copies, suite, .. } = self.plan;
-        let numbered = clients.iter().cycle().take(clients.len() * *copies as usize).enumerate();
-        let seats = numbered.map(|(number, client)| {
-            let nodes = client.nodes.iter().map(|name| (name.clone(), self.clients.nodes[name]));
-            let connector = self.clients.connector(&*self.clients.workloads[client.workload]);
-            Seat::new(nodes.collect(), number, connector, suite.workloads[client.workload].timeout)
-        });
-        let mut seats: Vec<Seat> = seats.collect();
-        if !self.clients.driver.is_direct() {
-            join_all(seats.iter_mut().map(Seat::connect_or_advance)).await;
-        }
-        seats
+impl Workers {
+    /// Starts workers that each wait for a reply before their next operation is due.
+    pub(crate) async fn start_closed_loop(
+        plan: &Plan,
+        clients: &Clients,
+        recorder: &Recorder,
+    ) -> Workers {
+        let seats = take_seats(plan, clients).await;
+        Workers::start(plan, clients, recorder, seats, Instant::now(), &OpenLoops::default())
     }
 
-    /// Starts a worker on each seat, which works until `stopped` becomes true.
-    pub(super) fn start_workers(
-        &mut self,
+    /// Starts a worker on each seat.
+    pub(super) fn start(
+        plan: &Plan,
+        clients: &Clients,
+        recorder: &Recorder,
         seats: Vec<Seat>,
         start: Instant,
         open: &OpenLoops,
-        stopped: &watch::Receiver<bool>,
     ) -> Workers {
-        let Plan { clients, script: lines, .. } = self.plan;
-        let script = Script::of(self.plan);
+        let script = Script::of(plan);
         let workers = seats.len() as u32;
-        let paced = (0..workers).zip(clients.iter().cycle()).map(|(number, client)| {
-            let load = &self.plan.suite.workloads[client.workload];
+        let paced = (0..workers).zip(plan.clients.iter().cycle()).map(|(number, client)| {
+            let load = &plan.suite.workloads[client.workload];
             let part = f64::from(load.clients).recip();
             let pacing = match &script {
-                Some(script) => Pacing::scripted(lines, client.client, start, script.ended(number)),
+                Some(script) => {
+                    Pacing::scripted(&plan.script, client.client, start, script.ended(number))
+                }
                 None => open.of(client).map_or_else(
                     || Pacing::paced(load.rate.as_ref(), part, start, (number, workers)),
                     Pacing::Open,
@@ -62,41 +63,84 @@ impl Conductor<'_> {
             (number, client, pacing)
         });
         let paced: Vec<_> = paced.collect();
-        self.generators = self.new_generators(script);
-        let mut working = JoinSet::default();
-        for ((number, client, pacing), mut seat) in paced.into_iter().zip(seats) {
-            seat.paused = Some(self.nemesis.paused_clients());
+        let generators = new_generators(plan, clients, script);
+        let (stop, stopped) = watch::channel(false);
+        let mut running = JoinSet::default();
+        for ((number, client, pacing), seat) in paced.into_iter().zip(seats) {
             let worker = Worker {
                 number,
                 workers,
                 seat,
-                generator: Arc::clone(&self.generators[client.workload]),
-                recorder: self.recorder.clone(),
+                generator: Arc::clone(&generators[client.workload]),
+                recorder: recorder.clone(),
                 pacing,
                 stop: stopped.clone(),
             };
-            working.spawn(worker.run());
+            running.spawn(worker.run());
         }
-        working
+        Workers { running, stop, generators }
+    }
+
+    /// Returns the error of a worker that has failed.
+    pub(super) fn poll(&mut self) -> Result<()> {
+        while let Some(result) = self.running.try_join_next() {
+            result.context("a worker panicked")??;
+        }
+        Ok(())
+    }
+
+    /// Lets the workers end after their operations in flight.
+    pub(super) fn request_stop(&self) {
+        self.stop.send_replace(true);
+    }
+
+    /// Stops the workers, and returns each workload's generator.
+    pub(crate) async fn finish(mut self) -> Result<Vec<SharedGenerator>> {
+        self.request_stop();
+        while let Some(result) = self.running.join_next().await {
+            result.context("a worker panicked")??;
+        }
+        Ok(self.generators)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.running.is_empty()
     }
 
     /// Whether the workload with this index has workers left. Each holds its generator until that is exhausted.
-    pub(super) fn has_workers(&self, index: usize) -> bool {
+    pub(super) fn runs_workload(&self, index: usize) -> bool {
         Arc::strong_count(&self.generators[index]) > 1
     }
+}
 
-    /// Returns the source of operations for each workload: one script for all, or generators.
-    fn new_generators(&self, script: Option<Script>) -> Vec<SharedGenerator> {
-        if let Some(script) = script {
-            let script: SharedGenerator = Arc::new(Mutex::new(Box::new(script)));
-            return vec![script; self.clients.workloads.len()];
-        }
-        let workloads = self.clients.workloads.iter().enumerate();
-        let drawn = workloads.map(|(index, workload)| -> SharedGenerator {
-            Arc::new(Mutex::new(new_generator(self.plan, index, &**workload)))
-        });
-        drawn.collect()
+/// Returns the seat of each worker. Programs of the user are started here, before the timeline:
+/// they may need seconds, and the first faults would meet no operation.
+pub(super) async fn take_seats(plan: &Plan, clients: &Clients) -> Vec<Seat> {
+    let numbered =
+        plan.clients.iter().cycle().take(plan.clients.len() * plan.copies as usize).enumerate();
+    let seats = numbered.map(|(number, client)| {
+        let nodes = client.nodes.iter().map(|name| (name.clone(), clients.nodes[name]));
+        let connector = clients.connector(&*clients.workloads[client.workload]);
+        Seat::new(nodes.collect(), number, connector, plan.suite.workloads[client.workload].timeout)
+    });
+    let mut seats: Vec<Seat> = seats.collect();
+    if !clients.driver.is_direct() {
+        join_all(seats.iter_mut().map(Seat::connect_or_advance)).await;
     }
+    seats
+}
+
+/// Returns the source of operations for each workload: one script for all, or generators.
+fn new_generators(plan: &Plan, clients: &Clients, script: Option<Script>) -> Vec<SharedGenerator> {
+    if let Some(script) = script {
+        let script: SharedGenerator = Arc::new(Mutex::new(Box::new(script)));
+        return vec![script; clients.workloads.len()];
+    }
+    let workloads = clients.workloads.iter().enumerate();
+    let drawn = workloads.map(|(index, workload)| -> SharedGenerator {
+        Arc::new(Mutex::new(new_generator(plan, index, &**workload)))
+    });
+    drawn.collect()
 }
 
 /// Returns a generator for the workload with this index, at its first operation.
@@ -106,4 +150,9 @@ pub(crate) fn new_generator(
     workload: &dyn Workload,
 ) -> Box<dyn Generator> {
     workload.generator(Seed(plan.seed).stream(&format!("workload/{index}/{}", workload.name())))
+}
+
+/// Returns the operations that prepare `workload`, before any worker starts.
+pub(crate) fn setup_operations(plan: &Plan, workload: &dyn Workload) -> Vec<Invocation> {
+    workload.choose_first(Seed(plan.seed).stream("first"))
 }

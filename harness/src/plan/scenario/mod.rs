@@ -25,6 +25,8 @@ use crate::plan::suite::{Mistake, Suite};
 
 /// The name of the evidence that holds the round in which a scenario started a fault.
 pub(crate) const ROUND: &str = "scenario round";
+/// The name of the evidence that counts a scenario's complete rounds.
+pub(crate) const ROUNDS_COMPLETED: &str = "rounds completed";
 
 /// The built-in scenarios by name.
 pub(crate) static LIBRARY: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> = LazyLock::new(|| {

@@ -10,6 +10,7 @@
 //! Missing evidence makes a run Unknown. The decision depends only on the plan and the history;
 //! `warm_up`, `recovery_phase` and `service_probe` wait for the evidence during the run.
 
+pub(crate) mod crash_state;
 pub(super) mod recovery_phase;
 pub(super) mod service_log;
 pub(super) mod service_probe;
@@ -20,6 +21,7 @@ pub(super) mod workload_history;
 mod draws;
 mod probe_client;
 
+use checker::notes::{CrashState, Limits};
 use checker::{Checker, Finding, History, Verdict};
 use itertools::Itertools as _;
 use workloads::{OperationKind, Speaks, WorkloadSpec};
@@ -29,12 +31,14 @@ use crate::plan::Plan;
 
 /// Returns the findings on whether the run was a meaningful test. None of them is a violation.
 pub(super) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
+    if history.has_note::<CrashState>() {
+        return crash_state::missing_reads(history).into_iter().collect();
+    }
     let mut findings = checker::check_all(history, &checkers(plan));
     for load in &plan.suite.workloads {
         findings.push(of_workload(plan, &WorkloadHistory::new(&*load.workload.build(), history)));
     }
-    let recorded =
-        history.notes("limits").find_map(|it| Some(it.get("no evidence")?.as_str()?.to_owned()));
+    let recorded = history.notes_of::<Limits>().find_map(|it| it.no_evidence);
     let gaps = [recorded, stray_key(plan, history), unreached_node(plan, history)];
     findings.extend(gaps.into_iter().flatten().map(|it| finding("activity", Verdict::Unknown, it)));
     findings

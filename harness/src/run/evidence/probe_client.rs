@@ -1,27 +1,20 @@
-//! Sends single operations to chosen nodes, and paces the retries of those that fail.
+//! Sends single operations to chosen nodes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::{CorruptValues, Kind};
-use serde_json::json;
-use tokio::time::{Instant, sleep};
+use checker::CorruptValues;
+use checker::notes::CorruptValue;
+use tokio::time::Instant;
 use workloads::{BrokenClient, Client, Completion, Connector, Invocation};
 
-use crate::cluster::starvation::{Counts, longest_wait};
-use crate::run::Conductor;
-use crate::run::nemesis::record_event;
+use crate::run::context::RunContext;
 use crate::run::recorder::Recorder;
-use crate::run::rest::extension;
+use crate::run::recovery_timer::RecoveryTimer;
 use crate::run::seat::Node;
 use crate::run::worker::{complete, invoked};
-
-const PAUSE_MIN: Duration = Duration::from_millis(10);
-const PAUSE_MAX: Duration = Duration::from_millis(500);
-/// A longer wait is announced.
-const SILENT_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// The connections of one workload's probes.
 pub(super) struct ProbeClient {
@@ -38,6 +31,28 @@ pub(super) struct ProbeClient {
 }
 
 impl ProbeClient {
+    pub(super) fn new(
+        run: RunContext<'_>,
+        timer: &RecoveryTimer,
+        connector: Arc<dyn Connector>,
+    ) -> ProbeClient {
+        let suite = &run.plan.suite;
+        let timeouts = suite.workloads.iter().map(|load| load.timeout);
+        // After the deadline there is no time for a slow server's timeout to grow step by step.
+        let is_late = timer.elapsed() >= suite.recovery_timeout();
+        let late = is_late.then(|| suite.recovery_timeout() / 10);
+        let timeouts = timeouts.chain(late).chain([timer.slowest_answer() * 2]);
+        ProbeClient {
+            connector,
+            connections: BTreeMap::new(),
+            timeout: timeouts.fold(run.clients.timeout, Duration::max),
+            timeout_max: suite.recovery_timeout() / 4,
+            latency: Duration::ZERO,
+            recorder: run.recorder.clone(),
+            is_recording: false,
+        }
+    }
+
     /// Sends one operation. A failure to connect is a failure of the operation, but is not recorded.
     pub(super) async fn send(
         &mut self,
@@ -79,17 +94,14 @@ impl ProbeClient {
         let completion = client.invoke(invocation).await;
         complete(&mut event, completion.clone());
         recorder.iter().try_for_each(|it| it.record(&mut event))?;
-        let is_corrupt =
-            event.error.as_ref().is_some_and(|it| it.starts_with(CorruptValues::ERROR_PREFIX));
-        if is_corrupt && !self.is_recording {
-            let note =
-                json!({"node": name, "operation": event.f, "key": event.key, "error": event.error});
-            record_event(
-                &self.recorder,
-                Kind::Info,
-                "corrupt-value",
-                serde_json::from_value(note)?,
-            )?;
+        let corruption = event.error.filter(|it| it.starts_with(CorruptValues::ERROR_PREFIX));
+        if let Some(error) = corruption.filter(|_| !self.is_recording) {
+            self.recorder.note(&CorruptValue {
+                node: name.clone(),
+                operation: invocation.f.name().to_owned(),
+                key: invocation.key.clone(),
+                error,
+            })?;
         }
         client.broken().cloned().map_or(Ok(()), Err)?;
         // A new connection may succeed where this one keeps failing.
@@ -98,81 +110,5 @@ impl ProbeClient {
             self.connections.insert(name.clone(), client);
         }
         Ok(completion)
-    }
-}
-
-/// The state of one loop that waits for the cluster to recover.
-pub(in crate::run) struct Retries {
-    start: Instant,
-    deadline: Instant,
-    was_announced: bool,
-    /// How long the nodes had waited for a CPU when the deadline was set.
-    waits: Counts,
-    extended_by: Duration,
-}
-
-impl Conductor<'_> {
-    pub(super) fn probe_client(&self, connector: Arc<dyn Connector>) -> ProbeClient {
-        let suite = &self.plan.suite;
-        let timeouts = suite.workloads.iter().map(|load| load.timeout);
-        // After the deadline there is no time for a slow server's timeout to grow step by step.
-        let is_late = self.recovery_start.elapsed() >= suite.recovery_timeout();
-        let late = is_late.then(|| suite.recovery_timeout() / 10);
-        let timeouts = timeouts.chain(late).chain([self.slowest_answer * 2]);
-        ProbeClient {
-            connector,
-            connections: BTreeMap::new(),
-            timeout: timeouts.fold(self.clients.timeout, Duration::max),
-            timeout_max: suite.recovery_timeout() / 4,
-            latency: Duration::ZERO,
-            recorder: self.recorder.clone(),
-            is_recording: false,
-        }
-    }
-
-    /// Begins a wait. All waits share `timeouts.recovery`, which counts from the end of the planned phases.
-    /// Other steps may have used that up, so each wait gets at least a tenth.
-    pub(in crate::run) fn retries(&self) -> Retries {
-        let (start, timeout) = (Instant::now(), self.plan.suite.recovery_timeout());
-        let deadline = (self.recovery_start + timeout).max(start + timeout / 10);
-        Retries {
-            start,
-            deadline,
-            was_announced: false,
-            waits: self.cluster.waits(),
-            extended_by: Duration::ZERO,
-        }
-    }
-
-    /// Pauses after `error`, and returns whether to try again. A crash has decided the verdict, and
-    /// so ends all waiting.
-    pub(in crate::run) async fn may_retry(
-        &mut self,
-        retries: &mut Retries,
-        error: &str,
-    ) -> Result<bool> {
-        self.record_crashes()?;
-        if Instant::now() >= retries.deadline {
-            // As in the phase `quiesce`, the nodes get back the time that they have waited for a CPU.
-            let before = std::mem::replace(&mut retries.waits, self.cluster.waits());
-            let waited = longest_wait(&before, &retries.waits);
-            let more = extension(self.plan.suite.recovery_timeout(), retries.extended_by, waited)
-                .unwrap_or_default();
-            (retries.deadline, retries.extended_by) =
-                (Instant::now() + more, retries.extended_by + more);
-        }
-        let left = retries.deadline.saturating_duration_since(Instant::now());
-        if left.is_zero() || self.nemesis.has_seen_crash() {
-            return Ok(false);
-        }
-        let waited = retries.start.elapsed();
-        if waited > SILENT_WAIT_MAX && !std::mem::replace(&mut retries.was_announced, true) {
-            self.progress.note(&format!(
-                "waiting up to {left:.0?} more for the cluster to serve (`timeouts.recovery`); {error}"
-            ));
-        }
-        self.fail_over().await?;
-        sleep((waited / 2).clamp(PAUSE_MIN, PAUSE_MAX)).await;
-        Ok(true)
     }
 }

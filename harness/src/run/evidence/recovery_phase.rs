@@ -7,7 +7,8 @@
 use std::time::Duration;
 
 use super::service_log::{Resumption, Service};
-use crate::run::Conductor;
+use crate::run::supervisor::Supervisor;
+use crate::run::workers::Workers;
 
 /// Clients have stopped trying an operation if they send none for this long, beyond their timeout.
 const RETRY_GAP_MAX: Duration = Duration::from_secs(2);
@@ -31,23 +32,24 @@ pub(super) struct Traffic<'a> {
     pub(super) recently: u64,
 }
 
-impl Conductor<'_> {
-    /// Returns the state of the workload that recovers last. *Requires* that the workers run.
-    pub(in crate::run) fn recovery(&mut self) -> Recovery {
-        let members = self.members().into_iter().map(|(name, _)| name);
-        let nodes: Vec<_> = members.filter(|name| self.cluster.is_running(name)).collect();
+impl Recovery {
+    /// Returns the state of the workload that recovers last.
+    pub(in crate::run) fn of(supervisor: &mut Supervisor<'_>, workers: &Workers) -> Recovery {
+        let run = supervisor.run;
+        let members = supervisor.members().into_iter().map(|(name, _)| name);
+        let nodes: Vec<_> = members.filter(|name| supervisor.cluster.is_running(name)).collect();
         let mut latest = Recovery::ServingSince(0);
-        for (index, workload) in self.clients.workloads.iter().enumerate() {
-            if nodes.is_empty() || !self.has_workers(index) {
+        for (index, workload) in run.clients.workloads.iter().enumerate() {
+            if nodes.is_empty() || !workers.runs_workload(index) {
                 continue;
             }
-            let clients = self.plan.clients.iter().filter(|it| it.workload == index);
+            let clients = run.plan.clients.iter().filter(|it| it.workload == index);
             let pinned = clients.filter(|it| it.nodes.len() == 1).map(|it| &*it.nodes[0]).collect();
-            let gap = self.plan.suite.workloads[index].timeout + RETRY_GAP_MAX;
-            let recently = self.recorder.clock().now().saturating_sub(gap.as_nanos() as u64);
+            let gap = run.plan.suite.workloads[index].timeout + RETRY_GAP_MAX;
+            let recently = run.recorder.clock().now().saturating_sub(gap.as_nanos() as u64);
             let traffic = Traffic { nodes: &nodes, pinned, recently };
             latest =
-                latest.max(traffic.recovery(workload.keyspace(), &self.service.of(&**workload)));
+                latest.max(traffic.recovery(workload.keyspace(), &run.service.of(&**workload)));
         }
         latest
     }

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use checker::notes::{FaultBegin, FaultEnd, RunNote as _};
 use checker::{Event, Function, Kind, Process, Value};
 use workloads::{Datatype, OperationKind, Workload};
 
@@ -110,8 +111,8 @@ impl Service {
 
     pub(super) fn observe(&mut self, event: &Event) {
         match (event.process, event.f.name(), &event.key) {
-            (Process::Nemesis, "begin", _) => self.has_faults = true,
-            (Process::Nemesis, "end", _) => self.restart_at(event.time),
+            (Process::Nemesis, FaultBegin::NAME, _) => self.has_faults = true,
+            (Process::Nemesis, FaultEnd::NAME, _) => self.restart_at(event.time),
             (_, _, Some(key))
                 if is_in(self.workload.keyspace(), key) && event.f != Function::ReadReplica =>
             {

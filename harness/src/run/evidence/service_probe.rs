@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use anyhow::Result;
+use checker::notes::{Probe, Unserved};
 use checker::{Function, History, Operation, Value};
 use itertools::Itertools as _;
 use workloads::{Completion, Invocation, OperationKind, Workload};
@@ -18,20 +19,24 @@ use workloads::{Completion, Invocation, OperationKind, Workload};
 use super::draws::Draws;
 use super::probe_client::ProbeClient;
 use super::service_log::{Service, shows_function};
-use super::workload_history::{
-    ProbeResult, WorkloadHistory, is_in, is_test_command, probed_after_faults,
-};
+use super::workload_history::{WorkloadHistory, is_in, is_test_command, probed_after_faults};
 use crate::plan::targets::Capability;
+use crate::run::context::RunContext;
 use crate::run::final_phase::unanswered_reads;
+use crate::run::final_reads::reads_of;
+use crate::run::recovery_timer::RecoveryTimer;
 use crate::run::seat::Node;
-use crate::run::{Conductor, owned};
+use crate::run::supervisor::Supervisor;
+use crate::run::worker::SharedGenerator;
 
 /// How many keys of each workload are read again, so that several sets of replicas take part.
 const KEYS: usize = 8;
 
 /// The probes of one workload.
-struct Probes<'a, 'p> {
-    run: &'a mut Conductor<'p>,
+struct Probes<'a, 'r> {
+    run: RunContext<'r>,
+    supervisor: &'a mut Supervisor<'r>,
+    timer: &'a RecoveryTimer,
     workload: Arc<dyn Workload>,
     history: &'a History,
     past: WorkloadHistory<'a>,
@@ -85,51 +90,56 @@ impl Refusal {
     }
 }
 
-impl Conductor<'_> {
-    /// Probes every workload. *Requires* that the final reads are over.
-    pub(in crate::run) async fn probe_service(&mut self) -> Result<()> {
-        let (history, plan) = (&self.history()?, self.plan);
-        for (index, workload) in self.clients.workloads.clone().into_iter().enumerate() {
-            let (mut nodes, mut others) = self.members_by_placement(&plan.suite.workloads[index]);
-            // The leader may have moved away from the nodes that the clients are pinned to.
-            if plan.suite.cluster.supports(Capability::Leader) {
-                nodes.append(&mut others);
-            }
-            // A script has no operations left.
-            let generator = plan.script.is_empty().then(|| Arc::clone(&self.generators[index]));
-            let past = WorkloadHistory::new(&*workload, history);
-            let mut kinds = past.kinds();
-            for kind in [OperationKind::Read, OperationKind::Update] {
-                if generator.is_some() && !kinds.contains(&kind) {
-                    kinds.extend(Draws::new(plan, index, None).kinds_until(&kind));
-                }
-            }
-            // Without faults there is nothing to recover from, so any success is evidence.
-            let is_served = |kind| past.was_served_after_faults(kind);
-            if !past.has_faults() && !plan.suite.must_recover && kinds.iter().all(is_served) {
-                continue;
-            }
-            let draws = Draws::new(plan, index, generator);
-            let client = self.probe_client(self.clients.connector(&*workload));
-            let service = self.service.of(&*workload);
-            let prepared = BTreeSet::new();
-            Probes {
-                run: self,
-                workload,
-                history,
-                past,
-                service,
-                client,
-                draws,
-                nodes,
-                others,
-                prepared,
-            }
-            .probe_all(&kinds)
-            .await?;
+/// Probes every workload. *Requires* that the final reads are over.
+pub(in crate::run) async fn probe_service(
+    supervisor: &mut Supervisor<'_>,
+    timer: &RecoveryTimer,
+    generators: &[SharedGenerator],
+) -> Result<()> {
+    let run @ RunContext { plan, .. } = supervisor.run;
+    let history = &run.recorder.history()?;
+    for (index, workload) in run.clients.workloads.clone().into_iter().enumerate() {
+        let (mut nodes, mut others) = supervisor.members_by_placement(&plan.suite.workloads[index]);
+        // The leader may have moved away from the nodes that the clients are pinned to.
+        if plan.suite.cluster.supports(Capability::Leader) {
+            nodes.append(&mut others);
         }
-        self.record_crashes()
+        // A script has no operations left.
+        let generator = plan.script.is_empty().then(|| Arc::clone(&generators[index]));
+        let past = WorkloadHistory::new(&*workload, history);
+        let mut kinds = past.kinds();
+        for kind in [OperationKind::Read, OperationKind::Update] {
+            if generator.is_some() && !kinds.contains(&kind) {
+                kinds.extend(Draws::new(plan, index, None).kinds_until(&kind));
+            }
+        }
+        // Without faults there is nothing to recover from, so any success is evidence.
+        let is_served = |kind| past.was_served_after_faults(kind);
+        if !past.has_faults() && !plan.suite.must_recover && kinds.iter().all(is_served) {
+            continue;
+        }
+        let draws = Draws::new(plan, index, generator);
+        let client = ProbeClient::new(run, timer, run.clients.connector(&*workload));
+        let service = run.service.of(&*workload);
+        let prepared = BTreeSet::new();
+        Probes {
+            run,
+            supervisor,
+            timer,
+            workload,
+            history,
+            past,
+            service,
+            client,
+            draws,
+            nodes,
+            others,
+            prepared,
+        }
+        .probe_all(&kinds)
+        .await?;
     }
+    supervisor.record_crashes()
 }
 
 impl Probes<'_, '_> {
@@ -178,10 +188,8 @@ impl Probes<'_, '_> {
     }
 
     fn has_final_reads(&self) -> bool {
-        let (workload, history) = (&self.workload, self.history);
-        !(workload.final_reads(&owned(&history.keys(workload.keyspace()))).is_empty()
-            && workload.final_transactions(history).is_empty()
-            && workload.start_drain(history).is_empty())
+        !reads_of(&*self.workload, self.history).is_empty()
+            || !self.workload.start_drain(self.history).is_empty()
     }
 
     /// Returns reads of data that should be there: first those that no node answered in the final
@@ -248,7 +256,7 @@ impl Probes<'_, '_> {
         if !self.past.has_faults() && !self.past.has_worked(request.kind()) {
             return self.try_each(nodes, request).await;
         }
-        let mut retries = self.run.retries();
+        let mut retries = self.timer.retries(self.supervisor);
         let mut last: Option<Refusal> = None;
         loop {
             // Between its errors, a broken function may not come up, or find nothing to change.
@@ -262,7 +270,7 @@ impl Probes<'_, '_> {
                 | (Outcome::Refused(it), _) => it,
                 (outcome, _) => return Ok(outcome),
             };
-            if !self.run.may_retry(&mut retries, &refusal.describe()).await? {
+            if !retries.may_retry(self.supervisor, &refusal.describe()).await? {
                 return Ok(Outcome::Refused(refusal));
             }
             last = Some(refusal);
@@ -304,7 +312,12 @@ impl Probes<'_, '_> {
     /// Records the violation that `must-recover` reports.
     fn record_outage(&self, kind: &OperationKind, refusal: &Refusal) -> Result<()> {
         let Refusal { node, key, error: Some(error) } = refusal else { return Ok(()) };
-        self.run.nemesis.unserved(node, &kind.to_string(), key, error)
+        self.run.recorder.note(&Unserved {
+            node: node.clone(),
+            operation: kind.to_string(),
+            key: key.clone(),
+            error: error.clone(),
+        })
     }
 
     fn record_result(
@@ -314,7 +327,7 @@ impl Probes<'_, '_> {
         served_by: Option<String>,
     ) -> Result<()> {
         let keyspace = self.past.keyspace.clone();
-        self.run.nemesis.event("probe", &ProbeResult { keyspace, operation, error, served_by })
+        self.run.recorder.note(&Probe { keyspace, operation, error, served_by })
     }
 }
 

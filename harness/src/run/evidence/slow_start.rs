@@ -10,29 +10,50 @@ use itertools::Itertools as _;
 use workloads::{Completion, Invocation, OperationKind, Workload};
 
 use super::draws::Draws;
+use super::probe_client::ProbeClient;
 use super::service_probe::repeatable;
 use super::workload_history::WorkloadHistory;
 use crate::plan::targets::Capability;
+use crate::run::context::RunContext;
 use crate::run::final_phase::needs_all_replicas;
 use crate::run::local_reads::NOT_SUPPORTED;
+use crate::run::owned;
+use crate::run::recovery_timer::RecoveryTimer;
 use crate::run::seat::Node;
-use crate::run::{Conductor, owned};
+use crate::run::supervisor::Supervisor;
+use crate::run::worker::SharedGenerator;
 
 /// The beginnings of errors that no wait changes: the node has no copy of the key, or the subprocess
 /// client does not support the operation.
 const PERMANENT: [&str; 2] = ["NOTREPLICA", NOT_SUPPORTED];
 
-impl Conductor<'_> {
-    /// Waits until the nodes that the final reads need answer them, for at most `timeouts.recovery`.
-    pub(in crate::run) async fn await_answers(&mut self) -> Result<()> {
-        if self.plan.faults.is_empty() || !self.plan.suite.expects_recovery() {
-            return Ok(());
-        }
-        self.nemesis.replace_corrupted_disks(&mut self.cluster).await?;
-        let history = self.history()?;
-        for (index, workload) in self.clients.workloads.clone().into_iter().enumerate() {
+/// Waits until the nodes that the final reads need answer them, for at most `timeouts.recovery`.
+pub(in crate::run) async fn await_answers(
+    supervisor: &mut Supervisor<'_>,
+    timer: &mut RecoveryTimer,
+    generators: &[SharedGenerator],
+) -> Result<()> {
+    let run = supervisor.run;
+    if run.plan.faults.is_empty() || !run.plan.suite.expects_recovery() {
+        return Ok(());
+    }
+    SlowStart { run, supervisor, timer, generators }.await_workloads().await
+}
+
+struct SlowStart<'a, 'r> {
+    run: RunContext<'r>,
+    supervisor: &'a mut Supervisor<'r>,
+    timer: &'a mut RecoveryTimer,
+    generators: &'a [SharedGenerator],
+}
+
+impl SlowStart<'_, '_> {
+    async fn await_workloads(&mut self) -> Result<()> {
+        self.supervisor.replace_corrupted_disks().await?;
+        let history = self.run.recorder.history()?;
+        for (index, workload) in self.run.clients.workloads.clone().into_iter().enumerate() {
             let past = WorkloadHistory::new(&*workload, &history);
-            let (driver, is_script) = (OperationKind::Driver, !self.plan.script.is_empty());
+            let (driver, is_script) = (OperationKind::Driver, !self.run.plan.script.is_empty());
             let is_drained = !workload.start_drain(&history).is_empty();
             if !is_script
                 && past.kinds().contains(&driver)
@@ -51,12 +72,17 @@ impl Conductor<'_> {
 
     /// Sends further operations of the workload with this index, until one succeeds.
     async fn await_success(&mut self, index: usize, kind: &OperationKind) -> Result<()> {
-        let mut draws = Draws::new(self.plan, index, Some(self.generators[index].clone()));
-        let mut client = self.probe_client(self.clients.connector(&*self.clients.workloads[index]));
+        let mut draws = Draws::new(self.run.plan, index, Some(self.generators[index].clone()));
+        let mut client = ProbeClient::new(
+            self.run,
+            self.timer,
+            self.run.clients.connector(&*self.run.clients.workloads[index]),
+        );
         client.is_recording = true;
-        let (placed, others) = self.members_by_placement(&self.plan.suite.workloads[index]);
-        let has_leader = self.plan.suite.cluster.supports(Capability::Leader);
-        let mut retries = self.retries();
+        let (placed, others) =
+            self.supervisor.members_by_placement(&self.run.plan.suite.workloads[index]);
+        let has_leader = self.run.plan.suite.cluster.supports(Capability::Leader);
+        let mut retries = self.timer.retries(self.supervisor);
         for node @ (name, _) in placed.iter().chain(others.iter().filter(|_| has_leader)).cycle() {
             let Some(invocation) = draws.next_of(kind) else { break };
             let completion = client.send(node, &invocation).await?;
@@ -65,11 +91,13 @@ impl Conductor<'_> {
             let is_decided =
                 matches!((&completion, kind), (Completion::Fail(_), OperationKind::Driver));
             let (Completion::Fail(error) | Completion::Info(error)) = completion else { break };
-            if is_decided || !self.may_retry(&mut retries, &format!("{name}: {error}")).await? {
+            if is_decided
+                || !retries.may_retry(self.supervisor, &format!("{name}: {error}")).await?
+            {
                 break;
             }
         }
-        self.slowest_answer = self.slowest_answer.max(client.latency);
+        self.timer.observe_answer(client.latency);
         Ok(())
     }
 
@@ -83,22 +111,25 @@ impl Conductor<'_> {
         let mut reads = workload.final_reads(&owned(&history.keys(workload.keyspace())));
         reads.truncate(1);
         if needs_all_replicas(workload) && reads.iter().any(|it| it.f == Function::ReadReplica) {
-            let (answering, silent): (Vec<_>, Vec<_>) =
-                self.members().into_iter().partition(|(name, _)| serving.contains(&**name));
-            if !silent.is_empty() && !self.clients.driver.is_direct() {
+            let (answering, silent): (Vec<_>, Vec<_>) = self
+                .supervisor
+                .members()
+                .into_iter()
+                .partition(|(name, _)| serving.contains(&**name));
+            if !silent.is_empty() && !self.run.clients.driver.is_direct() {
                 // This shows whether the client has local reads. Without them, one node is enough.
                 self.await_any_answer(workload, &[answering, silent.clone()].concat(), &reads)
                     .await?;
             }
             for node in silent {
-                if !self.clients.lacks_local_reads(workload) {
+                if !self.run.clients.lacks_local_reads(workload) {
                     self.await_any_answer(workload, &[node], &reads).await?;
                 }
             }
         } else if serving.is_empty() {
             reads.extend(workload.final_transactions(history).into_iter().take(1));
             reads.extend(past.successes().find_map(|it| repeatable(workload, it.operation)));
-            self.await_any_answer(workload, &self.members(), &reads).await?;
+            self.await_any_answer(workload, &self.supervisor.members(), &reads).await?;
         }
         Ok(())
     }
@@ -110,28 +141,30 @@ impl Conductor<'_> {
         nodes: &[Node],
         reads: &[Invocation],
     ) -> Result<()> {
-        let mut client = self.probe_client(self.clients.final_connector(workload));
-        let mut retries = self.retries();
+        let mut client =
+            ProbeClient::new(self.run, self.timer, self.run.clients.final_connector(workload));
+        let mut retries = self.timer.retries(self.supervisor);
         loop {
             let mut last_error = None;
             for (node @ (name, _), read) in nodes.iter().cartesian_product(reads) {
                 let (Completion::Fail(error) | Completion::Info(error)) =
                     client.send(node, read).await?
                 else {
-                    self.slowest_answer = self.slowest_answer.max(client.latency);
+                    self.timer.observe_answer(client.latency);
                     return Ok(());
                 };
-                if self.cluster.is_running(name)
+                if self.supervisor.cluster.is_running(name)
                     && !PERMANENT.iter().any(|it| error.starts_with(it))
                 {
                     last_error = Some(format!("{name}: {error}"));
                 }
             }
             // A node that joins or leaves answers only when its change is carried on.
-            let Some(error) = last_error.filter(|_| !self.nemesis.has_late_change()) else {
+            let Some(error) = last_error.filter(|_| !self.supervisor.nemesis.has_late_change())
+            else {
                 return Ok(());
             };
-            if !self.may_retry(&mut retries, &error).await? {
+            if !retries.may_retry(self.supervisor, &error).await? {
                 return Ok(());
             }
         }

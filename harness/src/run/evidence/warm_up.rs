@@ -13,7 +13,7 @@ use super::workload_history::{
     Attempt, WorkloadHistory, is_in, is_test_command, required_before_faults,
 };
 use crate::plan::Plan;
-use crate::run::Conductor;
+use crate::run::context::RunContext;
 use crate::run::recorder::{Observer, Recorder};
 
 /// Watches a run's events for the operations that must precede the faults.
@@ -82,24 +82,22 @@ impl Pending {
     }
 }
 
-impl Conductor<'_> {
-    /// Lists a workload as not checked if the plan kept its timing, and the first fault found no data.
-    pub(in crate::run) fn record_early_faults(
-        &self,
-        workload: &dyn Workload,
-        history: &History,
-    ) -> Result<()> {
-        if self.plan.awaits_updates() || self.plan.faults.is_empty() {
-            return Ok(());
-        }
-        let past = WorkloadHistory::new(workload, history);
-        let required = required_before_faults(&past.kinds());
-        if required.iter().all(|kind| past.before_faults(kind).any(Attempt::succeeded)) {
-            return Ok(());
-        }
-        self.nemesis.not_checked(&format!(
-            "{}: whether the first fault loses data, because it came before any acknowledged update",
-            past.keyspace
-        ))
+/// Lists a workload as not checked if the plan kept its timing, and the first fault found no data.
+pub(in crate::run) fn record_early_faults(
+    run: RunContext<'_>,
+    workload: &dyn Workload,
+    history: &History,
+) -> Result<()> {
+    if run.plan.awaits_updates() || run.plan.faults.is_empty() {
+        return Ok(());
     }
+    let past = WorkloadHistory::new(workload, history);
+    let required = required_before_faults(&past.kinds());
+    if required.iter().all(|kind| past.before_faults(kind).any(Attempt::succeeded)) {
+        return Ok(());
+    }
+    run.recorder.not_checked(&format!(
+        "{}: whether the first fault loses data, because it came before any acknowledged update",
+        past.keyspace
+    ))
 }

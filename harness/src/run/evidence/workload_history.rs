@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use checker::notes::{Probe, Quiesce};
 use checker::{History, Operation};
-use serde::{Deserialize, Serialize};
 use workloads::{OperationKind, Workload};
 
 /// Fewer failures in a row may be chance.
@@ -13,7 +13,7 @@ const PARTIAL_OUTAGE_MIN: usize = 3;
 /// The part of a history that one workload has made.
 pub(in crate::run) struct WorkloadHistory<'h> {
     pub(super) keyspace: String,
-    pub(super) probes: Vec<ProbeResult>,
+    pub(super) probes: Vec<Probe>,
     history: &'h History,
     attempts: Vec<Attempt<'h>>,
     /// From the begin of the first fault to the end of the last, in nanoseconds.
@@ -24,20 +24,6 @@ pub(in crate::run) struct WorkloadHistory<'h> {
 pub(super) struct Attempt<'h> {
     pub(super) operation: &'h Operation,
     pub(super) kind: OperationKind,
-}
-
-/// How the final probe of one kind of operation ended: the nemesis event `probe`.
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct ProbeResult {
-    pub(super) keyspace: String,
-    /// `read`, `update`, `read of KEY`, and so on.
-    pub(super) operation: String,
-    /// The last error and its node, if the probe never succeeded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) error: Option<String>,
-    /// After an error: a node outside the workload's placement that did serve.
-    #[serde(default, rename = "served by", skip_serializing_if = "Option::is_none")]
-    pub(super) served_by: Option<String>,
 }
 
 impl Attempt<'_> {
@@ -67,9 +53,7 @@ impl<'h> WorkloadHistory<'h> {
             })
         };
         let attempts = history.operations().iter().filter_map(attempt).collect();
-        let probes = history.notes("probe").map(|note| serde_json::json!(note));
-        let probes = probes.filter_map(|note| ProbeResult::deserialize(note).ok());
-        let probes = probes.filter(|it| it.keyspace == keyspace).collect();
+        let probes = history.notes_of::<Probe>().filter(|it| it.keyspace == keyspace).collect();
         let injected = history.faults().into_iter().filter_map(|fault| {
             Some(fault.asked.unwrap_or(fault.begin?)..fault.end.unwrap_or(u64::MAX))
         });
@@ -83,7 +67,7 @@ impl<'h> WorkloadHistory<'h> {
 
     /// Whether the run got as far as its final reads.
     pub(super) fn is_complete(&self) -> bool {
-        self.history.notes("quiesce").next().is_some()
+        self.history.has_note::<Quiesce>()
     }
 
     /// Returns the kinds that the workload's generator has produced. A setup does not count.

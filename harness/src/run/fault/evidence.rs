@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::Note;
+use checker::{FaultWindow, Note};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -21,6 +21,9 @@ pub struct Evidence {
 }
 
 impl Evidence {
+    /// The name of the measurement which says what a node did on corrupted files.
+    pub(crate) const ON_CORRUPTED_DISK: &str = "on the damaged disk";
+
     /// Returns a measurement that proves that the fault took effect.
     pub fn effect(name: &str, value: impl Into<Value>) -> Evidence {
         Evidence { is_effective: true, ..Evidence::default() }.with(name, value)
@@ -52,7 +55,8 @@ impl Evidence {
 
     /// Adds a sentence to the report's list of what was not checked.
     pub(crate) fn note_unchecked(&mut self, sentence: &str) {
-        let list = self.notes.entry("not checked".to_owned()).or_insert_with(|| json!([]));
+        let list =
+            self.notes.entry(FaultWindow::NOT_CHECKED.to_owned()).or_insert_with(|| json!([]));
         if let Some(list) = list.as_array_mut().filter(|list| !list.contains(&json!(sentence))) {
             list.push(json!(sentence));
         }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, bail};
-use checker::Note;
+use checker::notes::Wan;
 use sandbox::network::fabric::Carried;
 use serde_json::json;
 
@@ -35,10 +35,9 @@ pub(crate) fn measure_links(
 /// Returns what links between data centres have carried since the start of the cluster.
 ///
 /// *Errors*: if they were certainly better than the suite demands.
-pub(crate) fn measure_wan(wan: &Impaired, carried: &Carriage) -> Result<Note> {
+pub(crate) fn measure_wan(wan: &Impaired, carried: &Carriage) -> Result<Wan> {
     let sum = carried_by(&wan.links, &Carriage::new(), carried);
-    let note: Note =
-        describe(&sum).into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect();
+    let note = Wan(describe(&sum).into_iter().map(|(name, it)| (name.to_owned(), it)).collect());
     if lacks(&wan.how, &sum) {
         bail!(
             "links between data centres did not show the impairment {}: {}",

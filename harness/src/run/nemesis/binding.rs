@@ -6,7 +6,7 @@ use anyhow::{Context, Result, anyhow};
 use checker::Kind;
 
 use super::Nemesis;
-use super::notes::describe;
+use super::recording::describe;
 use crate::cluster::Cluster;
 use crate::cluster::leadership::LeaderQuery;
 use crate::plan::fault::selector::Bindings;
@@ -115,7 +115,7 @@ impl Nemesis {
             if index > 0 {
                 bound.fault = self.next_fault_number(cluster);
                 self.companions.entry(fault.fault).or_default().push(bound.fault);
-                self.record(Kind::Invoke, "begin", describe(&bound))?;
+                self.record_begin(Kind::Invoke, describe(&bound))?;
             }
             self.inject(cluster, &bound).await?;
         }

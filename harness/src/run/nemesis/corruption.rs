@@ -6,6 +6,7 @@ use super::Nemesis;
 use crate::cluster::Cluster;
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::Tag;
+use crate::run::fault::Evidence;
 
 impl Nemesis {
     /// Restarts each node that has exited on a corrupted file with an empty directory, unless a fault holds it.
@@ -34,8 +35,8 @@ impl Nemesis {
                 .values_mut()
                 .find(|it| it.fault.act.has(Tag::KeepsCorruption) && it.started.contains(&node))
             {
-                Some(state) => state.evidence.note("on the damaged disk", outcome),
-                None => self.not_checked(&format!(
+                Some(state) => state.evidence.note(Evidence::ON_CORRUPTED_DISK, outcome),
+                None => self.recorder.not_checked(&format!(
                     "whether an earlier file corruption is why {node} {outcome}"
                 ))?,
             }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use checker::notes::Phase;
 use results::bench::Step;
 use results::{Counts, FunctionSummary, Percentile, Summary, WorkloadSummary};
 
@@ -120,7 +121,7 @@ fn percentiles(function: &FunctionSummary) -> Vec<(Quantity, u64)> {
 /// Returns how long clients worked: from the first phase until the replicas were left to agree.
 fn working_seconds(summary: &Summary) -> f64 {
     let begin = summary.phases.first().map_or(0, |phase| phase.begin_ms);
-    let quiesce = summary.phases.iter().find(|phase| phase.name == "quiesce");
+    let quiesce = summary.phases.iter().find(|phase| phase.name == Phase::QUIESCE);
     let end = quiesce.map_or(summary.duration_ms, |phase| phase.begin_ms);
     end.saturating_sub(begin).max(1) as f64 / 1e3
 }

@@ -7,4 +7,5 @@ pub(crate) mod live;
 mod recording;
 pub(crate) mod server;
 mod session;
+mod symptom;
 mod verification;

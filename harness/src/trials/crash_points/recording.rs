@@ -1,28 +1,22 @@
 //! Records a single server: its first start, the workload, two restarts and a clean shutdown.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use checker::{Budget, Event, Kind};
+use checker::History;
 use crash::{ACKNOWLEDGED, Recorded, Steps};
 use sandbox::disk::MountedDisk;
 use sandbox::disk::recording::RecorderOptions;
-use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
-use workloads::{Datatype, OperationKind};
 
 use super::server::{NODE, Server, write_events};
-use crate::cluster::tasks::JoinSet;
 use crate::plan::fault::FaultSpec;
 use crate::run::clock::Clock;
-use crate::run::judge::read_history;
-use crate::run::pacing::Pacing;
+use crate::run::evidence::crash_state::{checks_durability, first_acknowledgement};
 use crate::run::recorder::{Recorder, Tally};
-use crate::run::seat::Seat;
-use crate::run::worker::Worker;
-use crate::run::workers::new_generator;
+use crate::run::workers::Workers;
 use crate::targets::templates::Templates;
 
 impl Server {
@@ -38,6 +32,7 @@ impl Server {
             first: self.mounted()?.mark()?,
             can_crash_recovery: true,
             is_repeatable: true,
+            checks_durability: self.session.loads.iter().any(|it| checks_durability(&*it.workload)),
             ..Recorded::default()
         };
         self.cluster.launch().await?;
@@ -47,20 +42,19 @@ impl Server {
             facts.first = self.mounted()?.mark()?;
         }
         self.set_up_workloads().await?;
+        let setup = self.session.events.len();
         facts.ready = self.mounted()?.mark()?;
         self.run_workload(&recorder, &mut facts).await?;
         // A server may exit when an fsync fails.
-        let crash = self
-            .require_no_crash()
-            .err()
-            .filter(|_| !has_fault)
-            .map(anyhow::Error::downcast)
-            .transpose()?;
+        if !has_fault {
+            self.record_crash()?;
+        }
         self.cluster.disk(NODE)?.survey_files()?;
         self.kill().await?;
         (facts.restart, self.position) = (self.mounted()?.mark()?, self.session.events.len());
-        facts.after_restart = self.verify(&Steps::All).await?.or(crash);
-        self.note_evidence(&mut facts)?;
+        facts.after_restart = self.verify(&Steps::All).await?;
+        self.require_update(setup, &mut facts)?;
+        self.require_data_on_disk(&mut facts)?;
         self.session.disconnect();
         self.cluster.node(NODE)?.terminate().await?;
         facts.last = facts.finish(self.mounted()?)?;
@@ -85,12 +79,12 @@ impl Server {
 
     /// Runs the clients for the warm-up, and then for the window or during the fault's command.
     async fn run_workload(&mut self, recorder: &Recorder, facts: &mut Recorded) -> Result<()> {
-        let (plan, (stop, stopped), start) =
-            (Arc::clone(&self.plan), watch::channel(false), Instant::now());
+        let plan = Arc::clone(&self.plan);
         let Some(FaultSpec::CrashPoint(spec)) = plan.suite.faults.first() else {
             anyhow::bail!("the plan has no `crash-point`")
         };
-        let mut workers = self.start_workers(recorder, &stopped);
+        let workers = Workers::start_closed_loop(&plan, &self.session.clients, recorder).await;
+        let start = Instant::now();
         while recorder.tally().ok == 0
             && start.elapsed() < plan.suite.timeouts.startup()
             && self.cluster.is_running(NODE)
@@ -112,73 +106,19 @@ impl Server {
                 "file operations long after the command's exit, such as background work".to_owned(),
             );
         }
-        stop.send_replace(true);
-        while let Some(result) = workers.join_next().await {
-            result.context("a worker panicked")??;
-        }
-        recorder.flush()?;
-        let events =
-            [&self.session.events, read_history(&self.directory.history())?.events()].concat();
+        workers.finish().await?;
+        let events = [&self.session.events, recorder.history()?.events()].concat();
         self.session.resume(&events);
         Ok(())
     }
 
-    fn start_workers(
-        &self,
-        recorder: &Recorder,
-        stop: &watch::Receiver<bool>,
-    ) -> JoinSet<Result<()>> {
-        let (plan, workers, mut running) =
-            (&*self.plan, self.plan.clients.len() as u32, JoinSet::default());
-        for (index, (load, options)) in
-            self.session.loads.iter().zip(&plan.suite.workloads).enumerate()
-        {
-            let generator = Arc::new(Mutex::new(new_generator(plan, index, &*load.workload)));
-            for number in (0..workers).filter(|it| plan.clients[*it as usize].workload == index) {
-                let seat = Seat::new(
-                    vec![(NODE.to_owned(), self.session.address)],
-                    0,
-                    Arc::clone(&load.connector),
-                    options.timeout,
-                );
-                let pacing = Pacing::paced(
-                    options.rate.as_ref(),
-                    f64::from(options.clients).recip(),
-                    Instant::now(),
-                    (number, workers),
-                );
-                let (generator, recorder, stop) =
-                    (Arc::clone(&generator), recorder.clone(), stop.clone());
-                running.spawn(
-                    Worker { number, workers, seat, generator, recorder, pacing, stop }.run(),
-                );
-            }
-        }
-        running
-    }
-
-    /// Notes whether there was something to lose, and whether it was on the recorded disk.
-    fn note_evidence(&mut self, facts: &mut Recorded) -> Result<()> {
-        // An empty bank is as consistent as a used one.
-        facts.checks_durability = self.session.loads.iter().any(|load| {
-            load.workload.datatype() != Datatype::Transactional
-                || load
-                    .workload
-                    .checkers(1, &Budget::default())
-                    .iter()
-                    .any(|it| it.awaited_data().is_some())
-        });
+    /// Makes the test unknown unless the workload had an update acknowledged after the `setup` events.
+    fn require_update(&self, setup: usize, facts: &mut Recorded) -> Result<()> {
         let events = &self.session.events;
-        let is_update = |event: &Event| {
-            let load = self
-                .session
-                .worker_of(event)
-                .map(|it| &self.session.loads[self.plan.clients[it].workload]);
-            let kind = load
-                .and_then(|it| it.workload.classify(&event.f, event.key.as_deref()?, &event.value));
-            event.kind == Kind::Ok && kind == Some(OperationKind::Update)
-        };
-        let first = events.iter().position(is_update).unwrap_or(events.len());
+        let history = History::from_events(events.iter().cloned())?;
+        let loads = self.session.loads.iter();
+        let firsts = loads.filter_map(|it| first_acknowledgement(&*it.workload, &history, setup));
+        let first = firsts.min().unwrap_or(events.len());
         facts.first_acknowledgement = first as u64 + 1;
         if first >= self.position {
             let error =
@@ -186,6 +126,11 @@ impl Server {
             facts.unknown =
                 Some(format!("no update succeeded, so there was nothing to lose ({error})"));
         }
+        Ok(())
+    }
+
+    /// Makes the test unknown if the server keeps data outside the recorded disk.
+    fn require_data_on_disk(&mut self, facts: &mut Recorded) -> Result<()> {
         let location = self.cluster.disk(NODE)?.locate_data()?;
         if let Some(file) = location.recovered_from.or(location.written_instead) {
             facts.unknown.get_or_insert(format!(

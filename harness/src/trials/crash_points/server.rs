@@ -69,10 +69,8 @@ pub(crate) fn open(plan: &str, home: &Path) -> Result<Box<dyn Subject>> {
     let without_faults = Plan { faults: Vec::new(), ..plan.clone() };
     let cluster = block_on(&runtime, Cluster::create(&without_faults, &directory))?;
     let (plan, (timeout, findings, position, recorded)) = (Arc::new(plan), Default::default());
-    let session = Session::new(
-        Arc::clone(&plan),
-        &Clients::new(&plan, cluster.addresses(), cluster.driver()),
-    );
+    let session =
+        Session::new(Arc::clone(&plan), Clients::new(&plan, cluster.addresses(), cluster.driver()));
     let server =
         Server { plan, cluster, session, directory, timeout, findings, position, recorded };
     Ok(Box::new(ServerSubject { server, runtime }))

@@ -3,13 +3,13 @@
 //! New updates must not repeat the values of earlier ones. So the generators are brought up to date by replaying the
 //! history, in which a generated operation has a process that is its worker modulo the number of workers.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use checker::{Event, Function, History, Kind, Note, Process, Value};
+use checker::notes::{Phase, RunNote};
+use checker::{Event, Function, History, Kind, Process};
 use workloads::{BrokenClient, Client, Completion, Connector, Generator, Invocation, Workload};
 
 use super::server::NODE;
@@ -23,20 +23,22 @@ const FIRST_OWN_PROCESS: u32 = 1 << 30;
 
 pub(super) struct Load {
     pub(super) workload: Arc<dyn Workload>,
-    pub(super) connector: Arc<dyn Connector>,
+    connector: Arc<dyn Connector>,
     generator: Box<dyn Generator>,
     client: Option<Box<dyn Client>>,
 }
 
 pub(super) struct Session {
     pub(super) loads: Vec<Load>,
-    pub(super) address: SocketAddr,
+    pub(super) clients: Clients,
     /// Only those of clients.
     pub(super) events: Vec<Event>,
     /// How many events it has added itself.
     pub(super) added: Arc<AtomicU64>,
-    /// The first event of the latest final reads.
-    pub(super) final_reads: usize,
+    /// The first event of the final reads, unless updates have followed them.
+    pub(super) final_reads: Option<usize>,
+    /// Each note, with the number of client events before it.
+    notes: Vec<(usize, Event)>,
     /// The timeout of new connections and their operations.
     pub(super) timeout: Duration,
     plan: Arc<Plan>,
@@ -44,23 +46,21 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn new(plan: Arc<Plan>, clients: &Clients) -> Session {
+    pub(super) fn new(plan: Arc<Plan>, clients: Clients) -> Session {
         let load = |(index, workload): (usize, &Arc<dyn Workload>)| Load {
             workload: Arc::clone(workload),
             connector: clients.connector(&**workload),
             generator: new_generator(&plan, index, &**workload),
             client: None,
         };
-        let (loads, address) =
-            (clients.workloads.iter().enumerate().map(load).collect(), clients.nodes[NODE]);
-        let (events, added, final_reads) = Default::default();
         Session {
-            loads,
-            address,
-            events,
-            added,
-            final_reads,
+            loads: clients.workloads.iter().enumerate().map(load).collect(),
+            events: Vec::new(),
+            added: Arc::default(),
+            final_reads: None,
+            notes: Vec::new(),
             timeout: clients.timeout,
+            clients,
             plan,
             last_event: Instant::now(),
         }
@@ -88,11 +88,21 @@ impl Session {
                 ..event.clone()
             });
         }
-        self.final_reads = self.events.len();
+        self.final_reads = None;
+        self.notes.clear();
+    }
+
+    pub(super) fn note(&mut self, note: &impl RunNote) {
+        self.add_note(note.to_event(0));
+    }
+
+    /// Adds the event of a note. It does not count as a position of the recording.
+    pub(super) fn add_note(&mut self, event: Event) {
+        self.notes.push((self.events.len(), event));
     }
 
     /// Returns the worker whose generator has made the operation of `event`.
-    pub(super) fn worker_of(&self, event: &Event) -> Option<usize> {
+    fn worker_of(&self, event: &Event) -> Option<usize> {
         match event.process {
             Process::Client(process @ ..FIRST_OWN_PROCESS) => {
                 Some(process as usize % self.plan.clients.len())
@@ -139,7 +149,7 @@ impl Session {
         let Load { client, connector, .. } = &mut self.loads[load];
         let connected = match client.take() {
             Some(client) => Ok(client),
-            None => connector.connect(self.address, self.timeout).await,
+            None => connector.connect(self.clients.nodes[NODE], self.timeout).await,
         };
         let completion = match connected {
             Ok(mut connected) => {
@@ -160,27 +170,18 @@ impl Session {
 
     /// Returns the history as that of a run which ends with the latest final reads.
     pub(super) fn history(&self) -> Result<History> {
-        let phase = |name: &str, time| {
-            let value = Value::Note(Note::from([("phase".to_owned(), name.into())]));
-            let note = invoked(
-                0,
-                "",
-                &Invocation { f: Function::named("phase"), key: String::new(), value },
-            );
-            Event {
-                time,
-                process: Process::Nemesis,
-                kind: Kind::Info,
-                key: None,
-                node: None,
-                ..note
-            }
-        };
-        let (earlier, last) = self.events.split_at(self.final_reads);
-        let mut events = vec![phase("faults", 0)];
-        events.extend(earlier.iter().filter(|it| it.f != Function::ReadReplica).cloned());
-        events.push(phase("final reads", last.first().or(earlier.last()).map_or(0, |it| it.time)));
-        events.extend_from_slice(last);
+        let phase = |name: &str| Phase { name: name.to_owned() }.to_event(0);
+        let mut events = vec![phase(Phase::FAULTS)];
+        for index in 0..=self.events.len() {
+            let next = self.events.get(index);
+            let time = next.or(self.events.last()).map_or(0, |it| it.time);
+            let notes = self.notes.iter().filter(|(at, _)| *at == index).map(|(_, it)| it.clone());
+            let final_phase = (self.final_reads == Some(index)).then(|| phase(Phase::FINAL_READS));
+            events.extend(notes.chain(final_phase).map(|note| Event { time, ..note }));
+            // Checkers take every replica read for a final one.
+            let is_final = self.final_reads.is_some_and(|first| index >= first);
+            events.extend(next.filter(|it| is_final || it.f != Function::ReadReplica).cloned());
+        }
         Ok(History::from_events(events)?)
     }
 }

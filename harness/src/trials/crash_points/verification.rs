@@ -1,18 +1,25 @@
 //! Checks a server after a crash: start, read, write, restart and read again.
 //!
-//! A step ends the check by returning a [`Symptom`] as its error. Any other error is one of the harness.
+//! The steps only add operations and notes to the history. As for a run, [`judge`] derives the findings from
+//! that and the plan, so a saved state gets the same verdict from its files.
 
 use std::time::{Duration, Instant};
 
-use anyhow::Result;
-use checker::{Anomaly, Budget, Finding, Function, Value, Verdict};
+use anyhow::{Result, bail};
+use checker::notes::{Assertions, Crash, CrashRecovery, CrashState, RunNote as _};
+use checker::{Budget, Function, History, Value, Verdict};
 use crash::{Outcome, Steps, Symptom, SymptomKind};
+use itertools::Itertools as _;
 use results::printable::one_line;
 use workloads::{Completion, Invocation, OperationKind};
 
 use super::server::{NODE, Server, write_events};
-use crate::plan::seed::Seed;
-use crate::plan::targets::fatal_patterns;
+use super::symptom::{self, ALSO, SUMMARY_CHARS};
+use crate::run::drain::Drain;
+use crate::run::final_reads::reads_of;
+use crate::run::log_patterns::search_logs;
+use crate::run::workers::setup_operations;
+use crate::run::{assertions, judge};
 
 /// The updates of each workload after a recovery.
 const UPDATES: usize = 2;
@@ -20,14 +27,25 @@ const UPDATES: usize = 2;
 const DRAWS_MAX: usize = 1_000;
 const LOG_LINES: usize = 20;
 
-fn failure(kind: SymptomKind, summary: &str) -> anyhow::Error {
-    Symptom { kind, summary: one_line(summary, 600), detail: String::new() }.into()
+/// Ends a check early. Any other error is one of the harness.
+#[derive(Debug, thiserror::Error)]
+enum Stop {
+    #[error("{0}")]
+    Failed(String),
+    /// A longer timeout might have let the server pass.
+    #[error("{0}")]
+    TimedOut(String),
+    #[error("the data is wrong")]
+    WrongData,
+    /// A longer timeout might have let the server redeliver.
+    #[error("data is still missing")]
+    MissingData,
 }
 
 impl Server {
     /// Carries out `steps` on a stopped server, which may be running afterwards.
     pub(super) async fn verify(&mut self, steps: &Steps) -> Result<Outcome> {
-        self.findings.clear();
+        self.session.note(&CrashState { corrupted: matches!(steps, Steps::ReadCorrupted) });
         let longest = self
             .plan
             .suite
@@ -42,25 +60,57 @@ impl Server {
             }
             (result, _) => (result, ""),
         };
-        let Err(error) = result else { return Ok(None) };
-        let mut symptom: Symptom = error.downcast()?;
-        symptom.summary.insert_str(0, prefix);
-        let has_wrong_data = self.findings.iter().any(|it| it.verdict == Verdict::Invalid);
-        if has_wrong_data || symptom.kind == SymptomKind::Undecided {
-            return Ok(Some(symptom));
+        let stop = result.err().map(anyhow::Error::downcast).transpose()?;
+        let outcome = self.conclude(stop.as_ref(), prefix)?;
+        // Without its updates, a check need not give each checker enough to decide.
+        Ok(outcome.filter(|it| it.kind != SymptomKind::Undecided || matches!(steps, Steps::All)))
+    }
+
+    /// Records how the check has ended, and returns what the history then shows.
+    fn conclude(&mut self, stop: Option<&Stop>, prefix: &str) -> Result<Outcome> {
+        match stop {
+            None => self.session.note(&CrashRecovery { error: None }),
+            Some(Stop::WrongData | Stop::MissingData) => {}
+            Some(Stop::Failed(why) | Stop::TimedOut(why)) => {
+                let error = Some(prefix.to_owned() + &one_line(why, SUMMARY_CHARS));
+                self.session.note(&CrashRecovery { error });
+            }
         }
-        if matches!(steps, Steps::ReadCorrupted) {
-            symptom.kind = SymptomKind::Detected;
+        let history = self.update_findings()?;
+        let prefixed = |it: Symptom| Symptom { summary: prefix.to_owned() + &it.summary, ..it };
+        let has_timed_out = matches!(stop, Some(Stop::TimedOut(_)));
+        let failure = symptom::server_failure(&history, &self.findings);
+        if let Some(mut wrong) = symptom::wrong_data(&self.findings) {
+            if matches!(stop, Some(Stop::MissingData)) {
+                wrong.kind = SymptomKind::Timeout;
+            }
+            // The search does not confirm a shortened timeout beside wrong data.
+            if let Some(also) =
+                failure.filter(|it| it.kind == SymptomKind::Violation && !has_timed_out)
+            {
+                wrong.summary.extend([ALSO, &also.summary]);
+            }
+            return Ok(Some(prefixed(wrong)));
         }
-        let log = self.log_text();
-        symptom.detail = itertools::join(
-            log.lines()
-                .skip(log.lines().count().saturating_sub(LOG_LINES))
-                .map(|it| one_line(it, 400)),
-            "\n",
-        );
-        self.findings = vec![outage(&symptom.summary)];
-        Ok(Some(symptom))
+        let Some(mut failure) = failure else {
+            return Ok(symptom::undecided(&self.findings).map(prefixed));
+        };
+        if has_timed_out && failure.kind == SymptomKind::Violation {
+            failure.kind = SymptomKind::Timeout;
+        }
+        Ok(Some(Symptom { detail: self.log_tail(), ..failure }))
+    }
+
+    /// Checks the history so far, and returns it.
+    fn update_findings(&mut self) -> Result<History> {
+        let history = self.session.history()?;
+        let file = self.directory.path().join("checked.jsonl");
+        if !judge::commands(&self.plan).is_empty() {
+            write_events(&file, history.events())?;
+        }
+        self.findings =
+            judge::check_with_commands(&self.plan, None, &history, &file, &Budget::default());
+        Ok(history)
     }
 
     async fn first_start(&mut self, steps: &Steps) -> Result<()> {
@@ -72,6 +122,12 @@ impl Server {
         }
         self.read_all(steps).await?;
         if matches!(steps, Steps::All) {
+            // An update could overwrite the trace of a lost write.
+            self.update_findings()?;
+            if symptom::wrong_data(&self.findings).is_some() {
+                bail!(Stop::WrongData);
+            }
+            self.session.final_reads = None;
             for load in 0..self.session.loads.len() {
                 self.update(load).await?;
             }
@@ -84,11 +140,7 @@ impl Server {
         self.start().await?;
         self.read_all(&Steps::All).await?;
         self.require_no_crash()?;
-        self.require_no_failed_assertion()?;
-        let undecided = self.findings.iter().find(|it| it.verdict == Verdict::Unknown);
-        undecided.map_or(Ok(()), |it| {
-            Err(failure(SymptomKind::Undecided, &format!("{}: {}", it.checker, it.summary)))
-        })
+        self.require_no_failed_assertion()
     }
 
     pub(super) async fn kill(&mut self) -> Result<()> {
@@ -101,53 +153,51 @@ impl Server {
         let Some(why) = self.cluster.start_and_wait(NODE, self.timeout).await? else {
             return Ok(());
         };
-        let kind = if self.cluster.is_running(NODE) {
-            SymptomKind::Timeout
-        } else {
-            SymptomKind::Violation
-        };
-        Err(failure(kind, &format!("the server did not start: {why}")))
+        let why = format!("the server did not start: {why}");
+        bail!(if self.cluster.is_running(NODE) { Stop::TimedOut(why) } else { Stop::Failed(why) })
     }
 
-    pub(super) fn require_no_crash(&mut self) -> Result<()> {
-        let Some(crash) = self.cluster.crashes()?.pop() else { return Ok(()) };
-        Err(failure(
-            SymptomKind::Violation,
-            &format!("the server {}: {}", crash.status, crash.end_of_log),
-        ))
-    }
-
-    fn log_text(&self) -> String {
-        String::from_utf8_lossy(&std::fs::read(self.log()).unwrap_or_default()).into_owned()
-    }
-
-    fn require_no_failed_assertion(&mut self) -> Result<()> {
-        let (patterns, log) =
-            (fatal_patterns(&self.cluster.node(NODE)?.launch.fail_on_log)?, self.log_text());
-        if let Some(line) = log.lines().find(|line| patterns.iter().any(|it| it.is_match(line))) {
-            return Err(failure(
-                SymptomKind::Violation,
-                &format!("the log matches `fail-on-log`: {line}"),
-            ));
+    /// Records an exit of the server during the workload.
+    pub(super) fn record_crash(&mut self) -> Result<()> {
+        for crash in &self.cluster.crashes()? {
+            self.session.note(&Crash::from(crash));
         }
-        let assertions = self.cluster.local_assertions().remove(NODE).unwrap_or_default();
-        let failed = assertions.iter().find(|(_, it)| it.violation.is_some());
-        failed.map_or(Ok(()), |(message, _)| {
-            Err(failure(SymptomKind::Violation, &format!("an assertion failed: {message}")))
-        })
+        Ok(())
+    }
+
+    fn require_no_crash(&mut self) -> Result<()> {
+        let Some(crash) = self.cluster.crashes()?.pop() else { return Ok(()) };
+        bail!(Stop::Failed(symptom::describe_crash(&Crash::from(&crash))))
+    }
+
+    fn log_tail(&self) -> String {
+        let log = std::fs::read(self.log()).unwrap_or_default();
+        String::from_utf8_lossy(&log).lines().tail(LOG_LINES).map(|it| one_line(it, 400)).join("\n")
+    }
+
+    /// Records the matches of `fail-on-log` and the server's own assertions.
+    fn require_no_failed_assertion(&mut self) -> Result<()> {
+        let mut failures = Vec::new();
+        search_logs(&self.cluster, &self.directory, &mut |event| {
+            failures
+                .extend(Assertions::from_event(&event).unwrap_or_default().failed.into_values());
+            self.session.add_note(event);
+            Ok(())
+        })?;
+        for (node, reported) in self.cluster.local_assertions() {
+            let note = assertions::note(&node, &reported);
+            failures.extend(note.failed.keys().map(|it| format!("an assertion failed: {it}")));
+            self.session.note(&note);
+        }
+        if failures.is_empty() { Ok(()) } else { bail!(Stop::Failed(failures.join(ALSO))) }
     }
 
     fn setup_operations(&self) -> Vec<(usize, Invocation)> {
-        let mut operations = Vec::new();
-        for (index, load) in self.session.loads.iter().enumerate() {
-            operations.extend(
-                load.workload
-                    .choose_first(Seed(self.plan.seed).stream("first"))
-                    .into_iter()
-                    .map(|it| (index, it)),
-            );
-        }
-        operations
+        let loads = self.session.loads.iter().enumerate();
+        let operations = loads.flat_map(|(index, load)| {
+            setup_operations(&self.plan, &*load.workload).into_iter().map(move |it| (index, it))
+        });
+        operations.collect()
     }
 
     pub(super) async fn set_up_workloads(&mut self) -> Result<()> {
@@ -157,11 +207,11 @@ impl Server {
         Ok(())
     }
 
-    /// Pauses before another attempt, or fails with `summary` if the server has had its time since `start`.
-    async fn retry(&mut self, start: Instant, summary: &str) -> Result<()> {
+    /// Pauses before another attempt, or fails with `stop` if the server has had its time since `start`.
+    async fn retry(&mut self, start: Instant, stop: Stop) -> Result<()> {
         self.require_no_crash()?;
         if start.elapsed() > self.timeout.unwrap_or(self.plan.suite.recovery_timeout()) {
-            return Err(failure(SymptomKind::Timeout, summary));
+            bail!(stop);
         }
         tokio::time::sleep(
             (start.elapsed() / 2).clamp(Duration::from_millis(10), Duration::from_secs(1)),
@@ -180,15 +230,12 @@ impl Server {
             match self.session.send(load, invocation, None).await? {
                 Completion::Ok(value, _) => return Ok(value),
                 Completion::Fail(error) | Completion::Info(error) => {
-                    self.retry(
-                        start,
-                        &format!(
-                            "every `{}` of {} failed: {error}",
-                            invocation.f.name(),
-                            invocation.key
-                        ),
-                    )
-                    .await?;
+                    let why = format!(
+                        "every `{}` of {} failed: {error}",
+                        invocation.f.name(),
+                        invocation.key
+                    );
+                    self.retry(start, Stop::TimedOut(why)).await?;
                 }
             }
         }
@@ -208,54 +255,59 @@ impl Server {
                 Completion::Ok(..) if updates + 1 == UPDATES => break,
                 Completion::Ok(..) => (updates, start) = (updates + 1, Instant::now()),
                 Completion::Fail(error) | Completion::Info(error) => {
-                    self.retry(start, &format!("every update failed: {error}")).await?;
+                    self.retry(start, Stop::TimedOut(format!("every update failed: {error}")))
+                        .await?;
                 }
             }
         }
         Ok(())
     }
 
-    /// Reads all data, and checks the history. A broker may redeliver only after a timeout, so drains are repeated.
+    /// Reads all data. A broker may redeliver only after a timeout, so drains are repeated.
     async fn read_all(&mut self, steps: &Steps) -> Result<()> {
-        self.session.final_reads = self.session.events.len();
+        self.session.final_reads = Some(self.session.events.len());
         let start = Instant::now();
         loop {
-            let (mut served, mut has_drained) = (Ok(()), false);
+            let mut served = Ok(());
+            let mut lacks_data = false;
             for load in 0..self.session.loads.len() {
                 served = served.and(self.read(load, start).await);
                 if served.is_ok() && !matches!(steps, Steps::RecordRecovery(_)) {
-                    served = self.drain(load).await.map(|it| has_drained |= it);
+                    served = self.drain(load).await.map(|it| lacks_data |= it == Verdict::Invalid);
                 }
             }
-            match self.check_history()? {
-                // Data that could not be read is not wrong.
-                Some((_, true)) if served.is_err() && has_drained => {
-                    return served.inspect_err(|_| self.findings.clear());
-                }
-                Some((symptom, true)) if has_drained => self.retry(start, &symptom.summary).await?,
-                Some((symptom, _)) => return Err(symptom.into()),
-                None => return served,
+            if !lacks_data || self.has_worse_than_missing_data()? {
+                return served;
             }
+            // Data that could not be read is not lost.
+            served.inspect_err(|_| self.session.final_reads = None)?;
+            self.retry(start, Stop::MissingData).await?;
         }
+    }
+
+    /// Whether there is a violation that no redelivery can undo.
+    fn has_worse_than_missing_data(&self) -> Result<bool> {
+        let history = self.session.history()?;
+        let mut checkers =
+            self.session.loads.iter().flat_map(|it| it.workload.checkers(1, &Budget::default()));
+        Ok(checkers.any(|checker| {
+            let finding = checker.check(&history);
+            finding.verdict == Verdict::Invalid && !checker.is_missing_data(&finding)
+        }))
     }
 
     /// Reads every key, also after one has failed.
     async fn read(&mut self, load: usize, start: Instant) -> Result<()> {
-        let (workload, history) =
-            (self.session.loads[load].workload.clone(), self.session.history()?);
-        let keys: Vec<String> =
-            history.keys(workload.keyspace()).into_iter().map(str::to_owned).collect();
-        let (mut reads, has_plain_reads) =
-            (Vec::new(), workload.operations().contains(&Function::Read));
-        if has_plain_reads {
-            reads.extend(keys.iter().map(|key| Invocation {
-                f: Function::Read,
-                key: key.clone(),
-                value: Value::Nil,
-            }));
-        }
-        reads.append(&mut workload.final_reads(&keys));
-        reads.append(&mut workload.final_transactions(&history));
+        let workload = self.session.loads[load].workload.clone();
+        let history = self.session.history()?;
+        let has_plain_reads = workload.operations().contains(&Function::Read);
+        let keys = history.keys(workload.keyspace()).into_iter().filter(|_| has_plain_reads);
+        let plain = keys.map(|key| Invocation {
+            f: Function::Read,
+            key: key.to_owned(),
+            value: Value::Nil,
+        });
+        let reads: Vec<_> = plain.chain(reads_of(&*workload, &history)).collect();
         let mut served = Ok(());
         for read in &reads {
             // A client need not support replica reads.
@@ -268,66 +320,18 @@ impl Server {
         served
     }
 
-    /// Returns whether the workload has anything to drain.
-    async fn drain(&mut self, load: usize) -> Result<bool> {
+    /// Makes one pass of the workload's drain, and returns its completeness.
+    async fn drain(&mut self, load: usize) -> Result<Verdict> {
         let workload = self.session.loads[load].workload.clone();
-        let mut pending = workload.start_drain(&self.session.history()?);
-        let has_drain = !pending.is_empty();
-        // A queue may redeliver for ever.
-        for _ in 0..self.session.events.len() + pending.len() {
-            let Some(next) = pending.pop() else { break };
-            let result = self.send_until_served(load, &next, Instant::now()).await?;
-            pending.extend(workload.continue_drain(&next, &result));
-        }
-        Ok(has_drain)
-    }
-
-    /// Returns the first violation, and whether it is only that data is missing.
-    fn check_history(&mut self) -> Result<Option<(Symptom, bool)>> {
-        let (history, file, mut lacks_only_data) =
-            (self.session.history()?, self.directory.path().join("checked.jsonl"), true);
-        self.findings.clear();
-        for load in &self.plan.suite.workloads {
-            let commands = load.workload.checker_commands();
-            for checker in load.workload.checkers(1, &Budget::default()) {
-                let mut finding = checker.check(&history);
-                if let Some(command) =
-                    commands.iter().find(|it| checker::Checker::check(*it, &history) == finding)
-                {
-                    write_events(&file, history.events())?;
-                    finding = command.run(&history, &file);
-                }
-                lacks_only_data &=
-                    finding.verdict != Verdict::Invalid || checker.is_missing_data(&finding);
-                self.findings.push(finding);
-            }
-        }
-        if let Some(corruption) = checker::CorruptValues::violation(&history) {
-            lacks_only_data = false;
-            self.findings.push(corruption);
-        }
-        let Some(finding) = self.findings.iter().find(|it| it.verdict == Verdict::Invalid) else {
-            return Ok(None);
+        let Some(drain) = Drain::of(&*workload, &self.session.history()?, 1) else {
+            return Ok(Verdict::Valid);
         };
-        let summary = crate::trials::kinds(&self.findings)
-            .first()
-            .map_or(finding.summary.clone(), ToString::to_string);
-        let detail = finding.anomalies.first().map(|it| it.because.clone()).unwrap_or_default();
-        Ok(Some((Symptom { kind: SymptomKind::Violation, summary, detail }, lacks_only_data)))
-    }
-}
-
-/// Returns the finding on a server that does not serve.
-fn outage(summary: &str) -> Finding {
-    let (name, because) = ("failed recovery".to_owned(), summary.to_owned());
-    let anomalies =
-        vec![Anomaly { name, key: None, witness: Vec::new(), because, cycle: Vec::new() }];
-    Finding {
-        checker: "recovery".to_owned(),
-        keyspace: None,
-        verdict: Verdict::Invalid,
-        summary: summary.to_owned(),
-        anomalies,
-        levels: Vec::new(),
+        let follow_up = drain.begin_pass();
+        let mut pending = drain.first.clone();
+        while let Some(next) = pending.pop() {
+            let result = self.send_until_served(load, &next, Instant::now()).await?;
+            pending.extend(follow_up(&next, &result));
+        }
+        Ok(drain.completeness(&self.session.history()?))
     }
 }

@@ -13,7 +13,7 @@ use super::rates::Rate;
 use super::story::with_faults;
 use crate::plan::Plan;
 use crate::plan::fault::Act;
-use crate::plan::scenario::{ROUND, ScenarioAct, ScenarioStep};
+use crate::plan::scenario::{ROUND, ROUNDS_COMPLETED, ScenarioAct, ScenarioStep};
 use crate::plan::schedule::PlannedFault;
 
 /// The longest warm-up and recovery of a cut plan.
@@ -135,7 +135,7 @@ fn failing_round(scenario: &FaultWindow, windows: &[FaultWindow], seen: u64) -> 
         windows.iter().filter(|it| it.begin.is_some_and(|at| begin <= at && at <= seen.min(end)));
     let number = steps.filter_map(|it| it.evidence.get(ROUND)?.as_u64()).next_back();
     let rounds =
-        scenario.evidence.get("rounds completed").and_then(serde_json::Value::as_u64).unwrap_or(0);
+        scenario.evidence.get(ROUNDS_COMPLETED).and_then(serde_json::Value::as_u64).unwrap_or(0);
     RecordedRound {
         number: number.map(|it| it as usize),
         lasting: Duration::from_nanos(end.saturating_sub(begin) / rounds.max(1)),

@@ -10,6 +10,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use checker::notes::Phase;
 use checker::{FaultWindow, Function, History, Operation, Value};
 
 use crate::plan::fault::Act;
@@ -64,7 +65,8 @@ impl Story {
             plan.suite.workloads.iter().position(|load| load.workload.keyspace() == prefix)
         };
         let phases = history.phases();
-        let over = phases.iter().find(|(name, ..)| name == "quiesce").map(|(_, begin, _)| *begin);
+        let over =
+            phases.iter().find(|(name, ..)| name == Phase::QUIESCE).map(|(_, begin, _)| *begin);
         let asked = history.operations().iter().filter(|operation| {
             operation.is_coordinated() && over.is_none_or(|over| operation.began < over)
         });

@@ -22,7 +22,7 @@ impl Probes<'_, '_> {
         let load =
             suite.workloads.iter().find(|it| it.workload.keyspace() == self.workload.keyspace());
         let Some(load) = load.filter(|_| suite.must_recover) else { return Ok(()) };
-        let (mut unused, _) = self.run.members_by_placement(load);
+        let (mut unused, _) = self.supervisor.members_by_placement(load);
         unused.retain(|(name, _)| !self.service.all.has_reached(name));
         for node in &unused {
             // The first read is a trial, because a follower's refusal must not look like an outage.
@@ -53,14 +53,14 @@ impl Probes<'_, '_> {
         }
         if let Some(outage) = self.past.partial_outage() {
             let gap = format!("whether all of the cluster recovered: {outage}");
-            self.run.nemesis.not_checked(&gap)?;
+            self.run.recorder.not_checked(&gap)?;
         }
         let suite = &self.run.plan.suite;
         if suite.cluster.supports(Capability::ReplicaReads) {
             self.probe_each_node(&requests).await
         } else if suite.must_recover {
             let gap = "whether every node serves clients again: only the primary does";
-            self.run.nemesis.not_checked(gap)
+            self.run.recorder.not_checked(gap)
         } else {
             Ok(())
         }
@@ -68,7 +68,7 @@ impl Probes<'_, '_> {
 
     /// Records an outage if a node that must serve keeps refusing one of `requests`.
     async fn probe_each_node(&mut self, requests: &[Request<'_>]) -> Result<()> {
-        let members = self.run.members();
+        let members = self.supervisor.members();
         for node @ (name, _) in members.iter().filter(|_| members.len() > 1) {
             let node = std::slice::from_ref(node);
             let mut may_be_follower = false;
@@ -90,7 +90,7 @@ impl Probes<'_, '_> {
                 }
                 if let Some(error) = refusal.error.as_ref().filter(|_| !must_serve) {
                     may_be_follower = true;
-                    self.run.nemesis.not_checked(&format!(
+                    self.run.recorder.not_checked(&format!(
                         "whether {name} has recovered: it refuses requests, but may be a follower ({error})"
                     ))?;
                 } else if (refusal.error.is_some() || matches!(request, Request::Function(_)))

@@ -12,9 +12,9 @@ use tokio::sync::watch;
 
 use self::round::{Round, RoundState};
 use super::Nemesis;
-use super::notes::describe;
+use super::recording::describe;
 use crate::cluster::Cluster;
-use crate::plan::scenario::{ROUND, ScenarioAct};
+use crate::plan::scenario::{ROUND, ROUNDS_COMPLETED, ScenarioAct};
 use crate::plan::schedule::PlannedFault;
 use crate::run::fault::Evidence;
 
@@ -62,7 +62,7 @@ impl Nemesis {
             abandoned: Vec::new(),
         };
         self.scenarios.active.insert(fault.fault, scenario);
-        self.record(Kind::Info, "begin", describe(fault))
+        self.record_begin(Kind::Info, describe(fault))
     }
 
     /// Takes all steps that are due. Scenarios overlap only in edited plans, and then take turns.
@@ -120,14 +120,14 @@ impl ActiveScenario {
     }
 
     fn record_end(&self, nemesis: &Nemesis) -> Result<()> {
-        let mut evidence = Evidence::default().with("rounds completed", self.completed);
+        let mut evidence = Evidence::default().with(ROUNDS_COMPLETED, self.completed);
         evidence.set_effective(self.completed > 0);
         if let Some(why) = self.abandoned.first() {
             evidence.note("rounds abandoned", self.abandoned.len());
             evidence.note(FaultWindow::REASON, why);
             evidence.note_unchecked(&format!("a round of the scenario {}: {why}", self.fault.act));
         }
-        nemesis.record(Kind::Invoke, "end", describe(&self.fault))?;
+        nemesis.record_end_request(&self.fault)?;
         nemesis.record_end(&self.fault, &evidence)
     }
 }

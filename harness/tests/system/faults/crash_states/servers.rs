@@ -35,6 +35,15 @@ fn log_server(habit: &str, fault: &str) -> Workspace {
     prepare(&format!("log_server.py {{{{ip}}}} {{{{data}}}} {habit}"), &workload, &fault)
 }
 
+/// Asserts that the plan and the history of the first cause give the findings of the search.
+fn assert_same_findings_from_files(here: &Workspace) {
+    let found = here.read("result/cause-1/findings.json");
+    here.schism("check result/cause-1", 1);
+    here.schism("check result/cause-1/history.jsonl", 1);
+    here.schism("report result/cause-1", 1);
+    assert_eq!(here.read("result/cause-1/findings.json"), found);
+}
+
 #[test]
 #[ignore = "slow tier"]
 fn a_server_is_checked_against_the_history_up_to_each_crash() {
@@ -47,7 +56,7 @@ fn a_server_is_checked_against_the_history_up_to_each_crash() {
         search(&prepare(start, &workload, &fault), OPTIONS, 0);
         let here = prepare(&format!("{start} --defect={defect}"), &workload, &fault);
         cause(&search(&here, OPTIONS, 1), title);
-        assert_has(&here.read("result/cause-1/summary.json"), "invalid");
+        assert_same_findings_from_files(&here);
         here.schism("replay result/cause-1", 1);
     }
 }
@@ -56,7 +65,9 @@ fn a_server_is_checked_against_the_history_up_to_each_crash() {
 #[ignore = "slow tier"]
 fn a_server_is_restarted_again_after_further_writes() {
     search(&log_server("syncfs", "power-loss"), OPTIONS, 0);
-    let report = search(&log_server("keeps-torn-tail", "power-loss"), OPTIONS, 1);
+    let here = log_server("keeps-torn-tail", "power-loss");
+    let report = search(&here, OPTIONS, 1);
+    assert_same_findings_from_files(&here);
     assert_has(&report["causes"][0]["symptom"].to_string(), "after a further write and a restart");
 }
 

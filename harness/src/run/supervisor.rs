@@ -1,20 +1,80 @@
-//! Finds the current members of the cluster during a run whose faults change them: waits for the end
-//! of a change, and aims other faults at members instead of spare nodes.
+//! Supervises the nodes throughout a run: records their crashes, fails over, and follows the membership.
 
 use std::time::Duration;
 
 use anyhow::Result;
 use tokio::time::{Instant, sleep};
 
+use super::GLANCE;
+use super::context::RunContext;
+use super::failover::Failover;
+use super::nemesis::Nemesis;
 use super::seat::Node;
-use super::{Conductor, GLANCE};
+use crate::cluster::Cluster;
 use crate::cluster::members::survey;
 use crate::plan::fault::FaultOptions;
 use crate::plan::fault::FaultSpec;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::Load;
 
-impl Conductor<'_> {
+/// The cluster of a run, with everything that changes its nodes.
+pub(super) struct Supervisor<'r> {
+    pub(super) run: RunContext<'r>,
+    pub(super) cluster: Cluster,
+    pub(super) nemesis: Nemesis,
+    /// `None`: the servers elect their leader themselves, or have none.
+    failover: Option<Failover>,
+}
+
+impl<'r> Supervisor<'r> {
+    pub(super) fn new(run: RunContext<'r>, cluster: Cluster) -> Supervisor<'r> {
+        let suite = &run.plan.suite;
+        let primary =
+            suite.node_names().into_iter().next().filter(|_| suite.cluster.is_appointed());
+        let failover = primary.map(|it| Failover::new(it, run.recorder.clone()));
+        Supervisor { run, cluster, nemesis: Nemesis::new(run.recorder.clone()), failover }
+    }
+
+    /// Does the periodic work while faults may be active.
+    pub(super) async fn poll(&mut self) -> Result<()> {
+        self.record_crashes()?;
+        self.cluster.apply_restart_policies().await?;
+        self.nemesis.look(&mut self.cluster).await?;
+        self.fail_over().await
+    }
+
+    /// Records the nodes that have exited unexpectedly since the last call.
+    pub(super) fn record_crashes(&mut self) -> Result<()> {
+        self.cluster.crashes()?.iter().try_for_each(|crash| self.nemesis.crashed(crash))
+    }
+
+    /// Heals all faults, and waits for the nodes that were restarted.
+    pub(super) async fn heal(&mut self) -> Result<()> {
+        self.nemesis.heal(&mut self.cluster).await
+    }
+
+    /// Restarts the nodes that have exited on a corrupted file. Returns whether there was one.
+    pub(super) async fn replace_corrupted_disks(&mut self) -> Result<bool> {
+        self.nemesis.replace_corrupted_disks(&mut self.cluster).await
+    }
+
+    pub(super) async fn fail_over(&mut self) -> Result<()> {
+        let Some(failover) = &mut self.failover else { return Ok(()) };
+        failover.look(&mut self.cluster, &self.nemesis).await?;
+        self.nemesis.note_failover(!failover.is_settled());
+        Ok(())
+    }
+
+    /// Waits until the nodes follow the primary, or until `deadline`.
+    pub(super) async fn await_failover(&mut self, deadline: Instant) -> Result<()> {
+        while self.failover.as_ref().is_some_and(|it| !it.is_settled()) && Instant::now() < deadline
+        {
+            self.fail_over().await?;
+            sleep(GLANCE).await;
+        }
+        Ok(())
+    }
+
     /// Carries on with the changes that the nemesis has begun. Returns `None` as soon as they are complete.
     pub(super) async fn await_changes(&mut self, patience: Duration) -> Result<Option<String>> {
         let deadline = Instant::now() + patience;
@@ -52,14 +112,14 @@ impl Conductor<'_> {
 
     /// Returns the nodes that are members now.
     pub(super) fn members(&self) -> Vec<Node> {
-        let nodes = self.clients.nodes.iter().filter(|(name, _)| !self.cluster.is_spare(name));
+        let nodes = self.run.clients.nodes.iter().filter(|(name, _)| !self.cluster.is_spare(name));
         nodes.map(|(name, &address)| (name.clone(), address)).collect()
     }
 
     /// Returns the members that the clients of `load` may use, and the others. If their nodes have
     /// all left, they may use any.
     pub(super) fn members_by_placement(&self, load: &Load) -> (Vec<Node>, Vec<Node>) {
-        let names = self.plan.suite.nodes_of(&load.placement);
+        let names = self.run.plan.suite.nodes_of(&load.placement);
         let (placed, others): (Vec<_>, _) =
             self.members().into_iter().partition(|(name, _)| names.contains(name));
         if placed.is_empty() { (others, placed) } else { (placed, others) }
@@ -71,7 +131,7 @@ impl Conductor<'_> {
         fault: &PlannedFault,
         now: Duration,
     ) -> Result<PlannedFault> {
-        let spec = self.plan.suite.faults.get(fault.spec);
+        let spec = self.run.plan.suite.faults.get(fault.spec);
         if fault.leader.is_some() || !spec.is_some_and(FaultSpec::affects_any) {
             return Ok(fault.clone());
         }

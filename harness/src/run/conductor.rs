@@ -1,0 +1,144 @@
+//! The order of a run's phases, and what is recorded at its end, also at an early one.
+
+use anyhow::Result;
+use checker::notes::{MarkHits, Marks};
+use results::events::Journal;
+use workloads::{Invocation, Workload};
+
+use super::assertions;
+use super::container_workloads::ContainerWorkloads;
+use super::context::RunContext;
+use super::evidence::service_probe::probe_service;
+use super::evidence::slow_start::await_answers;
+use super::final_phase::read_final_state;
+use super::leader_changes::LeaderChanges;
+use super::log_patterns::search_logs;
+use super::machine_load::MachineLoad;
+use super::rest::await_quiescence;
+use super::supervisor::Supervisor;
+use super::worker::{complete, invoked};
+use super::workers::setup_operations;
+use super::working_phases::run_timeline;
+use crate::cluster::{Cluster, marks};
+
+/// Holds what outlives the phases.
+pub(super) struct Conductor<'r> {
+    supervisor: Supervisor<'r>,
+    machine: MachineLoad,
+    leaders: LeaderChanges,
+    /// Whether the history has all its events.
+    is_complete: bool,
+}
+
+impl<'r> Conductor<'r> {
+    pub(super) fn new(run: RunContext<'r>, cluster: Cluster, journal: &Journal) -> Conductor<'r> {
+        Conductor {
+            supervisor: Supervisor::new(run, cluster),
+            machine: MachineLoad::watch(),
+            leaders: LeaderChanges::new(journal),
+            is_complete: false,
+        }
+    }
+
+    pub(super) async fn execute_phases(&mut self, containers: &ContainerWorkloads) -> Result<()> {
+        let Conductor { supervisor, machine, leaders, .. } = self;
+        let RunContext { plan, clients, recorder, .. } = supervisor.run;
+        if plan.suite.cluster.settle == Some(true) {
+            supervisor.cluster.settle_disks().await?;
+        }
+        containers.not_checked.iter().try_for_each(|it| recorder.not_checked(it))?;
+        clients.can_connect().await?;
+        invoke_serially(supervisor, "setup", |workload| setup_operations(plan, workload)).await?;
+
+        let (generators, mut timer) = run_timeline(supervisor, machine, leaders).await?;
+        if !containers.has_load_ended(supervisor) {
+            await_answers(supervisor, &mut timer, &generators).await?;
+        }
+        let mut is_quiescent = await_quiescence(supervisor, &mut timer).await?;
+
+        containers.await_self_driven(supervisor).await?;
+        invoke_serially(supervisor, "checks", |workload| workload.last()).await?;
+        read_final_state(supervisor, &timer, is_quiescent).await?;
+        // The final reads may be the first to touch a corrupted file.
+        while supervisor.replace_corrupted_disks().await? {
+            is_quiescent = await_quiescence(supervisor, &mut timer).await?;
+            read_final_state(supervisor, &timer, is_quiescent).await?;
+        }
+
+        if !plan.suite.expects_recovery() {
+            recorder.not_checked("whether the cluster recovers (`expect-recovery: false`)")?;
+        } else if is_quiescent && !containers.has_load_ended(supervisor) {
+            probe_service(supervisor, &timer, &generators).await?;
+        }
+        if let Some(changes) = leaders.note(&supervisor.cluster).await {
+            recorder.note(&changes)?;
+        }
+        machine.record_late_stall(recorder)
+    }
+
+    /// Stops the cluster, and completes the history with assertions and coverage marks.
+    pub(super) async fn stop(mut self, scrapers: marks::Scrapers) -> Result<()> {
+        let run = self.supervisor.run;
+        run.progress.phase("stopping");
+        let counters = scrapers.finish().await;
+        let assertions = self.supervisor.cluster.stop_with_assertions().await?;
+        let mut marks = assertions::record(run.recorder, assertions, run.clients)?;
+        self.record_log_matches()?;
+        marks.extend(marks::collect(&run.plan.suite, run.directory, &counters)?);
+        if !marks.is_empty() {
+            let marks = marks
+                .into_iter()
+                .map(|(name, it)| (name, MarkHits { about: it.about, hits: it.hits }));
+            run.recorder.note(&Marks(marks.collect()))?;
+        }
+        self.is_complete = true;
+        run.recorder.finish()?;
+        Ok(())
+    }
+
+    fn record_log_matches(&self) -> Result<()> {
+        let Supervisor { run, cluster, .. } = &self.supervisor;
+        search_logs(cluster, run.directory, &mut |mut event| Ok(run.recorder.record(&mut event)?))
+    }
+}
+
+impl Drop for Conductor<'_> {
+    /// Records what the verdict depends on, if the run was interrupted or has failed.
+    fn drop(&mut self) {
+        if self.is_complete {
+            return;
+        }
+        let RunContext { recorder, clients, .. } = self.supervisor.run;
+        // The cause of the early end is the error to report.
+        let _ = self.machine.record_late_stall(recorder);
+        let _ = self.record_log_matches();
+        let _ = assertions::record(recorder, self.supervisor.cluster.local_assertions(), clients);
+    }
+}
+
+/// Carries out operations one after the other, while there are neither faults nor clients.
+async fn invoke_serially(
+    supervisor: &Supervisor<'_>,
+    phase: &str,
+    of: impl Fn(&dyn Workload) -> Vec<Invocation>,
+) -> Result<()> {
+    let run = supervisor.run;
+    let Some((node, address)) = supervisor.members().into_iter().next() else { return Ok(()) };
+    for workload in &run.clients.workloads {
+        let invocations = of(&**workload);
+        if invocations.is_empty() {
+            continue;
+        }
+        run.progress.phase(phase);
+        let connector = run.clients.connector(&**workload);
+        let mut client = connector.connect(address, run.clients.timeout).await?;
+        for invocation in invocations {
+            let mut event = invoked(run.recorder.fresh_process(), &node, &invocation);
+            run.recorder.record(&mut event)?;
+            complete(&mut event, client.invoke(&invocation).await);
+            run.recorder.record(&mut event)?;
+            client.broken().cloned().map_or(Ok(()), Err)?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,36 @@
+//! The evidence of a crash test on a single server.
+//!
+//! A crash state may precede the first update, so it is the recording that must have had something to lose.
+//! Each state needs final reads, and [`checker::Recovery`] requires that the server served to the end.
+
+use checker::{Budget, Finding, History, Verdict};
+use workloads::{Datatype, OperationKind, Workload};
+
+use super::finding;
+use super::workload_history::WorkloadHistory;
+
+/// Returns an unknown finding if the check of a state did not end with reads of its data.
+pub(super) fn missing_reads(history: &History) -> Option<Finding> {
+    let summary = "the data was not checked, because it could not be read back";
+    history
+        .start_of_final_reads()
+        .is_none()
+        .then(|| finding("evidence", Verdict::Unknown, summary.to_owned()))
+}
+
+/// Returns the index of the event that acknowledges the first update after the `setup` events.
+pub(crate) fn first_acknowledgement(
+    workload: &dyn Workload,
+    history: &History,
+    setup: usize,
+) -> Option<usize> {
+    let past = WorkloadHistory::new(workload, history);
+    let updates = past.successes().filter(|it| it.kind == OperationKind::Update);
+    updates.filter_map(|it| it.operation.completed).filter(|&index| index >= setup).min()
+}
+
+/// Whether the checkers of `workload` notice lost updates. An empty bank is as consistent as a used one.
+pub(crate) fn checks_durability(workload: &dyn Workload) -> bool {
+    workload.datatype() != Datatype::Transactional
+        || workload.checkers(1, &Budget::default()).iter().any(|it| it.awaited_data().is_some())
+}

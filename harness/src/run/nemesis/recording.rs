@@ -1,0 +1,84 @@
+//! Records the four events of a fault.
+
+use anyhow::Result;
+use checker::notes::{Fault, FaultBegin, FaultEnd, RunNote as _};
+use checker::{Event, FaultWindow, Kind};
+
+use super::Nemesis;
+use crate::plan::schedule::PlannedFault;
+use crate::run::fault::Evidence;
+use crate::run::owned;
+
+impl Nemesis {
+    /// Records that a fault is requested (`Invoke`), or has become active (`Info`).
+    pub(super) fn record_begin(&self, kind: Kind, fault: Fault) -> Result<()> {
+        Ok(self.recorder.record(&mut Event { kind, ..FaultBegin(fault).to_event(0) })?)
+    }
+
+    pub(super) fn record_end_request(&self, fault: &PlannedFault) -> Result<()> {
+        let event = FaultEnd(describe(fault)).to_event(0);
+        Ok(self.recorder.record(&mut Event { kind: Kind::Invoke, ..event })?)
+    }
+
+    pub(super) fn record_end(&self, fault: &PlannedFault, evidence: &Evidence) -> Result<()> {
+        let mut measured = evidence.notes().clone();
+        measured.extend(self.step_notes.get(&fault.fault).cloned().unwrap_or_default());
+        let took_effect = Some(evidence.shows_effect());
+        self.recorder.note(&FaultEnd(Fault {
+            evidence: Some(measured),
+            took_effect,
+            ..describe(fault)
+        }))
+    }
+
+    /// Records that a requested fault never began, and why.
+    pub(super) fn cancel(&self, fault: &PlannedFault, why: &str) -> Result<()> {
+        self.record_end_request(fault)?;
+        self.record_end(fault, &Evidence::default().with(FaultWindow::CANCELLED, why))
+    }
+
+    /// Records that a fault was due, and is cancelled.
+    pub(crate) fn skip(&self, fault: &PlannedFault, why: &str) -> Result<()> {
+        self.record_begin(Kind::Invoke, describe(fault))?;
+        self.cancel(fault, why)
+    }
+}
+
+/// Returns the last state of a node that did not come back in time.
+pub(super) fn given_up(standing: Option<&Result<u64, String>>) -> String {
+    match standing {
+        Some(Ok(0)) => {
+            "not within `timeouts.startup` after all faults healed: its copy is behind".to_owned()
+        }
+        Some(Ok(replicas)) => format!(
+            "not within `timeouts.startup` after all faults healed: {replicas} replicas left"
+        ),
+        Some(Err(why)) => format!("never: it does not answer: {why}"),
+        None => "never: its state is unknown".to_owned(),
+    }
+}
+
+/// Returns the fields that every event of a fault has.
+pub(super) fn describe(fault: &PlannedFault) -> Fault {
+    Fault {
+        number: fault.fault,
+        kind: Some(fault.act.kind().to_owned()),
+        entry: Some(fault.spec as u64),
+        nodes: fault.act.nodes(),
+        description: Some(fault.act.to_string()),
+        sides: fault.act.sides().map(|sides| sides.iter().map(|it| owned(it)).collect()),
+        evidence: None,
+        took_effect: None,
+    }
+}
+
+/// Describes a fault before its injection. If it follows the leader, its planned nodes are only placeholders.
+pub(super) fn describe_request(fault: &PlannedFault) -> Fault {
+    let mut note = describe(fault);
+    if fault.leader.is_some() {
+        note.sides = None;
+        note.nodes.clear();
+        note.description = Some("of nodes that depend on the leader".to_owned());
+    }
+    note
+}

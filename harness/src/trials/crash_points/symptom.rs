@@ -1,0 +1,54 @@
+//! Sums up the findings on a crash state in one line, by which the search groups its failures.
+
+use checker::notes::{Crash, CrashRecovery};
+use checker::{Assertions, Checker as _, Crashes, Finding, History, Recovery, Verdict};
+use crash::{Symptom, SymptomKind};
+use itertools::Itertools as _;
+use results::printable::one_line;
+
+pub(super) const SUMMARY_CHARS: usize = 600;
+/// Separates the results in a summary.
+pub(super) const ALSO: &str = "; also ";
+
+/// Returns the symptom of wrong or missing data, if a workload's checker has found any.
+pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
+    let invalid: Vec<_> = violations(findings).filter(|it| !is_about_server(it)).cloned().collect();
+    let first = invalid.first()?;
+    let kinds = crate::trials::kinds(&invalid);
+    Some(Symptom {
+        kind: SymptomKind::Violation,
+        summary: if kinds.is_empty() { first.summary.clone() } else { kinds.iter().join(ALSO) },
+        detail: first.anomalies.first().map(|it| it.because.clone()).unwrap_or_default(),
+    })
+}
+
+/// Returns the symptom of a server that did not serve, exited or failed an assertion. Where no
+/// finding holds that against it, the server has detected a corruption.
+pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<Symptom> {
+    let violation = violations(findings).find(|it| is_about_server(it));
+    let error = history.notes_of::<CrashRecovery>().find_map(|it| it.error);
+    let summary = error
+        .or_else(|| history.notes_of().next().map(|crash| describe_crash(&crash)))
+        .or_else(|| Some(violation?.summary.clone()))?;
+    let kind = if violation.is_some() { SymptomKind::Violation } else { SymptomKind::Detected };
+    Some(Symptom { kind, summary, detail: String::new() })
+}
+
+/// Returns the symptom of the first unknown finding.
+pub(super) fn undecided(findings: &[Finding]) -> Option<Symptom> {
+    let finding = findings.iter().find(|it| it.verdict == Verdict::Unknown)?;
+    let summary = one_line(&format!("{}: {}", finding.checker, finding.summary), SUMMARY_CHARS);
+    Some(Symptom { kind: SymptomKind::Undecided, summary, detail: String::new() })
+}
+
+pub(super) fn describe_crash(crash: &Crash) -> String {
+    one_line(&format!("the server {}: {}", crash.status, crash.last_output), SUMMARY_CHARS)
+}
+
+fn violations(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
+    findings.iter().filter(|it| it.verdict == Verdict::Invalid)
+}
+
+fn is_about_server(finding: &Finding) -> bool {
+    [Recovery.name(), Crashes.name(), Assertions::default().name()].contains(&&*finding.checker)
+}
