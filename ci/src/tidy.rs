@@ -7,6 +7,7 @@
 //! - Each file begins with a `//!` comment, has at most 400 lines without tests, and a name that
 //!   says what it holds.
 //! - The checker uses no clock, no async and no randomness.
+//! - Notes of the harness are written and read through their types.
 //! - Declared dependencies are used.
 //! - Every test belongs to a tier that runs it.
 
@@ -91,6 +92,7 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
             complaints.extend(file_complaints(&name, &source));
             complaints.extend(layer_complaint(&name, &source, &library));
             complaints.extend(special_case(&name, &source));
+            complaints.extend(untyped_note(&name, &source));
             text.push_str(&source);
         }
         complaints.extend(edge_complaints(krate, &manifest));
@@ -152,6 +154,24 @@ fn special_case(name: &str, source: &str) -> Option<String> {
     let line = code_lines(source)
         .find(|line| names_target(line) || is_below_faults && names_fault(line))?;
     Some(format!("{name}: must use the traits of targets and faults, not `{}`", line.trim()))
+}
+
+/// Returns a violation if code builds a note or looks one up by strings.
+fn untyped_note(name: &str, source: &str) -> Option<String> {
+    let folders =
+        ["harness/", "results/", "workloads/", "checker/src/checkers/", "checker/src/selection/"];
+    let applies = folders.iter().any(|it| name.starts_with(it)) && !name.contains("/tests");
+    let is_untyped = |line: &&str| {
+        let line = line.replace("Value::Note(_)", "");
+        [".notes(\"", "Value::Note(", "Note::from(", "evidence.get(\"", "evidence.contains_key(\""]
+            .iter()
+            .any(|it| line.contains(it))
+    };
+    let line = code_lines(source).take_while(|_| applies).find(is_untyped)?;
+    Some(format!(
+        "{name}: must use a type of `checker::notes` or a constant, not `{}`",
+        line.trim()
+    ))
 }
 
 /// Returns dependencies that a crate declares but never uses.
@@ -266,6 +286,14 @@ mod tests {
             special_case("harness/src/faults/kill.rs", "use crate::targets::yaml::Definition;")
                 .is_some()
         );
+    }
+
+    #[test]
+    fn a_lookup_of_a_note_by_its_name_is_reported() {
+        let reader = "results/src/marks.rs";
+        assert!(untyped_note(reader, r#"history.notes("marks")"#).is_some());
+        assert!(untyped_note(reader, "let Value::Note(note) = value").is_some());
+        assert!(untyped_note(reader, "history.notes_of::<Marks>()").is_none());
     }
 
     #[test]
