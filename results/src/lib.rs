@@ -29,6 +29,7 @@ mod compat;
 mod counterexample;
 pub mod events;
 pub mod explore;
+pub mod known;
 mod latency;
 pub mod marks;
 mod report;
@@ -49,6 +50,7 @@ pub use report::normalized::NormalizedFindings;
 pub use report::picture::witness_svg;
 pub use report::render::{
     RenderError, load_findings, load_history, load_info, render_again, render_all,
+    render_with_known,
 };
 pub use report::verdict_text::{brief_verdict_text, findings_text, verdict_text};
 pub use run::directory::{

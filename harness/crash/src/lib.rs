@@ -11,6 +11,7 @@
 #![cfg(target_os = "linux")]
 
 mod commands;
+mod known;
 mod report;
 mod saved;
 mod scratch;

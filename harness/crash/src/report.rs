@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use askama::Template;
 use checker::{Finding, Verdict};
+use results::known::{CauseSuggestion, KnownFailure, KnownOutcome};
 use results::printable::{for_log, one_line};
 use results::{Style, write_atomically};
 use sandbox::disk::recording::Model;
@@ -40,6 +41,11 @@ pub struct Report {
     pub(crate) recovery_states: usize,
     pub(crate) detected_corruptions: usize,
     pub(crate) causes: Vec<Cause>,
+    #[serde(skip)]
+    pub(crate) known_failures: Vec<KnownFailure>,
+    /// Set when the report is written.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) known: Option<KnownOutcome>,
     pub(crate) unknown: BTreeSet<String>,
     pub(crate) not_checked: BTreeSet<String>,
     /// By the shape of an operation or file.
@@ -69,7 +75,15 @@ pub(crate) struct Coverage {
 pub(crate) struct Cause {
     pub(crate) number: usize,
     pub(crate) title: String,
+    /// The title that the same state gets from an earlier crash point.
+    #[serde(skip)]
+    pub(crate) equivalent_title: Option<String>,
     pub(crate) status: Status,
+    /// The entries that list it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) known: Vec<KnownFailure>,
+    #[serde(skip)]
+    pub(crate) suggestion: CauseSuggestion,
     pub(crate) before_first_acknowledgement: bool,
     pub(crate) possible_on_ext4: bool,
     pub(crate) states: usize,
@@ -92,6 +106,8 @@ pub(crate) struct Cause {
 pub(crate) enum Status {
     #[default]
     Violation,
+    /// A violation that the test lists as a known failure.
+    Known,
     /// The suite accepts it.
     Accepted,
     /// The recording may lack something that prevents it.
@@ -134,16 +150,25 @@ impl std::fmt::Display for Fate {
 
 impl Cause {
     pub(crate) fn heading(&self) -> String {
+        let status = match self.status {
+            Status::Violation => "",
+            Status::Known => " (known)",
+            Status::Accepted => " (accepted)",
+            Status::Unconfirmed => " (unconfirmed)",
+        };
+        self.qualify(&self.title) + status
+    }
+
+    /// Adds to `title` when the crash happened.
+    pub(crate) fn qualify(&self, title: &str) -> String {
         let remarks = [
             (self.first_crash.is_some(), ", during a recovery"),
             (self.before_first_acknowledgement, ", before the first acknowledgement"),
-            (self.status == Status::Accepted, " (accepted)"),
-            (self.status == Status::Unconfirmed, " (unconfirmed)"),
         ];
         remarks
             .iter()
             .filter(|(applies, _)| *applies)
-            .fold(one_line(&self.title, 300), |text, (_, remark)| text + remark)
+            .fold(one_line(title, 300), |text, (_, remark)| text + remark)
     }
 
     fn facts(&self, report: &Report) -> Vec<(&'static str, String)> {
@@ -161,6 +186,7 @@ impl Cause {
         let ext4 = if self.possible_on_ext4 { "possible on ext4" } else { "not possible on ext4" };
         facts.extend(report.model.posix.then(|| ("Model", ext4.to_owned())));
         facts.push(("States", self.states.to_string()));
+        facts.extend(self.known.iter().map(|it| ("Known", one_line(it.reason.trim(), 400))));
         facts
     }
 
@@ -195,12 +221,10 @@ impl Report {
 
     /// Returns the verdict so far.
     pub fn verdict(&self) -> Verdict {
-        if self.causes.iter().any(|it| it.status == Status::Violation) {
+        if self.causes.iter().any(|it| it.status == Status::Known) {
             Verdict::Invalid
-        } else if self.unknown.is_empty() && self.states.checked > 0 {
-            Verdict::Valid
         } else {
-            Verdict::Unknown
+            self.conclusion()
         }
     }
 
@@ -258,9 +282,16 @@ impl Report {
         if violations.peek().is_some() && violations.all(|it| it.before_first_acknowledgement) {
             text += "To allow failures before the first acknowledgement, use --accept-first-start-failures.\n";
         }
+        text.extend(self.known_lines().iter().map(|it| style.wrap("", it)));
+        text.extend(self.suggestion().map(|it| it + "\n"));
         text.extend(self.not_checked.iter().map(|it| style.wrap("Not checked: ", it)));
         text.extend(self.unknown.iter().map(|it| style.wrap("Unknown: ", it)));
-        text + &style.wrap("Verdict ", &format!("{}; {}", self.verdict(), self.effort()))
+        let remark = if self.conclusion() == self.verdict() {
+            String::new()
+        } else {
+            format!(", and {} apart from known failures", self.conclusion())
+        };
+        text + &style.wrap("Verdict ", &format!("{}{remark}; {}", self.verdict(), self.effort()))
     }
 
     fn findings(&self) -> Vec<Finding> {
@@ -273,13 +304,13 @@ impl Report {
             levels: Vec::new(),
         };
         let coverage =
-            if self.verdict() == Verdict::Unknown { Verdict::Unknown } else { Verdict::Valid };
+            if self.conclusion() == Verdict::Unknown { Verdict::Unknown } else { Verdict::Valid };
         let summary = self.unknown.iter().fold(self.effort(), |text, why| format!("{text}. {why}"));
         let mut findings = vec![finding("coverage".to_owned(), coverage, summary)];
         for cause in &self.causes {
             let verdict = match cause.status {
                 Status::Violation => Verdict::Invalid,
-                Status::Accepted => Verdict::Valid,
+                Status::Known | Status::Accepted => Verdict::Valid,
                 Status::Unconfirmed => Verdict::Unknown,
             };
             findings.push(finding(cause.heading(), verdict, cause.text(self, Style::PLAIN)));
@@ -294,6 +325,7 @@ impl Report {
             );
         }
         self.verdict = Some(self.verdict());
+        self.known = self.known();
         let junit = results::junit_of_findings(&self.suite, self.duration_ms, &self.findings())?;
         write_atomically(&directory.join("junit.xml"), junit.as_bytes())?;
         write_atomically(

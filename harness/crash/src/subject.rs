@@ -30,6 +30,7 @@ pub trait Subject {
 /// Describes a subject to a worker.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[expect(clippy::large_enum_variant, reason = "a search has one for each seed")]
 pub enum SubjectSpec {
     /// Commands, with the seed for their environment.
     Commands(Commands, u64),

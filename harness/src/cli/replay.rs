@@ -226,6 +226,7 @@ mod tests {
                 verdict,
                 findings: vec![finding],
                 operations: 0,
+                known: None,
                 took: Duration::ZERO,
                 directory: "run".into(),
             }

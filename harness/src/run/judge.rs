@@ -43,6 +43,13 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
     findings.extend(history.has_note::<Assertions>().then_some(assertions));
     findings.extend(checker::CorruptValues::violation(history));
     findings.extend(checker::MalformedNotes::find(history));
+    results::known::find_hidden_anomalies(
+        &plan.suite.known_failures,
+        &checkers,
+        history,
+        budget,
+        &mut findings,
+    );
     findings.extend(evidence::assess(plan, history));
     findings
 }

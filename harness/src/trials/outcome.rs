@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use checker::{Anomaly, Finding, Verdict};
+use results::known::KnownOutcome;
 
 /// The result of a run.
 #[derive(Clone, Debug)]
@@ -13,6 +14,8 @@ pub(crate) struct Outcome {
     pub(crate) verdict: Verdict,
     /// The findings of each checker.
     pub(crate) findings: Vec<Finding>,
+    /// Which of the suite's known failures occurred.
+    pub(crate) known: Option<KnownOutcome>,
     /// Number of operations of all clients.
     pub(crate) operations: u64,
     /// Time from the start of the process to its end.
@@ -50,6 +53,16 @@ pub(crate) fn kinds(findings: &[Finding]) -> Vec<Kind> {
 }
 
 impl Outcome {
+    /// Returns the verdict on everything but the known failures.
+    pub(crate) fn conclusion(&self) -> Verdict {
+        self.known.as_ref().map_or(self.verdict, |it| it.conclusion)
+    }
+
+    /// Returns the findings without the known failures.
+    pub(crate) fn unlisted(&self) -> Vec<Finding> {
+        self.known.as_ref().map_or_else(|| self.findings.clone(), |it| it.unlisted(&self.findings))
+    }
+
     /// Returns whether an anomaly of this kind was found.
     pub(crate) fn shows(&self, kind: &Kind) -> bool {
         kinds(&self.findings).contains(kind)

@@ -10,6 +10,7 @@ use checker::{FaultWindow, Verdict};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
+use crate::known::KnownOutcome;
 use crate::marks::Coverage;
 use crate::{RenderError, Summary, write_report};
 
@@ -43,6 +44,12 @@ pub struct Exploration {
     pub overlaps: Counts,
     /// For each choice of a run, how often each option was taken.
     pub choices: Counts,
+    /// Runs that showed known failures, and nothing else.
+    #[serde(default)]
+    pub known_runs: u64,
+    /// The known failures of all runs. `None` if no suite lists any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub known: Option<KnownOutcome>,
 }
 
 /// The failing runs with one symptom.
@@ -78,6 +85,9 @@ pub struct Bug {
     pub replays: Option<Replays>,
     /// What shrinking has left, or why it failed. `None`: it was not tried yet.
     pub smallest: Option<String>,
+    /// The entries of `known-failures` that would list its first run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub suggestion: Option<String>,
 }
 
 /// How often a plan showed its bug again.
@@ -112,6 +122,11 @@ impl Exploration {
     /// Adds the operations, marks and faults of a run.
     pub fn add(&mut self, run: &Summary) {
         self.operations += run.operations.ok;
+        match (&mut self.known, &run.known) {
+            (Some(known), Some(added)) => known.merge(added),
+            (None, added) => self.known.clone_from(added),
+            (Some(_), None) => {}
+        }
         // A resumed exploration may have the descriptions of an earlier release.
         for mark in &mut self.coverage.marks {
             if let Some(current) = run.marks.get(&mark.name) {
@@ -137,13 +152,20 @@ impl Exploration {
         self.valid + self.failing_runs() + self.undecided_runs()
     }
 
-    /// Returns the verdict. Random faults leave some runs undecided, which counts only if they are half of all.
+    /// Returns the verdict, which a known failure makes invalid too.
     pub fn verdict(&self) -> Verdict {
+        let has_known = self.known.iter().any(|it| it.occurred().next().is_some());
+        if has_known { Verdict::Invalid } else { self.conclusion() }
+    }
+
+    /// Returns the verdict on everything but the known failures. Random faults leave some runs undecided, which
+    /// counts only if they are half of all.
+    pub fn conclusion(&self) -> Verdict {
         let is_expected =
             |it: &&Undecided| it.directory.rsplit('/').next().is_some_and(Undecided::is_expected);
         let expected: u64 = self.undecided.iter().filter(is_expected).map(|it| it.runs).sum();
-        let is_decided =
-            self.errors == 0 && self.valid + expected > self.undecided_runs() - expected;
+        let is_decided = self.errors == 0
+            && self.valid + self.known_runs + expected > self.undecided_runs() - expected;
         let had_effect =
             self.overlaps.is_empty() || self.faults_without_effect().count() < self.overlaps.len();
         match (self.bugs.is_empty(), is_decided && had_effect) {
@@ -164,7 +186,7 @@ impl Exploration {
     }
 
     fn failing_runs(&self) -> u64 {
-        self.bugs.iter().map(|bug| bug.runs).sum()
+        self.known_runs + self.bugs.iter().map(|bug| bug.runs).sum::<u64>()
     }
 
     fn undecided_runs(&self) -> u64 {

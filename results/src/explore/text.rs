@@ -23,7 +23,8 @@ impl Exploration {
                 .into_iter()
                 .map(|(name, it)| style.wrap(&format!("  {name:<11}"), &it))
                 .join("");
-            format!("{}\n{facts}  {}\n\n", style.bold(&bug.title()), bug.repeat)
+            let suggestion = bug.suggestion.as_deref().unwrap_or_default();
+            format!("{}\n{facts}  {}\n{suggestion}\n", style.bold(&bug.title()), bug.repeat)
         });
         let undecided = self.undecided.iter().map(|it| {
             style.wrap(
@@ -33,12 +34,24 @@ impl Exploration {
         });
         let never = self.coverage.never().map(|mark| &mark.name).join(", ");
         let never = (!never.is_empty()).then(|| style.wrap("Marks never reached: ", &never));
-        let verdict = style.verdict(self.verdict(), &self.headline());
-        format!("{}\n{verdict}. {}\n", bugs.chain(undecided).chain(never).join(""), self.effort())
+        let known = self.known_lines().into_iter().map(|it| style.wrap("", &it));
+        let verdict = style.verdict(self.conclusion(), &self.headline());
+        format!(
+            "{}\n{verdict}. {}\n",
+            bugs.chain(known).chain(undecided).chain(never).join(""),
+            self.effort()
+        )
+    }
+
+    pub(super) fn known_lines(&self) -> Vec<String> {
+        self.known.iter().flat_map(crate::known::KnownOutcome::lines).collect()
     }
 
     pub(super) fn headline(&self) -> String {
-        match self.verdict() {
+        match self.conclusion() {
+            Verdict::Valid if self.verdict() == Verdict::Invalid => {
+                "Only known failures".to_owned()
+            }
             Verdict::Valid => "No bug found".to_owned(),
             Verdict::Unknown => "Undecided".to_owned(),
             Verdict::Invalid => counted(self.bugs.len() as u64, "bug"),

@@ -26,6 +26,7 @@ pub fn markdown(summary: &Summary, findings: &[Finding]) -> String {
     let (run, word) = (&summary.run, wording::verdict(summary.verdict));
     let meaning = escape(&wording::meaning_of_run(summary, findings));
     writeln!(text, "## {}: {word}\n\n{meaning}\n", escape(&run.suite)).expect(IN_MEMORY);
+    text.extend(summary.known_lines(findings).iter().map(|line| escape(line) + "\n\n"));
     text.push_str(&head(summary));
     text.push_str("\n| verdict | checker | what was checked |\n|---|---|---|\n");
     for finding in findings {

@@ -12,6 +12,7 @@ use std::path::Path;
 use checker::{Finding, History, HistoryError};
 use serde::Serialize;
 
+use crate::known::{KnownFailure, KnownOutcome};
 use crate::latency::percentile_distribution::percentile_distribution;
 use crate::report::html::html;
 use crate::report::junit::{JunitError, junit};
@@ -63,11 +64,24 @@ pub fn render_all(
     history: &History,
     findings: &[Finding],
 ) -> Result<Summary, RenderError> {
-    let summary = Summary::new(info, history, findings);
+    render_with_known(dir, info, history, findings, &[])
+}
+
+/// Writes the reports like [`render_all`], for a suite with `known_failures`.
+pub fn render_with_known(
+    dir: &RunDirectory,
+    info: &RunInfo,
+    history: &History,
+    findings: &[Finding],
+    known_failures: &[KnownFailure],
+) -> Result<Summary, RenderError> {
+    let mut summary = Summary::new(info, history, findings);
+    summary.known = KnownOutcome::of_run(known_failures, findings, info.interrupted);
+    summary.not_checked.extend(summary.known.iter().flat_map(|it| it.not_checked(findings)));
     write_report(&dir.findings(), &json(findings))?;
     write_report(&dir.summary(), &json(&summary))?;
     write_report(&dir.report_md(), markdown(&summary, findings).as_bytes())?;
-    write_report(&dir.junit(), junit(&summary, findings)?.as_bytes())?;
+    write_report(&dir.junit(), junit(&summary, &summary.unlisted(findings))?.as_bytes())?;
     let log = LatencyLog::of(history).encode(info.started)?;
     write_report(&dir.latency_log(), &log)?;
     let latencies = history.operations().iter().filter_map(latency).collect();
@@ -80,10 +94,11 @@ pub fn render_all(
 
 /// Renders all reports again from the history, findings and summary in `dir`.
 pub fn render_again(dir: &RunDirectory) -> Result<(Summary, Vec<Finding>), RenderError> {
-    let info = load_info(dir)?;
+    let Summary { run, known, .. } = load(&dir.summary())?;
+    let entries: Vec<_> = known.into_iter().flat_map(|it| it.entries).map(|it| it.entry).collect();
     let findings: Vec<Finding> = load(&dir.findings())?;
     let history = load_history(&dir.history())?;
-    Ok((render_all(dir, &info, &history, &findings)?, findings))
+    Ok((render_with_known(dir, &run, &history, &findings, &entries)?, findings))
 }
 
 /// Reads the [`RunInfo`] from the summary in `dir`.

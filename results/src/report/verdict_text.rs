@@ -25,6 +25,7 @@ use crate::counterexample::anomalies::{Found, ON_A_TERMINAL, Selection};
 use crate::counterexample::cycle::{self, Cycle, Edge};
 use crate::counterexample::levels::LevelTable;
 use crate::counterexample::witness::{Layout, Row};
+use crate::known;
 use crate::report::normalized::is_passed_self_check;
 use crate::run::load;
 use crate::run::summary::Summary;
@@ -110,6 +111,7 @@ fn run_text(
         let entries = summary.not_checked.iter();
         text.extend(entries.map(|entry| style.wrap("  - ", &replace_control_characters(entry))));
     }
+    text.push_str(&known_failures(summary, findings, style));
     let (report, repeat) = (
         replace_control_characters(&report_path.display().to_string()),
         replace_control_characters(&summary.run.repeat),
@@ -121,6 +123,21 @@ fn run_text(
         writeln!(text, "Shrink  {}", replace_control_characters(&shrink)).expect(IN_MEMORY);
     }
     text
+}
+
+/// Renders which known failures occurred, and the entries that would list the other anomalies.
+fn known_failures(summary: &Summary, findings: &[Finding], style: Style) -> String {
+    let lines = summary.known_lines(findings);
+    let mut text: String = lines.iter().map(|it| style.wrap("", &paragraph(it))).collect();
+    // Beside an unknown checker, the entry that already matches lacks `allow-unknown`.
+    let lacks_allowance = summary.conclusion() == Verdict::Unknown && !summary.run.interrupted;
+    let suggestion = if lacks_allowance {
+        known::suggest(findings)
+    } else {
+        known::suggest(&summary.unlisted(findings))
+    };
+    text.extend(suggestion.as_deref().map(crate::printable::lines));
+    if text.is_empty() { text } else { format!("\n{text}") }
 }
 
 /// Returns the command that shrinks the run. It has the program and the network mode of the command that repeats the run.

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use checker::{FaultWindow, Finding, Function, History, Operation, Outcome, Verdict};
 use serde::{Deserialize, Serialize};
 
+use crate::known::KnownOutcome;
 use crate::latency::quantiles::Quantiles;
 use crate::marks::{self, Marks};
 use crate::run::exercised::Exercised;
@@ -49,6 +50,9 @@ pub struct Summary {
     /// What the run has exercised. `None` in the files of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exercised: Option<Exercised>,
+    /// Which of the suite's known failures occurred. `None` if it lists none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub known: Option<KnownOutcome>,
 }
 
 /// Numbers of operations by outcome.
@@ -158,7 +162,35 @@ impl Summary {
             marks: marks::recorded(history),
             not_checked: not_checked::list(history),
             exercised: Some(Exercised::of(&info.nodes, history)),
+            known: None,
         }
+    }
+
+    /// Returns the verdict on everything but the known failures.
+    pub fn conclusion(&self) -> Verdict {
+        self.known.as_ref().map_or(self.verdict, |it| it.conclusion)
+    }
+
+    /// Returns the run's `findings` without its known failures.
+    pub fn unlisted(&self, findings: &[Finding]) -> Vec<Finding> {
+        self.known.as_ref().map_or_else(|| findings.to_vec(), |it| it.unlisted(findings))
+    }
+
+    /// Returns a line for each known failure, and what remains beside those that occurred.
+    pub(crate) fn known_lines(&self, findings: &[Finding]) -> Vec<String> {
+        let Some(known) = &self.known else { return Vec::new() };
+        let mut lines = known.lines();
+        if known.occurred().next().is_some() {
+            lines.push(match known.conclusion {
+                Verdict::Valid => "Nothing else failed.".to_owned(),
+                Verdict::Unknown => "Apart from known failures, the verdict is unknown.".to_owned(),
+                Verdict::Invalid => format!(
+                    "Not a known failure: {}",
+                    wording::meaning_of_run(self, &known.unlisted(findings))
+                ),
+            });
+        }
+        lines
     }
 }
 

@@ -8,6 +8,8 @@ mod terminal;
 use std::time::Duration;
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as duration;
+use results::known::KnownFailure;
+use serde::de::Error as _;
 use serde::{Deserialize, Serialize};
 
 /// The commands of a test, as in its file.
@@ -31,6 +33,9 @@ pub struct Commands {
     #[serde(default)]
     pub accept_first_start_failures: bool,
     crash_recovery: Option<bool>,
+    /// Causes that are reported as known, and do not fail the job.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub known_failures: Vec<KnownFailure>,
 }
 
 /// A script for `sh -e`, or a program with its arguments.
@@ -98,6 +103,18 @@ impl Commands {
 
     /// Parses a file.
     pub fn parse(text: &str) -> Result<Commands, serde_yaml::Error> {
-        yaml::parse(text)
+        let commands: Commands = yaml::parse(text)?;
+        for (index, entry) in commands.known_failures.iter().enumerate() {
+            let error = |message: String| {
+                serde_yaml::Error::custom(format!("known-failures[{index}]: {message}"))
+            };
+            if !entry.is_cause() {
+                return Err(error(
+                    "a test without a server has no anomalies; list a `cause`".to_owned(),
+                ));
+            }
+            entry.validate(false).map_err(|it| error(it.to_string()))?;
+        }
+        Ok(commands)
     }
 }

@@ -1,6 +1,7 @@
 //! Checks states once each, and groups their failures by cause.
 //!
-//! A cause is the kind of loss and the shape of the lost operation, or the symptom if nothing was lost.
+//! A cause is the kind of loss and the shape of the lost operation, or the symptom if nothing was lost. States that
+//! match different known failures, or none, never share a cause.
 
 use std::collections::BTreeMap;
 
@@ -10,6 +11,7 @@ use sandbox::disk::recording::Snapshot;
 
 use super::trial::{Run, Trial, check_alone, check_files};
 use super::{Fault, lock};
+use crate::known::covering;
 use crate::report::{Cause, Status};
 use crate::saved::DATA;
 use crate::worker::Worker;
@@ -137,6 +139,22 @@ impl Trial<'_> {
         lock(&self.search.causes).by_symptom.get(&state.symptom_key(symptom)).copied()
     }
 
+    pub(super) fn is_known(&self, cause: usize) -> bool {
+        self.search.report().causes[cause].status == Status::Known
+    }
+
+    /// Counts a state under an earlier `cause`, and returns true, unless that is known only with other results.
+    pub(super) fn count_under(&self, cause: usize, symptom: &Symptom) -> bool {
+        let cause = &mut self.search.report().causes[cause];
+        let fits =
+            cause.status != Status::Known || covering(cause.known.iter(), symptom) == cause.known;
+        if fits {
+            cause.states += 1;
+            cause.suggestion.add(Vec::new(), &symptom.results());
+        }
+        fits
+    }
+
     /// Counts a failure under its cause, and saves the state if that is new. *Requires* that `worker` checked it last.
     pub(super) fn add_failure(
         &self,
@@ -147,15 +165,19 @@ impl Trial<'_> {
     ) -> Result<Failure> {
         cause.before_first_acknowledgement = state.run.is_first_start(state.point);
         self.set_status(&mut cause, state.run);
+        cause.known = cause.matching(&self.search.options.known_failures, &symptom);
+        if cause.status == Status::Violation && !cause.known.is_empty() {
+            cause.status = Status::Known;
+        }
         let symptom_key = state.symptom_key(&symptom);
         let key = if cause.losses.is_empty() { &symptom_key } else { &cause.title };
-        let key =
-            format!("{} {} {key}", cause.before_first_acknowledgement, cause.first_crash.is_some());
+        let key = format!("{key}{} {:?}", cause.qualify(""), cause.known);
         let (mut index, mut report) = (lock(&self.search.causes), self.search.report());
         let is_like = |at: &usize| {
             let other = &report.causes[*at];
             (other.status, other.before_first_acknowledgement)
                 == (cause.status, cause.before_first_acknowledgement)
+                && other.known == cause.known
         };
         let overflow = (0..report.causes.len()).filter(is_like).nth(CAUSES_MAX - 1);
         let at = match (index.by_key.get(&key), overflow) {
@@ -173,9 +195,12 @@ impl Trial<'_> {
         if index.by_symptom.len() < SYMPTOMS_MAX {
             index.by_symptom.insert(symptom_key, first);
         }
-        let known = report.causes.get(at);
-        if known.is_none_or(|it| cause.possible_on_ext4 && !it.possible_on_ext4) {
-            (cause.number, cause.states) = (at + 1, known.map_or(1, |it| it.states + 1));
+        let earlier = report.causes.get(at);
+        let mut suggestion = earlier.map(|it| it.suggestion.clone()).unwrap_or_default();
+        suggestion.add(cause.names(), &symptom.results());
+        if earlier.is_none_or(|it| cause.possible_on_ext4 && !it.possible_on_ext4) {
+            cause.suggestion = suggestion;
+            (cause.number, cause.states) = (at + 1, earlier.map_or(1, |it| it.states + 1));
             (cause.symptom, cause.output) = (symptom.summary, symptom.detail);
             cause.directory = self.search.options.home.join(format!("cause-{}", cause.number));
             cause.repeat =
@@ -187,6 +212,7 @@ impl Trial<'_> {
                 .with_context(|| format!("failed to save {}", cause.directory.display()))?;
         } else {
             report.causes[at].states += 1;
+            report.causes[at].suggestion = suggestion;
         }
         Ok(Failure { cause: at, symptom: first })
     }

@@ -70,6 +70,22 @@ impl Crash<'_> {
         if !self.losses.is_empty() {
             return self.losses.iter().map(name).dedup().take(LOSSES_MAX).join(" and ");
         }
+        self.title_without_losses()
+    }
+
+    /// Returns the title of an earlier crash that leaves this state without losing anything, if there is one.
+    /// Whichever worker reaches a state first names it.
+    pub(super) fn equivalent_title(&self) -> Option<String> {
+        let operations = &self.point.recording.operations;
+        let first = *self.state.lost.keys().next()?;
+        let is_prefix = self.state.lost.values().all(|it| matches!(it, LossKind::Whole))
+            && !(first..self.point.index).any(|it| self.is_surviving_change(it))
+            && operations[first].position == operations[self.point.index].position;
+        is_prefix.then(|| self.title_without_losses())
+    }
+
+    fn title_without_losses(&self) -> String {
+        let operations = &self.point.recording.operations;
         match (0..self.point.index)
             .rfind(|it| self.is_surviving_change(*it))
             .and_then(|it| operations[it].shape())

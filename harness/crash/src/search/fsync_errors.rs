@@ -118,15 +118,17 @@ impl Trial<'_> {
                 } else {
                     "and the eviction of its pages"
                 };
-                return self
-                    .add_failure(worker, state, explain(&crash, failed, then)?, symptom)
-                    .map(drop);
+                let failure =
+                    self.add_failure(worker, state, explain(&crash, failed, then)?, symptom)?;
+                if !self.is_known(failure.cause) {
+                    break;
+                }
             }
         }
         Ok(())
     }
 
-    /// Reports a violation at the restart within `run`, and returns whether there was one.
+    /// Reports a violation at the restart within `run`, and returns whether there was one that is not known.
     pub(super) fn report_restart(
         &self,
         run: &Run,
@@ -154,13 +156,13 @@ impl Trial<'_> {
                 ..crash.explain(None)?
             },
         };
-        self.add_failure(
+        let failure = self.add_failure(
             recorder,
             Candidate { run, point: point.index, files: &point.cached },
             cause,
             symptom,
         )?;
-        Ok(true)
+        Ok(!self.is_known(failure.cause))
     }
 }
 

@@ -17,6 +17,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use results::known::KnownFailure;
 use sandbox::disk::FilePattern;
 use sandbox::disk::recording::Model;
 use serde::Serialize;
@@ -61,6 +62,8 @@ pub struct Options {
     pub recovery_depth: usize,
     /// Whether failures before the first acknowledgement leave the verdict valid.
     pub accepts_first_start: bool,
+    /// The failures that neither end the search nor fail the job.
+    pub known_failures: Vec<KnownFailure>,
     /// The number of workers.
     pub jobs: usize,
     /// The largest size of a recording.
@@ -102,8 +105,14 @@ impl<'a> Search<'a> {
     /// *Requires* a sandbox.
     pub fn new(options: Options, monitor: &'a dyn Monitor) -> Result<Search<'a>> {
         let Options { fault, model, .. } = options;
-        let report =
-            Report { version: 1, suite: options.suite.clone(), fault, model, ..Report::default() };
+        let report = Report {
+            version: 1,
+            suite: options.suite.clone(),
+            fault,
+            model,
+            known_failures: options.known_failures.clone(),
+            ..Report::default()
+        };
         let (scratch, start) = (Scratch::create(&options.home)?, Instant::now());
         Ok(Search {
             options,
@@ -143,9 +152,9 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
-    /// Whether the verdict is invalid by now.
+    /// Whether it has found a violation that is not a known failure.
     pub fn has_violation(&self) -> bool {
-        self.report().verdict() == checker::Verdict::Invalid
+        self.report().conclusion() == checker::Verdict::Invalid
     }
 
     /// Writes the reports.

@@ -3,12 +3,14 @@
 //! A state that includes a loss which already fails in the same way belongs to that loss.
 
 use anyhow::Result;
-use sandbox::disk::recording::{CrashPoint, Loss, Snapshot};
+use results::known::KnownFailure;
+use sandbox::disk::recording::{CrashPoint, Loss, LossKind, Snapshot};
 
 use super::causes::{Candidate, Failure, Seen};
 use super::explanation::Crash;
 use super::lock;
 use super::trial::{Run, Trial, check_files};
+use crate::report::Cause;
 use crate::worker::Worker;
 use crate::{Steps, Symptom};
 
@@ -86,8 +88,8 @@ impl<'a, 't> PointChecker<'a, 't> {
     ) -> Result<Failure> {
         // No loss is to blame at a point that fails without any.
         if let Some((_, failure)) = self.failures.iter().find(|(operation, _)| operation.is_none())
+            && self.trial.count_under(failure.cause, &symptom)
         {
-            self.trial.search.report().causes[failure.cause].states += 1;
             return Ok(*failure);
         }
         if let Some(first) =
@@ -98,16 +100,18 @@ impl<'a, 't> PointChecker<'a, 't> {
                     && operation.is_some_and(|it| crash.state.lost.contains_key(&it))
             });
             let is_combination = crash.losses.len() > 1 || matches!(self.origin, Origin::Random);
-            if let Some(cause) =
-                included.map(|(_, it)| it.cause).or(is_combination.then_some(first))
+            // An equal symptom is only a guess at the cause, which must not excuse a failure.
+            let guess = (is_combination && !self.has_known_causes()).then_some(first);
+            if let Some(cause) = included.map(|(_, it)| it.cause).or(guess)
+                && self.trial.count_under(cause, &symptom)
             {
-                self.trial.search.report().causes[cause].states += 1;
                 return Ok(Failure { cause, symptom: first });
             }
         }
-        let losses = &self.reduce(worker, crash, &symptom);
+        let known_part = self.find_known_part(worker, crash, &symptom)?;
+        let losses = &known_part.unwrap_or_else(|| self.reduce(worker, crash, &symptom));
         let crash = Crash { point: self.point, losses, state: self.point.apply(losses)? };
-        let cause = crash.explain(self.first_crash())?;
+        let cause = self.explain(&crash)?;
         let failure = self.trial.add_failure(
             worker,
             self.candidate(&crash.state.snapshot),
@@ -120,18 +124,70 @@ impl<'a, 't> PointChecker<'a, 't> {
         Ok(failure)
     }
 
+    fn has_known_causes(&self) -> bool {
+        self.trial.search.options.known_failures.iter().any(KnownFailure::is_cause)
+    }
+
+    fn explain(&self, crash: &Crash<'_>) -> Result<Cause> {
+        Ok(Cause {
+            equivalent_title: crash.equivalent_title(),
+            before_first_acknowledgement: self
+                .run
+                .is_first_start(self.candidate(&crash.state.snapshot).point),
+            ..crash.explain(self.first_crash())?
+        })
+    }
+
+    /// Returns a known cause within `crash` that fails with the same result: no loss, or one of its losses.
+    /// `worker` checks that state last.
+    fn find_known_part(
+        &self,
+        worker: &mut Worker<'_>,
+        crash: &Crash<'_>,
+        symptom: &Symptom,
+    ) -> Result<Option<Vec<Loss>>> {
+        if !self.has_known_causes() {
+            return Ok(None);
+        }
+        let entries = &self.trial.search.options.known_failures;
+        let whole = crash.state.lost.iter().filter(|(_, kind)| matches!(kind, LossKind::Whole));
+        let singles = crash.losses.iter().cloned().chain(whole.map(|(it, _)| Loss::whole(*it)));
+        let mut is_last_checked = true;
+        for losses in
+            [Vec::new()].into_iter().chain(singles.take(REDUCTIONS_MAX).map(|it| vec![it]))
+        {
+            let part =
+                Crash { point: self.point, losses: &losses, state: self.point.apply(&losses)? };
+            // A loss that takes others along may owe its failure to one of those.
+            let is_minimal = part.state.lost.len() <= 1;
+            if !is_minimal || self.explain(&part)?.matching(entries, symptom).is_empty() {
+                continue;
+            }
+            is_last_checked &= part.state.snapshot.digest() == crash.state.snapshot.digest();
+            if is_last_checked || self.fails_alike(worker, &losses, symptom) {
+                return Ok(Some(losses));
+            }
+        }
+        if !is_last_checked {
+            self.fails_alike(worker, crash.losses, symptom);
+        }
+        Ok(None)
+    }
+
+    /// Checks the state with `losses`. An error here must not discard the failure; it recurs at the next state.
+    fn fails_alike(&self, worker: &mut Worker<'_>, losses: &[Loss], symptom: &Symptom) -> bool {
+        let Ok(state) = self.point.apply(losses) else { return false };
+        let check = self.run.check_at(
+            self.candidate(&state.snapshot).point,
+            Steps::All,
+            self.trial.quick_timeout,
+        );
+        matches!(check_files(worker, &state.snapshot, check), Ok(Some(it)) if it.signature() == symptom.signature())
+    }
+
     /// Drops the losses without which the state still fails in the same way. `worker` checks the result last.
     fn reduce(&self, worker: &mut Worker<'_>, crash: &Crash<'_>, symptom: &Symptom) -> Vec<Loss> {
-        // An error here must not discard the failure. It recurs at the next state.
-        let mut fails = |losses: &[Loss]| {
-            let Ok(state) = self.point.apply(losses) else { return false };
-            let check = self.run.check_at(
-                self.candidate(&state.snapshot).point,
-                Steps::All,
-                self.trial.quick_timeout,
-            );
-            matches!(check_files(worker, &state.snapshot, check), Ok(Some(it)) if it.signature() == symptom.signature())
-        };
+        let mut fails = |losses: &[Loss]| self.fails_alike(worker, losses, symptom);
         let (mut kept, mut chunk, mut at, mut is_last_checked) =
             (crash.losses.to_vec(), crash.losses.len() / 2, 0, true);
         for _ in 0..REDUCTIONS_MAX {

@@ -355,9 +355,15 @@ pub(crate) fn judge_and_render(
         &directory.history(),
         arguments.start().budget(),
     );
-    let summary = results::render_all(directory, info, &history, &findings)
-        .context("failed to write the report")
-        .map_err(Failure::harness)?;
+    let summary = results::render_with_known(
+        directory,
+        info,
+        &history,
+        &findings,
+        &plan.suite.known_failures,
+    )
+    .context("failed to write the report")
+    .map_err(Failure::harness)?;
     before_printing();
     let render =
         if arguments.verbose { results::verdict_text } else { results::brief_verdict_text };

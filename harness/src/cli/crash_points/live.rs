@@ -39,13 +39,19 @@ pub(super) fn enumerate(
         if matches!(&suite.faults[0], FaultSpec::CrashPoint(it) if it.by == Some(CrashKind::Kill)) {
             say("Not checked: missing fsyncs, because a kill loses no write; use --by power-loss")?;
         }
+        let known = tally.known();
+        for line in known.iter().flat_map(results::known::KnownOutcome::lines) {
+            say(style().wrap("", &line).trim_end())?;
+        }
+        let has_known = known.is_some_and(|it| it.occurred().next().is_some());
+        let verdict = if has_known { Verdict::Invalid } else { verdict };
         let (tried, seen) = (tally.trials.len(), tally.seen.values().sum::<u64>());
         let states: usize = tally.trials.iter().map(|it| it.states).sum();
         say(&format!(
             "Verdict {verdict}; tried {tried} of {seen} points with {states} states in {:.0?}",
             begun.elapsed()
         ))?;
-        if worst.outcome.verdict != Verdict::Valid {
+        if worst.outcome.conclusion() != Verdict::Valid {
             print_trial(worst)?;
         }
     }
@@ -73,6 +79,9 @@ fn print_trial(Trial { fault, outcome, .. }: &Trial) -> Result<(), Failure> {
     }
     for finding in outcome.findings.iter().filter(|it| it.verdict == Verdict::Unknown) {
         say(&format!("Unknown {}: {}", finding.checker, finding.summary))?;
+    }
+    if let Some(entries) = results::known::suggest(&outcome.unlisted()) {
+        say(entries.trim_end())?;
     }
     say(&format!("Report  {}", outcome.directory.join("report.html").display()))?;
     say(&format!("Repeat  {} replay {}", command_name(), results::shell_word(&outcome.directory)))

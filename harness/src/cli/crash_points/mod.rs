@@ -124,6 +124,7 @@ impl CrashPointsArguments {
             is_depth_required: self.depth.is_some() || self.recovery,
             recovery_depth: if self.recovery || spec.recovery { depth } else { 1 },
             accepts_first_start: self.accept_first_start_failures,
+            known_failures: Vec::new(),
             jobs: std::thread::available_parallelism().map_or(1, usize::from),
             limit_bytes: self.recording_limit << 20,
             fsync_delay: spec.hold.max(FSYNC_DELAY),
@@ -200,6 +201,7 @@ fn test_commands(
     let mut options =
         arguments.options(commands.suite.as_deref().unwrap_or(name), &CrashPointSpec::default());
     options.accepts_first_start |= commands.accept_first_start_failures;
+    options.known_failures.clone_from(&commands.known_failures);
     recorded::enter_sandbox(None)?;
     let executor = arguments.execution.executor(Tier::default())?;
     options.jobs = executor.jobs.unwrap_or(options.jobs);
@@ -213,6 +215,7 @@ fn test_server(arguments: &CrashPointsArguments, name: &str) -> Result<u8, Failu
     let (suite, spec) = arguments.load_suite(name)?;
     let mut options = arguments.options(&suite.suite, &spec);
     options.accepts_first_start |= suite.accept_first_start_failures;
+    options.known_failures.clone_from(&suite.known_failures);
     options.model.append_holes |= suite.cluster.append_holes == Some(true);
     let live_reason =
         if arguments.live { Some("--live is given") } else { needs_live_runs(&suite) };

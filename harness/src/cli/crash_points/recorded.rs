@@ -74,7 +74,7 @@ pub(super) fn search(
         result => result.map_err(failure)?,
     };
     say(&format!("\n{}Report  {}", report.text(style()), home.join("report.html").display()))?;
-    match (report.verdict(), executor.stopped()) {
+    match (report.conclusion(), executor.stopped()) {
         (Verdict::Valid | Verdict::Unknown, Some((Stop::Signal, _))) => {
             Err(Failure::harness(Stop::Signal))
         }

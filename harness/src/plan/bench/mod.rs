@@ -196,6 +196,7 @@ impl Document {
             suite: self.suite.clone(),
             about: self.about.clone(),
             found_by: None,
+            known_failures: Vec::new(),
             bug: None,
             cluster: self.cluster.clone(),
             workloads: Vec::new(),

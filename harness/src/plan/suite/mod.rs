@@ -25,6 +25,7 @@ mod datacentres;
 mod diagnose;
 mod embedded;
 mod hosts;
+mod known_failures;
 mod locate;
 mod placement;
 mod rate;
@@ -37,6 +38,7 @@ pub(crate) mod validate;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use results::known::KnownFailure;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_yaml::with::{singleton_map, singleton_map_recursive};
@@ -92,6 +94,10 @@ pub struct Suite {
     /// no checker may report one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub found_by: Option<String>,
+    /// Bugs that are reported as known, and do not fail the job.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Option<Vec<KnownFailure>>", !default)]
+    pub known_failures: Vec<KnownFailure>,
     /// A bug planted in every node, to test that it is found.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bug: Option<Bug>,
@@ -341,7 +347,9 @@ impl Suite {
         let text = &*super::references::resolve(without_mark(text), yaml::BYTES_MAX);
         let suite: Suite =
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
-        validate(&suite).map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
+        validate(&suite)
+            .and_then(|()| known_failures::validate(&suite))
+            .map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
         super::references::register_names(&suite);
         Ok(suite)
     }
@@ -351,7 +359,8 @@ impl Suite {
     #[must_use]
     pub fn healthy(self) -> Suite {
         let found_by = self.found_by.filter(|_| self.bug.is_none());
-        Suite { bug: None, found_by, ..self }
+        let known_failures = if self.bug.is_none() { self.known_failures } else { Vec::new() };
+        Suite { bug: None, found_by, known_failures, ..self }
     }
 
     /// Returns the names of the nodes, in order.

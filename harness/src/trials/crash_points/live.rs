@@ -13,6 +13,7 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 use checker::{FaultWindow, Verdict};
 use itertools::Itertools as _;
+use results::known::KnownOutcome;
 use results::{RunDirectory, Summary};
 use sandbox::disk::recording::Model;
 
@@ -43,6 +44,8 @@ pub(crate) struct Trial {
     pub(crate) fault: FaultWindow,
     pub(crate) outcome: Outcome,
     not_checked: Vec<String>,
+    /// The known failures of all its runs.
+    known: Option<KnownOutcome>,
     /// How many states of the point were tried.
     pub(crate) states: usize,
 }
@@ -60,7 +63,7 @@ impl Enumeration {
     pub(crate) fn execute(&self, plan: &Plan, tally: &mut Tally) -> Result<()> {
         let begun = Instant::now();
         let first = self.try_point(plan, 1, None)?;
-        let (evidence, verdict) = (first.fault.evidence.clone(), first.outcome.verdict);
+        let (evidence, verdict) = (first.fault.evidence.clone(), first.outcome.conclusion());
         *tally.seen.entry(first.shape.clone()).or_default() += 1;
         tally.trials.push(first);
         let seen = evidence.get(CrashPointAct::OPERATIONS).cloned().unwrap_or_default();
@@ -99,8 +102,11 @@ impl Enumeration {
         let mut trial = self.try_state(plan, number, point, 0)?;
         let count =
             trial.fault.evidence.get(CrashPointAct::STATES).and_then(serde_json::Value::as_u64);
-        while trial.outcome.verdict == Verdict::Valid && Some(trial.states as u64) < count {
-            trial = self.try_state(plan, number, point, trial.states)?;
+        while trial.outcome.conclusion() == Verdict::Valid && Some(trial.states as u64) < count {
+            let mut next = self.try_state(plan, number, point, trial.states)?;
+            next.known = merged(trial.known.iter().chain(&next.known));
+            next.not_checked.append(&mut trial.not_checked);
+            trial = next;
         }
         Ok(trial)
     }
@@ -119,11 +125,23 @@ impl Enumeration {
         (act.before.nth, act.before.shape) = (nth, shape.map(str::to_owned));
         act.select_state(self.model, state);
         let directory = self.home.join(format!("{}-{number}", plan.seed));
+        // An earlier state of this point may have left a known failure.
+        let directory = if directory.exists() {
+            directory.with_extension(state.to_string())
+        } else {
+            directory
+        };
         let mut outcome = self.executor.run_plan(&plan, &directory)?;
         for _ in 1..ATTEMPTS {
-            if outcome.verdict == Verdict::Unknown {
+            if outcome.conclusion() == Verdict::Unknown {
                 std::fs::remove_dir_all(&directory)?;
-                outcome = self.executor.run_plan(&plan, &directory)?;
+                let earlier =
+                    std::mem::replace(&mut outcome, self.executor.run_plan(&plan, &directory)?);
+                // The retry decides the rest, but the known failures have occurred.
+                if let (Some(known), Some(mut earlier)) = (&mut outcome.known, earlier.known) {
+                    earlier.conclusion = Verdict::Valid;
+                    known.merge(&earlier);
+                }
             }
         }
         let Summary { mut faults, not_checked, .. } =
@@ -137,11 +155,18 @@ impl Enumeration {
         Ok(Trial {
             shape: shape.unwrap_or(AT_THE_END).to_owned(),
             fault,
+            known: outcome.known.clone(),
             outcome,
             not_checked,
             states: state + 1,
         })
     }
+}
+
+fn merged<'k>(mut outcomes: impl Iterator<Item = &'k KnownOutcome>) -> Option<KnownOutcome> {
+    let mut all = outcomes.next()?.clone();
+    outcomes.for_each(|it| all.merge(it));
+    Some(all)
 }
 
 /// There is nothing to enumerate.
@@ -154,11 +179,16 @@ pub(crate) struct NoOperations;
 impl Tally {
     /// Returns the first trial with the worst verdict.
     pub(crate) fn worst(&self) -> Option<&Trial> {
-        self.trials.iter().rev().max_by_key(|it| it.outcome.verdict)
+        self.trials.iter().rev().max_by_key(|it| it.outcome.conclusion())
     }
 
+    pub(crate) fn known(&self) -> Option<KnownOutcome> {
+        merged(self.trials.iter().filter_map(|it| it.known.as_ref()))
+    }
+
+    /// Returns the verdict on everything but the known failures.
     pub(crate) fn verdict(&self) -> Verdict {
-        self.worst().map_or(Verdict::Unknown, |it| it.outcome.verdict)
+        self.worst().map_or(Verdict::Unknown, |it| it.outcome.conclusion())
     }
 
     pub(crate) fn not_checked(&self) -> BTreeSet<&String> {
@@ -172,7 +202,15 @@ impl Tally {
         for (shape, &seen) in &self.seen {
             let mut counts = [0, 0, 0, 0, seen];
             for trial in self.trials.iter().filter(|it| it.shape == *shape) {
-                let column = match trial.outcome.verdict {
+                let column = match trial.outcome.conclusion() {
+                    Verdict::Valid
+                        if trial
+                            .known
+                            .as_ref()
+                            .is_some_and(|it| it.occurred().next().is_some()) =>
+                    {
+                        1
+                    }
                     Verdict::Valid => 0,
                     Verdict::Invalid => 1,
                     Verdict::Unknown if trial.fault.bit => 2,

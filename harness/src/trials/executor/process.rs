@@ -27,7 +27,7 @@ use crate::trials::outcome::Outcome;
 use crate::trials::{read, write_yaml};
 
 /// The environment variable that marks the process of a job.
-const CHILD_VARIABLE: &str = "SCHISM_CHILD";
+pub(crate) const CHILD_VARIABLE: &str = "SCHISM_CHILD";
 /// How long to wait for the descendants of a killed run, which the kernel kills in turn.
 const DESCENDANTS_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -180,7 +180,14 @@ impl Exit {
         let verdict =
             if self.status == Status::Invalid { Verdict::Invalid } else { summary.verdict };
         let operations = summary.operations.total();
-        Ok(Outcome { verdict, findings, operations, took: self.took, directory: self.directory })
+        Ok(Outcome {
+            verdict,
+            findings,
+            known: summary.known,
+            operations,
+            took: self.took,
+            directory: self.directory,
+        })
     }
 }
 

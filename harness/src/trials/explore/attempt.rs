@@ -44,8 +44,9 @@ impl Attempt {
         if target == crate::targets::bundled::NAME {
             target.clear();
         }
-        let symptoms = symptoms(&target, &outcome.findings);
-        let open = outcome.findings.iter().filter(|it| it.verdict != Verdict::Valid);
+        let unlisted = outcome.unlisted();
+        let symptoms = symptoms(&target, &unlisted);
+        let open = unlisted.iter().filter(|it| it.verdict != Verdict::Valid);
         let reason = open.min_by_key(|it| Undecided::is_expected(&it.checker));
         if !symptoms.is_empty() {
             return self.count_bug(&symptoms, (outcome, summary.run), explorer, state);
@@ -53,7 +54,17 @@ impl Attempt {
         if let Some(Finding { checker, summary, .. }) = reason {
             return self.count_undecided(checker, format!("{checker}: {summary}"), explorer, state);
         }
-        state.results.valid += 1;
+        match (outcome.conclusion(), outcome.verdict) {
+            (Verdict::Valid, Verdict::Valid) => state.results.valid += 1,
+            (Verdict::Valid, _) => state.results.known_runs += 1,
+            // The time limit ends the last runs, so it is no error.
+            _ if explorer.executor.stopped().is_some() => {}
+            _ => self.count_error(
+                &anyhow::anyhow!("it ended after a known failure"),
+                explorer,
+                state,
+            )?,
+        }
         Ok(())
     }
 
@@ -113,11 +124,12 @@ impl Attempt {
         let run = keep(&outcome.directory, &explorer.home.join(&directory))?;
         let repeat = explorer.replay_command(&run.plan());
         let info = RunInfo { repeat: repeat.clone(), ..info };
-        results::render_all(
+        results::render_with_known(
             &run,
             &info,
             &results::load_history(&run.history())?,
             &outcome.findings,
+            &self.plan.suite.known_failures,
         )?;
         state.results.bugs.push(Bug {
             fingerprint: fingerprint.clone(),
@@ -134,6 +146,7 @@ impl Attempt {
             repeat,
             replays: None,
             smallest: None,
+            suggestion: results::known::suggest(&outcome.unlisted()),
         });
         Ok(())
     }

@@ -185,6 +185,7 @@ pub(super) fn together((row, of): (&str, &Row), (column, under): (&str, &Column)
         suite: format!("{row}-{column}"),
         about: format!("{} {}", of.about, under.about),
         found_by: None,
+        known_failures: Vec::new(),
         bug: None,
         cluster: of.cluster.clone(),
         workloads: of.workloads.clone(),

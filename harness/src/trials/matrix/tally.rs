@@ -125,6 +125,7 @@ pub(super) mod tests {
             verdict,
             findings,
             operations: 1,
+            known: None,
             took: Duration::from_secs(4),
             directory: "run".into(),
         }

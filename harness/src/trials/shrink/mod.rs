@@ -137,7 +137,11 @@ impl Shrink {
         let mut plan = trials::read_plan(&directory.plan())?;
         plan.suite.pcap = false;
         let findings: Vec<Finding> = trials::read(&directory.findings())?;
-        let kinds = trials::kinds(&findings);
+        // A new bug comes before the known ones.
+        let known =
+            results::known::KnownOutcome::of_run(&plan.suite.known_failures, &findings, false);
+        let unlisted = known.map(|it| it.unlisted(&findings)).unwrap_or_default();
+        let kinds = trials::kinds(&[&unlisted[..], &findings].concat());
         let Some(kind) = wanted.among(&kinds, plan.suite.found_by.as_deref()).cloned() else {
             let run = directory.path().display();
             return Err(

@@ -1,0 +1,44 @@
+//! Validates `known-failures` against the suite as the user wrote it.
+//!
+//! Plans are exempt, because a shrunk or explored one may lack the workload that an entry names.
+
+use std::collections::BTreeSet;
+
+use checker::Budget;
+use itertools::Itertools as _;
+use workloads::WorkloadSpec;
+
+use super::{Mistake, Suite, steps};
+
+/// The checkers that no workload selects, and that can be unknown.
+const HARNESS_CHECKERS: [&str; 7] =
+    ["activity", "evidence", "faults", "quiescence", "reaping", "recovery", "scaling"];
+
+pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
+    let workloads =
+        || suite.workloads.iter().chain(&suite.explore_workloads).map(|it| &it.workload);
+    for (index, entry) in suite.known_failures.iter().enumerate() {
+        let mistake =
+            |key: &str, message: String| Mistake::at(steps!["known-failures", index, key], message);
+        let has_custom_checkers = workloads().any(|it| {
+            matches!(it, WorkloadSpec::Registered(_)) || !it.checker_commands().is_empty()
+        });
+        entry.validate(has_custom_checkers).map_err(|it| mistake(it.key, it.message))?;
+        if suite.known_failures[..index].contains(entry) {
+            return Err(mistake("reason", "this entry is listed twice".to_owned()));
+        }
+        let require = |key, noun: &str, names: &[String], choices: BTreeSet<&str>| {
+            names.iter().find(|it| !choices.contains(it.as_str())).map_or(Ok(()), |name| {
+                Err(mistake(key, format!("no {noun} of this suite is called `{name}`"))
+                    .help(format!("there are: {}", choices.iter().join(", "))))
+            })
+        };
+        let keyspaces = workloads().map(WorkloadSpec::keyspace).collect();
+        require("keyspace", "keyspace", entry.keyspace.as_slice(), keyspaces)?;
+        let checkers =
+            workloads().flat_map(|it| it.checkers(suite.cluster.nodes, &Budget::default()));
+        let checkers = checkers.map(|it| it.name()).chain(HARNESS_CHECKERS).collect();
+        require("allow-unknown", "checker", &entry.allow_unknown, checkers)?;
+    }
+    Ok(())
+}

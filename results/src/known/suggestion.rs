@@ -1,0 +1,96 @@
+//! Writes the entries that would list a failure, for the user to paste.
+//!
+//! Their reason is empty, which is refused, so that the user has to supply one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::{Finding, Verdict, display_name};
+use itertools::Itertools as _;
+
+use super::message::constant_parts;
+use super::names;
+use super::outcome::undecided_part;
+use crate::printable::is_unprintable;
+
+/// Precedes the suggested entries.
+pub const SUGGESTION_HEADING: &str =
+    "To tolerate a known bug, add its entry and a reason to the test's file:\nknown-failures:\n";
+const REASON: &str = "    reason: ''\n";
+/// Bounds the entries of a suggestion, and the items of each key.
+const LIST_MAX: usize = 12;
+
+/// Returns a heading and the entries for the anomalies of `findings`, if there are any.
+pub fn suggest(findings: &[Finding]) -> Option<String> {
+    let mut groups = BTreeMap::<_, BTreeSet<String>>::new();
+    for finding in findings.iter().filter(|it| it.verdict == Verdict::Invalid) {
+        for anomaly in &finding.anomalies {
+            let has_message = anomaly.witness.is_empty() || names::needs_message(&anomaly.name);
+            let message = has_message.then(|| pattern(&anomaly.because));
+            let name = display_name::anomaly(&anomaly.name).to_owned();
+            groups.entry((finding.keyspace.clone(), message)).or_default().insert(name);
+        }
+    }
+    let unknown = findings.iter().filter_map(undecided_part).map(|it| it.checker);
+    let unknown = field("allow-unknown", unknown);
+    let entries = groups.into_iter().take(LIST_MAX).map(|((keyspace, message), names)| {
+        entry(&[
+            field("anomaly", names),
+            field("keyspace", keyspace),
+            field("message", message),
+            unknown.clone(),
+        ])
+    });
+    let entries: String = entries.collect();
+    (!entries.is_empty()).then(|| format!("{SUGGESTION_HEADING}{entries}"))
+}
+
+/// Collects the entry that lists all crash states of one cause.
+#[derive(Clone, Debug, Default)]
+pub struct CauseSuggestion {
+    names: BTreeSet<String>,
+    patterns: BTreeSet<String>,
+}
+
+impl CauseSuggestion {
+    /// Adds the names and the results of a state.
+    pub fn add(&mut self, names: Vec<String>, results: &[&str]) {
+        if self.names.len() < LIST_MAX {
+            self.names.extend(names);
+        }
+        if self.patterns.len() < LIST_MAX {
+            // Without its end, the result of a silent check would match those with any message.
+            self.patterns.extend(results.iter().map(|it| pattern(it) + "$"));
+        }
+    }
+
+    /// Returns the entry as an item of a YAML list.
+    pub fn entry(&self) -> String {
+        entry(&[field("cause", self.names.clone()), field("message", self.patterns.clone())])
+    }
+}
+
+fn entry(fields: &[String]) -> String {
+    format!("  - {}{REASON}", fields.concat().trim_start())
+}
+
+fn field(key: &str, values: impl IntoIterator<Item = String>) -> String {
+    match &values.into_iter().unique().map(|it| quote(&it)).collect_vec()[..] {
+        [] => String::new(),
+        [value] => format!("    {key}: {value}\n"),
+        values => format!("    {key}:\n      - {}\n", values.join("\n      - ")),
+    }
+}
+
+fn quote(text: &str) -> String {
+    if text.contains(is_unprintable) {
+        return serde_json::Value::from(text).to_string();
+    }
+    format!("'{}'", text.replace('\'', "''"))
+}
+
+/// Returns a regular expression for `message` and its recurrences.
+fn pattern(message: &str) -> String {
+    let flags = if message.contains('\n') { "(?s)" } else { "" };
+    let parts = constant_parts(message).into_iter().map(regex_lite::escape).join(".*");
+    format!("{flags}{parts}")
+}
