@@ -19,6 +19,8 @@ pub use checker::{
     check_within,
 };
 #[doc(inline)]
+pub use results::Snapshot;
+#[doc(inline)]
 pub use sandbox::network::{grudge::Grudge, impairment::Impairment};
 #[doc(inline)]
 pub use workloads::{

@@ -5,6 +5,8 @@ use std::{fmt, fs};
 
 use anyhow::{Context, Result};
 use checker::{Finding, Verdict};
+use results::Snapshot;
+use results::known::KnownOutcome;
 
 use super::Outcome;
 use super::executor::{Executor, Job};
@@ -31,6 +33,29 @@ impl Runner {
         Runner { program: program.into(), runs: runs.into() }
     }
 
+    /// Checks a history file or a run directory, as `schism check` does with these `options`.
+    ///
+    /// # Errors
+    ///
+    /// If the history cannot be read, or an option is wrong.
+    pub fn check(&self, history: impl AsRef<Path>, options: &[&str]) -> Result<Vec<Finding>> {
+        let output = std::process::Command::new(&self.program)
+            .args(["check", "--json"])
+            .args(options)
+            .arg("--")
+            .arg(history.as_ref())
+            .env(super::executor::CHILD_VARIABLE, "1")
+            .output()
+            .with_context(|| format!("failed to start {}", self.program.display()))?;
+        anyhow::ensure!(
+            matches!(output.status.code(), Some(0..=2)),
+            "{}",
+            String::from_utf8_lossy(&output.stderr).trim()
+        );
+        let checked: serde_json::Value = serde_json::from_slice(&output.stdout)?;
+        Ok(serde::Deserialize::deserialize(&checked[0]["findings"])?)
+    }
+
     /// Runs a suite file, or the embedded suite of that name.
     ///
     /// # Errors
@@ -43,10 +68,10 @@ impl Runner {
         let arguments = vec!["run".into(), suite.as_ref().into(), format!("--seed={seed}").into()];
         let job =
             Job { program: Some(self.program.clone()), arguments, directory: directory.keep() };
-        let Outcome { verdict, findings, directory, .. } =
+        let Outcome { verdict, findings, known, directory, .. } =
             Executor::default().run(&job)?.outcome()?;
         let report = job.read_output().context("failed to read the output of the run")?;
-        Ok(RunResult { verdict, findings, directory, report })
+        Ok(RunResult { verdict, findings, directory, known, report })
     }
 }
 
@@ -61,6 +86,7 @@ pub struct RunResult {
     pub findings: Vec<Finding>,
     /// The run directory, for `replay` and `shrink`.
     pub directory: PathBuf,
+    known: Option<KnownOutcome>,
     report: String,
 }
 
@@ -68,6 +94,23 @@ impl RunResult {
     /// Returns the findings without wording, counts and times, in version 1 of the form for snapshot tests.
     pub fn normalized(&self) -> results::NormalizedFindings {
         results::NormalizedFindings::v1(&self.findings)
+    }
+
+    /// Returns each anomaly with its counterexample, in version 2. These differ from one live run to the next.
+    pub fn snapshot(&self) -> Snapshot {
+        Snapshot::full(&self.findings)
+    }
+
+    /// Returns the verdict and the kinds of anomalies, in version 2. This is the form for live runs.
+    pub fn outline(&self) -> Snapshot {
+        Snapshot::outline_with_known(&self.findings, self.known.as_ref())
+    }
+
+    /// Panics with the report unless the run is valid apart from the suite's known failures, and shows the required ones.
+    #[track_caller]
+    pub fn assert_passes(&self) {
+        let verdict = self.known.as_ref().map_or(self.verdict, KnownOutcome::job_verdict);
+        assert!(verdict == Verdict::Valid, "the run does not pass:\n{self}");
     }
 
     /// Panics with the report if the verdict is `Invalid` or `Unknown`.

@@ -17,6 +17,11 @@ pub(crate) fn is_passed_self_check(finding: &Finding) -> bool {
     finding.verdict == Verdict::Valid && SELF_CHECKS.contains(&finding.checker.as_str())
 }
 
+/// Returns `keyspace/checker`, or `checker` for all keys.
+pub(crate) fn qualified_name(finding: &Finding) -> String {
+    itertools::join(finding.keyspace.iter().chain([&finding.checker]), "/")
+}
+
 /// The verdict of each checker, and the names of the anomalies that it found.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
@@ -29,7 +34,7 @@ pub struct NormalizedFindings {
 }
 
 impl NormalizedFindings {
-    /// Returns version 1 of the form. A later version will get its own constructor.
+    /// Returns version 1 of the form. Version 2 is a [`Snapshot`](crate::Snapshot).
     pub fn v1(findings: &[Finding]) -> NormalizedFindings {
         let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
         // Self-checks depend on the machine's load, so they appear only where they decide the verdict.
@@ -39,8 +44,7 @@ impl NormalizedFindings {
         };
         let mut checkers = BTreeMap::new();
         for finding in findings.iter().filter(is_included) {
-            let name = itertools::join(finding.keyspace.iter().chain([&finding.checker]), "/");
-            let worst = checkers.entry(name).or_insert(Verdict::Valid);
+            let worst = checkers.entry(qualified_name(finding)).or_insert(Verdict::Valid);
             *worst = finding.verdict.max(*worst);
         }
         let anomalies = findings.iter().flat_map(|it| &it.anomalies).map(|it| it.name.clone());

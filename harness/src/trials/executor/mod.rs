@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 
 use self::capacity::Capacity;
-pub(crate) use self::process::{Exit, Job, is_child, read_results};
+pub(crate) use self::process::{CHILD_VARIABLE, Exit, Job, is_child, read_results};
 pub(crate) use self::stop::{Stop, signal_count, watch_signals};
 use super::outcome::{Kind, Outcome};
 use crate::plan::Plan;

@@ -1,0 +1,132 @@
+//! Version 2 of snapshots: findings as text that a reviewer can read in a diff.
+//!
+//! ```text
+//! schism snapshot 2
+//! verdict: invalid
+//!
+//! linearizability: invalid
+//!   stale read of k1
+//!     1-2  p1  write k1 v1 -> ok
+//!     3-4  p2  read k1 -> nil
+//! ```
+//!
+//! Names start anew in each counterexample, and counterexamples are sorted by their text. So a new anomaly adds
+//! lines to a snapshot, and changes no others.
+
+mod counterexample;
+mod layout;
+mod names;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use checker::{Finding, Verdict};
+use itertools::Itertools as _;
+
+use crate::known::KnownOutcome;
+use crate::printable::one_line;
+use crate::report::normalized::{is_passed_self_check, qualified_name};
+
+const HEADER: &str = "schism snapshot 2";
+
+/// Findings in version 2 of the form for snapshot tests. Pass it to `insta::assert_snapshot!`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Snapshot {
+    lines: Vec<String>,
+}
+
+impl Snapshot {
+    /// Returns each checker's verdict, and each anomaly with its counterexample. It is stable for a recorded history.
+    pub fn full(findings: &[Finding]) -> Snapshot {
+        let mut lines =
+            vec![HEADER.to_owned(), format!("verdict: {}", worst(findings)), String::new()];
+        let mut checkers = BTreeMap::<String, Vec<&Finding>>::new();
+        for finding in findings.iter().filter(|it| !is_passed_self_check(it)) {
+            checkers.entry(qualified_name(finding)).or_default().push(finding);
+        }
+        for (name, findings) in checkers {
+            lines.push(format!("{name}: {}", worst(findings.iter().copied())));
+            let anomalies = findings.iter().flat_map(|finding| {
+                finding.anomalies.iter().map(|it| counterexample::lines(finding, it))
+            });
+            for (count, anomaly) in anomalies.sorted().dedup_with_count() {
+                let times = if count > 1 { format!(" ({count} times)") } else { String::new() };
+                lines.push(format!("  {}{times}", anomaly[0]));
+                lines.extend(anomaly[1..].iter().map(|line| format!("    {line}")));
+            }
+        }
+        Snapshot { lines }
+    }
+
+    /// Returns the verdict and the kinds of anomalies, which is the form for live runs.
+    pub fn outline(findings: &[Finding]) -> Snapshot {
+        Snapshot::outline_with_known(findings, None)
+    }
+
+    /// Returns an outline without the known anomalies. Only required entries appear, because others may not occur.
+    #[doc(hidden)]
+    pub fn outline_with_known(findings: &[Finding], known: Option<&KnownOutcome>) -> Snapshot {
+        let mut lines = vec![format!("{HEADER}, outline")];
+        if let Some(known) = known {
+            lines.push(format!("verdict apart from known failures: {}", known.conclusion));
+            let required = known.occurred().filter(|it| it.required);
+            lines.extend(required.map(|it| format!("known: {it}")).sorted());
+            lines.extend(known.missing().map(|it| format!("missing: {it}")).sorted());
+            lines.extend(failure_kinds(&known.unlisted(findings)));
+        } else {
+            lines.push(format!("verdict: {}", worst(findings)));
+            lines.extend(failure_kinds(findings));
+        }
+        Snapshot { lines }
+    }
+
+    /// Whether `text` is a snapshot, perhaps with the markers of a merge conflict.
+    #[doc(hidden)]
+    pub fn is_in(text: &str) -> bool {
+        text.lines().any(|line| line.starts_with(HEADER))
+    }
+
+    /// Returns a unified diff from `expected` to this snapshot, or `None` if only the ends of lines differ.
+    pub fn diff(&self, expected: &str) -> Option<String> {
+        let normalize = |text: &str| {
+            text.trim_end().lines().flat_map(|it| [it.trim_end(), "\n"]).collect::<String>()
+        };
+        let expected = normalize(expected);
+        let actual = normalize(&self.to_string());
+        let diff = similar::TextDiff::from_lines(&expected, &actual);
+        (expected != actual)
+            .then(|| diff.unified_diff().context_radius(6).header("expected", "actual").to_string())
+    }
+}
+
+impl fmt::Display for Snapshot {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.lines
+            .iter()
+            .try_for_each(|line| writeln!(f, "{}", one_line(line.trim_end(), usize::MAX)))
+    }
+}
+
+fn worst<'f>(findings: impl IntoIterator<Item = &'f Finding>) -> Verdict {
+    Verdict::worst(findings.into_iter().map(|it| it.verdict))
+}
+
+/// Anomalies are listed by keyspace, because timing decides which of its checkers notices one.
+fn failure_kinds(findings: &[Finding]) -> BTreeSet<String> {
+    let mut kinds = BTreeSet::new();
+    for finding in findings.iter().filter(|it| it.verdict != Verdict::Valid) {
+        if finding.anomalies.is_empty() {
+            kinds.insert(format!("{}: {}", finding.verdict, qualified_name(finding)));
+        }
+        let place = finding.keyspace.as_ref().map(|it| format!(" in {it}")).unwrap_or_default();
+        for anomaly in &finding.anomalies {
+            let message = counterexample::message(anomaly).map(|it| format!(": {it}"));
+            kinds.insert(format!(
+                "anomaly: {}{place}{}",
+                anomaly.name,
+                message.unwrap_or_default()
+            ));
+        }
+    }
+    kinds
+}
