@@ -1,4 +1,4 @@
-//! Deprecated names that keep programs written against commit f72168b compiling.
+//! Deprecated names that keep programs written against earlier releases compiling.
 //!
 //! `cargo ci semver` checks that none is missing. `ci/semver-exceptions.txt` lists the changes that
 //! an alias cannot undo.
@@ -7,6 +7,7 @@
 
 use checker::{Anomaly, FaultWindow};
 
+use crate::batch::Status;
 use crate::report::picture::witness_svg;
 use crate::text::plain::Style;
 
@@ -28,6 +29,20 @@ impl Style {
     #[doc(hidden)]
     #[deprecated = "use `Style::PLAIN.coloured()`"]
     pub const Ansi: Style = Style::PLAIN.coloured();
+}
+
+impl Status {
+    #[doc(hidden)]
+    #[deprecated = "lacks `Known`; use `Status::IN_ORDER`"]
+    pub const ALL: [Status; 7] = [
+        Status::Invalid,
+        Status::Error,
+        Status::Unknown,
+        Status::CutShort,
+        Status::NotStarted,
+        Status::Missing,
+        Status::Valid,
+    ];
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@
 // On other systems, the build script of `store` reports what to do.
 #![cfg(target_os = "linux")]
 
+mod cases;
 mod commands;
 mod known;
 mod report;

@@ -239,7 +239,7 @@ impl Report {
     }
 
     /// Returns the name of the points, and the heading of their table.
-    fn point_names(&self) -> [&'static str; 2] {
+    pub(crate) fn point_names(&self) -> [&'static str; 2] {
         match self.fault {
             Fault::PowerLoss => ["crash points", "power loss before"],
             Fault::Kill => ["crash points", "kill before"],
@@ -248,7 +248,7 @@ impl Report {
         }
     }
 
-    fn effort(&self) -> String {
+    pub(crate) fn effort(&self) -> String {
         let Report { points, states, distinct_states, .. } = self;
         let ([name, _], seconds) = (self.point_names(), self.duration_ms as f64 / 1e3);
         let mut text = format!(

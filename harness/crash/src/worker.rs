@@ -185,7 +185,7 @@ impl Reply {
     fn of_error(error: &anyhow::Error) -> Reply {
         if error.downcast_ref::<io::Error>().is_some_and(|it| it.kind() == ErrorKind::FileTooLarge)
         {
-            Reply::WrongUsage(format!("{error}; shorten the workload, or raise --recording-limit"))
+            Reply::WrongUsage(format!("{error}; shorten the workload, or raise --trace-limit"))
         } else if error.is::<UsageError>() {
             Reply::WrongUsage(format!("{error:#}"))
         } else {

@@ -8,13 +8,16 @@ use std::sync::{Arc, mpsc};
 use anyhow::{Result, ensure};
 use checker::Verdict;
 use clap::Args;
+use itertools::Itertools as _;
+use results::batch::{Run, Scope};
 use results::bench::{Bench, Check, Recording, Step};
-use results::{RunDirectory, RunInfo};
+use results::{RunInfo, Style};
 use store::net::Address;
 use workloads::bench::Protocol;
 
 use super::access::AccessArguments;
 use super::input::{seed, suite_text};
+use super::result::{Reporter, ResultOptions};
 use super::run::until_signal;
 use super::{Failure, command_line, exit_code, ground, print_error, say, style};
 use crate::cluster::tier::Tier;
@@ -56,7 +59,7 @@ pub(crate) struct BenchArguments {
     #[arg(long)]
     seed: Option<u64>,
     /// Directory for results; each benchmark gets a directory of its own below it
-    #[arg(long, value_name = "DIR", default_value = "runs/bench")]
+    #[arg(long, value_name = "DIR", default_value = "runs/bench", conflicts_with = "results")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(
@@ -69,10 +72,16 @@ pub(crate) struct BenchArguments {
     tier: Tier,
     #[command(flatten)]
     options: Options,
+    #[command(flatten)]
+    result: ResultOptions,
 }
 
 /// Runs a benchmark, writes its reports, and prints the result.
 pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
+    arguments.result.report("bench", |reporter| measure(arguments, reporter))
+}
+
+fn measure(arguments: &BenchArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     let text = suite_text(&arguments.suite).map_err(Failure::usage)?;
     let mut options = arguments.options.clone();
     options.is_external = !arguments.address.is_empty();
@@ -82,11 +91,11 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     let plan = Plan::resolve(benchmark.suite.clone(), seed(arguments.seed)?);
     ground::check(&plan.suite, arguments.tier)?;
     let (mut info, origin) = (info(arguments, &benchmark, &plan), tokio::time::Instant::now());
-    let directory = RunDirectory::create(&arguments.runs, &info.suite, info.started, plan.seed);
-    let directory = directory.map_err(Failure::usage)?;
+    let directory = reporter.run_directory(&arguments.runs, &info.suite, plan.seed)?;
     super::profile::warn_about_measurements();
     print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
     let _seal = super::withhold::SealOnDrop(directory.path());
+    let has_thresholds = !benchmark.thresholds.is_empty();
     let (steps, measured) = mpsc::channel();
     let session = Session {
         benchmark,
@@ -105,10 +114,40 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     let recordings: Vec<Recording> = measured.try_iter().collect();
     let bench = result(info, checks.as_deref().ok(), &recordings);
     if !recordings.is_empty() {
+        let mut scope = Scope::default();
+        if !bench.run.interrupted {
+            let case = case(&bench, has_thresholds);
+            scope.not_checked.clone_from(&case.scope.not_checked);
+            reporter.add(Run { directory: Some(directory.path().to_owned()), ..case });
+        }
         bench.write(&directory, &recordings).map_err(Failure::harness)?;
-        say(&format!("\n{}\nReport  {}", bench.text(style()), directory.report_html().display()))?;
+        say(&format!(
+            "\n{}\n{}Report  {}",
+            bench.text(style()),
+            scope.text(style()),
+            directory.report_html().display()
+        ))?;
     }
     checks.map(|_| exit_code(bench.verdict)).map_err(Failure::harness)
+}
+
+/// Returns a complete benchmark as the case of a result.
+fn case(bench: &Bench, has_thresholds: bool) -> Run {
+    let RunInfo { suite, seed, repeat, .. } = &bench.run;
+    let checks_except =
+        |verdict| bench.checks.iter().filter(move |it| it.verdict != verdict).map(|it| &it.summary);
+    let mut case = Run {
+        case: Some("thresholds".to_owned()),
+        message: checks_except(Verdict::Valid).join(" "),
+        details: bench.text(Style::PLAIN),
+        ..Run::new(suite, *seed, bench.verdict.into(), repeat)
+    };
+    case.scope.checked =
+        checks_except(Verdict::Unknown).map(|it| it.trim_end_matches('.').to_owned()).collect();
+    if !has_thresholds {
+        case.scope.not_checked.push("latency and throughput, without --thresholds".to_owned());
+    }
+    case
 }
 
 /// Sums up a benchmark. Without `checks` it did not reach its end.

@@ -6,15 +6,17 @@ use anyhow::anyhow;
 use checker::Verdict;
 use clap::Args;
 use itertools::chain;
+use results::batch::Run;
 
 use super::execution::{Execution, conclude};
 use super::input::{load_suite, read_plan};
-use super::{Failure, exit_code, print_error, say};
+use super::result::{Reporter, ResultOptions};
+use super::{Failure, default_runs, exit_code, print_error, say, style};
 use crate::cluster::tier::Tier;
+use crate::trials::Seeds;
 use crate::trials::bisect::{BuildResult, first_bad};
 use crate::trials::executor::Stop;
 use crate::trials::subject::{Document, Subject};
-use crate::trials::{Seeds, home};
 
 const EXAMPLES: &str = "\
 A build is the `program` of the suite's target; for the bundled store it is a schism binary. It is
@@ -50,8 +52,8 @@ pub(crate) struct BisectArguments {
     times: u8,
     #[command(flatten)]
     execution: Execution,
-    /// Keep the runs below this directory; if omitted, they are removed
-    #[arg(long, value_name = "DIR")]
+    /// Keep the runs below this directory; without it and --results, they are removed
+    #[arg(long, value_name = "DIR", conflicts_with = "results")]
     runs: Option<PathBuf>,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(
@@ -62,10 +64,16 @@ pub(crate) struct BisectArguments {
         default_value_t
     )]
     tier: Tier,
+    #[command(flatten)]
+    result: ResultOptions,
 }
 
 /// Finds and prints the first bad build.
 pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
+    arguments.result.report("bisect", |reporter| find_build(arguments, reporter))
+}
+
+fn find_build(arguments: &BisectArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     let document = match read_plan(arguments.what.as_ref()) {
         Ok(_) if arguments.execution.seeds.is_some() => {
             return Err(Failure::usage(anyhow!(
@@ -75,7 +83,7 @@ pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
         Ok(plan) => Document::Plan(plan),
         Err(_) => Document::Suite(load_suite(&arguments.what)?),
     };
-    match search(&Subject::new(&arguments.what, document), arguments) {
+    match search(&Subject::new(&arguments.what, document), arguments, reporter) {
         Err(failure) if failure.error.is::<Stop>() => {
             conclude(Verdict::Unknown, Err(failure.error))
         }
@@ -83,14 +91,17 @@ pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
     }
 }
 
-fn search(subject: &Subject, arguments: &BisectArguments) -> Result<u8, Failure> {
+fn search(
+    subject: &Subject,
+    arguments: &BisectArguments,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
     let BisectArguments { good, between, bad, execution, times, .. } = arguments;
     let builds: Vec<_> = chain!([good], between, [bad]).collect();
     let (executor, last) = (execution.executor(arguments.tier)?, builds.len() - 1);
-    let (seeds, kept) = (
-        execution.seeds.unwrap_or(Seeds::only(arguments.seed)),
-        arguments.runs.as_deref().map(home),
-    );
+    let seeds = execution.seeds.unwrap_or(Seeds::only(arguments.seed));
+    let home = reporter.home(arguments.runs.as_ref().unwrap_or(&default_runs().join("bisect")))?;
+    let kept = (arguments.runs.is_some() || arguments.result.results.is_some()).then_some(home);
     let test = |index: usize| {
         let scratch = tempfile::TempDir::with_prefix("schism-bisect-").map_err(Failure::harness)?;
         let home = kept.as_deref().unwrap_or(scratch.path()).join(format!("build-{}", index + 1));
@@ -120,12 +131,23 @@ fn search(subject: &Subject, arguments: &BisectArguments) -> Result<u8, Failure>
             }
         });
     }
-    match &builds[first_bad(last, |index| test(index).map(|result| result.verdict()))?] {
-        [first] => say(&format!("{} is the first bad build", first.display())).map(|()| 0),
-        candidates => {
-            say("Builds without a verdict were skipped. The first bad build is one of:")?;
-            candidates.iter().try_for_each(|build| say(&format!("  {}", build.display())))?;
-            Ok(exit_code(Verdict::Unknown))
-        }
-    }
+    let candidates = &builds[first_bad(last, |index| test(index).map(|result| result.verdict()))?];
+    let (verdict, answer) = if let [first] = candidates {
+        (Verdict::Valid, format!("{} is the first bad build", first.display()))
+    } else {
+        let head = "Builds without a verdict were skipped. The first bad build is one of:";
+        let names = itertools::join(candidates.iter().map(|it| it.display()), "\n  ");
+        (Verdict::Unknown, format!("{head}\n  {names}"))
+    };
+    let scope = executor.scope();
+    print_error(scope.text(style()).trim_end());
+    let case = reporter.case(&arguments.what, "first bad build", verdict);
+    reporter.add(Run {
+        message: answer.clone(),
+        details: answer.clone(),
+        directory: kept,
+        scope,
+        ..case
+    });
+    say(&answer).map(|()| exit_code(verdict))
 }

@@ -1,19 +1,19 @@
 //! `schism compare`: says what differs between two sides, each a run, several runs, or a suite that is run now.
 
-use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use checker::Verdict;
 use clap::Args;
 use results::align_columns;
+use results::batch::{Run, Scope};
 
 use super::execution::{Execution, conclude};
 use super::input::{load_suite, suite_text};
-use super::{Failure, exit_code, print_error, say};
+use super::result::{Reporter, ResultOptions};
+use super::{Failure, exit_code, print_error, say, style};
 use crate::cluster::tier::Tier;
 use crate::plan::bench::{Benchmark, Options};
-use crate::trials;
 use crate::trials::compare::{Change, Comparison, FigureChange, PromiseChange, Quantity, Turns};
 use crate::trials::executor::Stop;
 use crate::trials::subject::{Document, Subject};
@@ -51,7 +51,7 @@ pub(crate) struct CompareArguments {
     #[arg(long, value_name = "SEED")]
     first_seed: Option<u64>,
     /// Directory for the runs of suites
-    #[arg(long, value_name = "DIR", default_value = "runs/compare")]
+    #[arg(long, value_name = "DIR", default_value = "runs/compare", conflicts_with = "results")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(
@@ -62,27 +62,36 @@ pub(crate) struct CompareArguments {
         default_value_t
     )]
     tier: Tier,
+    #[command(flatten)]
+    result: ResultOptions,
 }
 
 /// Compares two sides, and prints what differs.
 pub(crate) fn compare(arguments: &CompareArguments) -> Result<u8, Failure> {
+    arguments.result.report("compare", |reporter| compare_sides(arguments, reporter))
+}
+
+fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     super::profile::warn_about_measurements();
     let (before, after) = (Path::new(&arguments.before), Path::new(&arguments.after));
-    let runs = trials::home(&arguments.runs);
     if let Some(suite) = &arguments.suite {
         let subject = load(suite)?;
+        let runs = reporter.home(&arguments.runs)?;
         let with = |build, copy| subject.with_build(build, runs.join(copy)).map_err(Failure::usage);
         return run_both(
             [with(before, "before.yaml")?, with(after, "after.yaml")?],
             runs,
             arguments,
+            reporter,
         );
     }
     let side = |name: &str| (!Path::new(name).is_dir()).then(|| load(name)).transpose();
     match [side(&arguments.before)?, side(&arguments.after)?] {
-        [None, None] => report(before, after).map(exit_code),
+        [None, None] => {
+            report([before, after], Scope::default(), arguments, reporter).map(exit_code)
+        }
         [Some(one), Some(other)] if one.command() == other.command() => {
-            run_both([one, other], runs, arguments)
+            run_both([one, other], reporter.home(&arguments.runs)?, arguments, reporter)
         }
         [Some(_), Some(_)] => {
             Err(Failure::usage(anyhow!("only one side is a benchmark, with the key `bench`")))
@@ -94,14 +103,27 @@ pub(crate) fn compare(arguments: &CompareArguments) -> Result<u8, Failure> {
 }
 
 /// Prints what differs between two directories. The verdict is `Invalid` if the second is worse.
-fn report(before: &Path, after: &Path) -> Result<Verdict, Failure> {
+fn report(
+    [before, after]: [&Path; 2],
+    mut scope: Scope,
+    arguments: &CompareArguments,
+    reporter: &mut Reporter,
+) -> Result<Verdict, Failure> {
     let comparison = Comparison::of_directories(before, after).map_err(Failure::usage)?;
-    say(text(&comparison).trim_end())?;
-    Ok(match comparison.worst() {
+    let verdict = match comparison.worst() {
         Change::None | Change::Better => Verdict::Valid,
         Change::Worse => Verdict::Invalid,
         Change::Unclear => Verdict::Unknown,
-    })
+    };
+    let details = text(&comparison);
+    let printed = format!("{details}{}", scope.text(style()));
+    let compared = comparison.figures.iter().filter(|it| it.ratio.is_some());
+    scope.checked.push("how often properties were violated".to_owned());
+    scope.checked.extend(compared.map(|it| format!("{} {}", it.figure.of, it.figure.quantity)));
+    scope.not_checked.extend(omissions(&comparison));
+    let case = reporter.case(&arguments.after, &format!("against {}", arguments.before), verdict);
+    reporter.add(Run { message: headline(&comparison), details, scope, ..case });
+    say(printed.trim_end()).map(|()| verdict)
 }
 
 /// Loads a suite or a benchmark.
@@ -119,6 +141,7 @@ fn run_both(
     subjects: [Subject; 2],
     runs: PathBuf,
     arguments: &CompareArguments,
+    reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let seeds = arguments.execution.seeds_from(arguments.first_seed)?;
     let (mut done, rounds) = (0, seeds.count());
@@ -139,7 +162,11 @@ fn run_both(
         print_error(&format!("compare the finished rounds: schism compare {before} {after}"));
     }
     conclude(
-        if has_failed || done == 0 { Verdict::Unknown } else { report(&before, &after)? },
+        if has_failed || done == 0 {
+            Verdict::Unknown
+        } else {
+            report([&before, &after], turns.executor.scope(), arguments, reporter)?
+        },
         result,
     )
 }
@@ -170,8 +197,6 @@ fn text(comparison: &Comparison) -> String {
     text
 }
 
-const IN_MEMORY: &str = "writing to a string cannot fail";
-
 /// Formats the result in a sentence, followed by a line for each thing that was not compared.
 pub(super) fn headline(comparison: &Comparison) -> String {
     let result = match comparison.worst() {
@@ -179,30 +204,29 @@ pub(super) fn headline(comparison: &Comparison) -> String {
         Change::Better => "Better",
         Change::Worse => "Worse",
         Change::Unclear if comparison.lacks_verdicts() => {
-            "Inconclusive: half or more of the second side's runs are unknown"
+            "Unknown: half or more of the second side's runs are unknown"
         }
         Change::Unclear => {
-            "Inconclusive: a property was violated more often, which may be chance; compare more runs"
+            "Unknown: a property was violated more often, which may be chance; compare more runs"
         }
     };
     let [before, after] = comparison.runs;
-    let mut text = format!("{result} (runs: {before} before, {after} after).");
-    if comparison.figures.iter().any(|it| it.ratio.is_none()) {
-        text += "\nSpeed was not compared: that needs at least three runs on each side, because runs of the same suite \
+    let sentence = format!("{result} (runs: {before} before, {after} after).");
+    omissions(comparison).fold(sentence, |text, line| text + "\n" + &line)
+}
+
+/// Returns a sentence for each thing that was not compared.
+fn omissions(comparison: &Comparison) -> impl Iterator<Item = String> {
+    let speed = "Speed was not compared: that needs at least three runs on each side, because runs of the same suite \
                  differ, too.";
-    }
-    if comparison.unmatched_cells > 0 {
-        write!(
-            text,
-            "\nCells that only one sweep has were left out: {}.",
-            comparison.unmatched_cells
-        )
-        .expect(IN_MEMORY);
-    }
-    if comparison.lacks_latencies {
-        text += "\nLatencies were left out: only some runs measured them from the scheduled start of operations.";
-    }
-    text
+    let latencies = "Latencies were left out: only some runs measured them from the scheduled start of operations.";
+    let cells = comparison.unmatched_cells;
+    let sentences = [
+        comparison.figures.iter().any(|it| it.ratio.is_none()).then(|| speed.to_owned()),
+        (cells > 0).then(|| format!("Cells that only one sweep has were left out: {cells}.")),
+        comparison.lacks_latencies.then(|| latencies.to_owned()),
+    ];
+    sentences.into_iter().flatten()
 }
 
 fn promise_row(PromiseChange { promise, broken, runs, change, .. }: &PromiseChange) -> [String; 4] {

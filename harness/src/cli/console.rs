@@ -1,6 +1,7 @@
 //! Writes to standard output and standard error.
 
 use std::io::{self, IsTerminal, Write};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use anyhow::Context;
 use results::{Style, printable};
@@ -8,10 +9,18 @@ use results::{Style, printable};
 use super::failure::Failure;
 use crate::run::status_line;
 
+/// Whether standard output is for JSON alone.
+static IS_RESERVED: AtomicBool = AtomicBool::new(false);
+
+/// Sends all further text to standard error, except that of [`print_data`].
+pub(super) fn reserve_standard_output() {
+    IS_RESERVED.store(true, Relaxed);
+}
+
 /// Returns the style for standard output: on a terminal as wide as it is, and coloured unless
 /// `NO_COLOR` is set; otherwise plain.
 pub(crate) fn style() -> Style {
-    if !io::stdout().is_terminal() {
+    if !io::stdout().is_terminal() || IS_RESERVED.load(Relaxed) {
         return Style::PLAIN;
     }
     let columns = terminal_size::terminal_size().map(|(width, _)| usize::from(width.0));
@@ -19,8 +28,17 @@ pub(crate) fn style() -> Style {
     if std::env::var_os("NO_COLOR").is_none() { style.coloured() } else { style }
 }
 
-/// Prints text or JSON to standard output, with escapes for what a terminal or a CI runner would execute.
+/// Prints text as [`print_data`] does, or to standard error if standard output is reserved.
 pub(crate) fn say(text: &str) -> Result<(), Failure> {
+    if IS_RESERVED.load(Relaxed) {
+        print_error(text);
+        return Ok(());
+    }
+    print_data(text)
+}
+
+/// Prints text or JSON to standard output, with escapes for what a terminal or a CI runner would execute.
+pub(super) fn print_data(text: &str) -> Result<(), Failure> {
     say_verbatim(&printable::for_log(text, io::stdout().is_terminal()))
 }
 

@@ -11,7 +11,7 @@ use super::check::JudgeArguments;
 use super::{Failure, exit_code, print_error};
 use crate::cluster::tier::Tier;
 use crate::plan::aliases;
-use crate::plan::words::duration;
+use crate::plan::words::duration_or_seconds;
 use crate::trials::Seeds;
 use crate::trials::executor::{Executor, Stop};
 
@@ -27,7 +27,7 @@ pub(super) struct Execution {
     #[arg(long, value_name = "COUNT", value_parser = jobs)]
     jobs: Option<Jobs>,
     /// Stop after this time, such as 90s or 20m; unfinished runs never count as valid
-    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     pub(super) time_limit: Option<Duration>,
 }
 
@@ -41,11 +41,6 @@ fn jobs(text: &str) -> Result<Jobs, &'static str> {
         Err(_) if text == "auto" => Ok(Jobs(None)),
         Err(_) => Err("expected a number from 1 to 65535, or `auto`"),
     }
-}
-
-/// Parses a duration, or a number of seconds.
-pub(super) fn duration_or_seconds(text: &str) -> Result<Duration, String> {
-    text.parse().map(Duration::from_secs).or_else(|_| duration(text))
 }
 
 impl Execution {

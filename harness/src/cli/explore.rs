@@ -5,17 +5,17 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
-use clap::builder::{PossibleValuesParser, RangedU64ValueParser};
+use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
 
 use super::execution::Execution;
 use super::input::{load_suite, seed};
+use super::result::{Reporter, ResultOptions};
 use super::{Failure, command_name, exit_code, print_error, say, style};
 use crate::cluster::tier::Tier;
 use crate::plan::aliases;
 use crate::plan::suite::NODES_MAX;
 use crate::trials::explore::space::{Space, fault_kinds};
 use crate::trials::explore::{Explorer, State, lock};
-use crate::trials::home;
 
 /// A drawn cluster may have a spare node besides these.
 const NODES: std::ops::RangeInclusive<u64> = 1..=NODES_MAX as u64 - 1;
@@ -33,13 +33,13 @@ Examples:
   schism explore mine.yaml --fault kill,power-loss
   schism explore --resume runs/explore/latest --time-limit 30m
 
-Exit codes: 0 no bug, 1 a bug, 2 undecided (incomplete runs, few verdicts, or no fault took effect),
+Exit codes: 0 no bug, 1 a bug, 2 unknown (incomplete runs, few verdicts, or no fault took effect),
 254 wrong usage, 255 the harness failed or was interrupted before a bug was found.";
 
 /// Arguments of `schism explore`
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("auto")))]
-#[command(mut_arg("seeds", |it| it.help(SEEDS_HELP)))]
+#[command(mut_arg("seeds", |it| it.long("run-numbers").visible_alias("seeds").help(SEEDS_HELP)))]
 #[command(mut_arg("time_limit", |it| it.default_value("10m").visible_alias("for")))]
 pub(crate) struct ExploreArguments {
     /// Suites to vary: files, or names of embedded ones; if omitted, the bundled store in any configuration
@@ -66,7 +66,7 @@ pub(crate) struct ExploreArguments {
     #[arg(long)]
     fail_fast: bool,
     /// Directory for explorations; each gets a directory of its own below it
-    #[arg(long, value_name = "DIR", default_value = "runs/explore")]
+    #[arg(long, value_name = "DIR", default_value = "runs/explore", conflicts_with = "results")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(
@@ -77,15 +77,24 @@ pub(crate) struct ExploreArguments {
         default_value_t
     )]
     tier: Tier,
+    #[command(flatten)]
+    result: ResultOptions,
 }
 
 /// Explores until the time is up, and prints what was found.
 pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
+    arguments.result.report("explore", |reporter| search(arguments, reporter))
+}
+
+fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     super::bugs::check_available(arguments.bug.is_some())?;
     let (home, _lock, mut state) = match &arguments.resume {
         Some(home) => resume(home).map_err(Failure::usage)?,
-        None => begin(arguments)?,
+        None => begin(arguments, reporter)?,
     };
+    if arguments.resume.is_some() {
+        reporter.record_in(&home)?;
+    }
     let page = home.join("report.html");
     let explorer = Explorer {
         home,
@@ -104,8 +113,10 @@ pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
     ));
     let ended = explorer.execute(&mut state);
     let results = state.results;
+    results.cases(&explorer.home).into_iter().for_each(|case| reporter.add(case));
     say(&format!(
-        "\n{}\nReport  {}\nResume  {}",
+        "\n{}{}\nReport  {}\nResume  {}",
+        results.scope.text(style()),
         results.text(style()),
         page.display(),
         results.resume
@@ -115,13 +126,15 @@ pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
         Err(error) => print_error(&format!("stopped early: {error:#}")),
         Ok(()) => {}
     }
-    Ok(exit_code(results.verdict()))
+    Ok(exit_code(results.conclusion()))
 }
 
-fn fault_parser() -> PossibleValuesParser {
-    let value =
-        |kind| clap::builder::PossibleValue::new(aliases::FAULTS.documented(kind)).alias(kind);
-    PossibleValuesParser::new(fault_kinds().into_iter().map(value))
+/// Also accepts `delay`, as `sweep` names its `impair`.
+fn fault_parser() -> impl TypedValueParser<Value = String> {
+    let value = |kind| PossibleValue::new(aliases::FAULTS.documented(kind)).alias(kind);
+    let values =
+        fault_kinds().into_iter().map(value).chain([PossibleValue::new("delay").hide(true)]);
+    PossibleValuesParser::new(values).map(|it| if it == "delay" { "impair".to_owned() } else { it })
 }
 
 fn stored_kind(name: &str) -> String {
@@ -129,7 +142,10 @@ fn stored_kind(name: &str) -> String {
 }
 
 /// Creates the directory of a new exploration. Returns it with its lock and its state.
-fn begin(arguments: &ExploreArguments) -> Result<(PathBuf, File, State), Failure> {
+fn begin(
+    arguments: &ExploreArguments,
+    reporter: &mut Reporter,
+) -> Result<(PathBuf, File, State), Failure> {
     let space = Space {
         suites: arguments.suites.iter().map(|name| load_suite(name)).collect::<Result<_, _>>()?,
         nodes: arguments.nodes.clone(),
@@ -137,11 +153,8 @@ fn begin(arguments: &ExploreArguments) -> Result<(PathBuf, File, State), Failure
         bug: arguments.bug,
     };
     space.validate().map_err(Failure::usage)?;
-    let home = home(&arguments.runs);
-    let created = std::fs::create_dir_all(&home)
-        .with_context(|| format!("failed to create {}", home.display()));
-    let lock = created.and_then(|()| lock(&home)).map_err(Failure::usage)?;
-    results::mark_as_latest(&home).map_err(Failure::usage)?;
+    let home = reporter.home(&arguments.runs)?;
+    let lock = lock(&home).map_err(Failure::usage)?;
     Ok((home, lock, State::new(space, seed(arguments.seed)?)))
 }
 

@@ -7,14 +7,13 @@ use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::path::Path;
 
-use checker::Verdict;
-use results::batch::{Report, Run, Status};
+use results::batch::{Report, Run};
 use results::{Annotation, Severity};
 
 use super::{Failure, print_error};
 use crate::plan::suite::{Embedded, SuiteError};
 use crate::run::status_line;
-use crate::trials::executor::{is_child, read_results};
+use crate::trials::executor::is_child;
 
 /// GitHub drops the whole summary of a step if it is larger.
 const SUMMARY_BYTES_MAX: u64 = 1024 * 1024;
@@ -23,36 +22,27 @@ fn is_active() -> bool {
     std::env::var_os("GITHUB_ACTIONS").is_some_and(|it| it == "true") && !is_child()
 }
 
-/// Reports a batch.
-pub(super) fn publish_batch(report: &Report) {
+/// Reports the result of a command.
+pub(super) fn publish_result(report: &Report) {
     if is_active() {
-        report
-            .annotations()
-            .iter()
-            .for_each(|annotation| status_line::print_above(&annotation.to_string()));
+        annotate(report.annotations());
         add_to_summary(&report.markdown(), &report.headline());
     }
 }
 
-/// Reports the run in `directory`, if it was judged. `source` is its suite or plan, as the user named it.
-pub(super) fn publish_run(directory: &Path, source: &str) {
-    let judgement = is_active().then(|| read_results(directory)).flatten();
-    let Some((summary, findings)) = judgement else { return };
-    let info = &summary.run;
-    let status = match summary.verdict {
-        Verdict::Invalid => Status::Invalid,
-        _ if info.interrupted => Status::CutShort,
-        Verdict::Unknown => Status::Unknown,
-        Verdict::Valid => Status::Valid,
-    };
-    let mut run = Run::new(&info.suite, info.seed, status, &info.repeat);
-    (run.file, run.directory) = (suite_file(source), Some(directory.to_owned()));
-    if status != Status::Valid {
-        run.explain(&summary, &findings);
-        status_line::print_above(&run.annotation().to_string());
+/// Reports a result with one run, whose own `markdown` says more.
+pub(super) fn publish_run(report: &Report, markdown: &str) {
+    if is_active() {
+        let failed = report.runs.iter().filter(|run| !run.status.is_success());
+        annotate(failed.map(Run::annotation).chain(report.scope_annotations()));
+        add_to_summary(markdown, &report.headline());
     }
-    let headline = format!("{}: {}.", run.title(), status.word());
-    add_to_summary(&results::markdown(&summary, &findings), &headline);
+}
+
+fn annotate(annotations: impl IntoIterator<Item = Annotation>) {
+    for annotation in annotations {
+        status_line::print_above(&secrets::mask(&annotation.to_string()));
+    }
 }
 
 /// Reports an error that ends a command. A mistake in a suite is annotated at its line.
@@ -60,7 +50,8 @@ pub(super) fn publish_failure(failure: &Failure) {
     if !is_active() {
         return;
     }
-    let mut annotation = Annotation::new(Severity::Error, "schism", &failure.to_string());
+    let mut annotation =
+        Annotation::new(Severity::Error, "schism", &secrets::mask(&failure.to_string()));
     if let Some(mistake) = failure.error.downcast_ref::<SuiteError>() {
         (annotation.file, annotation.line) = (suite_file(mistake.file()), mistake.line());
     }
@@ -84,8 +75,10 @@ fn add_to_summary(report: &str, headline: &str) {
     let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|it| !it.is_empty()) else {
         return;
     };
-    let texts =
-        [format!("\n{report}"), format!("\n{headline} The report is left out for lack of room.\n")];
+    let texts = [
+        format!("\n{}", secrets::mask(report)),
+        format!("\n{headline} The report is left out for lack of room.\n"),
+    ];
     if let Err(error) = append_first_that_fits(Path::new(&path), &texts) {
         print_error(&format!(
             "warning: failed to write the job summary {}: {error}",

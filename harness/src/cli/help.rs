@@ -3,15 +3,16 @@
 use std::fmt::Write as _;
 
 use clap::Command;
-use itertools::Itertools as _;
 
-/// The most used commands, in that order. All others are listed by name.
-const GROUPS: [(&str, &[&str]); 5] = [
-    ("Run tests", &["run", "check", "explore", "crash-points", "merge"]),
-    ("Get started", &["init", "demo", "suites", "targets", "faults", "doctor"]),
-    ("Debug a failure", &["logs", "replay", "shrink", "bisect", "bundle"]),
-    ("Measure", &["bench", "sweep", "compare"]),
+/// All visible commands, the most used first.
+const GROUPS: [(&str, &[&str]); 7] = [
+    ("Run tests", &["run", "check", "explore", "swarm", "crash-points", "merge"]),
+    ("Get started", &["init", "demo", "suites", "targets", "workloads", "faults", "doctor"]),
+    ("Debug a failure", &["logs", "replay", "shrink", "bisect", "bundle", "report", "serve"]),
+    ("Measure", &["bench", "sweep", "compare", "marks"]),
     ("Use the bundled store", &["node", "store", "scale"]),
+    ("Test schism itself", &["selftest", "bugs", "matrix"]),
+    ("Set up tools", &["adapter", "schema", "completions", "man"]),
 ];
 
 /// Replaces the list of commands in the help of `root`.
@@ -26,13 +27,9 @@ pub(super) fn grouped(root: Command) -> Command {
             let _ = writeln!(list, "  {literal}{name:14}{literal:#}{about}");
         }
     }
-    let visible = root.get_subcommands().filter(|it| !it.is_hide_set()).map(Command::get_name);
-    let others = visible.filter(|name| GROUPS.iter().all(|(_, names)| !names.contains(name)));
     let template = format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{list}\
-         {header}More (see `schism help COMMAND`):{header:#}\n  {}\n\
-         {header}Options:{header:#}\n{{options}}{{after-help}}",
-        others.format(" ")
+         {header}Options:{header:#}\n{{options}}{{after-help}}"
     );
     root.help_template(template)
 }

@@ -1,13 +1,29 @@
 //! How this process was invoked, for printed commands that users can copy.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use itertools::Itertools as _;
 use results::shell_word;
 
-/// Returns the command that started this process, quoted for a shell.
+/// Returns the command that repeats this one, quoted for a shell. It lacks `--results`, which can be used only once.
 pub(super) fn command_line() -> String {
-    let words = std::env::args_os().skip(1).map(|word| {
+    let mut words = std::env::args_os().skip(1).collect_vec();
+    let is_results = |word: &OsString| word.as_encoded_bytes().starts_with(b"--results");
+    if let Some(at) = words.iter().take_while(|it| *it != "--").position(is_results) {
+        let length = if words[at] == "--results" { 2 } else { 1 };
+        words.drain(at..words.len().min(at + length));
+    }
+    format!("{} {}", command_name(), quote(words.into_iter())).trim_end().to_owned()
+}
+
+/// Returns the arguments of this process, quoted for a shell.
+pub(super) fn arguments() -> String {
+    quote(std::env::args_os().skip(1))
+}
+
+fn quote(words: impl Iterator<Item = OsString>) -> String {
+    let mut words = words.map(|word| {
         let word = word.to_string_lossy();
         // A comma needs no quotes, and lists are easier to read without them.
         let is_plain = word.split(',').all(|it| shlex::try_quote(it).is_ok_and(|same| same == it));
@@ -17,7 +33,7 @@ pub(super) fn command_line() -> String {
             shlex::try_quote(&word).unwrap_or_default().into_owned()
         }
     });
-    [command_name()].into_iter().chain(words).join(" ")
+    words.join(" ")
 }
 
 /// Returns the default directory for runs.

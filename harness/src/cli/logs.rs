@@ -11,6 +11,7 @@ use clap::Args;
 use results::RunDirectory;
 use results::events::{Filter, OutputFormat, RunEvents};
 
+use super::result::Output;
 use super::{Failure, print_error};
 use crate::run::judge::read_history;
 
@@ -47,7 +48,10 @@ pub(crate) struct LogsArguments {
     /// End at this time
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     to: Option<i64>,
-    /// Print a JSON object for each event
+    /// What to print; both forms of JSON have an object for each event, on a line of its own
+    #[arg(long, value_enum, value_name = "FORMAT", default_value_t, conflicts_with_all = ["json", "trace"])]
+    output: Output,
+    /// Short for --output json
     #[arg(long)]
     json: bool,
     /// Print a trace for Perfetto, with all operations
@@ -90,7 +94,8 @@ pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
     }
     let format = match arguments {
         LogsArguments { trace: true, .. } => OutputFormat::Trace,
-        LogsArguments { json: true, .. } => OutputFormat::Json,
+        LogsArguments { json: true, .. }
+        | LogsArguments { output: Output::Json | Output::Ndjson, .. } => OutputFormat::Json,
         _ => OutputFormat::Text,
     };
     let mut out = BufWriter::new(io::stdout().lock());

@@ -6,12 +6,14 @@ use std::time::Instant;
 use anyhow::Context;
 use checker::Verdict;
 use clap::Args;
+use results::batch::Run;
 
 use super::execution::conclude;
+use super::result::Reporter;
 use super::search::SearchOptions;
-use super::{Failure, print_error, say, text_file};
+use super::{Failure, print_error, say, style, text_file};
 use crate::plan::aliases;
-use crate::trials::matrix::{Cell, EMBEDDED, Matrix, Tally, grid, run_cells};
+use crate::trials::matrix::{Cell, EMBEDDED, Matrix, Tally, complaints, grid, run_cells};
 
 const EXAMPLES: &str = "\
 Rows are configurations, columns are faults. Each cell predicts which properties hold and which are
@@ -39,7 +41,7 @@ pub(crate) struct MatrixArguments {
     #[arg(long, value_name = "COLUMN")]
     column: Vec<String>,
     /// Print the suites of the cells, and run nothing
-    #[arg(long)]
+    #[arg(long, conflicts_with = "ResultOptions")]
     print: bool,
     #[command(flatten)]
     search: SearchOptions,
@@ -47,6 +49,15 @@ pub(crate) struct MatrixArguments {
 
 /// Runs the selected cells, and prints the table.
 pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
+    if arguments.print {
+        let (matrix, numbers) = select(arguments)?;
+        return print(numbers.iter().map(|&number| &matrix.cells[number]));
+    }
+    arguments.search.result.report("matrix", |reporter| test_cells(arguments, reporter))
+}
+
+/// Returns the table, and the numbers of the selected cells.
+fn select(arguments: &MatrixArguments) -> Result<(Matrix, Vec<usize>), Failure> {
     let matrix = read(arguments)?;
     known(&arguments.row, &matrix.names(|cell| &cell.row), "row")?;
     let names = matrix.names(|cell| &cell.column);
@@ -58,20 +69,38 @@ pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
     known(&columns, &names, "column")?;
     let among = |asked: &[String], name: &String| asked.is_empty() || asked.contains(name);
     let is_asked = |cell: &Cell| among(&arguments.row, &cell.row) && among(&columns, &cell.column);
-    if arguments.print {
-        return print(matrix.cells.iter().filter(|cell| is_asked(cell)));
-    }
-    let cells = matrix.cells.iter().enumerate();
-    let said = cells.filter(|(_, cell)| is_asked(cell) && !cell.predictions.is_empty());
-    let numbers: Vec<usize> = said.map(|(number, _)| number).collect();
+    let numbers = (0..matrix.cells.len()).filter(|&it| is_asked(&matrix.cells[it])).collect();
+    Ok((matrix, numbers))
+}
+
+fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+    let (matrix, mut numbers) = select(arguments)?;
+    let name = arguments.file.as_ref().map(|it| it.display().to_string()).unwrap_or_default();
+    numbers.retain(|&number| !matrix.cells[number].predictions.is_empty());
     if numbers.is_empty() {
+        let mut case = reporter.case(&name, "coverage", Verdict::Valid);
+        case.scope.not_checked.push("the selected cells, which predict nothing".to_owned());
+        reporter.add(case);
         say("These cells predict nothing. `--print` prints their suites for `schism run`.")?;
         return Ok(0);
     }
     let begun = Instant::now();
-    let search = arguments.search.start()?;
+    let search = arguments.search.start(reporter)?;
     let (tallies, result) = run_cells(&search, &matrix, &numbers, print_error);
-    say(&grid(&matrix, &tallies))?;
+    for (&number, tally) in &tallies {
+        let cell = &matrix.cells[number];
+        let title = format!("{}, {}", cell.row, aliases::COLUMNS.documented(&cell.column));
+        reporter.add(Run {
+            message: complaints(cell, tally).join("\n"),
+            duration_ms: tally.took.as_millis() as u64,
+            directory: Some(search.runs.join(&cell.suite.suite)).filter(|it| it.exists()),
+            ..reporter.case(&name, &title, tally.verdict())
+        });
+    }
+    let text = grid(&matrix, &tallies);
+    let scope = search.executor.scope();
+    reporter.add_table(&name, &text, &scope);
+    say(format!("{text}\n{}", scope.text(style())).trim_end())?;
     let verdict = Verdict::worst(tallies.values().map(Tally::verdict));
     let kept = if verdict == Verdict::Valid || tallies.is_empty() {
         String::new()

@@ -18,6 +18,8 @@ mod compare;
 mod compose;
 mod console;
 mod contain;
+#[cfg(test)]
+mod conventions;
 mod crash_points;
 mod doctor;
 mod execution;
@@ -41,6 +43,7 @@ mod profile;
 mod recording;
 mod recover;
 mod replay;
+mod result;
 mod run;
 mod run_options;
 mod scale;
@@ -56,6 +59,7 @@ mod text_file;
 mod time_budget;
 mod up;
 mod withhold;
+mod workloads;
 
 use std::panic::catch_unwind;
 
@@ -87,7 +91,7 @@ enum Command {
     Run(run::RunArguments),
     /// Create a suite, client and CI workflow for your own server
     Init(init::InitArguments),
-    /// Merge shard results into one JUnit file and summary
+    /// Merge results into one JUnit file and summary
     Merge(batch::MergeArguments),
     /// Show a stale read: weak quorums during a partition
     Demo(run::DemoArguments),
@@ -133,6 +137,8 @@ enum Command {
     Targets(targets::TargetsArguments),
     /// Test your own client against the client protocol
     Adapter(adapter::AdapterArguments),
+    /// List the workloads that a suite can run
+    Workloads(workloads::WorkloadsArguments),
     /// List the faults that a suite can inject
     Faults(faults::FaultsArguments),
     /// List the bugs that can be planted in the bundled store
@@ -216,6 +222,9 @@ fn run_command_line() -> u8 {
             // clap also returns `--help` and `--version` as errors, and prints them to standard output.
             let code = if error.use_stderr() { WRONG_USAGE } else { 0 };
             let _ = error.print();
+            if code == WRONG_USAGE {
+                result::record_wrong_usage(&error.to_string());
+            }
             return code;
         }
     };
@@ -247,9 +256,7 @@ fn run_command_line() -> u8 {
         Some(Command::CrashWorker) => crash_points::worker(),
         Some(Command::Guest(arguments)) => recording::guest(&arguments),
         Some(Command::Marks(arguments)) => marks::marks(&arguments),
-        Some(Command::Replay(arguments)) => {
-            replay::replay(&arguments).inspect_err(github::publish_failure)
-        }
+        Some(Command::Replay(arguments)) => replay::replay(&arguments),
         Some(Command::Shrink(arguments)) => shrink::shrink(&arguments),
         Some(Command::Logs(arguments)) => logs::logs(&arguments),
         Some(Command::Bundle(arguments)) => bundle::bundle(&arguments),
@@ -265,6 +272,7 @@ fn run_command_line() -> u8 {
         Some(Command::Schema) => schema::schema(),
         Some(Command::Targets(arguments)) => targets::targets(&arguments),
         Some(Command::Adapter(arguments)) => adapter::adapter(&arguments),
+        Some(Command::Workloads(arguments)) => workloads::workloads(&arguments),
         Some(Command::Faults(arguments)) => faults::faults(&arguments),
         Some(Command::Bugs(arguments)) => bugs::bugs(&arguments),
         Some(Command::Selftest(arguments)) => selftest::selftest(&arguments),

@@ -11,8 +11,9 @@ use vm::{Ending, Recording, Tools};
 use super::check::JudgeArguments;
 use super::input::read_plan;
 use super::invocation::{command_name, runs_option};
+use super::result::Reporter;
 use super::run::{check_run, create_directory, print_header, run_cluster};
-use super::{Failure, github, ground, print_error, without_repeated_causes};
+use super::{Failure, ground, print_error, without_repeated_causes};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::plan::suite::Suite;
@@ -109,6 +110,7 @@ pub(super) fn replay(
     runs: &Path,
     arguments: &ExactArguments,
     judge: JudgeArguments,
+    reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let recording = Recording::open(original).map_err(Failure::usage)?;
     recording.check_qemu().map_err(Failure::usage)?;
@@ -116,14 +118,14 @@ pub(super) fn replay(
     let stop = stop.transpose().map_err(Failure::usage)?;
     let plan = read_plan(recording.plan().map_err(Failure::usage)?)?;
     // The link `latest` of the suite keeps naming the recording.
-    let directory = create_directory(&plan, &runs.join("exact"))?;
+    let directory = create_directory(&plan, &runs.join("exact"), reporter)?;
     let source = shell_word(recording.run());
     let repeat =
         format!("{} replay --exact {source}{}{}", command_name(), runs_option(runs), judge.words());
     print_header(&plan, &directory, &repeat);
     let result = watch_signals().and_then(|()| recording.replay(directory.path(), stop, &Terminal));
     let code = check_run(&plan, &directory, &conclude(result), &repeat, judge, None);
-    github::publish_run(directory.path(), &original.to_string_lossy());
+    reporter.add_run(directory.path(), &original.to_string_lossy());
     code
 }
 

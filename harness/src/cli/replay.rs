@@ -13,8 +13,9 @@ use super::execution::{Execution, conclude};
 use super::input::read_plan;
 use super::invocation::{command_name, runs_option};
 use super::recording::{self, ExactArguments};
+use super::result::{Reporter, ResultOptions};
 use super::run::{create_directory, execute};
-use super::{Failure, exit_code, github, ground, print_error, say};
+use super::{Failure, exit_code, ground, print_error, say};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::trials::{self, Kind, Outcome, Seeds};
@@ -58,10 +59,16 @@ pub(crate) struct ReplayArguments {
     judge: JudgeArguments,
     #[command(flatten)]
     exact: ExactArguments,
+    #[command(flatten)]
+    result: ResultOptions,
 }
 
 /// Runs the plan of an earlier run again.
 pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
+    arguments.result.report("replay", |reporter| repeat(arguments, reporter))
+}
+
+fn repeat(arguments: &ReplayArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     let ReplayArguments {
         plan: source,
         runs,
@@ -73,9 +80,10 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
         pcap,
         record,
         exact,
+        ..
     } = arguments;
     if exact.exact {
-        return recording::replay(source, runs, exact, *judge);
+        return recording::replay(source, runs, exact, *judge, reporter);
     }
     if crash::SavedState::is_in(source) {
         if *record {
@@ -99,7 +107,7 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
     }
     let (directory, runs) = match repeat {
         Some(_) => (unused_directory(&path)?, String::new()),
-        None => (create_directory(&plan, runs)?, runs_option(runs)),
+        None => (create_directory(&plan, runs, reporter)?, runs_option(runs)),
     };
     let repeat = repeat.clone().filter(|it| !it.is_empty()).unwrap_or_else(|| {
         let (command, path) = (command_name(), shell_word(&path));
@@ -107,7 +115,7 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
         format!("{command} replay {path}{record}{runs}{}{}", tier.words(), judge.words())
     });
     let result = execute(&plan, &directory, *tier, *record, &repeat, *judge);
-    github::publish_run(directory.path(), &source.to_string_lossy());
+    reporter.add_run(directory.path(), &source.to_string_lossy());
     result
 }
 

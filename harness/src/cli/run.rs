@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::Context;
 use checker::Verdict;
 use clap::Args;
-use jiff::Timestamp;
+use results::batch::Status;
 use results::{RunDirectory, RunInfo, shell_word};
 use vm::Ending;
 
@@ -17,6 +17,7 @@ use super::batch::{self, BatchArguments};
 use super::check::JudgeArguments;
 use super::input::seed;
 use super::invocation::{command_name, runs_option};
+use super::result::{Reporter, ResultOptions};
 use super::run_options::RunOptions;
 use super::withhold::SealOnDrop;
 use super::{
@@ -38,6 +39,8 @@ pub(crate) struct RunArguments {
     options: RunOptions,
     #[command(flatten)]
     batch: BatchArguments,
+    #[command(flatten)]
+    result: ResultOptions,
 }
 
 /// Arguments of `schism demo`
@@ -47,7 +50,7 @@ pub(crate) struct DemoArguments {
     #[arg(long)]
     seed: Option<u64>,
     /// Directory for runs
-    #[arg(long, value_name = "DIR", default_value = "runs")]
+    #[arg(long, value_name = "DIR", default_value = "runs", conflicts_with = "results")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(
@@ -58,28 +61,42 @@ pub(crate) struct DemoArguments {
         default_value_t
     )]
     tier: Tier,
+    #[command(flatten)]
+    result: ResultOptions,
 }
 
 /// Runs a suite or a batch.
-pub(crate) fn run(RunArguments { options, batch }: &RunArguments) -> Result<u8, Failure> {
-    let done = match &options.suites[..] {
-        [source] if *batch == BatchArguments::default() => run_one(source, options),
-        _ => batch::run(options, batch),
-    };
-    done.inspect_err(github::publish_failure)
+pub(crate) fn run(RunArguments { options, batch, result }: &RunArguments) -> Result<u8, Failure> {
+    let is_single = *batch == BatchArguments::default() && *result == ResultOptions::default();
+    match &options.suites[..] {
+        [source] if is_single && options.plan_only => {
+            print_plan(source, options).inspect_err(github::publish_failure)
+        }
+        [source] if is_single => {
+            result.report("run", |reporter| run_one(source, options, reporter))
+        }
+        _ => result.report("run", |reporter| {
+            batch::run(options, batch, result.output(), reporter).map(|()| 0)
+        }),
+    }
 }
 
-/// Runs a suite, or prints its plan.
-fn run_one(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
+fn resolve(source: &str, arguments: &RunOptions) -> Result<Plan, Failure> {
     let suite = arguments.load(source)?;
     ground::check(&suite, arguments.tier)?;
-    let seed = seed(arguments.seed)?;
-    let plan = Plan::resolve(suite, seed);
-    if arguments.plan_only {
-        ground::announce(&plan.suite, plan.cuts_links());
-        super::say_verbatim(plan_text(&plan)?.trim_end())?;
-        return Ok(0);
-    }
+    Ok(Plan::resolve(suite, seed(arguments.seed)?))
+}
+
+fn print_plan(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
+    let plan = resolve(source, arguments)?;
+    ground::announce(&plan.suite, plan.cuts_links());
+    super::say_verbatim(plan_text(&plan)?.trim_end()).map(|()| 0)
+}
+
+/// Runs a suite in this process.
+fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Result<u8, Failure> {
+    let plan = resolve(source, arguments)?;
+    let seed = plan.seed;
     let (command, kept) = (command_name(), runs_option(&arguments.runs));
     let (tier, judged) = (arguments.tier.words(), arguments.judge.words());
     let healthy = if arguments.healthy { " --control" } else { "" };
@@ -88,25 +105,33 @@ fn run_one(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
     let suite = shell_word(source);
     let repeat =
         format!("{command} run {suite} --seed {seed}{healthy}{pcap}{record}{kept}{tier}{judged}");
-    let directory = create_directory(&plan, &arguments.runs)?;
-    let done =
+    let directory = create_directory(&plan, &arguments.runs, reporter)?;
+    let result =
         execute(&plan, &directory, arguments.tier, arguments.record, &repeat, arguments.judge);
-    github::publish_run(directory.path(), source);
-    done
+    let status = reporter.add_run(directory.path(), source);
+    // Known failures can make the status of an invalid run better than its verdict.
+    result.map(|code| match status {
+        Some(Status::Known) => exit_code(Verdict::Valid),
+        Some(Status::Unknown | Status::CutShort) => exit_code(Verdict::Unknown),
+        _ => code,
+    })
 }
 
 /// Runs the suite `stale-reads`, whose weak quorums return stale reads during a partition.
 pub(crate) fn demo(arguments: &DemoArguments) -> Result<u8, Failure> {
-    say("One replica may answer alone (N=3, R=1, W=1) while n1 is partitioned from n2 and n3.")?;
-    say("Clients are expected to read values that were overwritten long before.\n")?;
     let options = RunOptions {
-        suites: vec!["stale-reads".to_owned()],
         seed: arguments.seed,
         runs: arguments.runs.clone(),
         tier: arguments.tier,
         ..RunOptions::default()
     };
-    run(&RunArguments { options, batch: BatchArguments::default() })
+    arguments.result.report("demo", |reporter| {
+        say(
+            "One replica may answer alone (N=3, R=1, W=1) while n1 is partitioned from n2 and n3.",
+        )?;
+        say("Clients are expected to read values that were overwritten long before.\n")?;
+        run_one("stale-reads", &options, reporter)
+    })
 }
 
 fn plan_text(plan: &Plan) -> Result<String, Failure> {
@@ -116,12 +141,12 @@ fn plan_text(plan: &Plan) -> Result<String, Failure> {
 }
 
 /// Creates the directory of a run that starts now, with its plan.
-pub(super) fn create_directory(plan: &Plan, runs: &Path) -> Result<RunDirectory, Failure> {
-    let (suite, started) = (&plan.suite.suite, Timestamp::now());
-    let directory = RunDirectory::create(runs, suite, started, plan.seed).map_err(|error| {
-        let elsewhere = format!("{error} (--runs DIR keeps runs elsewhere)");
-        Failure::usage(anyhow::anyhow!(elsewhere))
-    })?;
+pub(super) fn create_directory(
+    plan: &Plan,
+    runs: &Path,
+    reporter: &mut Reporter,
+) -> Result<RunDirectory, Failure> {
+    let directory = reporter.run_directory(runs, &plan.suite.suite, plan.seed)?;
     results::write_atomically(&directory.plan(), plan_text(plan)?.as_bytes())
         .map_err(Failure::usage)?;
     Ok(directory)

@@ -20,7 +20,7 @@ pub(crate) struct RunOptions {
     #[arg(long, value_parser = one_seed, conflicts_with = "seeds")]
     pub(super) seed: Option<u64>,
     /// Directory for runs; each run gets a directory of its own below it
-    #[arg(long, value_name = "DIR", default_value = "runs")]
+    #[arg(long, value_name = "DIR", default_value = "runs", conflicts_with = "results")]
     pub(super) runs: PathBuf,
     /// Do a control run: disable the suite's planted bug; the run must then be valid
     #[arg(long = "control", visible_alias = "healthy")]

@@ -6,9 +6,10 @@ use std::time::Duration;
 use clap::Args;
 
 use super::Failure;
-use super::execution::{Execution, duration_or_seconds};
+use super::execution::Execution;
+use super::result::{Reporter, ResultOptions};
 use crate::cluster::tier::Tier;
-use crate::trials::home;
+use crate::plan::words::duration_or_seconds;
 use crate::trials::search::Search;
 
 #[derive(Debug, Args)]
@@ -23,7 +24,7 @@ pub(super) struct SearchOptions {
     #[arg(long, visible_alias = "patience", value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
     timeout: Duration,
     /// Directory for runs that do not end as expected
-    #[arg(long, value_name = "DIR", required = false)]
+    #[arg(long, value_name = "DIR", required = false, conflicts_with = "results")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(
@@ -34,15 +35,17 @@ pub(super) struct SearchOptions {
         default_value_t
     )]
     tier: Tier,
+    #[command(flatten)]
+    pub(super) result: ResultOptions,
 }
 
 impl SearchOptions {
     /// Returns the settings, and starts the time limit.
-    pub(super) fn start(&self) -> Result<Search, Failure> {
+    pub(super) fn start(&self, reporter: &mut Reporter) -> Result<Search, Failure> {
         Ok(Search {
             seeds: self.execution.seeds_from(self.first_seed)?,
             timeout: self.timeout,
-            runs: home(&self.runs),
+            runs: reporter.home(&self.runs)?,
             executor: self.execution.executor(self.tier)?,
         })
     }

@@ -4,11 +4,13 @@ use std::time::Instant;
 
 use checker::Verdict;
 use clap::Args;
+use results::batch::Run;
 use store::Bug;
 
 use super::execution::conclude;
+use super::result::Reporter;
 use super::search::SearchOptions;
-use super::{Failure, print_error, say};
+use super::{Failure, print_error, say, style};
 use crate::trials::selftest::{run_trials, table};
 
 const EXAMPLES: &str = "\
@@ -36,13 +38,24 @@ pub(crate) struct SelftestArguments {
 
 /// Runs the selected bugs with their control runs, and prints the table.
 pub(crate) fn selftest(arguments: &SelftestArguments) -> Result<u8, Failure> {
+    arguments.search.result.report("selftest", |reporter| test_bugs(arguments, reporter))
+}
+
+fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     super::bugs::check_available(true)?;
     let begun = Instant::now();
     let is_asked = |bug: &Bug| arguments.bugs.is_empty() || arguments.bugs.contains(bug);
     let bugs: Vec<Bug> = Bug::ALL.iter().copied().filter(is_asked).collect();
-    let search = arguments.search.start()?;
+    let search = arguments.search.start(reporter)?;
     let (rows, result) = run_trials(&search, &bugs, print_error);
-    say(&table(&rows))?;
+    let scope = search.executor.scope();
+    for row in &rows {
+        let case = reporter.case("", &row.bug.to_string(), row.verdict());
+        reporter.add(Run { message: row.summary(), directory: Some(search.runs.clone()), ..case });
+    }
+    let text = table(&rows);
+    reporter.add_table("", &text, &scope);
+    say(format!("{text}\n{}", scope.text(style())).trim_end())?;
     let verdict = Verdict::worst(rows.iter().map(crate::trials::selftest::Row::verdict));
     let kept = if verdict == Verdict::Valid || rows.is_empty() {
         String::new()

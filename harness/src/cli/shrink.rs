@@ -6,9 +6,10 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use results::RunDirectory;
 
-use super::execution::{Execution, duration_or_seconds};
+use super::execution::Execution;
 use super::{Failure, command_name, print_error, say};
 use crate::cluster::tier::Tier;
+use crate::plan::words::duration_or_seconds;
 use crate::trials;
 use crate::trials::shrink::{NoViolation, Shrink, Smallest, Wanted, faults_of, told};
 

@@ -15,6 +15,11 @@ pub(crate) fn duration(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| "a duration is a number with a unit, such as 500ms, 30s or 2m".to_owned())
 }
 
+/// Parses a duration on the command line, where a number alone is seconds.
+pub(crate) fn duration_or_seconds(text: &str) -> Result<Duration, String> {
+    text.parse::<u32>().map(|it| Duration::from_secs(it.into())).or_else(|_| duration(text))
+}
+
 /// Parses the name that a setting has in suites.
 pub(crate) fn named<T: DeserializeOwned>(name: &str) -> Result<T, de::value::Error> {
     T::deserialize(name.into_deserializer())

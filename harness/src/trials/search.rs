@@ -67,10 +67,3 @@ impl Search {
         Ok(progress)
     }
 }
-
-impl Drop for Search {
-    /// Removes the directory for runs unless any were kept.
-    fn drop(&mut self) {
-        let _ = fs::remove_dir(&self.runs);
-    }
-}

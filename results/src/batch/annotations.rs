@@ -1,27 +1,52 @@
-//! Selects the annotations of a batch on GitHub: one for the whole, and one for each of the first failed runs.
+//! Selects the annotations of a result on GitHub: the conclusion, the scope, and the first distinct failures.
 
-use super::{Conclusion, Report, Run, Status};
+use super::groups::Group;
+use super::{Conclusion, Report, Run, Status, abridged_scope};
 use crate::report::annotation::{Annotation, Severity};
 
 /// GitHub shows ten errors of a step, and drops the others without a word.
 const ANNOTATIONS_MAX: usize = 10;
 
 impl Report {
-    /// Returns the annotations. A valid batch has none.
+    /// Returns the annotations. A valid result has only [those of its scope](Report::scope_annotations).
     pub fn annotations(&self) -> Vec<Annotation> {
         let severity = match self.conclusion {
-            Conclusion::Valid => return Vec::new(),
+            Conclusion::Valid => return self.scope_annotations(),
             Conclusion::Unknown => Severity::Warning,
             Conclusion::Incomplete | Conclusion::Invalid => Severity::Error,
         };
-        let failures = self.failures();
+        let failures = self.groups();
         let mut lines = [vec![self.headline()], self.remarks()].concat();
-        if failures.len() >= ANNOTATIONS_MAX {
-            lines.push("Only the first failed runs are annotated. See the job summary.".to_owned());
+        let scope = self.scope_annotations();
+        let room = ANNOTATIONS_MAX - 1 - scope.len();
+        if failures.len() > room {
+            lines.push("Only the first failures are annotated. See the job summary.".to_owned());
         }
         let whole = Annotation::new(severity, "schism", &lines.join("\n"));
-        let runs = failures.into_iter().map(Run::annotation);
-        [whole].into_iter().chain(runs).take(ANNOTATIONS_MAX).collect()
+        let failures = failures.iter().take(room).map(Group::annotation);
+        [whole].into_iter().chain(failures).chain(scope).collect()
+    }
+
+    /// Returns a warning if something was not checked, and a notice if known failures occurred.
+    pub fn scope_annotations(&self) -> Vec<Annotation> {
+        let scope = self.scope_lines();
+        let kinds = [
+            (Severity::Warning, "Not checked", &scope.not_checked),
+            (Severity::Notice, "Known failures", &scope.known),
+        ];
+        let annotation = |(severity, title, lines): (_, _, &Vec<String>)| {
+            let lines = abridged_scope(&[&lines[..], &scope.checked].concat());
+            Annotation::new(severity, title, &lines.join("\n"))
+        };
+        kinds.into_iter().filter(|(_, _, lines)| !lines.is_empty()).map(annotation).collect()
+    }
+}
+
+impl Group<'_> {
+    fn annotation(&self) -> Annotation {
+        let mut annotation = self.first.annotation();
+        annotation.message.extend(self.recurrence().map(|it| format!("\n{it}")));
+        annotation
     }
 }
 

@@ -2,14 +2,17 @@
 //!
 //! An invalid run is a `failure`, and any other that is not valid an `error`: servers count `skipped` as success. The
 //! test suite `schism batch` holds what has no case of its own: a case for each problem, and one for each status of the
-//! runs that were not started or did not fit. So a file without failures and errors always means that all is valid.
+//! runs that were not started or did not fit. So a file without failures and errors always means that the job passes.
+//! The output of a case states its scope, with its known failures.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 
-use super::{FAILURES_BYTES, NAME_CHARS, Report, Run, Status, Totals, abridged, fitting};
+use super::{
+    FAILURES_BYTES, NAME_CHARS, Report, Run, Status, Totals, abridged, abridged_scope, fitting,
+};
 use crate::report::junit::{JunitError, encode};
 use crate::text::plain::shorten;
 use crate::text::quantity::counted;
@@ -21,16 +24,16 @@ const DETAILED_BYTES: usize = FAILURES_BYTES / 2;
 const BRIEF_BYTES: usize = FAILURES_BYTES - DETAILED_BYTES;
 const VALID_BYTES: usize = 250_000;
 /// More than the tags and numbers of a test case and of its test suite take.
-const MARKUP_BYTES: usize = 330;
+const MARKUP_BYTES: usize = 370;
 
 impl Report {
     /// Renders the content of `junit.xml`.
     pub fn junit(&self) -> Result<String, JunitError> {
-        let mut suites = BTreeMap::<&str, TestSuite>::new();
+        let mut suites = BTreeMap::<String, TestSuite>::new();
         let mut listed = Totals::default();
         for (run, case) in self.cases() {
-            let new = || TestSuite::new(shorten(&run.suite, NAME_CHARS));
-            suites.entry(&run.suite).or_insert_with(new).add_test_case(case);
+            let new = || TestSuite::new(shorten(&run.subject(), NAME_CHARS));
+            suites.entry(run.subject()).or_insert_with(new).add_test_case(case);
             listed.add(run.status);
         }
         encode(suites.into_values().chain(self.whole(listed)))
@@ -38,12 +41,22 @@ impl Report {
 
     /// Returns the runs that fit, each with its case.
     fn cases(&self) -> Vec<(&Run, TestCase)> {
-        let failures = self.failures();
-        let mut cases = fitting(&failures, DETAILED_BYTES, |run| case(run, true));
-        cases.extend(fitting(&failures[cases.len()..], BRIEF_BYTES, |run| case(run, false)));
-        let valid: Vec<&Run> = self.runs.iter().filter(|run| run.status == Status::Valid).collect();
-        let passed = fitting(&valid, VALID_BYTES, |run| case(run, false));
-        failures.into_iter().zip(cases).chain(valid.into_iter().zip(passed)).collect()
+        let groups = self.groups();
+        let mut cases =
+            fitting(&groups, DETAILED_BYTES, |it| case(it.first, it.first.account(true)));
+        let distinct = groups[cases.len()..].iter().map(|it| (it.first, String::new()));
+        let repeated = groups.iter().flat_map(|group| {
+            let remark = format!("The same failure as {}.\n", group.first.name());
+            group.others.iter().map(move |&run| (run, remark.clone()))
+        });
+        let brief: Vec<_> = distinct.chain(repeated).collect();
+        cases.extend(fitting(&brief, BRIEF_BYTES, |&(run, ref remark)| {
+            case(run, format!("{remark}{}", run.account(false)))
+        }));
+        let mut passed: Vec<_> = self.runs.iter().filter(|run| run.status.is_success()).collect();
+        passed.sort_by_key(|run| (run.scope.not_checked.is_empty(), run.status == Status::Valid));
+        cases.extend(fitting(&passed, VALID_BYTES, |&run| case(run, String::new())));
+        cases
     }
 
     /// Returns the test suite with the problems, and with the runs besides those `listed`, if there are any.
@@ -72,23 +85,26 @@ impl Report {
     }
 }
 
-/// Returns the case of a run, and a size that it does not exceed in the file.
-fn case(run: &Run, with_details: bool) -> (TestCase, usize) {
-    let (suite, message) = (shorten(&run.suite, NAME_CHARS), run.short_message());
-    let account =
-        if run.status == Status::Valid { String::new() } else { run.account(with_details) };
-    let bytes = MARKUP_BYTES
-        + [&suite, &suite, &message, &account].map(|it| encoded_bytes(it)).iter().sum::<usize>();
+/// Returns a run with its case, and a size that the case does not exceed in the file.
+fn case(run: &Run, description: String) -> ((&Run, TestCase), usize) {
+    let suite = shorten(&run.subject(), NAME_CHARS);
+    let message = run.short_message();
+    let scope = abridged_scope(&run.scope.lines()).join("\n");
+    let texts = [&suite, &suite, &run.name(), &message, &description, &scope];
+    let bytes = MARKUP_BYTES + texts.iter().map(|it| encoded_bytes(it)).sum::<usize>();
     let mut status = outcome(run.status, &message);
-    status.set_description(account);
-    let mut case = TestCase::new(format!("seed {}", run.seed), status);
+    status.set_description(description);
+    let mut case = TestCase::new(run.name(), status);
     case.set_classname(format!("schism.{suite}")).set_time(Duration::from_millis(run.duration_ms));
-    (case, bytes)
+    if !scope.is_empty() {
+        case.set_system_out(scope);
+    }
+    ((run, case), bytes)
 }
 
 fn outcome(status: Status, message: &str) -> TestCaseStatus {
     let mut outcome = TestCaseStatus::non_success(match status {
-        Status::Valid => return TestCaseStatus::success(),
+        Status::Valid | Status::Known => return TestCaseStatus::success(),
         Status::Invalid => NonSuccessKind::Failure,
         _ => NonSuccessKind::Error,
     });

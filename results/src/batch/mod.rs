@@ -1,4 +1,4 @@
-//! The reports of a batch: many runs of one `schism run`, or of several that `schism merge` has joined.
+//! The reports of a result: the runs or cases of one command, or of several that `schism merge` has joined.
 //!
 //! ```text
 //! Report ─► junit.xml     a CI server
@@ -11,9 +11,12 @@
 //! there are and whatever they hold, and says what it leaves out.
 
 mod annotations;
+mod groups;
 mod junit;
 mod markdown;
 mod run;
+mod scope;
+mod status;
 mod text;
 mod totals;
 
@@ -22,7 +25,9 @@ use std::path::Path;
 
 use serde::Serialize;
 
-pub use run::{Run, Status};
+pub use run::Run;
+pub use scope::Scope;
+pub use status::Status;
 pub use totals::Totals;
 
 use crate::report::render::RenderError;
@@ -35,6 +40,8 @@ use crate::text::table::Table;
 /// Size of the failed runs in a file. With the most suites and remarks, a file stays below 1 MiB, the limit of a job
 /// summary on GitHub.
 const FAILURES_BYTES: usize = 600_000;
+/// Size of each list of what was checked, not checked or known, before it is escaped.
+const SCOPE_BYTES: usize = 8_000;
 /// Largest number of suites in a table.
 const SUITES_MAX: usize = 100;
 /// Largest number of problems, and of notes, in a report.
@@ -47,13 +54,13 @@ const MESSAGE_CHARS: usize = 600;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Conclusion {
-    /// Every run is valid.
+    /// Every run is valid, or shows only known failures.
     Valid,
     /// No run is invalid, but one is unknown, or the time limit left no time for it.
     Unknown,
     /// No run is invalid, but results are lacking: the harness failed, a signal arrived, or a shard is missing.
     Incomplete,
-    /// A run is invalid.
+    /// A run is invalid, or a required known failure did not occur.
     Invalid,
 }
 
@@ -109,12 +116,12 @@ impl Report {
 
     fn numbers(&self) -> String {
         let shard = self.shard.as_ref().map(|shard| format!("Shard {shard}, ")).unwrap_or_default();
-        format!("{shard}{}.", self.totals())
+        format!("{shard}{}.", self.totals().describe(self.noun()))
     }
 
-    /// Returns the runs that were started and are not valid.
-    fn failures(&self) -> Vec<&Run> {
-        self.runs.iter().filter(|run| run.status != Status::Valid).collect()
+    /// Returns the word for what the totals count.
+    fn noun(&self) -> &'static str {
+        if self.runs.iter().any(|run| run.case.is_some()) { "case" } else { "run" }
     }
 
     /// Returns the problems, and then the notes.
@@ -125,7 +132,8 @@ impl Report {
     /// Returns a line for each suite on what its runs have exercised together.
     fn exercised(&self) -> Vec<String> {
         let line = |suite: &String| {
-            let runs = self.runs.iter().filter(|run| run.suite == *suite);
+            let runs =
+                self.runs.iter().filter(|run| run.exercised.is_some() && run.subject() == *suite);
             let sum = runs.filter_map(|run| run.exercised.clone()).reduce(Exercised::merge)?;
             Some(format!("Exercised by {}: {sum}", shorten(suite, NAME_CHARS)))
         };
@@ -137,14 +145,15 @@ impl Report {
         let totals = self.totals();
         let statuses: Vec<Status> = totals.occurring().map(|(status, _)| status).collect();
         let mut suites: Vec<_> = self.suites.iter().collect();
-        suites.sort_by_key(|(_, totals)| totals.of(Status::Valid) == totals.runs());
+        suites.sort_by_key(|(_, totals)| totals.occurring().all(|(it, _)| it.is_success()));
         let row = |(name, totals): &(&String, &Totals)| {
             let numbers = statuses.iter().map(|&status| count(totals.of(status)));
             [shorten(name, NAME_CHARS), count(totals.runs())].into_iter().chain(numbers).collect()
         };
         let rows = suites.iter().take(SUITES_MAX).map(row).collect();
+        let all = format!("{}s", self.noun());
         let head: Vec<&str> =
-            ["runs"].into_iter().chain(statuses.iter().map(|it| it.word())).collect();
+            [all.as_str()].into_iter().chain(statuses.iter().map(|it| it.word())).collect();
         (Table::new(&["suite"], &head, rows), left_out(suites.len(), SUITES_MAX, "suite"))
     }
 }
@@ -155,18 +164,31 @@ fn abridged(remarks: &[String]) -> Vec<String> {
     shown.chain(left_out(remarks.len(), REMARKS_MAX, "remark")).collect()
 }
 
+/// Returns the first of the `lines` that state a scope, and a sentence on the others.
+fn abridged_scope(lines: &[String]) -> Vec<String> {
+    let mut shown = fitting(lines, SCOPE_BYTES, |line| sized(shorten(line, 2 * MESSAGE_CHARS)));
+    shown.extend(left_out(lines.len(), shown.len(), "line"));
+    shown
+}
+
+/// Returns a block of text with its size, including the empty line after it.
+fn sized(text: String) -> (String, usize) {
+    let bytes = text.len() + 2;
+    (text, bytes)
+}
+
 /// Returns a sentence on those of `all` things that are not among the `shown`, if there are any.
 fn left_out(all: usize, shown: usize, noun: &str) -> Option<String> {
     let more = all.checked_sub(shown).filter(|&more| more > 0)?;
     Some(format!("Left out for lack of room: {}. See batch.json.", counted(more as u64, noun)))
 }
 
-/// Renders the first of `runs`, as many as fit into `room` bytes. `render` returns a form of a run and its size.
-fn fitting<T>(runs: &[&Run], mut room: usize, render: impl Fn(&Run) -> (T, usize)) -> Vec<T> {
-    let fit = |run: &&Run| {
-        let (rendered, bytes) = render(run);
+/// Renders the first of `items`, as many as fit into `room` bytes. `render` returns a form of an item and its size.
+fn fitting<I, T>(items: &[I], mut room: usize, render: impl Fn(&I) -> (T, usize)) -> Vec<T> {
+    let fit = |item: &I| {
+        let (rendered, bytes) = render(item);
         room = room.checked_sub(bytes)?;
         Some(rendered)
     };
-    runs.iter().map_while(fit).collect()
+    items.iter().map_while(fit).collect()
 }

@@ -1,11 +1,13 @@
-//! One run of a batch, as its record and its reports show it.
+//! One run of a batch, or one case of another command, as its record and its reports show it.
 
 use std::path::PathBuf;
 
-use checker::{Finding, Verdict};
+use checker::{FaultWindow, Finding, Verdict};
 use serde::{Deserialize, Serialize};
 
-use super::{MESSAGE_CHARS, NAME_CHARS};
+use super::groups::fingerprint;
+use super::{MESSAGE_CHARS, NAME_CHARS, Scope, Status};
+use crate::known::KnownOutcome;
 use crate::report::verdict_text::findings_text;
 use crate::run::exercised::Exercised;
 use crate::run::summary::Summary;
@@ -15,58 +17,12 @@ use crate::text::{quantity, wording};
 /// Largest number of characters of the findings and witnesses of a run.
 const DETAILS_CHARS: usize = 8_000;
 
-/// What became of a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Status {
-    /// A promise was broken, also if the run was stopped later.
-    Invalid,
-    /// The harness failed.
-    Error,
-    /// No violation was found, but not everything could be judged.
-    Unknown,
-    /// The run was stopped before its end, and no violation was found.
-    CutShort,
-    /// The batch stopped before it started the run.
-    NotStarted,
-    /// The run belongs to a shard of which there is no record.
-    Missing,
-    /// Every promise was kept.
-    Valid,
-}
-
-impl Status {
-    /// All statuses, in the order of the reports.
-    pub const ALL: [Status; 7] = [
-        Status::Invalid,
-        Status::Error,
-        Status::Unknown,
-        Status::CutShort,
-        Status::NotStarted,
-        Status::Missing,
-        Status::Valid,
-    ];
-
-    /// Returns the name of the status in reports.
-    pub fn word(self) -> &'static str {
-        match self {
-            Status::Invalid => "invalid",
-            Status::Error => "error",
-            Status::Unknown => "unknown",
-            Status::CutShort => "cut short",
-            Status::NotStarted => "not started",
-            Status::Missing => "missing",
-            Status::Valid => "valid",
-        }
-    }
-}
-
-/// A run that was started.
+/// A run that was started, or a case: a part of another command's result, such as a cell of a sweep.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Run {
     /// Name of the suite.
     pub suite: String,
-    /// Random seed.
+    /// Random seed. It is 0 for a case without one.
     pub seed: u64,
     /// What became of the run.
     pub status: Status,
@@ -90,6 +46,18 @@ pub struct Run {
     /// What the run has exercised, if it was checked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exercised: Option<Exercised>,
+    /// The command, such as `sweep`, unless it is `run`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub command: Option<String>,
+    /// The name of a case. A run is named after its seed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub case: Option<String>,
+    /// Equal for the runs of a suite that failed in the same way.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fingerprint: Option<String>,
+    /// What the status covers.
+    #[serde(flatten)]
+    pub scope: Scope,
 }
 
 impl Run {
@@ -111,29 +79,96 @@ impl Run {
             directory: None,
             repeat,
             exercised: None,
+            command: None,
+            case: None,
+            fingerprint: None,
+            scope: Scope::default(),
         }
     }
 
-    /// Sets the message and the details from the judgement of the run.
+    /// Sets the scope of a checked run and, unless it is valid, the message and the details.
     pub fn explain(&mut self, summary: &Summary, findings: &[Finding]) {
-        let mut message = wording::meaning_of_run(summary, findings);
-        // Of an interrupted run, many checkers say only that its end is missing.
-        if summary.verdict == Verdict::Invalid || !summary.run.interrupted {
-            let is_worst = |finding: &&Finding| finding.verdict == summary.verdict;
-            let worst: Vec<Finding> = findings.iter().filter(is_worst).cloned().collect();
-            if let Some(first) = worst.first().filter(|it| it.verdict == Verdict::Unknown) {
-                message = format!("{message} {}: {}", wording::checker(first), first.summary);
+        self.scope = Scope::of(summary, findings);
+        self.exercised.clone_from(&summary.exercised);
+        self.describe(findings, &summary.faults);
+        if summary.run.interrupted {
+            self.message = shorten(&wording::meaning_of_run(summary, findings), MESSAGE_CHARS);
+            if summary.verdict != Verdict::Invalid {
+                // Many checkers say only that the end of the run is missing.
+                self.details.clear();
+                self.fingerprint = None;
             }
-            let text = findings_text(&worst, &summary.faults, Style::PLAIN);
-            let below_headline = text.split_once("\n\n").map_or("", |(_, rest)| rest);
-            self.details = shorten(below_headline.trim_end(), DETAILS_CHARS);
         }
+    }
+
+    /// Sets the scope, the message and the details from findings that belong to no run.
+    pub fn explain_findings(&mut self, findings: &[Finding]) {
+        self.scope = Scope::of_findings(findings);
+        self.describe(findings, &[]);
+    }
+
+    /// Applies the suite's known failures to an [explained](Run::explain) run: only what they do not list fails it.
+    pub fn apply_known_failures(&mut self, summary: &Summary, findings: &[Finding]) {
+        let Some(known) = &summary.known else { return };
+        if self.status == Status::Invalid && known.occurred().next().is_some() {
+            self.status = known.conclusion.into();
+            self.describe(&known.unlisted(findings), &summary.faults);
+            if summary.run.interrupted && self.status != Status::Invalid {
+                self.status = Status::CutShort;
+                self.message = "The run was interrupted after only known failures.".into();
+            }
+        }
+        self.set_known(Some(known));
+    }
+
+    /// Records the known failures. A valid run in which one occurred becomes [`Status::Known`].
+    pub fn set_known(&mut self, known: Option<&KnownOutcome>) {
+        self.scope.known = known.cloned();
+        if self.status == Status::Valid && self.scope.known_failures().next().is_some() {
+            self.status = Status::Known;
+        }
+    }
+
+    /// Sets the message, the details and the fingerprint from the worst of `findings`.
+    fn describe(&mut self, findings: &[Finding], faults: &[FaultWindow]) {
+        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
+        if verdict == Verdict::Valid {
+            self.message.clear();
+            self.details.clear();
+            self.fingerprint = None;
+            return;
+        }
+        let worst: Vec<_> = findings.iter().filter(|it| it.verdict == verdict).cloned().collect();
+        let mut message = wording::meaning(verdict, findings, faults);
+        if let Some(first) = worst.first().filter(|it| it.anomalies.is_empty()) {
+            message = format!("{message} {}: {}", wording::checker(first), first.summary);
+        }
+        let text = findings_text(&worst, faults, Style::PLAIN);
+        let below_headline = text.split_once("\n\n").map_or("", |(_, rest)| rest);
         self.message = shorten(&message, MESSAGE_CHARS);
+        self.details = shorten(below_headline.trim_end(), DETAILS_CHARS);
+        self.fingerprint = Some(fingerprint(&worst));
+    }
+
+    /// Names what was tested: `smoke`, or `bench smoke`.
+    pub fn subject(&self) -> String {
+        match &self.command {
+            None => self.suite.clone(),
+            Some(command) if self.suite.is_empty() => command.clone(),
+            Some(command) => format!("{command} {}", self.suite),
+        }
+    }
+
+    /// Names the run among those of its subject: `seed 7`.
+    pub(super) fn name(&self) -> String {
+        self.case
+            .as_ref()
+            .map_or_else(|| format!("seed {}", self.seed), |it| shorten(it, NAME_CHARS))
     }
 
     /// Names the run: `smoke, seed 7`.
     pub fn title(&self) -> String {
-        format!("{}, seed {}", shorten(&self.suite, NAME_CHARS), self.seed)
+        format!("{}, {}", shorten(&self.subject(), NAME_CHARS), self.name())
     }
 
     /// Returns the result in a line: `valid      smoke, seed 7 (31.0 s)`.

@@ -14,11 +14,14 @@
 
 use checker::Verdict;
 
-use super::{Conclusion, Report, left_out};
+use super::groups::Group;
+use super::{Conclusion, Report, abridged_scope, left_out};
 use crate::text::plain::{Style, replace_control_characters};
 
-/// Largest number of failed runs that are shown. Only the first has its witnesses.
+/// Largest number of distinct failures that are shown. Only the first has its counterexamples.
 const FAILURES_MAX: usize = 10;
+/// Largest number of further runs with the same failure whose commands are shown.
+const REPEATS_MAX: usize = 2;
 
 impl Report {
     /// Renders the conclusion, the suites and the first failed runs.
@@ -36,15 +39,25 @@ impl Report {
             let (table, more) = self.table();
             blocks.push(table.text() + &more.map(|more| more + "\n").unwrap_or_default());
         }
-        let exercised: String = self.exercised().iter().map(remark).collect();
-        blocks.extend(Some(exercised).filter(|it| !it.is_empty()));
-        let failures = self.failures();
-        for (index, run) in failures.iter().take(FAILURES_MAX).enumerate() {
-            let title =
-                replace_control_characters(&format!("{}: {}", run.title(), run.status.word()));
-            blocks.push(format!("{}\n{}\n", style.bold(&title), run.account(index == 0)));
+        let scope = self.scope_lines();
+        for lines in [scope.checked, self.exercised(), scope.not_checked, scope.known] {
+            blocks.push(abridged_scope(&lines).iter().map(remark).collect());
         }
-        blocks.extend(left_out(failures.len(), FAILURES_MAX, "failed run").map(|more| more + "\n"));
+        let groups = self.groups();
+        let shown = groups.iter().take(FAILURES_MAX).enumerate();
+        blocks.extend(shown.map(|(index, group)| failure(group, index == 0, style)));
+        blocks.extend(left_out(groups.len(), FAILURES_MAX, "failure").map(|more| more + "\n"));
+        blocks.retain(|block| !block.is_empty());
         blocks.join("\n")
     }
+}
+
+fn failure(group: &Group<'_>, with_details: bool, style: Style) -> String {
+    let Group { first, others } = group;
+    let title = replace_control_characters(&format!("{}: {}", first.title(), first.status.word()));
+    let mut lines = vec![first.account(with_details)];
+    lines.extend(group.recurrence());
+    let others = others.iter().filter(|run| run.repeat != first.repeat).take(REPEATS_MAX);
+    lines.extend(others.map(|run| format!("Repeat  {}", run.repeat)));
+    format!("{}\n{}\n", style.bold(&title), replace_control_characters(&lines.join("\n")))
 }

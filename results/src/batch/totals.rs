@@ -10,7 +10,7 @@ use crate::text::quantity::{count, counted};
 
 /// Numbers of runs by status. In JSON it is a map with every status.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Totals([u64; Status::ALL.len()]);
+pub struct Totals([u64; Status::IN_ORDER.len()]);
 
 impl Totals {
     /// Counts a run.
@@ -28,9 +28,21 @@ impl Totals {
         self.0.iter().sum()
     }
 
+    /// Formats the numbers, with `noun` for what is counted.
+    pub(super) fn describe(self, noun: &str) -> String {
+        let part = |(status, runs): (Status, u64)| match status {
+            Status::Error => counted(runs, status.word()),
+            _ => format!("{} {}", count(runs), status.word()),
+        };
+        match self.runs() {
+            0 => format!("no {noun}s"),
+            runs => format!("{}: {}", counted(runs, noun), self.occurring().map(part).join(", ")),
+        }
+    }
+
     /// Returns each status that some run has, with the number of these runs.
     pub(super) fn occurring(self) -> impl Iterator<Item = (Status, u64)> {
-        Status::ALL.into_iter().map(move |it| (it, self.of(it))).filter(|&(_, runs)| runs > 0)
+        Status::IN_ORDER.iter().map(move |&it| (it, self.of(it))).filter(|&(_, runs)| runs > 0)
     }
 }
 
@@ -53,21 +65,12 @@ impl<'t> std::iter::Sum<&'t Totals> for Totals {
 /// `20 runs: 3 invalid, 17 valid`.
 impl fmt::Display for Totals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let part = |(status, runs): (Status, u64)| match status {
-            Status::Error => counted(runs, status.word()),
-            _ => format!("{} {}", count(runs), status.word()),
-        };
-        match self.runs() {
-            0 => f.write_str("no runs"),
-            runs => {
-                write!(f, "{}: {}", counted(runs, "run"), self.occurring().map(part).join(", "))
-            }
-        }
+        f.write_str(&self.describe("run"))
     }
 }
 
 impl Serialize for Totals {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_map(Status::ALL.map(|status| (status, self.of(status))))
+        serializer.collect_map(Status::IN_ORDER.iter().map(|&status| (status, self.of(status))))
     }
 }

@@ -1,5 +1,6 @@
 //! The results of an exploration: its bugs, what its runs have reached, and what they never tried.
 
+mod cases;
 mod html;
 mod text;
 
@@ -10,6 +11,7 @@ use checker::{FaultWindow, Verdict};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
+use crate::batch::Scope;
 use crate::known::KnownOutcome;
 use crate::marks::Coverage;
 use crate::{RenderError, Summary, write_report};
@@ -38,6 +40,9 @@ pub struct Exploration {
     pub bugs: Vec<Bug>,
     /// Runs without a verdict, by reason.
     pub undecided: Vec<Undecided>,
+    /// What the runs have and have not checked.
+    #[serde(default)]
+    pub scope: Scope,
     /// The marks of all runs.
     pub coverage: Coverage,
     /// For two kinds of faults, the runs in which both took effect at the same time. A kind with itself: at any time.

@@ -28,7 +28,7 @@ impl Exploration {
         });
         let undecided = self.undecided.iter().map(|it| {
             style.wrap(
-                "Undecided  ",
+                "Unknown  ",
                 &format!("{}, such as {}: {}", counted(it.runs, "run"), it.directory, it.why),
             )
         });
@@ -53,7 +53,7 @@ impl Exploration {
                 "Only known failures".to_owned()
             }
             Verdict::Valid => "No bug found".to_owned(),
-            Verdict::Unknown => "Undecided".to_owned(),
+            Verdict::Unknown => "Unknown".to_owned(),
             Verdict::Invalid => counted(self.bugs.len() as u64, "bug"),
         }
     }
@@ -73,7 +73,7 @@ impl Exploration {
             format!(" Faults that never left evidence: {idle}.")
         };
         format!(
-            "{runs} in {time}: {valid} valid, {failing} invalid, {undecided} undecided; {marks}.{idle}"
+            "{runs} in {time}: {valid} valid, {failing} invalid, {undecided} unknown; {marks}.{idle}"
         )
     }
 }

@@ -21,6 +21,8 @@ pub enum Severity {
     Error,
     /// Yellow.
     Warning,
+    /// Grey.
+    Notice,
 }
 
 /// An annotation. Its [`Display`](fmt::Display) is the line for the log.
@@ -56,6 +58,7 @@ impl fmt::Display for Annotation {
         f.write_str(match self.severity {
             Severity::Error => "::error ",
             Severity::Warning => "::warning ",
+            Severity::Notice => "::notice ",
         })?;
         if let Some(file) = &self.file {
             write!(f, "file={},line={},", escape_property(file), self.line)?;

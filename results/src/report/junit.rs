@@ -37,6 +37,10 @@ pub fn junit(summary: &Summary, findings: &[Finding]) -> Result<String, JunitErr
     if let Some(exercised) = &summary.exercised {
         suite.add_property(Property::new("exercised", exercised.to_string()));
     }
+    let gaps = summary.not_checked.iter().map(|gap| format!("Not checked: {gap}\n"));
+    if let Some(text) = gaps.reduce(|text, line| text + &line) {
+        suite.set_system_out(text);
+    }
     if run.interrupted {
         suite.add_property(Property::new("interrupted", "true"));
     }

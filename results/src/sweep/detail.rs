@@ -50,7 +50,7 @@ impl Detail<'_> {
 fn promise(promise: &Promise, runs: usize) -> Vec<String> {
     let seen = match promise.verdict {
         Verdict::Valid => "held".to_owned(),
-        Verdict::Unknown => "undecided".to_owned(),
+        Verdict::Unknown => "unknown".to_owned(),
         Verdict::Invalid => format!("violated in {} of {runs}", promise.broken_runs),
     };
     let theory = promise.expected.as_ref().map_or("–".to_owned(), |expected| match expected {

@@ -11,7 +11,7 @@ use crate::text::quantity::{self, latency, percent};
 use crate::text::table::Table;
 
 const MARKS: &str = "✓ holds, ~ held in these runs but not guaranteed, ✗ violated, ! violated \
-                     although theory guarantees it, ? undecided.";
+                     although theory guarantees it, ? unknown.";
 
 impl Sweep {
     /// Formats the verdicts and the conclusions for a terminal.

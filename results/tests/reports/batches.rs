@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use quick_junit::TestCaseStatus;
-use results::batch::{Conclusion, Report, Run, Status, Totals};
+use results::batch::{Conclusion, Report, Run, Scope, Status, Totals};
 use results::{Style, Summary};
 
 use crate::sample;
@@ -87,7 +87,11 @@ fn no_report_reaches_a_mebibyte_and_each_says_what_it_leaves_out() {
     // Characters that grow when they are escaped, that lengthen a fence, and that XML does not allow.
     for filler in ["\"", "&", "`", "\u{1d11e}", "\u{ffff}", "\u{1}", "x"] {
         let (name, long) = (filler.repeat(120), filler.repeat(9_000));
+        let mut scope = Scope::default();
+        scope.checked.push(name.clone());
+        scope.not_checked.push(name.clone());
         let failed = |seed| Run {
+            scope: scope.clone(),
             details: long.clone(),
             ..run(&format!("{name}{seed}"), seed, Status::Invalid, &long[..long.len() / 10])
         };
@@ -124,4 +128,39 @@ fn a_valid_batch_says_what_its_runs_have_exercised_together() {
     for text in [report.text(Style::PLAIN), report.markdown()] {
         assert!(text.replace('\n', " ").contains(line), "{text}");
     }
+}
+
+fn forms(report: &Report) -> [String; 4] {
+    [
+        report.text(Style::PLAIN),
+        report.markdown(),
+        report.junit().unwrap(),
+        itertools::join(report.annotations(), "\n"),
+    ]
+}
+
+#[test]
+fn a_frequent_failure_does_not_hide_a_rare_one() {
+    let frequent = (1..=300)
+        .map(|seed| run("a", seed, Status::Invalid, &format!("n{seed} ran out of memory")));
+    let rare = run("a", 301, Status::Invalid, "n1 divided by zero");
+    let report = report(Conclusion::Invalid, frequent.chain([rare]).collect());
+    for text in forms(&report) {
+        assert!(text.contains("divided by zero") && text.contains("The same failure "), "{text}");
+    }
+    assert_eq!((report.annotations().len(), parsed_junit(&report).failures), (3, 301));
+}
+
+#[test]
+fn a_gap_is_listed_once_with_the_number_of_its_runs() {
+    let runs =
+        ["kill: 1 of 3 had no effect", "kill: 2 of 5 had no effect", "<b>n1</b>"].map(|gap| {
+            let mut run = run("a", 1, Status::Valid, "");
+            run.scope.not_checked.push(gap.to_owned());
+            run
+        });
+    let markdown = report(Conclusion::Valid, runs.into()).markdown();
+    let list = "\n- Not checked by a (2 of 3 runs): kill: 1 of 3 had no effect\n\
+                - Not checked by a (1 of 3 runs): &lt;b&gt;n1&lt;/b&gt;\n";
+    assert!(markdown.ends_with(list), "{markdown}");
 }

@@ -1,4 +1,4 @@
-//! `schism merge`: joins the records of shards, and writes the reports of the whole batch.
+//! `schism merge`: joins the results of shards and of different commands, and writes the reports of the whole.
 //!
 //! A part that cannot be read does not stop the others from being reported, because they may hold a violation.
 
@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
 
-use super::output::Output;
-use crate::cli::{Failure, default_runs, text_file, without_repeated_causes};
-use crate::trials::batch::{Record, claim, records};
+use crate::cli::result::{ResultOptions, conclusion_code};
+use crate::cli::{Failure, default_runs, github, text_file, without_repeated_causes};
+use crate::trials::batch::{Record, claim, fail_if_not_checked, records};
+use crate::trials::home;
 
 const EXAMPLES: &str = "\
 If a suite and seed were run more than once, the worst verdict counts. Run directories stay where they are.
@@ -17,6 +18,7 @@ If a suite and seed were run more than once, the worst verdict counts. Run direc
 Example:
   schism run smoke --seeds 20 --shard 1/2 --results shards/1
   schism run smoke --seeds 20 --shard 2/2 --results shards/2
+  schism bench --thresholds p99=20ms --results shards/bench
   schism merge shards --results merged
 
 Exit codes: 0 every run is valid, 1 a run is invalid, 2 a run is unknown or a time limit skipped it,
@@ -26,15 +28,11 @@ Exit codes: 0 every run is valid, 1 a run is invalid, 2 a run is unknown or a ti
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct MergeArguments {
-    /// Directories with the results of shards, at any depth
+    /// Directories with the results, at any depth
     #[arg(required = true, value_name = "DIR")]
     directories: Vec<PathBuf>,
-    /// Directory for batch.json, junit.xml and report.md [default: a new one, linked as runs/batch/latest]
-    #[arg(long, value_name = "DIR")]
-    results: Option<PathBuf>,
-    /// What to print to standard output
-    #[arg(long, value_enum, value_name = "FORMAT", default_value_t)]
-    output: Output,
+    #[command(flatten)]
+    result: ResultOptions,
 }
 
 /// Joins all records in the directories, and prints the result.
@@ -52,11 +50,21 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
             whole.unread.join("\n")
         )));
     }
-    let (directory, _lock) = claim(arguments.results.as_deref(), &default_runs(), [].into_iter())
-        .map_err(Failure::usage)?;
-    let report = whole.save(&directory).map_err(Failure::harness)?;
-    report.runs.iter().for_each(|run| arguments.output.run_ended(run));
-    arguments.output.conclude(&report, &directory)
+    let options = &arguments.result;
+    if options.fail_on_not_checked {
+        whole.calls.iter_mut().flat_map(|call| &mut call.runs).for_each(fail_if_not_checked);
+    }
+    let directory = options.results.clone().unwrap_or_else(|| home(&default_runs().join("batch")));
+    let _lock = claim(&directory).map_err(Failure::usage)?;
+    whole.save(&directory, |_| true).map_err(Failure::harness)?;
+    if options.results.is_none() {
+        results::mark_as_latest(&directory).map_err(Failure::harness)?;
+    }
+    let report = whole.report();
+    let code = conclusion_code(report.conclusion);
+    github::publish_result(&report);
+    report.runs.iter().for_each(|run| options.output().run_ended(run));
+    options.output().conclude(&whole, &report, Some(&directory), code).map(|()| code)
 }
 
 /// Reads each record in and below `directory`. If there is none, that is the one error.
@@ -65,7 +73,7 @@ fn parts(directory: &Path) -> Vec<Result<Record>> {
         let (shown, name) = (directory.display(), Record::FILE);
         ensure!(
             !files.is_empty(),
-            "{shown} has no {name}, which `schism run --results DIR` writes"
+            "{shown} has no {name}, which the option `--results DIR` writes"
         );
         Ok(files)
     });

@@ -1,28 +1,26 @@
 //! `schism run` with several suites or seeds, and `schism merge`: batches of runs with one set of reports.
 
 mod merge;
-mod output;
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::Args;
-use results::batch::Status;
 
 pub(super) use self::merge::{MergeArguments, merge};
-use self::output::Output;
 use super::execution::Execution;
 use super::input::seed;
+use super::result::{Output, Reporter};
 use super::run_options::RunOptions;
 use super::{Failure, command_name, github, ground, print_error};
-use crate::trials::Seeds;
-use crate::trials::batch::{Batch, Event, Keep, Member, Selection, Shard, claim};
+use crate::trials::batch::{Batch, Event, Keep, Member, Recorder, Selection, Shard, ensure_unused};
+use crate::trials::{Seeds, home};
 
 /// The options of `schism run` that make a batch.
 #[derive(Debug, Default, PartialEq, Args)]
-#[command(next_help_heading = "Batches (several suites, or any of these options)")]
+#[command(next_help_heading = "Batches (several suites, or any option from here on)")]
 pub(super) struct BatchArguments {
     #[command(flatten)]
     execution: Execution,
@@ -35,21 +33,19 @@ pub(super) struct BatchArguments {
     /// Which run directories to keep [default: failed]
     #[arg(long, value_enum)]
     keep: Option<Keep>,
-    /// What to print to standard output [default: text]
-    #[arg(long, value_enum, value_name = "FORMAT")]
-    output: Option<Output>,
-    /// Directory for batch.json, junit.xml, report.md and the runs [default: a new one, linked as runs/batch/latest]
-    #[arg(long, value_name = "DIR", conflicts_with = "runs")]
-    results: Option<PathBuf>,
 }
 
-/// Runs a batch, and prints its result.
-pub(super) fn run(arguments: &RunOptions, options: &BatchArguments) -> Result<u8, Failure> {
+/// Runs a batch. Its record decides the exit code.
+pub(super) fn run(
+    arguments: &RunOptions,
+    options: &BatchArguments,
+    output: Output,
+    reporter: &mut Reporter,
+) -> Result<(), Failure> {
     let suites = members(arguments)?;
     let selection = selection(arguments, options, &suites)?;
-    let names = suites.keys().map(String::as_str);
-    let (directory, _lock) =
-        claim(options.results.as_deref(), &arguments.runs, names).map_err(Failure::usage)?;
+    let directory = directory(&mut reporter.recorder, &arguments.runs).map_err(Failure::usage)?;
+    suites.keys().try_for_each(|name| ensure_unused(&directory, name)).map_err(Failure::usage)?;
     let mut executor = options.execution.graceful_executor(arguments.tier, arguments.judge)?;
     executor.options.extend(arguments.record.then(|| "--record".to_owned()));
     for Member { suite, .. } in suites.values().filter(|it| !it.suite.cluster.hosts.is_empty()) {
@@ -59,12 +55,23 @@ pub(super) fn run(arguments: &RunOptions, options: &BatchArguments) -> Result<u8
     }
     let (fail_fast, keep) = (options.fail_fast, options.keep.unwrap_or_default());
     let batch = Batch { suites, selection, directory, executor, fail_fast, keep };
-    let (output, ended) = (options.output.unwrap_or_default(), Cell::new(0));
-    let report = batch.execute(&|event| {
+    let ended = Cell::new(0);
+    let result = batch.execute(&mut reporter.recorder, &|event| {
         print_progress(&batch, &event, &ended);
         output.event(&batch, &event);
     });
-    output.conclude(&report.map_err(Failure::harness)?, &batch.directory)
+    result.map_err(Failure::harness)
+}
+
+/// Returns the directory of `--results`, or claims a new one below `runs`.
+fn directory(recorder: &mut Recorder, runs: &Path) -> anyhow::Result<PathBuf> {
+    if let Some(requested) = recorder.claimed() {
+        return Ok(requested.to_owned());
+    }
+    let directory = home(&runs.join("batch"));
+    recorder.claim(&directory)?;
+    results::mark_as_latest(&directory)?;
+    Ok(directory)
 }
 
 /// Prints what the batch will do, and then a line for each run that ends.
@@ -83,7 +90,7 @@ fn print_progress(batch: &Batch, event: &Event<'_>, ended: &Cell<usize>) {
             let planned = batch.selection.runs().count().to_string();
             let width = planned.len();
             print_error(&format!("[{:>width$}/{planned}] {}", ended.get(), run.line()));
-            if run.status != Status::Valid {
+            if !run.status.is_success() {
                 run.account(false).lines().for_each(|line| print_error(&format!("    {line}")));
             }
         }

@@ -23,7 +23,7 @@ use self::source::Source;
 use super::{Failure, WRONG_USAGE, exit_code, print_error, say, style};
 use crate::cli::time_budget::TimeBudget;
 use crate::plan::Plan;
-use crate::plan::words::duration;
+use crate::plan::words::duration_or_seconds;
 use crate::run::judge;
 
 const TIME_BUDGET: Duration = Duration::from_mins(1);
@@ -40,7 +40,7 @@ const BY_TIMES: &str = "timestamps contradict the line order, as when the logs o
 pub(crate) struct JudgeArguments {
     /// Time limit for checks that search for an order of the operations, per history. What is undecided by then is
     /// unknown (exit code 2); violations found by then count. 0s skips the searches
-    #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = duration)]
+    #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
     time_budget: Duration,
     /// Print every checker's result, including the harness's checks of itself
     #[arg(short, long)]

@@ -3,21 +3,24 @@
 use std::time::Instant;
 
 use checker::Verdict;
+use results::batch::{Run, Scope};
 
 use super::CrashPointsArguments;
 use crate::cli::execution::conclude;
+use crate::cli::result::Reporter;
 use crate::cli::{Failure, command_name, exit_code, print_error, say, style};
 use crate::plan::Plan;
 use crate::plan::fault::{CrashKind, FaultSpec};
 use crate::plan::suite::Suite;
 use crate::trials::crash_points::live::{Enumeration, NoOperations, Tally, Trial};
-use crate::trials::kinds;
+use crate::trials::{Outcome, kinds};
 
 /// Enumerates the crash points for each seed, and prints the results.
 pub(super) fn enumerate(
     arguments: &CrashPointsArguments,
     suite: &Suite,
     enumeration: &Enumeration,
+    reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let (begun, mut tally) = (Instant::now(), Tally::default());
     let mut result = Ok(());
@@ -28,17 +31,19 @@ pub(super) fn enumerate(
             break;
         }
     }
-    let _ = std::fs::remove_dir(&enumeration.home);
     let verdict =
         tally.verdict().max(if result.is_ok() { Verdict::Valid } else { Verdict::Unknown });
     if let Some(worst) = tally.worst() {
-        say(&format!("\n{}", tally.table()))?;
-        for gap in tally.not_checked() {
-            say(style().wrap("Not checked: ", gap).trim_end())?;
-        }
+        let mut scope = enumeration.executor.scope();
+        // Attempts that were repeated do not count.
+        scope.not_checked = tally.not_checked().into_iter().cloned().collect();
         if matches!(&suite.faults[0], FaultSpec::CrashPoint(it) if it.by == Some(CrashKind::Kill)) {
-            say("Not checked: missing fsyncs, because a kill loses no write; use --by power-loss")?;
+            scope.not_checked.push(
+                "missing fsyncs, because a kill loses no write; use --by power-loss".to_owned(),
+            );
         }
+        add_cases(&tally, &suite.suite, scope.clone(), reporter);
+        say(format!("\n{}\n{}", tally.table(), scope.text(style())).trim_end())?;
         let known = tally.known();
         for line in known.iter().flat_map(results::known::KnownOutcome::lines) {
             say(style().wrap("", &line).trim_end())?;
@@ -64,6 +69,34 @@ pub(super) fn enumerate(
     }
 }
 
+/// Adds a case for each point that failed, and one for the enumeration.
+fn add_cases(tally: &Tally, suite: &str, mut scope: Scope, reporter: &mut Reporter) {
+    for Trial { fault, outcome, .. } in &tally.trials {
+        if outcome.conclusion() != Verdict::Valid {
+            let mut case = reporter.case(suite, &fault.description, outcome.conclusion());
+            case.explain_findings(&outcome.unlisted());
+            reporter.add(Run {
+                directory: Some(outcome.directory.clone()),
+                repeat: replay_command(outcome),
+                ..case
+            });
+        }
+    }
+    scope.checked.push(format!(
+        "{} of {} crash points",
+        tally.trials.len(),
+        tally.seen.values().sum::<u64>()
+    ));
+    let mut case =
+        Run { details: tally.table(), scope, ..reporter.case(suite, "coverage", Verdict::Valid) };
+    case.set_known(tally.known().as_ref());
+    reporter.add(case);
+}
+
+fn replay_command(outcome: &Outcome) -> String {
+    format!("{} replay {}", command_name(), results::shell_word(&outcome.directory))
+}
+
 fn print_trial(Trial { fault, outcome, .. }: &Trial) -> Result<(), Failure> {
     say(&format!("Point   {}", fault.description))?;
     for (name, text) in fault.evidence.iter().filter_map(|(name, it)| Some((name, it.as_str()?))) {
@@ -84,5 +117,5 @@ fn print_trial(Trial { fault, outcome, .. }: &Trial) -> Result<(), Failure> {
         say(entries.trim_end())?;
     }
     say(&format!("Report  {}", outcome.directory.join("report.html").display()))?;
-    say(&format!("Repeat  {} replay {}", command_name(), results::shell_word(&outcome.directory)))
+    say(&format!("Repeat  {}", replay_command(outcome)))
 }

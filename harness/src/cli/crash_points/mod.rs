@@ -14,15 +14,15 @@ use sandbox::disk::recording::Model;
 pub(super) use self::recorded::{replay, worker};
 use super::execution::Execution;
 use super::input::{load_suite, suite_text};
+use super::result::{Reporter, ResultOptions};
 use super::{Failure, command_name, print_error};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::plan::fault::{AtOnce, CrashKind, CrashPointSpec, FaultSpec, FilePattern};
 use crate::plan::suite::{Suite, SuiteError, validate};
-use crate::plan::words::duration;
+use crate::plan::words::duration_or_seconds;
 use crate::trials::crash_points::live::Enumeration;
 use crate::trials::crash_points::server::needs_live_runs;
-use crate::trials::home;
 
 const HOW: &str = "\
 Commands and single servers are recorded once, and checked on the states that a crash can leave.
@@ -90,24 +90,31 @@ pub(crate) struct CrashPointsArguments {
     /// Give each state a live run, also for a single server
     #[arg(long)]
     live: bool,
-    /// Largest size of a recording
-    #[arg(long, value_name = "MIB", default_value_t = 1024, value_parser = clap::value_parser!(u64).range(1..1 << 40))]
-    recording_limit: u64,
+    /// Largest size of the recorded file operations
+    #[arg(long, visible_alias = "recording-limit", value_name = "MIB", default_value_t = 1024, value_parser = clap::value_parser!(u64).range(1..1 << 40))]
+    trace_limit: u64,
     /// Points to check of each kind [default: 2; in live runs 5; with a command 100]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
     depth: Option<u64>,
     /// Length of a server's workload after the warm-up [default: the suite's `lasting`, else 2s]
-    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     window: Option<Duration>,
     #[command(flatten)]
     execution: Execution,
     /// Directory for the reports and the failing states
-    #[arg(long, value_name = "DIR", default_value = "runs/crash-points")]
+    #[arg(
+        long,
+        value_name = "DIR",
+        default_value = "runs/crash-points",
+        conflicts_with = "results"
+    )]
     runs: PathBuf,
+    #[command(flatten)]
+    result: ResultOptions,
 }
 
 impl CrashPointsArguments {
-    fn options(&self, name: &str, spec: &CrashPointSpec) -> Options {
+    fn options(&self, name: &str, spec: &CrashPointSpec, home: PathBuf) -> Options {
         let depth =
             self.depth.unwrap_or(if spec.run.is_empty() { 2 } else { COMMAND_DEPTH }) as usize;
         Options {
@@ -126,9 +133,9 @@ impl CrashPointsArguments {
             accepts_first_start: self.accept_first_start_failures,
             known_failures: Vec::new(),
             jobs: std::thread::available_parallelism().map_or(1, usize::from),
-            limit_bytes: self.recording_limit << 20,
+            limit_bytes: self.trace_limit << 20,
             fsync_delay: spec.hold.max(FSYNC_DELAY),
-            home: home(&self.runs),
+            home,
             replay_command: format!("{} replay", command_name()),
         }
     }
@@ -164,11 +171,16 @@ impl CrashPointsArguments {
 
 /// Runs the subcommand.
 pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failure> {
+    arguments.result.report("crash-points", |reporter| test(arguments, reporter))
+}
+
+fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     if let (Some(workload), Some(check)) = (&arguments.workload, &arguments.check) {
         return test_commands(
             arguments,
             &Commands::new(workload.clone(), check.clone()),
             "the commands",
+            reporter,
         );
     }
     let name = arguments.suite.as_deref().expect("clap requires a suite or the commands");
@@ -176,9 +188,9 @@ pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failu
         Ok(text) if Commands::is_in(&text) => {
             let commands = Commands::parse(&text)
                 .map_err(|error| Failure::usage(SuiteError::syntax(name, &text, &error)))?;
-            test_commands(arguments, &commands, name)
+            test_commands(arguments, &commands, name, reporter)
         }
-        _ => test_server(arguments, name),
+        _ => test_server(arguments, name, reporter),
     }
 }
 
@@ -186,6 +198,7 @@ fn test_commands(
     arguments: &CrashPointsArguments,
     commands: &Commands,
     name: &str,
+    reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     if arguments.live || arguments.window.is_some() || !arguments.command.is_empty() {
         return Err(Failure::usage(anyhow!(
@@ -198,22 +211,29 @@ fn test_commands(
              program reports an error, and name that in the test's file, as in `corruption-exit-code: 3`"
         )));
     }
-    let mut options =
-        arguments.options(commands.suite.as_deref().unwrap_or(name), &CrashPointSpec::default());
+    let mut options = arguments.options(
+        commands.suite.as_deref().unwrap_or(name),
+        &CrashPointSpec::default(),
+        reporter.home(&arguments.runs)?,
+    );
     options.accepts_first_start |= commands.accept_first_start_failures;
     options.known_failures.clone_from(&commands.known_failures);
     recorded::enter_sandbox(None)?;
     let executor = arguments.execution.executor(Tier::default())?;
     options.jobs = executor.jobs.unwrap_or(options.jobs);
-    let code = recorded::search(arguments, &executor, options, &|seed| {
+    let code = recorded::search(arguments, &executor, options, reporter, &|seed| {
         Ok(SubjectSpec::Commands(commands.clone(), seed))
     })?;
     Ok(code.expect("only servers need live runs"))
 }
 
-fn test_server(arguments: &CrashPointsArguments, name: &str) -> Result<u8, Failure> {
+fn test_server(
+    arguments: &CrashPointsArguments,
+    name: &str,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
     let (suite, spec) = arguments.load_suite(name)?;
-    let mut options = arguments.options(&suite.suite, &spec);
+    let mut options = arguments.options(&suite.suite, &spec, reporter.home(&arguments.runs)?);
     options.accepts_first_start |= suite.accept_first_start_failures;
     options.known_failures.clone_from(&suite.known_failures);
     options.model.append_holes |= suite.cluster.append_holes == Some(true);
@@ -233,7 +253,7 @@ fn test_server(arguments: &CrashPointsArguments, name: &str) -> Result<u8, Failu
         ))?))
     };
     if live_reason.is_none()
-        && let Some(code) = recorded::search(arguments, &executor, options, &subject)?
+        && let Some(code) = recorded::search(arguments, &executor, options, reporter, &subject)?
     {
         return Ok(code);
     }
@@ -245,5 +265,5 @@ fn test_server(arguments: &CrashPointsArguments, name: &str) -> Result<u8, Failu
     }
     print_error(&format!("each crash state gets a live run, because {reason}"));
     let depth = arguments.depth.unwrap_or(if spec.run.is_empty() { 5 } else { COMMAND_DEPTH });
-    live::enumerate(arguments, &suite, &Enumeration { depth, model, home, executor })
+    live::enumerate(arguments, &suite, &Enumeration { depth, model, home, executor }, reporter)
 }

@@ -8,7 +8,8 @@ use checker::Verdict;
 use crash::{Monitor, Options, SavedState, Search, SubjectSpec, SymptomKind, UsageError};
 
 use super::CrashPointsArguments;
-use crate::cli::{Failure, exit_code, ground, print_error, say, style};
+use crate::cli::result::Reporter;
+use crate::cli::{Failure, command_line, exit_code, ground, print_error, say, style};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::run::status_line;
@@ -49,6 +50,7 @@ pub(super) fn search(
     arguments: &CrashPointsArguments,
     executor: &Executor,
     options: Options,
+    reporter: &mut Reporter,
     subject: &dyn Fn(u64) -> Result<SubjectSpec>,
 ) -> Result<Option<u8>, Failure> {
     let (seeds, home) = (arguments.execution.seeds_from(None)?, options.home.clone());
@@ -66,13 +68,14 @@ pub(super) fn search(
         }
         search.finish()
     };
-    let report = match run().inspect_err(|_| drop(std::fs::remove_dir(&home))) {
+    let report = match run() {
         Err(error) if error.is::<crash::NeedsLiveRuns>() => {
             print_error(&format!("note: {error}"));
             return Ok(None);
         }
         result => result.map_err(failure)?,
     };
+    report.cases(&command_line()).into_iter().for_each(|case| reporter.add(case));
     say(&format!("\n{}Report  {}", report.text(style()), home.join("report.html").display()))?;
     match (report.conclusion(), executor.stopped()) {
         (Verdict::Valid | Verdict::Unknown, Some((Stop::Signal, _))) => {

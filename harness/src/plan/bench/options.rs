@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer};
 use workloads::bench::{KeyDistribution, Mix, ValueBytes};
 
 use super::{Pace, Threshold};
-use crate::plan::words::{duration, named, parsed};
+use crate::plan::words::{duration_or_seconds, named, parsed};
 
 /// The settings that the user gave.
 #[derive(Clone, Debug, Default, Args, Deserialize)]
@@ -56,15 +56,15 @@ pub(crate) struct Options {
     #[arg(long, value_enum)]
     pub(super) arrivals: Option<Intervals>,
     /// Time at the beginning of each step that is not measured [default: 1s]
-    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     #[serde(with = "maybe_duration")]
     pub(super) warm_up: Option<Duration>,
     /// Time that each step is measured [default: 3s]
-    #[arg(long, value_parser = duration)]
+    #[arg(long, value_parser = duration_or_seconds)]
     #[serde(with = "maybe_duration")]
     pub(super) duration: Option<Duration>,
     /// How long an operation waits for a connection, and then for its reply [default: 2s]
-    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     #[serde(with = "maybe_duration")]
     pub(super) timeout: Option<Duration>,
 }

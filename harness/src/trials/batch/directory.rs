@@ -1,8 +1,9 @@
-//! The directory of a batch.
+//! The directory of a result.
 //!
 //! ```text
 //! batch.json  junit.xml  report.md
-//! <suite>/seed-<seed>/                 a run directory, if it is kept
+//! <suite>/seed-<seed>/                 a run directory of a batch, if it is kept
+//! <command>/                           the files of any other command
 //! ```
 //!
 //! It has no links and no names that depend on the time, so it can be packed, moved, and named in advance.
@@ -11,10 +12,12 @@ use std::collections::BTreeSet;
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools as _;
 use results::batch::Report;
+use results::bench::Bench;
 
+use super::call::Ending;
 use super::record::Record;
 
 /// Returns the directory of a run in the directory of its batch.
@@ -22,21 +25,14 @@ pub(super) fn run_directory(batch: &Path, suite: &str, seed: u64) -> PathBuf {
     batch.join(suite).join(format!("seed-{seed}"))
 }
 
-/// Creates the directory that was `requested`, or a new one below `runs`, for a batch of these suites. Returns it with a
-/// lock that keeps other batches out.
+/// Creates the directory of a result. Returns a lock that keeps other commands out.
 ///
 /// # Errors
 ///
-/// If the batch would replace a file. Earlier results may hold a violation that no retry shows again.
-pub(crate) fn claim<'s>(
-    requested: Option<&Path>,
-    runs: &Path,
-    suites: impl Iterator<Item = &'s str>,
-) -> Result<(PathBuf, File)> {
-    let directory =
-        requested.map_or_else(|| crate::trials::home(&runs.join("batch")), Path::to_owned);
+/// If the result would replace another, which may hold a violation that no retry shows again.
+pub(crate) fn claim(directory: &Path) -> Result<File> {
     let shown = directory.display();
-    let opened = fs::create_dir_all(&directory).and_then(|()| File::open(&directory));
+    let opened = fs::create_dir_all(directory).and_then(|()| File::open(directory));
     let lock = opened.with_context(|| format!("failed to create {shown}"))?;
     // Some network file systems have no locks, which is no reason to refuse them.
     if let Err(TryLockError::WouldBlock) = lock.try_lock() {
@@ -44,17 +40,29 @@ pub(crate) fn claim<'s>(
             "another schism writes its results to {shown}: name another directory with --results"
         );
     }
-    let mut names = suites.chain([Record::FILE, Report::JUNIT, Report::MARKDOWN]);
-    if let Some(name) = names.find(|name| directory.join(name).exists()) {
-        bail!(
-            "{shown} has a `{name}` already, and results never replace others: \
-             remove it, or name another directory with --results"
-        );
+    if !holds_only_wrong_usage(directory) {
+        Record::FILES.into_iter().try_for_each(|name| ensure_unused(directory, name))?;
     }
-    if requested.is_none() {
-        results::mark_as_latest(&directory)?;
-    }
-    Ok((directory, lock))
+    Ok(lock)
+}
+
+/// Returns an error if the directory of a result has an entry with this `name`.
+pub(crate) fn ensure_unused(directory: &Path, name: &str) -> Result<()> {
+    ensure!(
+        !directory.join(name).exists(),
+        "{} has a `{name}` already, and results never replace others: \
+         remove it, or name another directory with --results",
+        directory.display()
+    );
+    Ok(())
+}
+
+/// Whether the record in `directory` is of a command that tested nothing, so that the corrected one may replace it.
+fn holds_only_wrong_usage(directory: &Path) -> bool {
+    let text = fs::read_to_string(directory.join(Record::FILE)).unwrap_or_default();
+    Record::parse(&text, directory).is_ok_and(|Record { merged, calls, .. }| {
+        !merged && calls.iter().all(|it| it.ending == Ending::WrongUsage && it.runs.is_empty())
+    })
 }
 
 /// Returns the files of all records in and below `path`, in the order of their names. A record that has gone from
@@ -72,8 +80,7 @@ pub(crate) fn records(path: &Path) -> Result<Vec<PathBuf>> {
 fn search(directory: &Path, seen: &mut BTreeSet<PathBuf>, found: &mut Vec<PathBuf>) -> Result<()> {
     let failed = || format!("failed to read {}", directory.display());
     let has = |name: &str| directory.join(name).exists();
-    // The files of a run's nodes may be many, and belong to other users.
-    let is_run = has("plan.yaml") && !has(Record::FILE);
+    let is_run = (has("plan.yaml") || crash::SavedState::is_in(directory)) && !has(Record::FILE);
     if is_run || !seen.insert(directory.canonicalize().with_context(failed)?) {
         return Ok(());
     }
@@ -82,5 +89,11 @@ fn search(directory: &Path, seen: &mut BTreeSet<PathBuf>, found: &mut Vec<PathBu
     }
     let entries = fs::read_dir(directory).and_then(Iterator::collect::<Result<Vec<_>, _>>);
     let paths = entries.with_context(failed)?.into_iter().map(|entry| entry.path());
-    paths.filter(|path| path.is_dir()).sorted().try_for_each(|below| search(&below, seen, found))
+    // The files of nodes may be many, and belong to other users.
+    let is_of_nodes =
+        |path: &Path| path.ends_with("nodes") && (has("plan.yaml") || has(Bench::FILE));
+    paths
+        .filter(|path| path.is_dir() && !is_of_nodes(path))
+        .sorted()
+        .try_for_each(|below| search(&below, seen, found))
 }

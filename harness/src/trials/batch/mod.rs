@@ -1,4 +1,5 @@
-//! Runs a batch: several suites with several seeds, each run in a process of its own.
+//! Runs a batch: several suites with several seeds, each run in a process of its own. Its record is also
+//! the result of every other command with a verdict.
 //!
 //! ```text
 //! Selection -execute-> Exit -conclude--> Run -save-> Record -standing-> Report
@@ -8,8 +9,11 @@
 //! The record is saved before the first run starts and whenever one starts or ends, so it is true however this process
 //! ends.
 
+mod call;
 mod directory;
 mod record;
+mod recorder;
+mod required;
 mod selection;
 mod standing;
 
@@ -20,12 +24,13 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::ValueEnum;
-use results::batch::{Report, Run, Status};
+use results::batch::{Run, Status};
 
+pub(crate) use call::Ending;
 use directory::run_directory;
-pub(crate) use directory::{claim, records};
-use record::{Call, Ending};
-pub(crate) use record::{FORMAT, Record};
+pub(crate) use directory::{claim, ensure_unused, records};
+pub(crate) use record::Record;
+pub(crate) use recorder::{Recorder, fail_if_not_checked};
 pub(crate) use selection::{Selection, Shard};
 
 use crate::plan::Plan;
@@ -34,7 +39,8 @@ use crate::trials::executor::{Executor, Exit, Job, Stop};
 
 /// The message of a run that has no verdict because it was stopped.
 const NOT_CHECKED: &str = "The run did not finish, and was not checked.";
-/// So many runs of each status keep their counterexamples in the record, which is rewritten after each run.
+/// So many runs of each status keep their counterexamples in the record, which is rewritten after each run. As many
+/// more do if their failure is new.
 const DETAILED_MAX: usize = 50;
 
 /// The parameters of one call.
@@ -62,7 +68,7 @@ pub(crate) struct Member {
 /// Which run directories to keep.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Keep {
-    /// Runs that are not valid
+    /// Runs that are not valid, including those with known failures
     #[default]
     Failed,
     /// All runs
@@ -85,18 +91,21 @@ impl Batch {
     /// # Errors
     ///
     /// If the record cannot be saved. Active runs are stopped then.
-    pub(crate) fn execute(&self, on_event: &dyn Fn(Event<'_>)) -> Result<Report> {
-        let (started, selection) = (jiff::Timestamp::now(), self.selection.clone());
-        let call =
-            RefCell::new(Call { started, selection, ending: Ending::Unfinished, runs: Vec::new() });
+    pub(crate) fn execute(
+        &self,
+        recorder: &mut Recorder,
+        on_event: &dyn Fn(Event<'_>),
+    ) -> Result<()> {
+        recorder.call.selection = Some(self.selection.clone());
+        recorder.save()?;
+        let recorder = RefCell::new(recorder);
         let planned: Vec<_> = self.selection.runs().collect();
-        self.save(&call.borrow())?;
         on_event(Event::Started(planned.len()));
         let tasks = planned.into_iter().map(|(suite, seed)| {
             let run = self.unfinished_run(suite, seed);
-            call.borrow_mut().runs.push(run.clone());
+            recorder.borrow_mut().add(run.clone());
             // The record then lists the run as not started. A lasting error is reported when the run ends.
-            let _ = self.save(&call.borrow());
+            let _ = recorder.borrow().save();
             on_event(Event::RunStarted(&run));
             run
         });
@@ -104,10 +113,10 @@ impl Batch {
             tasks.enumerate(),
             |(_, run)| Ok(self.run(run)),
             |(index, _), exit| {
-                let call = &mut *call.borrow_mut();
-                conclude(&mut call.runs[index], exit, self.keep);
-                self.finish_run(call, index)?;
-                on_event(Event::RunEnded(&call.runs[index]));
+                let recorder = &mut **recorder.borrow_mut();
+                conclude(&mut recorder.call.runs[index], exit, self.keep);
+                self.finish_run(recorder, index)?;
+                on_event(Event::RunEnded(&recorder.call.runs[index]));
                 Ok(())
             },
         );
@@ -115,13 +124,14 @@ impl Batch {
             // This fails, as intended, if runs of the suite were kept.
             let _ = fs::remove_dir(self.directory.join(suite));
         }
-        let ending = match result.err().map(anyhow::Error::downcast).transpose()? {
-            None => Ending::Complete,
-            Some(Stop::TimeLimit) => Ending::TimeLimit,
-            Some(Stop::Failure) => Ending::FailFast,
-            Some(Stop::Signal) => Ending::Interrupted,
-        };
-        self.save(&Call { ending, ..call.into_inner() })
+        recorder.borrow_mut().call.ending =
+            match result.err().map(anyhow::Error::downcast).transpose()? {
+                None => Ending::Complete,
+                Some(Stop::TimeLimit) => Ending::TimeLimit,
+                Some(Stop::Failure) => Ending::FailFast,
+                Some(Stop::Signal) => Ending::Interrupted,
+            };
+        Ok(())
     }
 
     /// Returns the entry of a run that starts now, which stays true if this process is killed.
@@ -145,17 +155,24 @@ impl Batch {
     }
 
     /// Saves the result of a run, and only then removes its directory.
-    fn finish_run(&self, call: &mut Call, index: usize) -> Result<()> {
-        let status = call.runs[index].status;
-        if call.runs.iter().filter(|run| run.status == status).count() > DETAILED_MAX {
-            call.runs[index].details.clear();
+    fn finish_run(&self, recorder: &mut Recorder, index: usize) -> Result<()> {
+        let runs = &mut recorder.call.runs;
+        if recorder.fails_on_not_checked {
+            fail_if_not_checked(&mut runs[index]);
         }
-        let unwanted = call.runs[index].directory.take_if(|_| match self.keep {
+        let status = runs[index].status;
+        let detailed = || runs.iter().filter(|run| run.status == status && !run.details.is_empty());
+        let is_new =
+            detailed().filter(|run| run.fingerprint == runs[index].fingerprint).count() == 1;
+        if detailed().count() > if is_new { 2 * DETAILED_MAX } else { DETAILED_MAX } {
+            runs[index].details.clear();
+        }
+        let unwanted = runs[index].directory.take_if(|_| match self.keep {
             Keep::Failed => status == Status::Valid,
             Keep::All => false,
             Keep::None => true,
         });
-        self.save(call)?;
+        recorder.save()?;
         if let Some(directory) = unwanted {
             // A directory that cannot be removed only takes space.
             let _ = fs::remove_dir_all(directory);
@@ -165,29 +182,28 @@ impl Batch {
         }
         Ok(())
     }
-
-    fn save(&self, call: &Call) -> Result<Report> {
-        Record { calls: vec![call.clone()], ..Record::default() }.save(&self.directory)
-    }
 }
 
 /// Fills in `run` from what its process has left.
 fn conclude(run: &mut Run, exit: Result<Exit>, keep: Keep) {
     match exit {
         Err(error) => (run.status, run.message) = (Status::Error, format!("The harness {error:#}")),
-        Ok(Exit { status, took, results, error, .. }) => {
+        Ok(Exit { status, took, results, error, has_exited_with_verdict, .. }) => {
             (run.status, run.duration_ms) = (status, took.as_millis() as u64);
-            run.exercised = results.as_ref().and_then(|(summary, _)| summary.exercised.clone());
             match (status, results) {
-                (Status::Valid, _) => run.message.clear(),
                 (Status::CutShort, None) => {}
                 (Status::Error, _) | (_, None) => {
                     run.message = format!("The harness failed: {error}.");
                 }
                 (_, Some((summary, findings))) => {
                     run.explain(&summary, &findings);
+                    run.apply_known_failures(&summary, &findings);
+                    if run.status == Status::Known && !has_exited_with_verdict {
+                        run.status = Status::Error;
+                        run.message = format!("The harness failed: {error}.");
+                    }
                     // That of a recorded run replays its directory.
-                    if keep != Keep::None {
+                    if keep != Keep::None && status != Status::Valid {
                         run.repeat = summary.run.repeat;
                     }
                 }

@@ -1,24 +1,29 @@
-//! The record of a batch, `batch.json`: what each call was asked for, and what became of the runs that it started.
+//! The record of a result, `batch.json`: what each call was asked for, and what became of the runs that it started.
 //!
 //! ```text
-//! { "format": 1, "verdict": "invalid", "totals": { "invalid": 1, … },     derived, for programs; never read back
+//! { "format": 1, "verdict": "invalid", "totals": { "invalid": 1, … }, …  derived, for programs; never read back
 //!   "merged": false, "unread": [],
-//!   "calls": [ { "started": …, "suites": […], "seeds": "1..20", "shard": "2/4", "ending": "complete", "runs": […] } ] }
+//!   "calls": [ { "started": …, "suites": […], "seeds": "1..20", "shard": "2/4", "ending": "complete", "runs": […] },
+//!              { "started": …, "arguments": "sweep --seeds 1", "ending": "failed", "error": …, "runs": […] } ] }
 //! ```
 //!
 //! A merged record holds the calls of its parts unchanged, so merging loses nothing and can be repeated in any order.
+//!
+//! Format 2 adds calls without a selection, errors and known failures. A record without these is written as format 1,
+//! which earlier releases can merge.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use jiff::Timestamp;
-use results::batch::{Conclusion, Report, Run, Totals};
+use results::batch::{Conclusion, Report, Scope, Totals};
 use serde::{Deserialize, Serialize};
 
-use super::selection::Selection;
-use super::{run_directory, standing};
+use super::call::Call;
+use super::standing;
 
-pub(crate) const FORMAT: u64 = 1;
+/// The newest format.
+const FORMAT: u64 = 2;
 
 /// The content of `batch.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -32,33 +37,10 @@ pub(crate) struct Record {
     pub(crate) calls: Vec<Call>,
 }
 
-/// One call of `schism run`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Call {
-    pub(super) started: Timestamp,
-    #[serde(flatten)]
-    pub(super) selection: Selection,
-    pub(super) ending: Ending,
-    /// The runs that were started. One that is under way stands here as cut short, which is true if the call is killed.
-    pub(super) runs: Vec<Run>,
-}
-
-/// How a call has ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Ending {
-    /// It is under way, or it was killed.
-    Unfinished,
-    /// It has started every run, and waited for it.
-    Complete,
-    TimeLimit,
-    FailFast,
-    /// SIGINT or SIGTERM arrived.
-    Interrupted,
-}
-
 impl Record {
     pub(crate) const FILE: &str = "batch.json";
+    /// The record and its reports.
+    pub(crate) const FILES: [&str; 3] = [Record::FILE, Report::JUNIT, Report::MARKDOWN];
 
     /// Parses the record that lies in `directory`. The directories of its runs are looked for beside it, because it may
     /// come from another machine.
@@ -69,17 +51,15 @@ impl Record {
         }
         let Version { format } = serde_json::from_str(text).context("it is corrupted")?;
         ensure!(
-            format == FORMAT,
-            "it has format {format}, and this schism reads format {FORMAT}: upgrade it"
+            (1..=FORMAT).contains(&format),
+            "it has format {format}, and this schism reads formats up to {FORMAT}: upgrade it"
         );
         let mut record: Record = serde_json::from_str(text).context("it is corrupted")?;
         ensure!(!record.calls.is_empty() || !record.unread.is_empty(), "it records no invocation");
         for call in &mut record.calls {
-            call.selection.validate()?;
-            for run in &mut call.runs {
-                let beside = run_directory(directory, &run.suite, run.seed);
-                run.directory = beside.is_dir().then_some(beside);
-            }
+            call.validate()?;
+            call.migrate();
+            call.locate_runs((!record.merged).then_some(directory));
         }
         Ok(record)
     }
@@ -99,42 +79,45 @@ impl Record {
         self.unread.dedup();
     }
 
-    /// Writes the record and its reports to `directory`, each file atomically. Returns what they show.
-    pub(crate) fn save(&self, directory: &Path) -> Result<Report> {
+    /// Returns what the calls show together.
+    pub(crate) fn report(&self) -> Report {
+        standing::report(self)
+    }
+
+    /// Encodes the record, after what its `report` shows.
+    pub(crate) fn to_json(&self, report: &Report) -> Result<String> {
         #[derive(Serialize)]
-        struct File<'r> {
+        struct File<'r, F> {
             format: u64,
             verdict: Conclusion,
             totals: Totals,
+            problems: &'r [String],
+            failures: F,
+            scope: BTreeMap<String, Scope>,
             #[serde(flatten)]
             record: &'r Record,
         }
-        let report = standing::report(self);
         let file = File {
-            format: FORMAT,
+            format: if self.calls.iter().all(Call::fits_format_1) { 1 } else { FORMAT },
             verdict: report.conclusion,
             totals: report.totals(),
+            problems: &report.problems,
+            failures: report.failures(),
+            scope: report.scopes(),
             record: self,
         };
-        let text =
-            serde_json::to_string_pretty(&file).context("failed to encode the record")? + "\n";
-        results::write_atomically(&directory.join(Record::FILE), text.as_bytes())
-            .context("failed to save the record")?;
-        report.write(directory).context("failed to save the reports")?;
-        Ok(report)
-    }
-}
-
-impl Call {
-    fn is_copy_of(&self, other: &Call) -> bool {
-        let results = |call: &Call| call.runs.iter().map(|run| run.status).collect::<Vec<_>>();
-        (self.started, &self.selection, self.ending)
-            == (other.started, &other.selection, other.ending)
-            && results(self) == results(other)
+        serde_json::to_string_pretty(&file).context("failed to encode the record")
     }
 
-    /// Returns the number of runs whose directories are at hand.
-    fn kept(&self) -> usize {
-        self.runs.iter().filter(|run| run.directory.is_some()).count()
+    /// Writes those of the [`Record::FILES`] to `directory` that are `wanted`, each atomically.
+    pub(crate) fn save(&self, directory: &Path, wanted: impl Fn(&str) -> bool) -> Result<()> {
+        let report = self.report();
+        let junit = report.junit().context("failed to save the reports")?;
+        let texts = [self.to_json(&report)? + "\n", junit, report.markdown()];
+        for (name, text) in Record::FILES.into_iter().zip(texts).filter(|(name, _)| wanted(name)) {
+            results::write_report(&directory.join(name), text.as_bytes())
+                .context("failed to save the result")?;
+        }
+        Ok(())
     }
 }

@@ -1,14 +1,17 @@
 //! Decides what the calls of a record show together: the status that stands for each run, and the conclusion.
 //!
 //! Of several attempts at one suite and seed the worst verdict stands, so that a retry never clears a violation. Any
-//! verdict replaces the lack of one, so that a retry can complete a shard that was cut short.
+//! verdict replaces the lack of one, so that a retry can complete a shard that was cut short. The cases of
+//! other commands all count, from every attempt.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools as _;
 use results::batch::{Conclusion, Report, Run, Status, Totals};
 
-use super::record::{Call, Ending, Record};
+use super::call::{Call, Ending};
+use super::record::Record;
+use super::required;
 use super::selection::{Selection, Shard};
 
 /// What one call did about one suite and seed.
@@ -32,23 +35,33 @@ struct Gap<'r> {
 pub(super) fn report(record: &Record) -> Report {
     let gaps = if record.merged { gaps(&record.calls) } else { Vec::new() };
     let standing = standing(&record.calls, &gaps);
-    let mut suites = BTreeMap::<&str, Totals>::new();
-    for (&(suite, _), attempt) in &standing {
-        suites.entry(suite).or_default().add(attempt.status);
+    let cases = record.calls.iter().filter(|call| call.selection.is_none()).flat_map(|call| {
+        call.runs.iter().map(move |run| {
+            (run.subject(), Attempt { status: run.status, run: Some(run), call: Some(call) })
+        })
+    });
+    let batches = standing.iter().map(|(&(suite, _), &attempt)| (suite.to_owned(), attempt));
+    let (subjects, attempts): (Vec<_>, Vec<_>) = batches.chain(cases).unzip();
+    let mut suites = BTreeMap::<String, Totals>::new();
+    for (subject, attempt) in subjects.into_iter().zip(&attempts) {
+        suites.entry(subject).or_default().add(attempt.status);
     }
-    let mut runs: Vec<Run> = standing.values().filter_map(|attempt| attempt.run).cloned().collect();
-    runs.sort_by_key(|run| Status::ALL.iter().position(|&status| status == run.status));
+    let mut runs: Vec<Run> = attempts.iter().filter_map(|attempt| attempt.run).cloned().collect();
+    runs.sort_by_key(|run| Status::IN_ORDER.iter().position(|&status| status == run.status));
+    let errors = record.calls.iter().filter_map(|call| call.problem(&record.calls));
     let problems: Vec<String> =
-        gaps.iter().map(Gap::sentence).chain(record.unread.clone()).collect();
-    let shard = record.calls.first().map(|call| call.selection.shard);
-    Report {
-        conclusion: conclusion(&standing, &problems),
+        gaps.iter().map(Gap::sentence).chain(record.unread.clone()).chain(errors).collect();
+    let shard = record.calls.first().map(Call::shard);
+    let mut report = Report {
+        conclusion: conclusion(&attempts, &problems),
         shard: shard.filter(|&it| !record.merged && it != Shard::WHOLE).map(String::from),
-        suites: suites.into_iter().map(|(name, totals)| (name.to_owned(), totals)).collect(),
+        suites,
         runs,
         problems,
         notes: early_ends(&standing).into_iter().chain(retries(&record.calls)).collect(),
-    }
+    };
+    required::check(&record.calls, &mut report);
+    report
 }
 
 type Standing<'r> = BTreeMap<(&'r str, u64), Attempt<'r>>;
@@ -68,7 +81,8 @@ fn standing<'r>(calls: &'r [Call], gaps: &[Gap<'r>]) -> Standing<'r> {
         missing.for_each(|key| offer(key, Status::Missing, None, None));
     }
     for call in calls {
-        call.selection.runs().for_each(|key| offer(key, Status::NotStarted, None, Some(call)));
+        let Some(selection) = &call.selection else { continue };
+        selection.runs().for_each(|key| offer(key, Status::NotStarted, None, Some(call)));
         for run in &call.runs {
             offer((&run.suite, run.seed), run.status, Some(run), Some(call));
         }
@@ -84,13 +98,14 @@ fn weight(status: Status) -> u8 {
         Status::CutShort => 2,
         Status::Error => 3,
         Status::Valid => 4,
-        Status::Unknown => 5,
-        Status::Invalid => 6,
+        Status::Known => 5,
+        Status::Unknown => 6,
+        Status::Invalid => 7,
     }
 }
 
-fn conclusion(standing: &Standing<'_>, problems: &[String]) -> Conclusion {
-    let any = |conclusion| standing.values().any(|attempt| attempt.conclusion() == conclusion);
+fn conclusion(attempts: &[Attempt<'_>], problems: &[String]) -> Conclusion {
+    let any = |conclusion| attempts.iter().any(|attempt| attempt.conclusion() == conclusion);
     if any(Conclusion::Invalid) {
         Conclusion::Invalid
     } else if any(Conclusion::Incomplete) || !problems.is_empty() {
@@ -107,7 +122,7 @@ impl Attempt<'_> {
         let was_asked_to_stop =
             |call: &Call| matches!(call.ending, Ending::TimeLimit | Ending::FailFast);
         match self.status {
-            Status::Valid => Conclusion::Valid,
+            Status::Valid | Status::Known => Conclusion::Valid,
             Status::Invalid => Conclusion::Invalid,
             Status::Unknown => Conclusion::Unknown,
             Status::CutShort | Status::NotStarted if self.call.is_some_and(was_asked_to_stop) => {
@@ -123,7 +138,7 @@ impl Attempt<'_> {
 /// Returns the missing shards. Calls belong to one batch if they have the same suites, seeds and number of shards.
 fn gaps(calls: &[Call]) -> Vec<Gap<'_>> {
     let mut gaps = BTreeMap::new();
-    for Call { selection, .. } in calls {
+    for selection in calls.iter().filter_map(|call| call.selection.as_ref()) {
         let Selection { suites, seeds, shard } = selection;
         let all = || Gap { sibling: selection, numbers: (1..=shard.of).collect() };
         gaps.entry((suites, seeds, shard.of)).or_insert_with(all).numbers.remove(&shard.number);
@@ -149,12 +164,12 @@ fn early_ends(standing: &Standing<'_>) -> Vec<String> {
     let undone =
         standing.values().filter(|it| matches!(it.status, Status::CutShort | Status::NotStarted));
     let ends: BTreeSet<_> =
-        undone.filter_map(|it| it.call).map(|it| (it.selection.shard, it.ending)).collect();
+        undone.filter_map(|it| it.call).map(|it| (it.shard(), it.ending)).collect();
     let sentence = |(shard, ending): (Shard, Ending)| {
         let subject =
             if shard == Shard::WHOLE { "The batch".to_owned() } else { format!("Shard {shard}") };
         let predicate = match ending {
-            Ending::Complete => return None,
+            Ending::Complete | Ending::Failed | Ending::WrongUsage => return None,
             Ending::Unfinished => {
                 "had not ended when its record was written: it is still running, or it was killed"
             }
@@ -168,7 +183,7 @@ fn early_ends(standing: &Standing<'_>) -> Vec<String> {
 }
 
 fn retries(calls: &[Call]) -> Option<String> {
-    let runs = calls.iter().flat_map(|call| &call.runs);
+    let runs = calls.iter().filter(|call| call.selection.is_some()).flat_map(|call| &call.runs);
     let retried = runs.map(|run| (&run.suite, run.seed)).duplicates().count();
     (retried > 0).then(|| {
         format!("Runs that were tried more than once: {retried}. The worst verdict of each counts.")

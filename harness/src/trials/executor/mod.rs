@@ -16,11 +16,12 @@ mod stop;
 use std::panic::resume_unwind;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread::ScopedJoinHandle;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use results::batch::Scope;
 
 use self::capacity::Capacity;
 pub(crate) use self::process::{CHILD_VARIABLE, Exit, Job, is_child, read_results};
@@ -48,6 +49,7 @@ pub(crate) struct Executor {
     deadline: Option<Instant>,
     stopped: Arc<OnceLock<(Stop, Instant)>>,
     peak_jobs: Arc<AtomicUsize>,
+    scope: Arc<Mutex<Scope>>,
 }
 
 impl Executor {
@@ -70,6 +72,11 @@ impl Executor {
     /// Returns the largest number of tasks that ran at once.
     pub(super) fn peak_jobs(&self) -> usize {
         self.peak_jobs.load(Relaxed)
+    }
+
+    /// Returns what the runs so far have and have not checked.
+    pub(crate) fn scope(&self) -> Scope {
+        self.scope.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Stops all runs and starts no more. Only the first cause counts.
@@ -162,10 +169,15 @@ impl Executor {
 
     /// Runs `job` in a process, and waits until that has ended or was stopped.
     pub(super) fn run(&self, job: &Job) -> Result<Exit> {
-        job.run(&self.options, || {
+        let exit = job.run(&self.options, || {
             let (cause, since) = self.stopped()?;
             Some((cause, since.elapsed() >= self.grace || stop::signal_count() > 1))
-        })
+        })?;
+        if let Some((summary, findings)) = &exit.results {
+            let mut scope = self.scope.lock().unwrap_or_else(PoisonError::into_inner);
+            scope.merge(&Scope::of(summary, findings));
+        }
+        Ok(exit)
     }
 
     /// Runs `plan` to its verdict, with `directory` as its run directory.

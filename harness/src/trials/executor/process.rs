@@ -52,6 +52,8 @@ pub(crate) struct Exit {
     pub(crate) results: Option<(Summary, Vec<Finding>)>,
     /// The last error that it printed, or else its exit status.
     pub(crate) error: String,
+    /// Whether its exit code is that of a verdict.
+    pub(crate) has_exited_with_verdict: bool,
     /// Whether a run or benchmark has written its verdict.
     has_report: bool,
     stop: Option<Stop>,
@@ -155,7 +157,16 @@ impl Job {
         };
         let status = status(exit.code(), report, stop.is_some());
         let error = last_error(&self.read_output().unwrap_or_default(), exit);
-        Exit { status, took, results, error, has_report: report.is_some(), stop, directory }
+        Exit {
+            status,
+            took,
+            results,
+            error,
+            has_exited_with_verdict: matches!(exit.code(), Some(0..=2)),
+            has_report: report.is_some(),
+            stop,
+            directory,
+        }
     }
 }
 

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use checker::{Finding, Verdict};
+use results::batch::Scope;
 use results::explore::{Bug, Undecided};
 use results::{RunDirectory, RunInfo, Summary};
 
@@ -39,6 +40,7 @@ impl Attempt {
         let run = RunDirectory::open(&outcome.directory)?;
         let summary: Summary = read(&run.summary())?;
         self.count_coverage(&run, &summary, state);
+        state.results.scope.merge(&Scope::of(&summary, &outcome.findings));
         // Saved explorations do not name the default target.
         let mut target = self.plan.suite.cluster.target_name();
         if target == crate::targets::bundled::NAME {

@@ -60,7 +60,7 @@ fn mark(sight: &Sight) -> String {
 }
 
 /// Returns a sentence for each prediction that was not confirmed.
-fn complaints(cell: &Cell, tally: &Tally) -> Vec<String> {
+pub(crate) fn complaints(cell: &Cell, tally: &Tally) -> Vec<String> {
     let told = |sight: &Sight| {
         let promise = match sight.said.promise.as_str() {
             "" => "every property",

@@ -28,7 +28,7 @@ use crate::plan::suite::{
     without_mark,
 };
 
-pub(crate) use grid::grid;
+pub(crate) use grid::{complaints, grid};
 pub(crate) use prediction::{Fate, Prediction};
 pub(crate) use survey::run_cells;
 pub(crate) use tally::Tally;

@@ -9,7 +9,7 @@ use super::trial::{Found, Report};
 /// runs.
 #[derive(Clone, Debug)]
 pub(crate) struct Row {
-    pub(super) bug: Bug,
+    pub(crate) bug: Bug,
     pub(super) found: Vec<Found>,
     pub(super) missed: usize,
     pub(super) controls: Vec<Verdict>,
@@ -33,6 +33,18 @@ impl Row {
     pub(crate) fn verdict(&self) -> Verdict {
         let searches = if self.missed == 0 { Verdict::Valid } else { Verdict::Invalid };
         Verdict::worst(self.controls.iter().copied().chain([searches]))
+    }
+
+    /// Returns the results in a sentence.
+    pub(crate) fn summary(&self) -> String {
+        format!(
+            "{} was found with {} of {} seeds, and {} of {} control runs were valid.",
+            self.bug,
+            self.found.len(),
+            self.found.len() + self.missed,
+            self.count_controls(Verdict::Valid),
+            self.controls.len()
+        )
     }
 
     /// Returns a quantile of `measure` over the seeds with which the bug was found.

@@ -24,6 +24,7 @@ pub(crate) enum Fault {
     #[value(name = "partition", alias = "cut")]
     Cut,
     /// Packets from and to one node are delayed by 20 ms
+    #[value(alias = "impair")]
     Delay,
     /// One node is killed
     Kill,

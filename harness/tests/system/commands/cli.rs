@@ -14,9 +14,9 @@ fn an_unknown_command_is_wrong_usage() {
 }
 
 #[test]
-fn help_groups_the_commands_on_one_screen() {
+fn help_groups_the_commands_with_a_line_for_each() {
     let text = Workspace::empty().schism("--help", 0).out;
-    assert!(text.lines().count() <= 40 && text.lines().all(|it| it.len() <= 80), "{text}");
+    assert!(text.lines().count() <= 55 && text.lines().all(|it| it.len() <= 80), "{text}");
     for word in ["run", "demo", "replay", "check", "selftest", "Exit codes", "Get started:\n  init"]
     {
         assert!(text.contains(word), "no `{word}` in:\n{text}");

@@ -18,7 +18,12 @@ fn every_command_takes_seeds_and_jobs_and_is_unknown_at_its_time_limit() {
         "matrix --row abd --patience 60",
         "selftest --timeout 1m",
     ] {
-        here.schism(&format!("{command} --seeds 5..9 --jobs auto --time-limit 100ms"), 2);
+        let (name, _) = command.split_once(' ').unwrap();
+        let limits = "--seeds 5..9 --jobs auto --time-limit 100ms";
+        let printed = here.schism(&format!("{command} {limits} --results {name} --output json"), 2);
+        assert_eq!(printed.out, here.read(&format!("{name}/batch.json")));
+        assert_has(&here.read(&format!("{name}/junit.xml")), "<error ");
+        here.schism(&format!("merge {name}"), 2);
     }
 }
 

@@ -4,14 +4,14 @@ use std::process::Command;
 
 use crate::workspace::{Printed, Workspace, assert_has, expect};
 
-fn on_github(here: &Workspace, line: &str) -> Command {
+pub(super) fn on_github(here: &Workspace, line: &str) -> Command {
     let mut command = here.command(line);
     command.env("GITHUB_ACTIONS", "true").env("GITHUB_WORKSPACE", here.path("."));
     command.env("GITHUB_STEP_SUMMARY", here.path("summary"));
     command
 }
 
-fn annotations(printed: &Printed) -> Vec<&str> {
+pub(super) fn annotations(printed: &Printed) -> Vec<&str> {
     printed.err.lines().chain(printed.out.lines()).filter(|line| line.starts_with("::")).collect()
 }
 
@@ -45,7 +45,7 @@ fn a_single_run_reports_but_not_as_a_part_of_another_command() {
     assert_eq!(summary, format!("\n{}", here.read("runs/bad/latest/report.md")));
     assert_eq!(here.list("runs"), ["bad"]);
     expect(&mut on_github(&here, "replay runs/bad/latest --times 2"), 1);
-    assert_eq!(here.read("summary"), summary);
+    assert_eq!(here.read("summary").matches("\n## ").count(), 2);
 }
 
 #[test]

@@ -7,5 +7,6 @@ mod install;
 mod lint;
 mod merges;
 mod package;
+mod results;
 mod runner;
 mod stops;

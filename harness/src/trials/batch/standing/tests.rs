@@ -1,6 +1,6 @@
 //! Tests which status stands for a run, and the conclusion of a batch.
 
-use Status::{CutShort, Error, Invalid, Missing, NotStarted, Unknown, Valid};
+use Status::{CutShort, Error, Invalid, Known, Missing, NotStarted, Unknown, Valid};
 use jiff::Timestamp;
 
 use super::*;
@@ -12,7 +12,13 @@ fn call(second: i64, shard: &str, ending: Ending, statuses: &[Status]) -> Call {
         Selection { suites, seeds: "4".parse().unwrap(), shard: shard.parse().unwrap() };
     let run = |((suite, seed), &status)| Run::new(suite, seed, status, "schism run a");
     let runs = selection.runs().zip(statuses).map(run).collect();
-    Call { started: Timestamp::from_second(second).unwrap(), selection, ending, runs }
+    Call {
+        started: Timestamp::from_second(second).unwrap(),
+        selection: Some(selection),
+        ending,
+        runs,
+        ..Call::start(format!("run a --shard {shard}"))
+    }
 }
 
 fn merged(calls: &[Call]) -> Report {
@@ -50,6 +56,8 @@ fn a_retry_completes_a_run_and_never_improves_its_verdict() {
         (Invalid, Unknown, Invalid),
         (Invalid, Error, Invalid),
         (Unknown, Valid, Unknown),
+        (Known, Valid, Known),
+        (Unknown, Known, Unknown),
         (CutShort, Valid, Valid),
         (Error, Valid, Valid),
     ] {
@@ -88,7 +96,42 @@ fn a_shard_is_missing_only_from_a_merged_record() {
 #[test]
 fn a_shard_of_another_batch_fills_no_gap() {
     let mut other = call(2, "2/2", Ending::Complete, &[Valid; 2]);
-    other.selection.seeds = "1..5".parse().unwrap();
+    other.selection.as_mut().unwrap().seeds = "1..5".parse().unwrap();
     let report = merged(&[call(1, "1/2", Ending::Complete, &[Valid; 2]), other]);
     assert_eq!((report.conclusion, report.problems.len()), (Conclusion::Incomplete, 2));
+}
+
+/// Returns a call of another command than `run`, with one case.
+fn command(second: i64, arguments: &str, ending: Ending, status: Status) -> Call {
+    let runs = vec![Run { command: Some("sweep".to_owned()), ..Run::new("", 0, status, "") }];
+    let started = Timestamp::from_second(second).unwrap();
+    Call { started, ending, runs, ..Call::start(arguments.to_owned()) }
+}
+
+#[test]
+fn only_a_later_call_with_the_same_arguments_makes_up_for_an_error() {
+    for (ending, status, second, arguments, conclusion) in [
+        (Ending::Failed, Valid, 3, "sweep", Conclusion::Valid),
+        (Ending::Failed, Valid, 1, "sweep", Conclusion::Incomplete),
+        (Ending::Failed, Valid, 3, "sweep --n 5", Conclusion::Incomplete),
+        (Ending::Interrupted, Valid, 3, "bench", Conclusion::Incomplete),
+        (Ending::WrongUsage, Valid, 3, "bench", Conclusion::Incomplete),
+        (Ending::Interrupted, Invalid, 3, "sweep", Conclusion::Invalid),
+        (Ending::Unfinished, Valid, 3, "sweep", Conclusion::Incomplete),
+    ] {
+        let calls = [
+            command(2, "sweep", ending, status),
+            command(second, arguments, Ending::Complete, Valid),
+        ];
+        assert_eq!(merged(&calls).conclusion, conclusion, "{calls:?}");
+    }
+}
+
+#[test]
+fn a_batch_whose_selection_is_corrupted_is_not_read_as_another_command() {
+    let record =
+        Record { calls: vec![call(1, "1/2", Ending::Complete, &[Valid; 2])], ..Record::default() };
+    let text = record.to_json(&record.report()).unwrap();
+    assert!(Record::parse(&text, "absent".as_ref()).is_ok());
+    assert!(Record::parse(&text.replace("1/2", "3/2"), "absent".as_ref()).is_err());
 }

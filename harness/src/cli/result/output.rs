@@ -1,4 +1,4 @@
-//! Prints a batch to standard output: its result as text, or each event as a line of JSON.
+//! Prints a result to standard output: as text, as JSON, or with each event as a line of JSON.
 
 use std::path::Path;
 
@@ -6,16 +6,19 @@ use clap::ValueEnum;
 use results::batch::{Conclusion, Report, Run, Totals};
 use serde::Serialize;
 
-use crate::cli::{Failure, HARNESS_FAILED, exit_code, github, say, style};
-use crate::trials::batch::{Batch, Event, FORMAT, Selection};
+use crate::cli::console::print_data;
+use crate::cli::{Failure, HARNESS_FAILED, exit_code, say, style};
+use crate::trials::batch::{Batch, Event, Record, Selection};
+
+/// The version of the events of `--output ndjson`.
+const FORMAT: u64 = 1;
 
 /// Format of standard output.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(super) enum Output {
-    /// Human-readable text
+pub(crate) enum Output {
     #[default]
     Text,
-    /// A line of JSON for each event, and nothing else
+    Json,
     Ndjson,
 }
 
@@ -40,13 +43,13 @@ enum Line<'l> {
         exit_code: u8,
         totals: Totals,
         problems: &'l [String],
-        directory: &'l Path,
+        directory: Option<&'l Path>,
     },
 }
 
 impl Output {
     /// Prints an event of `batch`, if this form has a line for it.
-    pub(super) fn event(self, batch: &Batch, event: &Event<'_>) {
+    pub(crate) fn event(self, batch: &Batch, event: &Event<'_>) {
         let Batch { selection, directory, .. } = batch;
         match *event {
             Event::Started(runs) => {
@@ -59,27 +62,36 @@ impl Output {
         }
     }
 
-    pub(super) fn run_ended(self, run: &Run) {
+    pub(crate) fn run_ended(self, run: &Run) {
         self.line(&Line::RunEnded(run));
     }
 
-    /// Prints the result, also for GitHub. Returns the exit code.
-    pub(super) fn conclude(self, report: &Report, directory: &Path) -> Result<u8, Failure> {
-        github::publish_batch(report);
-        let (verdict, exit_code) = (report.conclusion, code(report.conclusion));
-        say(&match self {
-            Output::Text => format!(
-                "{}\nReport  {}",
-                report.text(style()),
-                directory.join(Report::MARKDOWN).display()
-            ),
-            Output::Ndjson => {
-                let (totals, problems) = (report.totals(), &report.problems);
-                let line = Line::BatchEnded { verdict, exit_code, totals, problems, directory };
-                serde_json::to_string(&line).map_err(Failure::harness)?
+    /// Prints the result: `record`, whose `report` is in `directory`.
+    pub(crate) fn conclude(
+        self,
+        record: &Record,
+        report: &Report,
+        directory: Option<&Path>,
+        exit_code: u8,
+    ) -> Result<(), Failure> {
+        match self {
+            Output::Text => {
+                let file = directory
+                    .map(|it| format!("\nReport  {}", it.join(Report::MARKDOWN).display()));
+                say(&(report.text(style()) + &file.unwrap_or_default()))
             }
-        })?;
-        Ok(exit_code)
+            Output::Json => print_data(&record.to_json(report).map_err(Failure::harness)?),
+            Output::Ndjson => {
+                let line = Line::BatchEnded {
+                    verdict: report.conclusion,
+                    exit_code,
+                    totals: report.totals(),
+                    problems: &report.problems,
+                    directory,
+                };
+                print_data(&serde_json::to_string(&line).map_err(Failure::harness)?)
+            }
+        }
     }
 
     fn line(self, line: &Line<'_>) {
@@ -87,12 +99,13 @@ impl Output {
             && let Ok(text) = serde_json::to_string(line)
         {
             // The runs go on, because the record keeps their results. The last line reports the error.
-            let _ = say(&text);
+            let _ = print_data(&text);
         }
     }
 }
 
-fn code(conclusion: Conclusion) -> u8 {
+/// Returns the exit code of a conclusion.
+pub(crate) fn conclusion_code(conclusion: Conclusion) -> u8 {
     match conclusion {
         Conclusion::Valid => exit_code(checker::Verdict::Valid),
         Conclusion::Invalid => exit_code(checker::Verdict::Invalid),

@@ -1,0 +1,18 @@
+//! The result of every command with a verdict.
+//!
+//! ```text
+//! command -add-> Reporter -> Record -> batch.json, junit.xml, report.md
+//!                                   -> standard output, job summary, annotations, exit code
+//! ```
+//!
+//! A command flattens [`ResultOptions`] into its arguments, and does its work inside [`ResultOptions::report`].
+//!
+//! *Invariant*: the result is never better than the exit code of that work, whichever cases it has added.
+
+mod options;
+mod output;
+mod reporter;
+
+pub(super) use self::options::{ResultOptions, record_wrong_usage};
+pub(super) use self::output::{Output, conclusion_code};
+pub(super) use self::reporter::Reporter;

@@ -1,0 +1,82 @@
+//! The options that every command with a verdict takes.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+use super::{Output, Reporter};
+use crate::cli::withhold::protect_results;
+use crate::cli::{Failure, default_runs, github};
+use crate::trials::executor::is_child;
+
+const HEADING: &str = "Result";
+
+#[derive(Clone, Debug, Default, PartialEq, Args)]
+pub(crate) struct ResultOptions {
+    /// Directory for batch.json, junit.xml, report.md and the command's files
+    #[arg(long, value_name = "DIR", help_heading = HEADING)]
+    pub(crate) results: Option<PathBuf>,
+    /// What to print: text (default), json or ndjson
+    #[arg(long, value_enum, value_name = "FORMAT", hide_possible_values = true, help_heading = HEADING)]
+    output: Option<Output>,
+    /// Short for --output json
+    #[arg(long, conflicts_with = "output", help_heading = HEADING)]
+    pub(crate) json: bool,
+    /// Exit with 2 (unknown) if anything is listed as not checked
+    #[arg(long, help_heading = HEADING)]
+    pub(crate) fail_on_not_checked: bool,
+    /// Leave histories and data that hold a secret in --results
+    #[arg(long, requires = "results", help_heading = HEADING)]
+    include_secrets: bool,
+}
+
+impl ResultOptions {
+    pub(crate) fn output(&self) -> Output {
+        if self.json { Output::Json } else { self.output.unwrap_or_default() }
+    }
+
+    /// Returns the options for a command whose `--json` prints another format.
+    pub(crate) fn without_json_flag(&self) -> ResultOptions {
+        ResultOptions { json: false, ..self.clone() }
+    }
+
+    /// Does the `work` of `command`, and writes and prints its result, also after an error. Returns the exit code.
+    pub(crate) fn report(
+        &self,
+        command: &str,
+        work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
+    ) -> Result<u8, Failure> {
+        let report = || {
+            // The command that has started this process reports for it.
+            let is_silent = is_child() && *self == ResultOptions::default();
+            let mut reporter = Reporter::start(command, self, is_silent)?;
+            // The work may change the working directory.
+            let runs = std::path::absolute(default_runs()).unwrap_or_else(|_| default_runs());
+            let ended = work(&mut reporter);
+            if is_silent {
+                return ended;
+            }
+            let results = reporter.recorder.claimed();
+            let protected =
+                results.map_or(Ok(()), |it| protect_results(it, &runs, self.include_secrets));
+            reporter.finish(ended.and_then(|code| protected.map(|()| code)))
+        };
+        report().inspect_err(github::publish_failure)
+    }
+}
+
+/// Records a command line that could not be parsed, if it names `--results`, so that a merge does not overlook it.
+pub(crate) fn record_wrong_usage(message: &str) {
+    let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
+    let mut words = words.take_while(|it| it != "--").skip_while(|it| !it.starts_with("--results"));
+    let directory = match words.next().as_deref() {
+        Some("--results") => words.next().filter(|it| !it.starts_with('-')),
+        word => word.and_then(|it| it.strip_prefix("--results=")).map(str::to_owned),
+    };
+    if let Some(directory) = directory.filter(|it| !it.is_empty()) {
+        secrets::add_env_file(".env".as_ref());
+        let options = ResultOptions { results: Some(directory.into()), ..ResultOptions::default() };
+        let reason = message.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
+        let _ = options.report("schism", |_| Err(Failure::usage(anyhow::anyhow!("{reason}"))));
+    }
+}

@@ -1,0 +1,227 @@
+//! Collects the cases of one command, gives it a directory, and concludes its result.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, anyhow};
+use checker::Verdict;
+use jiff::Timestamp;
+use results::RunDirectory;
+use results::batch::{Report, Run, Scope, Status};
+
+use super::output::conclusion_code;
+use super::{Output, ResultOptions};
+use crate::cli::{
+    Failure, WRONG_USAGE, command_line, console, exit_code, github, invocation, print_error, say,
+    style, without_repeated_causes,
+};
+use crate::run::signals::Interrupted;
+use crate::trials;
+use crate::trials::batch::{Ending, Recorder, ensure_unused};
+use crate::trials::executor::{Stop, read_results, signal_count};
+
+/// The result of a command that is under way.
+pub(crate) struct Reporter {
+    command: String,
+    command_line: String,
+    output: Output,
+    /// Whether nothing is written or printed.
+    is_silent: bool,
+    pub(crate) recorder: Recorder,
+    /// The Markdown report of the last run that was added.
+    run_report: Option<String>,
+}
+
+impl Reporter {
+    pub(super) fn start(
+        command: &str,
+        options: &ResultOptions,
+        is_silent: bool,
+    ) -> Result<Reporter, Failure> {
+        let output = options.output();
+        if output != Output::Text {
+            console::reserve_standard_output();
+        }
+        let mut recorder = Recorder::new(&invocation::arguments(), options.fail_on_not_checked);
+        if let Some(directory) = &options.results {
+            recorder.claim(directory).map_err(Failure::usage)?;
+        }
+        Ok(Reporter {
+            command: command.to_owned(),
+            command_line: command_line(),
+            output,
+            is_silent,
+            recorder,
+            run_report: None,
+        })
+    }
+
+    /// Creates the directory for the command's files: in `--results`, or else below `runs` and linked as `latest`.
+    pub(crate) fn home(&mut self, runs: &Path) -> Result<PathBuf, Failure> {
+        let create = |home: &Path| {
+            let created = fs::create_dir_all(home);
+            created
+                .with_context(|| format!("failed to create {}", home.display()))
+                .map_err(Failure::usage)
+        };
+        if let Some(results) = self.recorder.claimed() {
+            ensure_unused(results, &self.command).map_err(Failure::usage)?;
+            let home = results.join(&self.command);
+            return create(&home).map(|()| home);
+        }
+        let home = trials::home(runs);
+        create(&home)?;
+        self.record_in(&home)?;
+        results::mark_as_latest(&home).map_err(Failure::usage)?;
+        Ok(home)
+    }
+
+    /// Creates the directory of the command's only run: in `--results`, or else below `runs`.
+    pub(crate) fn run_directory(
+        &mut self,
+        runs: &Path,
+        suite: &str,
+        seed: u64,
+    ) -> Result<RunDirectory, Failure> {
+        if self.recorder.claimed().is_some() {
+            return RunDirectory::open(&self.home(runs)?).map_err(Failure::usage);
+        }
+        let directory =
+            RunDirectory::create(runs, suite, Timestamp::now(), seed).map_err(|error| {
+                Failure::usage(anyhow!("{error} (--runs DIR keeps runs elsewhere)"))
+            })?;
+        self.record_in(directory.path())?;
+        Ok(directory)
+    }
+
+    /// Records the result in a directory of the command's own.
+    pub(crate) fn record_in(&mut self, directory: &Path) -> Result<(), Failure> {
+        if self.is_silent { Ok(()) } else { self.recorder.share(directory).map_err(Failure::usage) }
+    }
+
+    /// Returns a case that this command line repeats, for the caller to describe and [add](Reporter::add).
+    pub(crate) fn case(&self, suite: &str, name: &str, verdict: Verdict) -> Run {
+        Run {
+            case: Some(name.to_owned()),
+            ..Run::new(suite, 0, verdict.into(), &self.command_line)
+        }
+    }
+
+    /// Adds a case with the `text` that sums up the other cases, and the `scope` of their runs.
+    pub(crate) fn add_table(&mut self, suite: &str, text: &str, scope: &Scope) {
+        if !self.recorder.call.runs.is_empty() {
+            let case = self.case(suite, "coverage", Verdict::Valid);
+            self.add(Run { details: text.to_owned(), scope: scope.clone(), ..case });
+        }
+    }
+
+    pub(crate) fn add(&mut self, run: Run) {
+        let command = (self.command != "run").then(|| self.command.clone());
+        self.recorder.add(Run { command, ..run });
+    }
+
+    /// Adds the run in `directory`, if it was checked. `source` is its suite or plan, as the user named it.
+    ///
+    /// Known failures apply only to `schism run`. Commands that reproduce a failure report its verdict.
+    pub(crate) fn add_run(&mut self, directory: &Path, source: &str) -> Option<Status> {
+        let (summary, findings) = (!self.is_silent).then(|| read_results(directory))??;
+        let info = &summary.run;
+        let is_cut_short = info.interrupted && summary.verdict != Verdict::Invalid;
+        let status = if is_cut_short { Status::CutShort } else { summary.verdict.into() };
+        let mut run = Run {
+            duration_ms: summary.duration_ms,
+            file: github::suite_file(source),
+            directory: Some(directory.to_owned()),
+            ..Run::new(&info.suite, info.seed, status, &info.repeat)
+        };
+        run.explain(&summary, &findings);
+        if self.command == "run" {
+            run.apply_known_failures(&summary, &findings);
+        }
+        let status = run.status;
+        self.run_report = Some(results::markdown(&summary, &findings));
+        self.add(run);
+        Some(status)
+    }
+
+    /// Writes and prints the result of work that has `ended` like this.
+    pub(super) fn finish(mut self, ended: Result<u8, Failure>) -> Result<u8, Failure> {
+        self.record_ending(&ended);
+        let record = self.recorder.record();
+        let report = record.report();
+        let code = ended.as_ref().map_or_else(|it| it.code, |_| conclusion_code(report.conclusion));
+        // What the command has printed and written is then not its result.
+        let is_overruled = ended.as_ref().is_ok_and(|&own| own != code);
+        let saved = self.recorder.save_with_reports(|file| is_overruled || !file.exists());
+        if let Some(results) = self.recorder.claimed().filter(|_| code == WRONG_USAGE) {
+            // An empty directory must not keep the corrected command out.
+            let _ = fs::remove_dir(results.join(&self.command));
+        }
+        match (&self.run_report, &report.runs[..]) {
+            (_, []) if ended.is_err() => {}
+            (Some(markdown), [_]) if !is_overruled => github::publish_run(&report, markdown),
+            _ => github::publish_result(&report),
+        }
+        if !self.recorder.call.is_batch() {
+            self.print_epilogue(&report, is_overruled)?;
+        }
+        if saved.is_ok() && (self.output != Output::Text || self.recorder.call.is_batch()) {
+            self.output.conclude(&record, &report, self.recorder.directory(), code)?;
+        }
+        ended.and(saved.map_err(Failure::harness)).map(|()| code)
+    }
+
+    fn print_epilogue(&self, report: &Report, is_overruled: bool) -> Result<(), Failure> {
+        report.runs.iter().for_each(|run| self.output.run_ended(run));
+        if is_overruled {
+            say(format!("\n{}", report.text(style())).trim_end())?;
+        }
+        if let Some(results) = self.recorder.claimed().filter(|_| !report.runs.is_empty()) {
+            print_error(&format!("Result  {}", results.join(Report::MARKDOWN).display()));
+        }
+        Ok(())
+    }
+
+    fn record_ending(&mut self, ended: &Result<u8, Failure>) {
+        let (code, error) = match ended {
+            Ok(_) if self.recorder.call.is_batch() => return,
+            Ok(code) => (*code, None),
+            Err(failure) => (failure.code, Some(&failure.error)),
+        };
+        let message = error.map(|it| secrets::mask(&without_repeated_causes(it)));
+        let verdicts = [Verdict::Valid, Verdict::Unknown, Verdict::Invalid];
+        let verdict = verdicts.into_iter().find(|&it| exit_code(it) == code);
+        let is_signal =
+            |it: &anyhow::Error| it.is::<Interrupted>() || it.downcast_ref() == Some(&Stop::Signal);
+        self.recorder.call.ending = match verdict {
+            _ if signal_count() > 0 || error.is_some_and(is_signal) => Ending::Interrupted,
+            Some(_) => Ending::Complete,
+            None if code == WRONG_USAGE => Ending::WrongUsage,
+            None => Ending::Failed,
+        };
+        match verdict {
+            Some(verdict) => self.account_for(verdict, message),
+            None => self.recorder.call.error = message,
+        }
+    }
+
+    /// Adds a case with the command's `verdict`, unless its other cases are as bad.
+    fn account_for(&mut self, verdict: Verdict, message: Option<String>) {
+        let report = self.recorder.record().report();
+        let (is_shown, meaning) = match verdict {
+            Verdict::Valid => (!report.runs.is_empty(), ""),
+            Verdict::Unknown => (
+                report.runs.iter().any(|it| !it.status.is_success()),
+                "The command stopped early or could not decide; see its output.",
+            ),
+            Verdict::Invalid => {
+                (report.totals().of(Status::Invalid) > 0, "The command failed; see its output.")
+            }
+        };
+        if !is_shown {
+            let suite = report.runs.first().map_or("", |run| &run.suite);
+            let message = message.unwrap_or_else(|| meaning.to_owned());
+            self.add(Run { message, ..self.case(suite, "exit code", verdict) });
+        }
+    }
+}

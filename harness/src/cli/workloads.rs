@@ -1,0 +1,45 @@
+//! `schism workloads`: lists the workloads that a suite can name.
+
+use anyhow::anyhow;
+use clap::Args;
+use itertools::Itertools as _;
+use schemars::generate::SchemaSettings;
+use workloads::registry::{self, Entry};
+
+use super::{Failure, say, style};
+
+/// Arguments of `schism workloads`
+#[derive(Debug, Args)]
+pub(crate) struct WorkloadsArguments {
+    /// Show only this workload, with its options
+    name: Option<String>,
+}
+
+/// Prints every workload, or one with its options.
+pub(crate) fn workloads(arguments: &WorkloadsArguments) -> Result<u8, Failure> {
+    let all = registry::all();
+    let summary = |entry: &Entry| style().wrap(&format!("{:<19} ", entry.name()), entry.summary());
+    let Some(name) = &arguments.name else {
+        return say(all.iter().map(summary).join("").trim_end()).map(|()| 0);
+    };
+    let entry = all.iter().find(|it| it.name() == name).ok_or_else(|| {
+        let names = all.iter().map(Entry::name).join(", ");
+        Failure::usage(anyhow!("there is no workload `{name}`; available: {names}"))
+    })?;
+    say((summary(entry) + &options(entry)).trim_end()).map(|()| 0)
+}
+
+/// Formats the options of a workload from its schema.
+fn options(entry: &Entry) -> String {
+    let settings = SchemaSettings::default().with(|it| it.inline_subschemas = true);
+    let schema = entry.schema(&mut settings.into_generator()).to_value();
+    let options = schema["properties"].as_object().into_iter().flatten();
+    let lines = options.map(|(name, option)| {
+        let mut text = option["description"].as_str().unwrap_or_default().to_owned();
+        text.extend(
+            option.get("default").filter(|it| !it.is_null()).map(|it| format!(" [default: {it}]")),
+        );
+        style().wrap(&format!("  {name:<17} "), &text)
+    });
+    lines.collect()
+}

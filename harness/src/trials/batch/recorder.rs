@@ -1,0 +1,122 @@
+//! Keeps the record of this process's call on disk.
+//!
+//! *Invariant*: from the moment that a directory is known, it holds a record, which is unfinished until the call ends.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf, absolute};
+
+use anyhow::Result;
+use results::batch::{Run, Status};
+
+use super::call::Call;
+use super::directory::claim;
+use super::record::Record;
+
+/// A call, and the directories in which it is recorded.
+pub(crate) struct Recorder {
+    pub(crate) call: Call,
+    pub(super) fails_on_not_checked: bool,
+    /// A directory for this result alone, with its lock.
+    claimed: Option<(Location, File)>,
+    /// A directory in which the command writes reports of its own.
+    shared: Option<Location>,
+}
+
+/// A path that stays valid when the working directory changes.
+struct Location {
+    named: PathBuf,
+    absolute: PathBuf,
+}
+
+impl Location {
+    fn new(path: &Path) -> Result<Location> {
+        Ok(Location { named: path.to_owned(), absolute: absolute(path)? })
+    }
+
+    fn path(&self) -> &Path {
+        let is_same = absolute(&self.named).is_ok_and(|it| it == self.absolute);
+        if is_same { &self.named } else { &self.absolute }
+    }
+}
+
+impl Recorder {
+    pub(crate) fn new(arguments: &str, fails_on_not_checked: bool) -> Recorder {
+        Recorder {
+            call: Call::start(secrets::mask(arguments)),
+            fails_on_not_checked,
+            claimed: None,
+            shared: None,
+        }
+    }
+
+    /// Records the call in `directory`, which must not hold another result.
+    pub(crate) fn claim(&mut self, directory: &Path) -> Result<()> {
+        self.claimed = Some((Location::new(directory)?, claim(directory)?));
+        self.save()
+    }
+
+    /// Records the call beside the command's own files. This replaces the result of a call that it resumes.
+    pub(crate) fn share(&mut self, directory: &Path) -> Result<()> {
+        self.shared = Some(Location::new(directory)?);
+        self.save()?;
+        for report in Record::FILES.into_iter().filter(|&name| name != Record::FILE) {
+            let _ = fs::remove_file(directory.join(report));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn claimed(&self) -> Option<&Path> {
+        self.claimed.as_ref().map(|(location, _)| location.path())
+    }
+
+    /// Returns the main directory of the result, if it has one.
+    pub(crate) fn directory(&self) -> Option<&Path> {
+        self.claimed().or(self.shared.as_ref().map(Location::path))
+    }
+
+    pub(crate) fn add(&mut self, mut run: Run) {
+        if self.fails_on_not_checked {
+            fail_if_not_checked(&mut run);
+        }
+        // Reports shorten and wrap these, after which a secret may not be recognized.
+        for text in [&mut run.message, &mut run.details].into_iter().chain(&mut run.case) {
+            *text = secrets::mask(text);
+        }
+        self.call.runs.push(run);
+    }
+
+    pub(crate) fn record(&self) -> Record {
+        self.record_in(self.directory().unwrap_or(Path::new(".")))
+    }
+
+    fn record_in(&self, directory: &Path) -> Record {
+        let directory = (!self.call.is_batch()).then(|| directory.to_owned());
+        Record { calls: vec![Call { directory, ..self.call.clone() }], ..Record::default() }
+    }
+
+    /// Saves the record, and its reports in a claimed directory.
+    pub(super) fn save(&self) -> Result<()> {
+        self.save_with_reports(|_| false)
+    }
+
+    /// Saves the record and its reports. A shared directory gets only the reports whose path is `wanted`.
+    pub(crate) fn save_with_reports(&self, wanted: impl Fn(&Path) -> bool) -> Result<()> {
+        if let Some(directory) = self.claimed() {
+            self.record_in(directory).save(directory, |_| true)?;
+        }
+        if let Some(directory) = self.shared.as_ref().map(Location::path) {
+            let wanted = |name: &str| name == Record::FILE || wanted(&directory.join(name));
+            self.record_in(directory).save(directory, wanted)?;
+        }
+        Ok(())
+    }
+}
+
+/// Makes a successful run unknown if it lists anything as not checked.
+pub(crate) fn fail_if_not_checked(run: &mut Run) {
+    if run.status.is_success() && !run.scope.not_checked.is_empty() {
+        run.status = Status::Unknown;
+        run.message =
+            format!("Not checked (--fail-on-not-checked): {}.", run.scope.not_checked.join("; "));
+    }
+}
