@@ -1,11 +1,11 @@
 # The manual of this action is docs/guides/ci.md. Inputs reach scripts only through the environment, so that no value can
 # become shell code.
 name: schism
-description: Install schism, run suites under faults, and keep the reports. Or merge the results of shards.
+description: Install schism, run one of its commands, and keep the reports. Or merge the results of several jobs.
 
 inputs:
   suites:
-    description: Suite files, patterns or names of embedded suites, separated by spaces or lines
+    description: Files, patterns or names of embedded suites for the command, separated by spaces or lines
     default: ""
   seeds:
     description: A range such as 101..120, or a count such as 20. If empty, one random seed
@@ -26,13 +26,25 @@ inputs:
     description: Which runs to keep and upload (failed, all or none). If empty, the failed ones
     default: ""
   arguments:
-    description: Further options of `schism run`, separated by spaces, such as --time-budget 10s
+    description: Further options of the command, separated by spaces, such as --time-budget 10s
     default: ""
   command:
-    description: What to do (run, or merge to join the shards of this workflow that have the same name)
+    description: Any command with a verdict, such as crash-points. Or merge, to join the results that have the same name
     default: run
+  part:
+    description: Tells results with the same name apart. If empty, the command
+    default: ""
+  parts:
+    description: For merge, the parts that must have a result, separated by spaces
+    default: ""
+  fail-on-not-checked:
+    description: Whether to fail if anything is listed as not checked
+    default: "false"
+  include-secrets:
+    description: Whether to upload histories, crash states and recordings that hold a secret
+    default: "false"
   name:
-    description: Prefix of the artifact and directory names. Each batch of a workflow needs its own
+    description: Prefix of the artifact and directory names. Results with the same name are merged
     default: schism
   working-directory:
     description: Where schism runs. Relative paths of suites, and in suites, start there
@@ -95,7 +107,7 @@ runs:
 
     # Ubuntu refuses namespaces to ordinary users. Only machines that are discarded after the job are changed.
     - name: Allow network namespaces
-      if: runner.environment == 'github-hosted' && inputs.command == 'run'
+      if: runner.environment == 'github-hosted' && inputs.command != 'merge'
       shell: bash
       run: sudo -n sysctl -qw kernel.apparmor_restrict_unprivileged_userns=0 || schism doctor || true
 
@@ -106,15 +118,27 @@ runs:
       env:
         COMMAND: ${{ inputs.command }}
         NAME: ${{ inputs.name }}
+        PART: ${{ inputs.part }}
         SHARD: ${{ inputs.shard }}
       run: bash "$GITHUB_ACTION_PATH/names.sh"
 
+    - name: Download the results
+      if: inputs.command == 'merge'
+      uses: actions/download-artifact@v7
+      with:
+        pattern: ${{ inputs.name }}.shard-*
+        path: ${{ steps.names.outputs.shards }}
+
     # With `exec`, the signal that cancels a job reaches schism, which then writes its reports.
-    - name: Run the suites
-      if: inputs.command == 'run'
+    - name: Run schism
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
+        SCHISM_INPUT_COMMAND: ${{ inputs.command }}
+        SCHISM_INPUT_RESULTS: ${{ steps.names.outputs.directory }}
+        SCHISM_INPUT_PARTS: ${{ inputs.parts }}
+        SCHISM_INPUT_FAIL_ON_NOT_CHECKED: ${{ inputs.fail-on-not-checked }}
+        SCHISM_INPUT_INCLUDE_ALL: ${{ inputs.include-secrets }}
         SCHISM_INPUT_SUITES: ${{ inputs.suites }}
         SCHISM_INPUT_SEEDS: ${{ inputs.seeds }}
         SCHISM_INPUT_SHARD: ${{ inputs.shard }}
@@ -126,30 +150,21 @@ runs:
         SCHISM_INPUT_NAME: ${{ inputs.name }}
       run: exec bash "$GITHUB_ACTION_PATH/run.sh"
 
-    - name: Download the shards
-      if: inputs.command == 'merge'
-      uses: actions/download-artifact@v7
-      with:
-        pattern: ${{ inputs.name }}.shard-*
-        path: ${{ steps.names.outputs.shards }}
-
-    - name: Merge the shards
-      if: inputs.command == 'merge'
+    # Also after a failure, because a merge needs every result.
+    - name: Leave out secrets and data directories
+      if: always() && steps.names.outcome == 'success'
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
-        NAME: ${{ inputs.name }}
-      run: exec schism merge --results="$NAME-results" "$NAME-shards"
+        RESULTS: ${{ steps.names.outputs.results }}
+        UPLOAD: ${{ steps.names.outputs.upload }}
+        INCLUDE_ALL: ${{ inputs.include-secrets }}
+      run: bash "$GITHUB_ACTION_PATH/stage.sh"
 
-    # Also after success, because a merge needs the record of every shard. Data directories of nodes are left out: they
-    # are large, and may hold files that no artifact can.
-    - name: Upload the reports
+    - name: Upload the results
       if: always() && steps.names.outcome == 'success'
       uses: actions/upload-artifact@v6
       with:
         name: ${{ steps.names.outputs.artifact }}
-        path: |
-          ${{ steps.names.outputs.results }}/*.*
-          ${{ steps.names.outputs.results }}/*/seed-*/*.*
-          ${{ steps.names.outputs.results }}/*/seed-*/nodes/*/*.log
-        if-no-files-found: ignore
+        path: ${{ steps.names.outputs.upload }}
+        include-hidden-files: true

@@ -8,13 +8,27 @@ fail() { printf 'error: %s\n' "$*" >&2; exit 254; }
 [[ $NAME =~ ^[A-Za-z0-9][A-Za-z0-9_-]*$ ]] || fail "the input \`name\` takes letters, digits, - and _"
 [[ ${SHARD:=1/1} =~ ^[0-9]+/[0-9]+$ ]] || fail "the input \`shard\` takes two numbers, such as 2/4"
 case $COMMAND in
-    run) part=shard-${SHARD/\//-of-} ;;
-    merge) part=merged ;;
-    *) fail "the input \`command\` takes run or merge" ;;
+    run | explore | swarm | crash-points | sweep | matrix | bench | compare | selftest | bisect | demo) ;;
+    replay | check | report | shrink | merge) ;;
+    *) fail "the input \`command\` takes a command with a verdict, such as run, crash-points or merge" ;;
 esac
+[[ ${PART:=$COMMAND} =~ ^[A-Za-z0-9][A-Za-z0-9_-]*$ ]] || fail "the input \`part\` takes letters, digits, - and _"
+
+directory=$NAME-results
+artifact=$NAME.shard-${SHARD/\//-of-}
+if [ "$COMMAND" = merge ]; then
+    artifact=$NAME.merged
+    # An earlier step of this job may have run a batch.
+    [ ! -e "$directory" ] || directory=$NAME-merge-results
+elif [ "$PART" != run ]; then
+    directory=$NAME-$PART-results
+    artifact+=.$PART
+fi
 
 {
-    echo "results=$PWD/$NAME-results"
+    echo "directory=$directory"
+    echo "results=$PWD/$directory"
     echo "shards=$PWD/$NAME-shards"
-    echo "artifact=$NAME.$part.attempt-$GITHUB_RUN_ATTEMPT"
+    echo "upload=$(mktemp -d -p "${RUNNER_TEMP:-/tmp}")/upload"
+    echo "artifact=$artifact.attempt-$GITHUB_RUN_ATTEMPT"
 } >>"$GITHUB_OUTPUT"

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Turns the inputs of the action into a call of `schism run`. Their variables have a prefix, because the servers under
+# Turns the inputs of the action into a call of schism. Their variables have a prefix, because the servers under
 # test inherit them.
 set -euo pipefail
+shopt -s extglob
 
 fail() { printf 'error: %s\n' "$*" >&2; exit 254; }
 
@@ -16,20 +17,46 @@ while read -r line; do
         suites+=($line)
     fi
 done <<<"${SCHISM_INPUT_SUITES//$'\r'/}"
-[ "${#suites[@]}" -gt 0 ] || fail "the input \`suites\` names no suite"
 
-read -r -a options <<<"${SCHISM_INPUT_ARGUMENTS//$'\n'/ }"
+read -r -a arguments <<<"${SCHISM_INPUT_ARGUMENTS//[$'\r\n']/ }"
+options=()
 add() { if [ -n "$2" ]; then options+=("$1=$2"); fi; }
-add --results "$SCHISM_INPUT_NAME-results"
+flag() {
+    case $2 in
+        true) options+=("--$1") ;;
+        false | "") ;;
+        *) fail "the input \`$1\` takes true or false" ;;
+    esac
+}
+add --results "${SCHISM_INPUT_RESULTS:-$SCHISM_INPUT_NAME-results}"
+flag fail-on-not-checked "${SCHISM_INPUT_FAIL_ON_NOT_CHECKED:-}"
+flag include-secrets "${SCHISM_INPUT_INCLUDE_ALL:-}"
+
+command=${SCHISM_INPUT_COMMAND:-run}
+if [ "$command" = merge ]; then
+    shards=$SCHISM_INPUT_NAME-shards
+    read -r -d '' -a parts <<<"${SCHISM_INPUT_PARTS:-}" || true
+    # The only artifact of a download gets no directory with its name.
+    if [ "${#parts[@]}" = 1 ] && [ -f "$shards/batch.json" ]; then parts=(); fi
+    directories=("$shards")
+    for part in "${parts[@]}"; do
+        if [ "$part" = run ]; then infix=; else infix=.$part; fi
+        found=("$shards"/*-of-+([0-9])"$infix".attempt-*)
+        # The merge reports a directory that does not exist as a missing result.
+        [ -d "${found[0]}" ] || directories+=("$shards/$part")
+    done
+    exec schism merge "${arguments[@]}" "${options[@]}" -- "${directories[@]}"
+fi
+
 add --seeds "$SCHISM_INPUT_SEEDS"
 add --shard "$SCHISM_INPUT_SHARD"
 add --time-limit "$SCHISM_INPUT_TIME_LIMIT"
 add --jobs "$SCHISM_INPUT_JOBS"
 add --keep "$SCHISM_INPUT_KEEP"
-case $SCHISM_INPUT_FAIL_FAST in
-    true) options+=(--fail-fast) ;;
-    false | "") ;;
-    *) fail "the input \`fail-fast\` takes true or false" ;;
-esac
-
-exec schism run "${options[@]}" -- "${suites[@]}"
+flag fail-fast "$SCHISM_INPUT_FAIL_FAST"
+if [ "$command" = run ]; then
+    [ "${#suites[@]}" -gt 0 ] || fail "the input \`suites\` names no suite"
+    exec schism run "${arguments[@]}" "${options[@]}" -- "${suites[@]}"
+fi
+# The arguments come last, because `crash-points` takes a command after `--`.
+exec schism "$command" "${options[@]}" "${suites[@]/#-/./-}" "${arguments[@]}"

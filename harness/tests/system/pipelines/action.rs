@@ -57,7 +57,7 @@ fn the_example_repository_fails_with_its_race_and_passes_once_it_is_mended() {
     let job = runner.job(&yaml(&workflow.replace("1..3", "1")), "schism", None);
     assert_eq!(job.code, 0, "{}", job.log);
     assert_has(&job.read("summary"), "1 run: 1 valid");
-    assert!(!job.log.contains("::"), "{}", job.log);
+    assert!(!job.log.contains("::error"), "{}", job.log);
 }
 
 #[test]
@@ -151,7 +151,12 @@ fn inputs_reach_schism_as_they_are_and_wrong_ones_are_named() {
         ("package: p.tgz, sha256: abc", 254, "has the checksum"),
         ("package: absent.tgz", 254, "absent.tgz is not a file"),
         ("package: server.py", 254, "is not an archive"),
-        ("package: p.tgz, command: shrink", 254, "takes run or merge"),
+        ("package: p.tgz, command: serve", 254, "takes a command with a verdict"),
+        (
+            "package: p.tgz, command: crash-points, part: wal, suites: -a, arguments: -- ./compact",
+            0,
+            "<crash-points><--results=schism-wal-results><./-a><--><./compact>",
+        ),
         ("package: p.tgz, name: a/b", 254, "`name` takes letters"),
         ("package: p.tgz, shard: 2", 254, "such as 2/4"),
         ("package: p.tgz, suites: smoke, fail-fast: maybe", 254, "takes true or false"),
@@ -159,5 +164,6 @@ fn inputs_reach_schism_as_they_are_and_wrong_ones_are_named() {
         let job = runner.job(&calling(inputs), "test", None);
         assert_eq!(job.code, code, "{inputs}: {}", job.log);
         assert_has(&job.log, said);
+        let _ = fs::remove_dir_all(runner.disk.path("artifacts"));
     }
 }

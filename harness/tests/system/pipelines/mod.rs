@@ -2,6 +2,7 @@
 
 mod action;
 mod batches;
+mod commands;
 mod github;
 mod install;
 mod lint;

@@ -19,6 +19,8 @@ pub(crate) struct Runner {
     /// Holds the user's `repository`, the `artifacts`, and a directory for each job.
     pub(crate) disk: Workspace,
     pub(crate) context: Context,
+    /// The variables of the workflow.
+    pub(crate) environment: BTreeMap<String, String>,
     jobs: usize,
 }
 
@@ -72,16 +74,23 @@ echo "cargo $*"; mkdir -p "$root/bin"; ln -s "$BUILT" "$root/bin/schism""#;
         Runner {
             disk,
             context: context.map(|(key, value)| (key.to_owned(), value.to_owned())).into(),
+            environment: BTreeMap::new(),
             jobs: 0,
         }
     }
 
-    /// Runs the job `name` of `workflow`, with the value `shard` of its matrix.
-    pub(crate) fn job(&mut self, workflow: &Value, name: &str, shard: Option<&Value>) -> Job<'_> {
+    /// Runs the job `name` of `workflow`, with this `entry` of its matrix: a shard, or a map of values.
+    pub(crate) fn job(&mut self, workflow: &Value, name: &str, entry: Option<&Value>) -> Job<'_> {
         self.jobs += 1;
         let mut context = self.context.clone();
         if workflow["jobs"][name]["strategy"]["matrix"]["shard"].is_sequence() {
-            context.insert("matrix.shard".to_owned(), expand(shard.unwrap(), &context));
+            context.insert("matrix.shard".to_owned(), expand(entry.unwrap(), &context));
+        } else if let Some(entry) = entry {
+            context.extend(
+                expand_all(entry, &self.context)
+                    .into_iter()
+                    .map(|(key, it)| (format!("matrix.{key}"), it)),
+            );
         }
         let mut job =
             Job { runner: self, home: format!("job {}", self.jobs), code: 0, log: String::new() };
@@ -175,6 +184,7 @@ impl Job<'_> {
         bash.current_dir(self.path("workspace").join(directory))
             .envs(expand_all(&step["env"], context));
         bash.env("PATH", std::env::join_paths(path).unwrap()).env("BUILT", SCHISM);
+        bash.envs(&self.runner.environment);
         bash.env("GITHUB_ACTIONS", "true")
             .env("GITHUB_ACTION_PATH", &context["github.action_path"]);
         bash.env("GITHUB_SERVER_URL", &context["github.server_url"]).env("no_proxy", "127.0.0.1");
@@ -190,16 +200,17 @@ impl Job<'_> {
         }
         let output = bash.output().unwrap();
         self.log += &String::from_utf8_lossy(&[output.stdout, output.stderr].concat());
-        self.code = output.status.code().unwrap();
+        if self.code == 0 {
+            self.code = output.status.code().unwrap();
+        }
     }
 
-    /// Copies the files that match `patterns`, from the directory that the first one names. A name is taken only once.
-    fn upload(&self, name: &str, patterns: &str) {
-        let script = r#"IFS=$'\n'; shopt -s nullglob; to=$PWD/artifacts/$1; root=${2%%/\**}
-            [ -d "$root" ] || exit 0
-            mkdir -p artifacts; mkdir "$to"; cd "$root"
-            for file in $2; do cp --parents "${file#"$root"/}" "$to"; done"#;
-        self.copy(script, &[name, patterns]);
+    /// Copies a directory. A name is taken only once.
+    fn upload(&self, name: &str, directory: &str) {
+        self.copy(
+            r#"mkdir -p artifacts; mkdir "artifacts/$1"; cp -rL "$2/." "artifacts/$1""#,
+            &[name, directory],
+        );
     }
 
     fn copy(&self, script: &str, arguments: &[&str]) {
@@ -210,6 +221,9 @@ impl Job<'_> {
 /// Evaluates a condition such as `always() && inputs.command == 'run'`.
 fn holds(condition: &str, context: &Context) -> bool {
     condition.split(" && ").filter(|term| !["", "always()"].contains(term)).all(|term| {
+        if let Some((name, value)) = term.split_once(" != ") {
+            return context[name] != value.trim_matches('\'');
+        }
         let (name, value) = term.split_once(" == ").unwrap();
         // An output that its step has not set is empty.
         let is_unset = name.contains(".outputs.") && !context.contains_key(name);
