@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::{entries, items, text, words};
+use super::{entries, items, text, types, words};
 
 const APPLIED: &str = "cap_add command configs container_name depends_on deploy domainname entrypoint environment expose \
     extra_hosts healthcheck hostname image links networks ports post_start restart scale secrets stdin_open stop_grace_period \
@@ -60,26 +60,9 @@ pub(crate) fn refusal(config: &Value, keys: &Value) -> Option<String> {
     if is_set(&keys["deploy"]["resources"]["reservations"]["devices"]) {
         return outside("deploy.resources.reservations.devices");
     }
-    short_form(keys)
+    types::mismatch(config, keys)
         .or_else(|| refused_network(config, keys))
         .or_else(|| items(&keys["volumes"]).iter().find_map(|it| refused_mount(config, it)))
-}
-
-/// Saved output that was edited may have forms that only Compose understands.
-fn short_form(keys: &Value) -> Option<String> {
-    let is_short = |(key, value): &(&String, &Value)| match key.as_str() {
-        "command" | "entrypoint" | "tmpfs" => value.is_string(),
-        "depends_on" => value.is_array(),
-        "environment" => {
-            value.is_array()
-                || entries(value).iter().any(|(_, it)| !it.is_string() && !it.is_null())
-        }
-        "healthcheck" => value["test"].is_string(),
-        "volumes" | "secrets" | "configs" => items(value).iter().any(Value::is_string),
-        _ => false,
-    };
-    let (key, _) = entries(keys).into_iter().find(is_short)?;
-    Some(format!("`{key}` is not in the form that `docker compose config --format json` writes"))
 }
 
 fn refused_network(config: &Value, keys: &Value) -> Option<String> {

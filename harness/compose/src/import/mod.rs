@@ -4,6 +4,7 @@
 
 pub(crate) mod keys;
 mod network;
+mod types;
 mod volumes;
 
 use std::collections::BTreeMap;

@@ -47,6 +47,10 @@ fn a_file_without_a_workload_gets_an_explanation_and_a_client_to_edit() {
 fn a_key_that_would_leave_the_sandbox_or_is_unknown_is_refused_by_name() {
     for (keys, message) in [
         (json!({ "network_mode": "host" }), "`network_mode: host` would leave"),
+        (json!({ "deploy": { "replicas": "3" } }), "`deploy.replicas` must be a non-negative"),
+        (json!({ "command": ["sleep", 5] }), "`command.*` must be a string"),
+        (json!({ "ports": ["80:80"] }), "`ports.*` must be a map"),
+        (json!({ "healthcheck": { "disable": "true" } }), "must be true or false"),
         (json!({ "devices": [{}] }), "`devices` would leave"),
         (json!({ "cap_add": ["CAP_SYS_ADMIN"] }), "SYS_ADMIN` would leave"),
         (
