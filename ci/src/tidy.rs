@@ -30,7 +30,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("results/secrets", &[]),
     ("results/logs", &["secrets"]),
     ("workloads", &["checker", "logs", "secrets", "store"]),
-    ("results", &["checker", "logs", "secrets"]),
+    ("results", &["checker", "logs", "secrets", "yaml"]),
     ("harness/sandbox", &["vfs"]),
     ("harness/compose", &["sandbox", "secrets"]),
     ("harness/crash", &["checker", "logs", "results", "sandbox", "secrets", "yaml"]),

@@ -39,7 +39,7 @@ pub mod sweep;
 mod text;
 mod timeline;
 
-pub use bundle::Bundle;
+pub use bundle::{Bundle, CrashBundle};
 pub use compat::*;
 pub use latency::percentiles::{Latencies, Percentile, Percentiles};
 pub use latency::quantiles::{Quantiles, median, quantile};

@@ -48,3 +48,21 @@ pub(super) fn render(
     parts.push(format!("The full report is `{RECORDED}/report.html`, and `schism logs {RECORDED}` prints all logs.\n"));
     parts.join("\n\n")
 }
+
+pub(super) fn render_crash(suite: &str, cause: &str, requirements: &[String]) -> String {
+    let version = env!("CARGO_PKG_VERSION");
+    let mut parts = vec![
+        format!("## {}: Invalid", escape(suite)),
+        "The program fails on the files that a crash or a disk fault has left.".to_owned(),
+        fenced_as("text", &printable::for_log(cause, false)),
+        format!(
+            "### To reproduce\n\nInstall schism {version} and the programs that the test calls on Linux. Then, in this directory:"
+        ),
+        fenced(&format!("schism replay {RECORDED}")),
+    ];
+    parts.extend(requirements.iter().map(|it| format!("It needs {}.", escape(it))));
+    parts.push(format!(
+        "This checks a copy of the files in `{RECORDED}/data` against `{RECORDED}/acknowledged`.\n"
+    ));
+    parts.join("\n\n")
+}

@@ -4,28 +4,44 @@
 //! that they mention. Hidden files and directories are packed only on request, because they often hold credentials.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::Read;
-use std::path::{Component, Path, PathBuf};
+use std::fs;
+use std::path::{Path, PathBuf};
 
+use secrets::is_secret_file;
 use serde_yaml::Value;
 
-use super::secrets::is_secret_file;
+use super::file_kind::{
+    extension, is_binary, is_hidden, is_program, is_source, normalize, starts_with,
+};
+use super::{Bundle, layout};
+use crate::run::directory::refused;
+use crate::{DirectoryError, RunDirectory};
 
-const SOURCE_EXTENSIONS: &[&str] =
-    &["py", "sh", "bash", "js", "mjs", "ts", "rb", "pl", "lua", "go", "rs", "c", "h", "java"];
 /// The files of the build that one of these files belongs to.
 const BUILD_FILES: &[&str] = &["go.mod", "go.sum", "Cargo.toml", "Cargo.lock"];
 /// Every machine has its own files here.
 const SYSTEM_DIRECTORIES: &[&str] =
     &["/bin", "/sbin", "/usr", "/lib", "/etc", "/dev", "/proc", "/sys"];
 /// The values of these keys are no commands.
-const NAME_KEYS: &[&str] =
-    &["about", "like", "keyspace", "name", "script", "marks", "record", "fail-on-log"];
+const NAME_KEYS: &[&str] = &[
+    "about",
+    "like",
+    "keyspace",
+    "name",
+    "script",
+    "marks",
+    "record",
+    "fail-on-log",
+    "known-failures",
+];
 
 pub(super) struct Inputs {
     /// The working directory of the run, without links.
     root: PathBuf,
+    /// How a rewritten path names the top of the bundle.
+    pub(super) anchor: &'static str,
+    /// Whether the project's own build of the server is packed too.
+    pub(super) packs_programs: bool,
     /// The source of each file, by its path in the bundle.
     pub(super) files: BTreeMap<PathBuf, PathBuf>,
     /// The paths that the user has asked for.
@@ -38,20 +54,31 @@ pub(super) struct Inputs {
 }
 
 impl Inputs {
-    pub(super) fn new(root: PathBuf) -> Inputs {
-        Inputs {
-            root,
+    /// Starts with `includes`, and with the files of the bundle that `run` may belong to.
+    pub(super) fn new(
+        run: &RunDirectory,
+        working_directory: Option<&Path>,
+        includes: &[PathBuf],
+    ) -> Result<Inputs, DirectoryError> {
+        let bundle = Bundle::root_of(run);
+        let root = bundle.as_deref().or(working_directory.filter(|it| it.is_dir()));
+        let root = root.unwrap_or(Path::new("."));
+        let mut paths = bundle.as_deref().map(layout::packed_inputs).unwrap_or_default();
+        paths.extend(includes.iter().map(|it| normalize(it)));
+        let mut inputs = Inputs {
+            root: root.canonicalize().map_err(|error| refused("open", root, error))?,
+            anchor: ".",
+            packs_programs: false,
             files: BTreeMap::new(),
-            included: Vec::new(),
+            included: paths.clone(),
             secrets: Vec::new(),
             requirements: Vec::new(),
             warnings: Vec::new(),
+        };
+        for path in &paths {
+            inputs.add(path);
         }
-    }
-
-    pub(super) fn include(&mut self, path: &Path) {
-        self.included.push(normalize(path));
-        self.add(path);
+        Ok(inputs)
     }
 
     /// Adds the files that `value` names, and makes their paths relative. `key` is the nearest key above it.
@@ -72,7 +99,9 @@ impl Inputs {
                     );
                 }
                 for (name, value) in entries {
-                    if key == "environment" {
+                    if key == "environment"
+                        && value.as_str().is_none_or(|it| secrets::references(it).is_empty())
+                    {
                         let name = name.as_str().unwrap_or_default();
                         note(
                             &mut self.warnings,
@@ -89,7 +118,11 @@ impl Inputs {
 
     /// The commands of Compose services name files in their images, so only their mounts are files of this machine.
     fn adopt_services(&mut self, project: &mut Value) {
-        note(&mut self.warnings, "the plan holds the variables of the Compose services, also those from .env files and your shell".to_owned());
+        note(
+            &mut self.warnings,
+            "the plan holds the variables of the Compose services, except recognized secrets"
+                .to_owned(),
+        );
         for container in project["containers"].as_sequence_mut().into_iter().flatten() {
             self.adopt("image", &mut container["image"]);
         }
@@ -163,9 +196,18 @@ impl Inputs {
                     format!("the directory {word} is left out; if it is needed, use --include"),
                 );
             }
-            return word.to_owned();
+            let is_anchored = is_inside && self.packs_programs && self.root != Path::new("/");
+            return if is_anchored { self.portable(word, &path) } else { word.to_owned() };
         }
         if !path.exists() {
+            // As in `$OLDPWD/check` and `"$HERE"/check`.
+            if let Some((_, rest)) = word.split_once('/').filter(|_| word.starts_with(['$', '/']))
+                && Path::new(rest).is_relative()
+                && is_program(&self.root.join(rest))
+            {
+                self.adopt_word(key, rest);
+                return word.to_owned();
+            }
             // As in `python3 -m client`.
             self.add_module(&self.root.clone(), word, "py");
             if is_source(&path) && !word.contains(['{', '}', '$']) {
@@ -177,12 +219,14 @@ impl Inputs {
             return word.to_owned();
         }
         let is_installed = !path.canonicalize().is_ok_and(|it| it.starts_with(&self.root));
-        if is_binary(&path) && (key == "program" || is_installed) {
+        let is_own_build = !is_installed || !word.starts_with('/') && !path.is_symlink();
+        let is_wanted = self.packs_programs && is_own_build || self.included.contains(&path);
+        if is_binary(&path) && (key == "program" || is_installed) && !is_wanted {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             note(&mut self.requirements, format!("{name} on the PATH"));
             return name;
         }
-        let is_code = is_source(&path) || key == "directory" || starts_with(&path, b"#!");
+        let is_code = is_program(&path) || key == "directory";
         if !is_code
             && (is_installed || is_hidden(&self.place(&path)))
             && !self.included.contains(&path)
@@ -195,8 +239,16 @@ impl Inputs {
             return word.to_owned();
         }
         self.add(&path);
-        let is_portable = is_inside && !word.starts_with('/') && !word.contains("..");
-        if is_portable { word.to_owned() } else { format!("./{}", self.place(&path).display()) }
+        self.portable(word, &path)
+    }
+
+    /// Returns the word that names `path` in the bundle.
+    fn portable(&self, word: &str, path: &Path) -> String {
+        if !word.starts_with('/') && !word.contains("..") {
+            return word.to_owned();
+        }
+        let slash = if word.ends_with('/') { "/" } else { "" };
+        format!("{}/{}{slash}", self.anchor, self.place(path).display())
     }
 
     /// Adds a file with the sources that it mentions, or a directory without its hidden entries and links to elsewhere.
@@ -256,7 +308,7 @@ impl Inputs {
                     .into_iter()
                     .filter(|it| word.contains('.') && it.is_file())
                 {
-                    if is_source(&path) {
+                    if is_source(&path) || self.packs_programs && is_program(&path) {
                         self.add(&path);
                     } else if !self.files.contains_key(&self.place(&normalize(&path))) {
                         let file = self.place(file);
@@ -313,44 +365,8 @@ impl Inputs {
     }
 }
 
-fn note(list: &mut Vec<String>, text: String) {
+pub(super) fn note(list: &mut Vec<String>, text: String) {
     if !list.contains(&text) {
         list.push(text);
     }
-}
-
-/// Removes `.` and `..` from an absolute path.
-fn normalize(path: &Path) -> PathBuf {
-    let mut normal = PathBuf::new();
-    for component in path.components() {
-        if component == Component::ParentDir {
-            normal.pop();
-        } else {
-            normal.push(component);
-        }
-    }
-    normal
-}
-
-fn extension(path: &Path) -> &str {
-    path.extension().and_then(|it| it.to_str()).unwrap_or_default()
-}
-
-pub(super) fn is_source(path: &Path) -> bool {
-    SOURCE_EXTENSIONS.contains(&extension(path))
-}
-
-pub(super) fn is_hidden(path: &Path) -> bool {
-    path.iter().any(|name| name.as_encoded_bytes().starts_with(b"."))
-}
-
-pub(super) fn is_binary(path: &Path) -> bool {
-    starts_with(path, b"\x7fELF")
-}
-
-fn starts_with(path: &Path, magic: &[u8]) -> bool {
-    let mut head = vec![0; magic.len()];
-    path.is_file()
-        && File::open(path).and_then(|mut it| it.read_exact(&mut head)).is_ok()
-        && head == magic
 }

@@ -4,8 +4,9 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use super::inputs::{is_binary, is_hidden, is_source};
-use super::secrets::{has_private_key, mentions_secret};
+use secrets::{has_private_key, mentions_secret};
+
+use super::file_kind::{is_binary, is_hidden, is_source};
 use super::{Bundle, Content, RECORDED};
 use crate::report::markdown::{escape, fenced};
 use crate::shell_word;
